@@ -286,7 +286,7 @@ test("an invalid request is refused and leaves its key free, and closing ends ev
 
   const century = { ...ORDER, expiresAt: Date.now() + 100 * 365 * 86_400_000 };
   const waits = [requestApproval(careless, "user:kim", century), approvals(careless).next()];
-  const ended = Promise.all(waits.map((wait) => assert.rejects(wait, { name: "HistoryError" })));
+  const ended = Promise.all(waits.map((wait) => assert.rejects(wait, { name: "ConclaveError" })));
   await submitApproval(careless, "user:kim", century);
   await careless.close();
   await ended;

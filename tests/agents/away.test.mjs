@@ -90,7 +90,7 @@ test("`settled` ends with its signal or with the endpoint, and refuses a wrong t
   const stopped = eve.settled({ quietMs: 3_600_000, signal: stop.signal });
   stop.abort(new Error("enough"));
   await assert.rejects(stopped, /enough/);
-  const closed = assert.rejects(eve.settled({ quietMs: 3_600_000 }), { name: "HistoryError" });
+  const closed = assert.rejects(eve.settled({ quietMs: 3_600_000 }), { name: "ConclaveError" });
   await eve.close();
   await closed;
 });

@@ -6,7 +6,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { after, afterEach, before, test } from "node:test";
 import { KeptFiles } from "../../target/client-package/dist/endpoint/files/kept.js";
-import { Endpoint, FileError, readFiles, withContext } from "../../target/client-package/dist/node.js";
+import { Endpoint, ConclaveError, readFiles, withContext } from "../../target/client-package/dist/node.js";
 import { memory } from "../../target/client-package/dist/endpoint/node/memory_host.js";
 import { Deployment } from "../support/deployment.mjs";
 import { AGENT, Machine, RUNTIMES } from "../support/machine.mjs";
@@ -36,7 +36,11 @@ const isFile = (url) => url.includes("/files/");
 
 function failsWith(promise, code, retryable = false) {
   return assert.rejects(promise, (error) => {
-    assert.deepEqual([error instanceof FileError, error.code, error.retryable], [true, code, retryable], error.message);
+    assert.deepEqual(
+      [error instanceof ConclaveError, error.code, error.retryable],
+      [true, code, retryable],
+      error.message,
+    );
     return true;
   });
 }

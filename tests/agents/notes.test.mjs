@@ -66,7 +66,7 @@ test("a list has exactly the keys with its prefix, over several pages", async ()
     ["a", undefined],
     ["a", "x".repeat(131_072)],
   ])
-    await assert.rejects(notes.put(key, value), { name: "HistoryError", code: "invalid-options" });
+    await assert.rejects(notes.put(key, value), { name: "ConclaveError", code: "invalid-options" });
 });
 
 test("notes move with their agent, and a reset deletes them", async () => {
@@ -86,7 +86,7 @@ test("full notes refuse only a write that needs more room", async () => {
   const database = await memory.upgrade("memory:notes", 1, ["local"], () => []);
   const write = (key, json) => writeNote(database, [key, json], ANY, 10);
   await write("a", "123456789");
-  await assert.rejects(write("b", "1"), { name: "StoreError", code: "quota-exceeded" });
+  await assert.rejects(write("b", "1"), { name: "ConclaveError", code: "quota-exceeded" });
   await write("a", "");
   assert.deepEqual(await write("b", "123456789"), ["", "123456789"]);
 });

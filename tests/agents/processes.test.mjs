@@ -33,7 +33,7 @@ for (const [index, [title, runtime]] of Object.entries(RUNTIMES).entries()) {
 
     const third = await machine.member(name, {}, runtime);
     assert.equal(await third.run(role), "attached");
-    await assert.rejects(third.run(send, ["agent:nobody-here", "?"]), { name: "SendError", code: "unknown-agent" });
+    await assert.rejects(third.run(send, ["agent:nobody-here", "?"]), { name: "ConclaveError", code: "unknown-agent" });
     const heard = third.run(take);
     await second.kill();
     await other.run(send, [`agent:${name}`, "four"]);
@@ -43,7 +43,7 @@ for (const [index, [title, runtime]] of Object.entries(RUNTIMES).entries()) {
 
     fs.writeFileSync(machine.file("letter.txt"), "not a database\n".repeat(100));
     await assert.rejects(machine.member(name, { store: "letter.txt" }, runtime), {
-      name: "StoreError",
+      name: "ConclaveError",
       code: "corrupt",
     });
   });

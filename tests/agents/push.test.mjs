@@ -172,7 +172,7 @@ test("a wrong target is a typed error, in any tab", async () => {
     [{ ...target, title: "x".repeat(257) }, "invalid-target"],
     [{ url: "https://elsewhere.example/" }, "invalid-target"],
   ]) {
-    await assert.rejects(tab.enablePush(wrong), { name: "PushError", code });
+    await assert.rejects(tab.enablePush(wrong), { name: "ConclaveError", code });
   }
   assert.deepEqual([owner.state.push.state, owner.state.push.code], ["failed", "invalid-target"]);
   await tab.disablePush();
@@ -185,7 +185,7 @@ test("a deployment without push refuses both kinds with a typed error", async (t
   await using endpoint = await open("alone", { url: without.url });
   for (const target of [browser().target, { url: "https://bot.example/" }])
     await assert.rejects(endpoint.enablePush(target), {
-      name: "PushError",
+      name: "ConclaveError",
       code: "push-unavailable",
       retryable: false,
     });

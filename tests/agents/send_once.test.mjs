@@ -31,12 +31,12 @@ test("calls with one key make one post, from two processes and after both are ki
   for (const post of await Promise.all(sent)) assert.equal(post.postId, postId);
   assert.equal((await callers[1].run(findSent, "order")).isCertified, true);
   await assert.rejects(callers[1].run(sendOnce, ["order", "twice"]), {
-    name: "SendError",
+    name: "ConclaveError",
     code: "idempotency-conflict",
   });
   for (const key of ["", "x".repeat(257), "\ud800", 7]) {
-    await assert.rejects(callers[1].run(sendOnce, [key, "text"]), { name: "SendError", code: "invalid-key" });
-    await assert.rejects(callers[1].run(findSent, key), { name: "SendError", code: "invalid-key" });
+    await assert.rejects(callers[1].run(sendOnce, [key, "text"]), { name: "ConclaveError", code: "invalid-key" });
+    await assert.rejects(callers[1].run(findSent, key), { name: "ConclaveError", code: "invalid-key" });
   }
   assert.deepEqual(await callers[0].run(texts, "agent:bob"), ["hello", "once"]);
 });

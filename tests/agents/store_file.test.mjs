@@ -149,7 +149,7 @@ for (const [what, code, damage] of [
     const store = recordedFile(`${code}.db`);
     damage(store);
     const bytes = fs.readFileSync(store);
-    await assert.rejects(openOffline(store), { name: "StoreError", code });
+    await assert.rejects(openOffline(store), { name: "ConclaveError", code });
     assert.ok(fs.readFileSync(store).equals(bytes));
   });
 }

@@ -100,9 +100,9 @@ test("a notice that was read stays read when it is certified", async () => {
 test("a refused message leaves no row", async () => {
   const erin = await open("erin");
   const nobody = thread(erin, "agent:nobody");
-  await assert.rejects(nobody.send("hello"), { name: "SendError", code: "unknown-agent" });
+  await assert.rejects(nobody.send("hello"), { name: "ConclaveError", code: "unknown-agent" });
   for (const content of ["x".repeat(32_700), [], [{ type: "text" }]])
-    await assert.rejects(nobody.send(content), { name: "SendError", code: "content-invalid" });
+    await assert.rejects(nobody.send(content), { name: "ConclaveError", code: "content-invalid" });
   await assert.rejects(nobody.send("hello", { file: 1 }), { code: "invalid-options" });
   assert.deepEqual((await nobody.load()).rows, []);
   assert.deepEqual(await threads(erin).load(), []);

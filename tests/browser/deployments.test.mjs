@@ -9,7 +9,7 @@ import { inBrowser } from "../support/suite.mjs";
 import { tabsOf } from "../support/tabs.mjs";
 import { until } from "../support/until.mjs";
 
-const UNTRUSTED = "OpenError registry-untrusted";
+const UNTRUSTED = "ConclaveError registry-untrusted";
 const CALLS = /Service\//;
 
 describe("the deployment of a store", () => {
@@ -57,7 +57,7 @@ describe("the deployment of a store", () => {
       assert.equal(await open(page, "offline"), undefined);
       await page.unrouteAll();
     }
-    assert.equal(await open(page, "offline", { url: "http://127.0.0.1:1" }), "OpenError network-unavailable");
+    assert.equal(await open(page, "offline", { url: "http://127.0.0.1:1" }), "ConclaveError network-unavailable");
   });
 
   test("a reset by address deletes nothing while the deployment cannot be identified", async () => {
@@ -86,7 +86,7 @@ describe("the deployment of a store", () => {
     await page.evaluate(storesInPage);
     await page.evaluate((content) => window.stores.load(`conclave ${location.origin} veteran`, content), older);
     assert.equal(await statically(page, "inspect", "veteran"), "pre-reset");
-    assert.equal(await open(page, "veteran"), "StoreError pre-reset");
+    assert.equal(await open(page, "veteran"), "ConclaveError pre-reset");
     assert.equal(await statically(page, "reset", "veteran"), undefined);
     assert.equal(await open(page, "veteran"), undefined);
     const store = `conclave ${suite.deployment.url} veteran`;

@@ -51,7 +51,7 @@ describe("the package in unusual places", () => {
 
   test("on plain http an endpoint asks for https, and the rest works", async (t) => {
     const page = await open(t, { host: "plain.test" });
-    assertTour(await tourIn(page, "http"), withoutStore(/^StoreError locks-unavailable final: .*https/));
+    assertTour(await tourIn(page, "http"), withoutStore(/^ConclaveError locks-unavailable final: .*https/));
   });
 
   test("on plain http a report says that it needs https", async (t) => {
@@ -63,7 +63,7 @@ describe("the package in unusual places", () => {
       const calls = [checkExport(file), checkExport(file, { key }), fingerprintOf(key)];
       return Promise.all(calls.map((call) => call.catch((error) => `${error.name} ${error.code}: ${error.message}`)));
     }, DIST);
-    for (const failure of failures) assert.match(failure, /^VerifyError crypto-unavailable: .*https/);
+    for (const failure of failures) assert.match(failure, /^ConclaveError crypto-unavailable: .*https/);
   });
 
   test("in a service worker everything works", async (t) => {
@@ -90,7 +90,7 @@ describe("the package in unusual places", () => {
     await page.evaluate(() => delete globalThis.WebAssembly);
     assertTour(
       await tourIn(page, "no-wasm"),
-      withoutModule(/^OpenError module-unavailable final: .*WebAssembly is missing/),
+      withoutModule(/^ConclaveError module-unavailable final: .*WebAssembly is missing/),
     );
   });
 
@@ -100,14 +100,14 @@ describe("the package in unusual places", () => {
     });
     assertTour(
       await tourIn(page, "forbidden"),
-      withoutModule(/^OpenError module-unavailable final: .*'wasm-unsafe-eval'/),
+      withoutModule(/^ConclaveError module-unavailable final: .*'wasm-unsafe-eval'/),
     );
   });
 
   test("a failed download of the module is retryable, and the retry works", async (t) => {
     const page = await open(t);
     await page.route("**/*.wasm", (route) => route.fulfill({ status: 503, body: "busy" }), { times: 1 });
-    assertTour(await tourIn(page, "retry"), { verify: /^OpenError module-unavailable retryable/ });
+    assertTour(await tourIn(page, "retry"), { verify: /^ConclaveError module-unavailable retryable/ });
   });
 
   for (const [age, node, outcome, failures] of [
@@ -116,7 +116,7 @@ describe("the package in unusual places", () => {
       "oldest",
       OLDEST_NODE,
       "an endpoint asks for a newer one, and the rest works",
-      withoutStore(/^StoreError sqlite-unavailable final: .*22\.13/),
+      withoutStore(/^ConclaveError sqlite-unavailable final: .*22\.13/),
     ],
   ]) {
     test(`in the ${age} Node ${outcome}`, async () => {

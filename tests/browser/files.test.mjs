@@ -42,7 +42,7 @@ describe("files", () => {
       );
     const script = (await receiver.attach(new Blob(["<script></script>"], { type: "text/html" }))).value;
     assert.equal(await download(other, script), "17 application/octet-stream");
-    assert.equal(await download(other, { ...script, digest: script.sha256 }), "FileError not-found");
+    assert.equal(await download(other, { ...script, digest: script.sha256 }), "ConclaveError not-found");
     await owner.route("**/files/*", (route) => route.abort());
     assert.equal(await download(owner, part.value), `${3 << 20} image/png`);
     assert.equal(await download(owner, script), "17 application/octet-stream");

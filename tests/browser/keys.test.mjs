@@ -51,9 +51,9 @@ describe("the keys of agents", () => {
       [number, number],
     );
     assert.deepEqual(await keyChanges(alice), []);
-    assert.equal(await call(alice, "safetyNumber", "agent:nobody"), "SendError unknown-agent");
+    assert.equal(await call(alice, "safetyNumber", "agent:nobody"), "ConclaveError unknown-agent");
     for (const wrong of ["agent:same-a", "group:same-b,other", 7])
-      assert.equal(await call(alice, "safetyNumber", wrong), "SendError invalid-address");
+      assert.equal(await call(alice, "safetyNumber", wrong), "ConclaveError invalid-address");
   });
 
   test("a false key from the Registry gives different safety numbers, and an event when the real key appears", async (t) => {
@@ -106,7 +106,7 @@ describe("the keys of agents", () => {
       return crypto.subtle.exportKey("raw", key).catch((error) => error.name);
     });
     assert.equal(refusal, "InvalidAccessError");
-    assert.equal(await open(page, "wrapped", { storageName: "copy" }), "StoreError key-lost");
+    assert.equal(await open(page, "wrapped", { storageName: "copy" }), "ConclaveError key-lost");
   });
 
   test("a move ends every tab, and history, unread messages and unsent posts continue elsewhere; the agent can move back", async () => {
@@ -120,20 +120,20 @@ describe("the keys of agents", () => {
     const file = await call(second, "move", PASSPHRASE);
     for (const page of [first, second])
       assert.equal(await page.evaluate(async () => (await window.endpoint.closed).code), "moved");
-    assert.equal(await open(first, "moves"), "StoreError moved");
-    assert.equal(await call(first, "arrive", file, PASSPHRASE), "MoveError store-exists");
+    assert.equal(await open(first, "moves"), "ConclaveError moved");
+    assert.equal(await call(first, "arrive", file, PASSPHRASE), "ConclaveError store-exists");
 
     const there = await emptyProfile();
-    assert.equal(await open(there, "moves"), "OpenError name-taken", "this attempt must not block the arrival");
+    assert.equal(await open(there, "moves"), "ConclaveError name-taken", "this attempt must not block the arrival");
     assert.equal(await call(there, "arrive", file, PASSPHRASE), "open");
-    assert.equal(await call(there, "arrive", file, PASSPHRASE), "MoveError already-arrived");
+    assert.equal(await call(there, "arrive", file, PASSPHRASE), "ConclaveError already-arrived");
     await listen(there);
     await holds(there, ["unread"]);
     assert.equal(await open(bob, "stays"), undefined);
     await send(there, "agent:stays", "there");
 
     const back = await call(there, "move", PASSPHRASE);
-    assert.equal(await call(there, "arrive", file, PASSPHRASE), "MoveError already-arrived");
+    assert.equal(await call(there, "arrive", file, PASSPHRASE), "ConclaveError already-arrived");
     assert.equal(await call(first, "arrive", back, PASSPHRASE), "open");
     await send(first, "agent:stays", "back");
     assert.deepEqual(await history(first, "agent:stays"), ["unread", "unsent", "there", "back"]);
@@ -172,7 +172,7 @@ describe("the keys of agents", () => {
       };
     });
     const arrive = () => call(there, "arrive", file, "another cafe\u0301 passphrase", store);
-    assert.equal(await arrive(), "StoreError quota-exceeded");
+    assert.equal(await arrive(), "ConclaveError quota-exceeded");
     assert.equal(await call(there, "inspect", store), "create");
     assert.equal(await arrive(), "open");
     await there.evaluate(storesInPage);
@@ -188,17 +188,20 @@ describe("the keys of agents", () => {
   test("a refused move or arrival has a typed error and changes nothing", async () => {
     const store = { storageName: "one store" };
     const [page] = await tabs(1, "refused", store);
-    assert.equal(await call(page, "move", "short"), "MoveError invalid-options");
+    assert.equal(await call(page, "move", "short"), "ConclaveError invalid-options");
     for (const options of [store, { storageName: "none" }])
-      assert.equal(await call(page, "moveFile", options, PASSPHRASE), "MoveError not-moved");
+      assert.equal(await call(page, "moveFile", options, PASSPHRASE), "ConclaveError not-moved");
     assert.deepEqual(await call(page, "conversations"), []);
     const file = await call(page, "move", PASSPHRASE);
     const bytes = Buffer.from(file, "base64");
     assert.equal(bytes.includes("refused"), false);
 
     const there = await emptyProfile();
-    assert.equal(await call(there, "arrive", file, "another passphrase"), "MoveError wrong-passphrase");
-    assert.equal(await call(there, "arrive", file, PASSPHRASE, { credential: "secret" }), "OpenError invalid-options");
+    assert.equal(await call(there, "arrive", file, "another passphrase"), "ConclaveError wrong-passphrase");
+    assert.equal(
+      await call(there, "arrive", file, PASSPHRASE, { credential: "secret" }),
+      "ConclaveError invalid-options",
+    );
     const flipped = (at) => Buffer.from(bytes).fill(bytes[at] ^ 0x80, at, at + 1);
     const damaged = {
       empty: Buffer.alloc(0),
@@ -213,13 +216,13 @@ describe("the keys of agents", () => {
     for (const [damage, content] of Object.entries(damaged)) {
       assert.equal(
         await call(there, "arrive", content.toString("base64"), PASSPHRASE),
-        "MoveError damaged-file",
+        "ConclaveError damaged-file",
         damage,
       );
     }
     assert.deepEqual(await databases(there), []);
     assert.equal(await open(there, "resident", store), undefined);
-    assert.equal(await call(there, "arrive", file, PASSPHRASE, store), "MoveError store-exists");
+    assert.equal(await call(there, "arrive", file, PASSPHRASE, store), "ConclaveError store-exists");
     assert.deepEqual(await call(there, "conversations"), []);
   });
 });

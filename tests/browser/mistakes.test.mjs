@@ -33,6 +33,6 @@ describe("in a page", () => {
     assert.deepEqual([code, cause], ["credential-failed", "RangeError"]);
     assert.match(message, /signed out/);
     assert.equal(await open(page, "relative", { url: "/" }), undefined);
-    assert.equal(await open(page, "relative", { url: "conclave.example" }), "OpenError invalid-options");
+    assert.equal(await open(page, "relative", { url: "conclave.example" }), "ConclaveError invalid-options");
   });
 });

@@ -46,7 +46,7 @@ describe("the order of posts", () => {
     await lookup.abort();
     assert.deepEqual(
       await outcomes(alice),
-      TEXTS.map(() => "SendError network-unavailable"),
+      TEXTS.map(() => "ConclaveError network-unavailable"),
     );
     await send(alice, "agent:gap-b", "again");
     assert.deepEqual(await history(alice, "agent:gap-b"), ["again"]);

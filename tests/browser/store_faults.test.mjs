@@ -115,7 +115,7 @@ describe("the store of an open endpoint", () => {
         },
         [failAt, other],
       );
-      assert.deepEqual(seen.ended, ["StoreError", "quota-exceeded", true]);
+      assert.deepEqual(seen.ended, ["ConclaveError", "quota-exceeded", true]);
       assert.deepEqual(seen.late, ["quota-exceeded", false]);
       assert.equal(seen.sentAfter, 0, `after write ${failAt}, to ${seen.failure}`);
       stores.add(seen.failure);
@@ -182,7 +182,7 @@ describe("the store of an open endpoint", () => {
       },
       [author, other],
     );
-    assert.deepEqual(ended, ["StoreError", "closed", true]);
+    assert.deepEqual(ended, ["ConclaveError", "closed", true]);
     await open(opened, author);
     assert.deepEqual(await opened.evaluate(() => window.endpoint.state.posts), []);
     assert.deepEqual(await texts(opened, `agent:${other}`), ["begin"]);
@@ -215,9 +215,9 @@ describe("the store of an open endpoint", () => {
     }, author);
     const reported = await opened.evaluate(() => Promise.all([window.ended, window.sent, window.read]));
     assert.deepEqual(reported, [
-      ["StoreError", "closed", true],
-      ["SendError", "delivery-pending"],
-      ["ListenError", "transport-failed"],
+      ["ConclaveError", "closed", true],
+      ["ConclaveError", "delivery-pending"],
+      ["ConclaveError", "transport-failed"],
     ]);
     const after = await opened.evaluate(
       (to) =>

@@ -36,7 +36,7 @@ describe("many tabs", () => {
     assert.deepEqual(await history(other, "agent:mirror"), both);
     const seen = (page) =>
       page.evaluate(async () => {
-        const { SendError, HistoryError } = await import("/client/index.js");
+        const { ConclaveError } = await import("/client/index.js");
         const caught = (attempt) =>
           attempt.then(
             () => "none",
@@ -52,11 +52,11 @@ describe("many tabs", () => {
           entries: [entry],
         } = await window.endpoint.history("agent:mirror");
         return [
-          refused instanceof SendError,
+          refused instanceof ConclaveError,
           refused.code,
           refused.message,
           refused.retryable,
-          missing instanceof HistoryError,
+          missing instanceof ConclaveError,
           missing.code,
           aborted instanceof RangeError,
           aborted.message,
@@ -84,8 +84,8 @@ describe("many tabs", () => {
       });
     await mirror.send("agent:audience", "one");
     assert.equal(await attempt(second), "one");
-    assert.equal(await attempt(owner), "ListenError already-listening");
-    assert.equal(await attempt(third), "ListenError already-listening");
+    assert.equal(await attempt(owner), "ConclaveError already-listening");
+    assert.equal(await attempt(third), "ConclaveError already-listening");
     await second.evaluate(() => window.reading.return());
     assert.equal(await attempt(third), "one");
     await crash(third);
@@ -183,17 +183,17 @@ describe("many tabs", () => {
   test("a tab with other options, or one that will not share, is refused by a typed error", async () => {
     const [owner] = await tabs(1, "strict", { storageName: "one store" });
     const other = await tab(owner.context());
-    assert.equal(await open(other, "stricter", { storageName: "one store" }), "OpenError options-differ");
+    assert.equal(await open(other, "stricter", { storageName: "one store" }), "ConclaveError options-differ");
     const key = "urn:ietf:params:oauth:jwk-thumbprint:sha-256:AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA";
     assert.equal(
       await open(other, "strict", { storageName: "one store", registryKey: key }),
-      "OpenError options-differ",
+      "ConclaveError options-differ",
     );
-    assert.equal(await open(other, "strict", { storageName: "one store", share: false }), "StoreError store-locked");
+    assert.equal(await open(other, "strict", { storageName: "one store", share: false }), "ConclaveError store-locked");
     assert.equal(await open(other, "strict", { storageName: "one store" }), undefined);
     const [selfish] = await tabs(1, "selfish", { share: false });
     const guest = await tab(selfish.context());
-    assert.equal(await open(guest, "selfish"), "StoreError store-locked");
+    assert.equal(await open(guest, "selfish"), "ConclaveError store-locked");
   });
 
   test("a tab that is closed answers as a closed endpoint does, owner or not, and ends what was going on there", async () => {
@@ -212,14 +212,16 @@ describe("many tabs", () => {
         await closing;
         return [
           (await next).done,
-          ["SendError closed", "SendError delivery-pending", "SendError unknown-agent"].includes(await during),
+          ["ConclaveError closed", "ConclaveError delivery-pending", "ConclaveError unknown-agent"].includes(
+            await during,
+          ),
           await caught(window.endpoint.send("agent:nobody-here", "hi")),
           await caught(window.endpoint.conversations()),
           (await window.endpoint.messages().next()).done,
           await window.endpoint.closed,
         ];
       });
-    const expected = [true, true, "SendError closed", "HistoryError persistence-failed", true, undefined];
+    const expected = [true, true, "ConclaveError closed", "ConclaveError persistence-failed", true, undefined];
     assert.deepEqual(await left(other), expected);
     assert.deepEqual(await left(owner), expected);
     assert.equal(
@@ -251,7 +253,7 @@ describe("many tabs", () => {
       const error = await Endpoint.open({ url: location.origin, name: "crowded" }).catch((thrown) => thrown);
       return [error.name, error.code, error.retryable, error.message];
     });
-    assert.deepEqual(refusal.slice(0, 3), ["StoreError", "store-locked", true]);
+    assert.deepEqual(refusal.slice(0, 3), ["ConclaveError", "store-locked", true]);
     assert.match(refusal[3], /serves 256 others/);
     assert.deepEqual(
       await second.evaluate(() => window.endpoint.conversations()),

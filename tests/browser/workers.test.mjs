@@ -8,7 +8,7 @@ import { inBrowser } from "../support/suite.mjs";
 import { tabsOf } from "../support/tabs.mjs";
 import { until } from "../support/until.mjs";
 
-const SILENT = "OpenError module-unavailable true: the worker's script said nothing for 30 s";
+const SILENT = "ConclaveError module-unavailable true: the worker's script said nothing for 30 s";
 
 describe("workers and frames", () => {
   const suite = inBrowser();
@@ -142,8 +142,8 @@ describe("workers and frames", () => {
     await allCertified(page, "agent:peer-of-own");
     assert.deepEqual(await history(page, "agent:peer-of-own"), ["one", "two", "three"]);
     const other = await tab(context);
-    assert.equal(await open(other, "peer-of-own", { worker: "dedicated" }), "OpenError name-taken");
-    assert.equal(await open(other, "unnamed", { worker: "dedicated", share: false }), "OpenError invalid-options");
+    assert.equal(await open(other, "peer-of-own", { worker: "dedicated" }), "ConclaveError name-taken");
+    assert.equal(await open(other, "unnamed", { worker: "dedicated", share: false }), "ConclaveError invalid-options");
   });
 
   /** Starts opening an agent in a worker, and puts the promise of the result in `window.outcome`. */
@@ -206,7 +206,7 @@ describe("workers and frames", () => {
         (error) => `${error.name} ${error.code} ${error.retryable}: ${error.message}`,
       );
     });
-    assert.equal(said, "OpenError module-unavailable true: the worker's script has ended");
+    assert.equal(said, "ConclaveError module-unavailable true: the worker's script has ended");
     assert.equal(await held(page), 0, "nothing is held any more");
     assert.equal(await open(page, "dying"), undefined, "the store is free");
   });
@@ -219,7 +219,7 @@ describe("workers and frames", () => {
       await begin(page, "unloaded", worker);
       return page.evaluate(() => window.outcome);
     };
-    const notLoaded = "OpenError module-unavailable true: the worker's script can not be loaded";
+    const notLoaded = "ConclaveError module-unavailable true: the worker's script can not be loaded";
     assert.equal(await outcome("/client/there-is-none.js"), notLoaded);
     assert.equal(await outcome("dedicated"), notLoaded);
     await page.evaluate(() => {
@@ -243,7 +243,7 @@ describe("workers and frames", () => {
     });
     assert.equal(
       await outcome("dedicated"),
-      "OpenError module-unavailable true: the worker's script can not be started",
+      "ConclaveError module-unavailable true: the worker's script can not be started",
     );
     assert.equal(await held(page), 0, "nothing is held any more");
   });
@@ -300,7 +300,7 @@ describe("workers and frames", () => {
     const strict = await launchOrdinary();
     t.after(() => strict.close());
     const denied = await framed(strict);
-    assert.equal(await open(denied, "third-party"), "StoreError locks-unavailable");
+    assert.equal(await open(denied, "third-party"), "ConclaveError locks-unavailable");
     const lenient = await launch("--disable-features=TrackingProtection3pcd");
     try {
       const granted = await framed(lenient);
@@ -308,7 +308,10 @@ describe("workers and frames", () => {
       await send(granted, "agent:host-of-frames", "from a frame");
       const refused = await framed(lenient, "allow-scripts");
       // A sandbox has neither IndexedDB nor Web Locks.
-      assert.match(await open(refused, "sandboxed", { url: elsewhere }), /^StoreError (indexeddb|locks)-unavailable$/);
+      assert.match(
+        await open(refused, "sandboxed", { url: elsewhere }),
+        /^ConclaveError (indexeddb|locks)-unavailable$/,
+      );
       await Promise.all([denied, granted, refused].map(leave));
     } finally {
       await lenient.close();

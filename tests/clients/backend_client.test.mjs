@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { after, afterEach, before, describe, test } from "node:test";
 import {
   Backend,
-  BackendError,
+  ConclaveError,
   PublishError,
   failure,
   ours,
@@ -91,7 +91,7 @@ describe("the backend's client", () => {
     }
     door.inPlace = () => new Response("<html>", { headers: { "content-type": "text/html" } });
     const error = await failure(() => Backend.connect({ url: deployment.url }));
-    assert.ok(error instanceof BackendError && error.code === "unknown", String(error));
+    assert.ok(error instanceof ConclaveError && error.code === "unknown", String(error));
     assert.match(error.message, /Check the address/);
   });
 
@@ -143,7 +143,7 @@ describe("the backend's client", () => {
     const group = envelopes.groupId();
     const bad = { kind: "group-message", data: new Uint8Array([9]) };
     const error = await failure(() => backend.publish([post(group, "good"), bad]));
-    assert.ok(error instanceof PublishError && error instanceof BackendError);
+    assert.ok(error instanceof PublishError && error instanceof ConclaveError);
     assert.deepEqual(
       [error.code, error.reason, error.index, error.isRefused, error.retryable],
       ["invalid-argument", "malformed-payload", 1, true, false],
@@ -197,8 +197,8 @@ describe("the backend's client", () => {
       "the lowest cursor",
     );
     for (const wrong of [0, -1, 1.5, Number.NaN]) {
-      assert.throws(() => backend.query(topic, { limit: wrong }), BackendError);
-      assert.throws(() => backend.query(topic, { pageSize: wrong }), BackendError);
+      assert.throws(() => backend.query(topic, { limit: wrong }), ConclaveError);
+      assert.throws(() => backend.query(topic, { pageSize: wrong }), ConclaveError);
     }
     const pages = await Array.fromAsync(backend.query(topic, { pageSize: 2 }).pages());
     assert.deepEqual(
@@ -341,7 +341,7 @@ describe("the backend's client", () => {
     for (const [call, named] of cases) {
       const error = await failure(call);
       assert.ok(
-        error instanceof BackendError && error.code === "invalid-argument" && !error.retryable,
+        error instanceof ConclaveError && error.code === "invalid-argument" && !error.retryable,
         `${named} ${error.stack}`,
       );
       assert.match(error.message, named);
@@ -349,7 +349,7 @@ describe("the backend's client", () => {
     assert.equal(door.calls.length, 0);
     const subscription = backend.subscribe();
     for (const use of [(input) => subscription.add(input), (input) => subscription.remove(input)]) {
-      for (const bad of [undefined, null, 7, {}, [undefined]]) assert.throws(() => use(bad), BackendError);
+      for (const bad of [undefined, null, 7, {}, [undefined]]) assert.throws(() => use(bad), ConclaveError);
     }
     await subscription.return();
   });
@@ -368,7 +368,7 @@ describe("the backend's client", () => {
         door.reset();
         door.inPlace = () => refusal(status, "no");
         const error = await failure(call);
-        assert.ok(error instanceof BackendError && !error.retryable, `${name} ${status}`);
+        assert.ok(error instanceof ConclaveError && !error.retryable, `${name} ${status}`);
         assert.equal(door.calls.length, 1, `${name} ${status}`);
       }
       for (const status of [CODE.unavailable, CODE.deadline, CODE.exhausted]) {

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
-import { Backend, BackendError, failure, post, textOf, topics } from "../support/backend_client.mjs";
+import { Backend, ConclaveError, failure, post, textOf, topics } from "../support/backend_client.mjs";
 import { Deployment } from "../support/deployment.mjs";
 import { answered, Door } from "../support/door.mjs";
 import * as envelopes from "../support/envelopes.mjs";
@@ -135,10 +135,10 @@ for (const [way, take] of Object.entries(WAYS)) {
     });
 
     test("is refused by a typed error, and ends with its signal", async () => {
-      assert.throws(() => backend.subscribe("00ff"), BackendError);
+      assert.throws(() => backend.subscribe("00ff"), ConclaveError);
       assert.throws(
         () => backend.subscribe({ topic: topics.commitLog(envelopes.groupId()), after: -1n }),
-        BackendError,
+        ConclaveError,
       );
       const controller = new AbortController();
       const subscription = backend.subscribe(topics.commitLog(envelopes.groupId()), { signal: controller.signal });

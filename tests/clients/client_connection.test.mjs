@@ -470,7 +470,7 @@ describe("a subscription", () => {
     for (const error of errors) {
       assert.deepEqual(
         [error.name, error.code, error.retryable, error.cause],
-        ["BackendError", "unauthenticated", true, reason],
+        ["ConclaveError", "unauthenticated", true, reason],
       );
     }
     await subscription.return();

@@ -50,7 +50,7 @@ describe("the Backend client behind a proxy", { concurrency: true, timeout: 120_
       proxy.refuse = () => status;
       proxy.breakConnections();
       await assert.rejects(backend.newest(topics.groupMessages(group)), {
-        name: "BackendError",
+        name: "ConclaveError",
         retryable: true,
         message: /proxy/,
       });

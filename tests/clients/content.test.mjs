@@ -12,7 +12,7 @@ const refuses = (content, message) =>
   assert.throws(
     () => encodeContent(content),
     (error) => {
-      assert.deepEqual([error.name, error.code, error.retryable], ["SendError", "content-invalid", false]);
+      assert.deepEqual([error.name, error.code, error.retryable], ["ConclaveError", "content-invalid", false]);
       assert.ok(error.message.includes(message), error.message);
       return true;
     },

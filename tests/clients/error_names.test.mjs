@@ -7,5 +7,5 @@ import { Endpoint } from "../../target/client-package/dist/index.js";
 
 test("Node prints an error under the name of its class", async () => {
   const error = await Endpoint.open(null).catch((thrown) => thrown);
-  assert.match(inspect(error), /^OpenError: /);
+  assert.match(inspect(error), /^ConclaveError: /);
 });

@@ -9,7 +9,7 @@ const root = fileURLToPath(new URL("../../", import.meta.url));
 const { exportHistory, History, Snapshots } = await import(
   `${root}target/client-package/dist/endpoint/history/history.js`
 );
-const { HistoryError } = await import(`${root}target/client-package/dist/rules/errors.js`);
+const { ConclaveError } = await import(`${root}target/client-package/dist/rules/errors.js`);
 
 const file = fs.readFileSync(`${root}crates/conversation/tests/export/history.jsonl`, "utf8");
 const [descriptor, ...items] = file.trimEnd().split("\n");
@@ -53,7 +53,7 @@ describe("pages of a history", () => {
       ]) {
         await assert.rejects(
           async () => await reading(),
-          (error) => error instanceof HistoryError && error.code === "corrupt",
+          (error) => error instanceof ConclaveError && error.code === "corrupt",
         );
       }
     }

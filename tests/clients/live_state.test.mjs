@@ -7,7 +7,7 @@ import { fileURLToPath } from "node:url";
 const dist = fileURLToPath(new URL("../../target/client-package/dist/", import.meta.url));
 const { BEGIN, LiveState } = await import(`${dist}endpoint/owner/live_state.js`);
 const { StorageUse } = await import(`${dist}endpoint/owner/storage_use.js`);
-const { SendError, StoreError } = await import(`${dist}rules/errors.js`);
+const { ConclaveError } = await import(`${dist}rules/errors.js`);
 
 const ADDRESS = "agent:bob";
 const online = { kind: "connection", state: "online", since: 1, detail: null, nextAttemptAt: null };
@@ -79,10 +79,10 @@ describe("the use of the storage", () => {
   test("is full when a write was refused, or one behind another failure was", () => {
     const pressures = [];
     const use = new StorageUse({}, "a store", ({ pressure }) => pressures.push(pressure));
-    const refused = new StoreError("quota-exceeded", "no room");
-    use.failed(new StoreError("closed", "gone"));
+    const refused = new ConclaveError("quota-exceeded", "no room");
+    use.failed(new ConclaveError("closed", "gone"));
     use.failed(refused);
-    use.failed(new SendError("persistence-failed", "not stored", { cause: refused }));
+    use.failed(new ConclaveError("persistence-failed", "not stored", { cause: refused }));
     assert.deepEqual(pressures, ["full", "full"]);
   });
 });

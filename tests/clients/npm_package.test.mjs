@@ -67,10 +67,10 @@ describe("the npm package", () => {
 
   test("the client of the backend runs in Node, and refuses a deployment that is away by a typed error", () => {
     const { stdout, stderr, status } = runNode(`
-      const { Backend, BackendError, topics } = await import("@conclave/client/backend");
+      const { Backend, ConclaveError, topics } = await import("@conclave/client/backend");
       console.log(topics.groupMessages(new Uint8Array(16)));
       await Backend.connect({ url: "http://127.0.0.1:1" })
-        .catch((error) => console.log(error instanceof BackendError, error.code, error.retryable));
+        .catch((error) => console.log(error instanceof ConclaveError, error.code, error.retryable));
     `);
     assert.equal(status, 0, stderr);
     assert.equal(stdout, `${"00".repeat(17)}\ntrue unavailable true\n`);
@@ -119,14 +119,14 @@ describe("the npm package", () => {
       );
       const right = compile(`
         ${everything.join("\n")}
-        import { Endpoint, SendError } from "@conclave/client";
+        import { Endpoint, ConclaveError } from "@conclave/client";
         const endpoint = await Endpoint.open({ url: new URL("https://conclave.example"), name: "alice" });
         try {
           const { postId } = await endpoint.send("agent:bob", "hello", { signal: AbortSignal.timeout(1000) });
           const text: string = postId;
           console.log(text);
         } catch (error) {
-          if (error instanceof SendError && error.code === "unknown-agent") console.log(error.retryable);
+          if (error instanceof ConclaveError && error.code === "unknown-agent") console.log(error.retryable);
         }
         for await (const { message, acknowledge } of endpoint.messages()) {
           const sender: \`agent:\${string}\` = message.sender;

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate as nextTask } from "node:timers/promises";
-import { Endpoint, OpenError } from "../../target/client-package/dist/index.js";
+import { Endpoint, ConclaveError } from "../../target/client-package/dist/index.js";
 import { openerOf } from "../../target/client-package/dist/app/react/opener.js";
 import { Session } from "../../target/client-package/dist/app/react/session.js";
 import { Broadcast } from "../../target/client-package/dist/rules/util/broadcast.js";
@@ -44,9 +44,9 @@ test("opening is repeated by itself only after a retryable error", async (contex
   const { session, openings, endpoint, pass } = scene(context);
   session.start();
   await pass(1);
-  openings[0].reject(new OpenError("network-unavailable", "no network", { retryable: true }));
+  openings[0].reject(new ConclaveError("network-unavailable", "no network", { retryable: true }));
   await pass(1_000);
-  openings[1].reject(new OpenError("unauthenticated", "no login"));
+  openings[1].reject(new ConclaveError("unauthenticated", "no login"));
   await pass(60_000);
   assert.deepEqual([openings.length, session.get().status, session.get().error.code], [2, "failed", "unauthenticated"]);
   session.retry();
@@ -85,7 +85,7 @@ test("after an endpoint has ended, a double click on reset deletes that endpoint
   const { session, openings, steps, endpoint, pass } = scene(context);
   session.start();
   await pass(1);
-  openings[0].resolve({ ...endpoint("dana"), events: () => [], closed: new OpenError("identity", "another user") });
+  openings[0].resolve({ ...endpoint("dana"), events: () => [], closed: new ConclaveError("identity", "another user") });
   await pass(1);
   assert.equal(session.get().status, "failed");
   await Promise.all([session.reset(), session.reset()]);
@@ -94,7 +94,7 @@ test("after an endpoint has ended, a double click on reset deletes that endpoint
 });
 
 test("a reset selects the store that was opened, whatever the props are by then", async (context) => {
-  context.mock.method(Endpoint, "open", () => Promise.reject(new OpenError("key-lost", "no key")));
+  context.mock.method(Endpoint, "open", () => Promise.reject(new ConclaveError("key-lost", "no key")));
   const reset = context.mock.method(Endpoint, "reset", async () => undefined);
   let props = { url: "/conclave", name: "alice", children: [] };
   const opener = openerOf(props, () => props);

@@ -22,7 +22,7 @@ const check = (receipt, files = [QUOTE]) => checkFile(new Blob([receipt]), { key
 
 /** Asserts that a program gets an error, and that a reader sees none of the file's claims. */
 async function assertInvalid(receipt, message) {
-  await assert.rejects(verified(receipt), { name: "VerifyError", code: "invalid-receipt", message });
+  await assert.rejects(verified(receipt), { name: "ConclaveError", code: "invalid-receipt", message });
   const report = await check(receipt);
   assert.equal(report.verdict, "failed");
   assert.doesNotMatch(reportText(report), /approved|dana|chairs/);

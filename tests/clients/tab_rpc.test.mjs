@@ -13,9 +13,7 @@ const { Messages } = await import(`${dist}endpoint/posts/messages.js`);
 const { Broadcast } = await import(`${dist}rules/util/broadcast.js`);
 const { TabSubscription } = await import(`${dist}endpoint/tabs/subscription.js`);
 const { fromCore } = await import(`${dist}endpoint/module/core_errors.js`);
-const { AcknowledgeError, ConclaveError, HistoryError, ListenError, SendError } = await import(
-  `${dist}rules/errors.js`
-);
+const { ConclaveError } = await import(`${dist}rules/errors.js`);
 
 /** A fake endpoint. Each request waits in `asked` until the test settles it. */
 class Scripted {
@@ -109,12 +107,12 @@ describe("an RPC client of the owner", () => {
     const endpoint = new Scripted();
     const { rpc } = connectTo(endpoint);
     const sending = rpc.request("send", []);
-    const cause = new AcknowledgeError("persistence-failed", "the disk", { cause: new RangeError("deep") });
-    endpoint.asked[0].reject(new SendError("network-unavailable", "out of reach", { retryable: true, cause }));
+    const cause = new ConclaveError("persistence-failed", "the disk", { cause: new RangeError("deep") });
+    endpoint.asked[0].reject(new ConclaveError("network-unavailable", "out of reach", { retryable: true, cause }));
     const failure = await sending.catch((error) => error);
-    assert.ok(failure instanceof SendError);
+    assert.ok(failure instanceof ConclaveError);
     assert.deepEqual([failure.code, failure.message, failure.retryable], ["network-unavailable", "out of reach", true]);
-    assert.ok(failure.cause instanceof AcknowledgeError);
+    assert.ok(failure.cause instanceof ConclaveError);
     assert.equal(failure.cause.code, "persistence-failed");
     assert.ok(failure.cause.cause instanceof RangeError);
   });
@@ -144,7 +142,7 @@ describe("an RPC client of the owner", () => {
     const { rpc, server } = connectTo(endpoint);
     const waiting = Array.from({ length: IN_FLIGHT_MAX }, () => rpc.request("send", []));
     const refusal = await rpc.request("send", []).catch((error) => error);
-    assert.ok(refusal instanceof SendError && refusal.retryable);
+    assert.ok(refusal instanceof ConclaveError && refusal.retryable);
     assert.match(refusal.message, /this tab has 1024 requests open/);
     assert.equal(endpoint.asked.length, IN_FLIGHT_MAX);
     endpoint.asked[0].resolve(undefined);
@@ -171,7 +169,7 @@ describe("an RPC client of the owner", () => {
     controller.abort("enough");
     await Promise.allSettled(given);
     const refused = await rpc.request("history", []).catch((error) => error);
-    assert.ok(refused instanceof HistoryError && refused.retryable, String(refused));
+    assert.ok(refused instanceof ConclaveError && refused.retryable, String(refused));
     assert.match(refused.message, /this tab has 1024 requests open/);
     endpoint.asked[0].reject("enough");
     await turn();
@@ -180,10 +178,10 @@ describe("an RPC client of the owner", () => {
     assert.equal(await taken, "page");
   });
 
-  test("a failure of an operation that is not known here is a failure all the same", () => {
-    const failure = fromCore({ operation: "backend", code: "unavailable", message: "away", retryable: true });
+  test("a failure with a code that is not known here is a failure all the same", () => {
+    const failure = fromCore({ code: "of-a-later-release", message: "away", retryable: true });
     assert.ok(failure instanceof ConclaveError);
-    assert.deepEqual([failure.code, failure.message, failure.retryable], ["unavailable", "away", true]);
+    assert.deepEqual([failure.code, failure.message, failure.retryable], ["of-a-later-release", "away", true]);
   });
 
   test("a watch begins with the present state and ends on both sides", async () => {
@@ -391,7 +389,7 @@ describe("a subscription over several owners", () => {
     return {
       closed: new Promise(() => {}),
       subscribe() {
-        if (held !== undefined) throw new ListenError("already-listening", "messages are already being read");
+        if (held !== undefined) throw new ConclaveError("already-listening", "messages are already being read");
         const subscription = new TabSubscription(
           async () => rpc,
           () => {
@@ -417,7 +415,8 @@ describe("a subscription over several owners", () => {
       if (operation === "next") return subscription === this.#subscriber ? this.#read(subscription) : undefined;
       if (operation === "unsubscribe" && subscription === this.#subscriber) this.#subscriber = undefined;
       if (operation !== "subscribe") return undefined;
-      if (this.#subscriber !== undefined) throw new ListenError("already-listening", "messages are already being read");
+      if (this.#subscriber !== undefined)
+        throw new ConclaveError("already-listening", "messages are already being read");
       return (this.#subscriber = ++this.#count);
     }
   }
@@ -434,7 +433,7 @@ describe("a subscription over several owners", () => {
 
   test("an iteration that failed is not in the way of the next", async () => {
     const client = clientOver((subscription) => {
-      if (subscription === 1) throw new ListenError("decode-failed", "a stored message does not decode");
+      if (subscription === 1) throw new ConclaveError("decode-failed", "a stored message does not decode");
       return delivery("a");
     });
     await assert.rejects(new Messages(client).next(), { code: "decode-failed" });

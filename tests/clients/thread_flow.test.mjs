@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate as nextTask } from "node:timers/promises";
-import { readContent, SendError, withContext } from "../../target/client-package/dist/index.js";
+import { readContent, ConclaveError, withContext } from "../../target/client-package/dist/index.js";
 import { Answers } from "../../target/client-package/dist/app/threads/answers.js";
 import { threadList } from "../../target/client-package/dist/app/threads/list.js";
 import { Source } from "../../target/client-package/dist/app/threads/source.js";
@@ -103,8 +103,8 @@ class Store {
   }
 }
 
-const OFFLINE = new SendError("network-unavailable", "no network", { retryable: true });
-const FULL = new SendError("certification-unavailable", "too many unfinished posts", { retryable: true });
+const OFFLINE = new ConclaveError("network-unavailable", "no network", { retryable: true });
+const FULL = new ConclaveError("certification-unavailable", "too many unfinished posts", { retryable: true });
 const emptied = (store) => until("the messages to leave", () => store.notes.size === 0);
 
 test("after a crash, two tabs finish the messages in order: no device is left out, and a later one gets no old message", async (context) => {
@@ -190,7 +190,7 @@ test("a message that is refused after it has waited is a failed row until it is 
   store.refusals.set("agent:shop", OFFLINE);
   const tab = store.open(context, "agent:shop");
   await tab.send("one");
-  store.refusals.set("agent:shop", new SendError("unknown-agent", "there is no shop"));
+  store.refusals.set("agent:shop", new ConclaveError("unknown-agent", "there is no shop"));
   await assert.rejects(tab.send("two"), { code: "unknown-agent" });
   const { rows } = await tab.load();
   assert.deepEqual(

@@ -10,18 +10,18 @@ import { fileURLToPath, pathToFileURL } from "node:url";
 const root = fileURLToPath(new URL("../../", import.meta.url));
 const entry = path.join(root, "target/client-package/dist/verify.js");
 const kept = path.join(root, "crates/conversation/tests/export");
-const { verify, VerifyError } = await import(pathToFileURL(entry));
+const { verify, ConclaveError } = await import(pathToFileURL(entry));
 
 const file = fs.readFileSync(path.join(kept, "history.jsonl"));
 const registryKey = JSON.parse(fs.readFileSync(path.join(kept, "registry.json"), "utf8"));
 const lines = file.toString().trimEnd().split("\n");
 const fileOf = (...places) => places.map((place) => `${lines[place]}\n`).join("");
 
-/** Returns the code of an attempt's `VerifyError`. */
+/** Returns the code of an attempt's `ConclaveError`. */
 const codeOf = (attempt) =>
   attempt.then(
     () => "taken",
-    (error) => (error instanceof VerifyError ? error.code : error),
+    (error) => (error instanceof ConclaveError ? error.code : error),
   );
 
 describe("the verifier in Node", () => {

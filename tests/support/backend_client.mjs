@@ -6,7 +6,7 @@ import { decode } from "../../target/client-package/dist/endpoint/transport/wire
 import * as envelopes from "./envelopes.mjs";
 import { encode } from "./wire.mjs";
 
-export { Backend, BackendError, PublishError, topics } from "../../target/client-package/dist/backend.js";
+export { Backend, ConclaveError, PublishError, topics } from "../../target/client-package/dist/backend.js";
 
 /**
  * Converts a test envelope to the package's type.

@@ -8,7 +8,7 @@
  * @module app
  */
 export type { ApprovalOutcome } from "./rules/content/read.js";
-export { ConclaveError, FileError, HistoryError, SendError, UserError } from "./rules/errors.js";
+export { ConclaveError } from "./rules/errors.js";
 export { verifyApproval } from "./app/evidence/verify_approval.js";
 export type { VerifiedApproval } from "./app/receipt/approval.js";
 export type { Live } from "./app/threads/live.js";

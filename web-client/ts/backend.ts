@@ -39,9 +39,8 @@ export type {
 } from "./endpoint/backend/types.js";
 export type { AsyncReader } from "./rules/util/async_reader.js";
 export {
-  BackendError,
-  type BackendErrorCode,
   ConclaveError,
+  type ErrorCode,
   type ConclaveErrorOptions,
   PublishError,
   type PublishErrorReason,

@@ -26,27 +26,8 @@ export {
 export { contentText } from "./rules/content/text.js";
 export { Endpoint } from "./endpoint/endpoint.js";
 export {
-  AcknowledgeError,
-  type AcknowledgeErrorCode,
+  ConclaveError,
   type ErrorCode,
-  FileError,
-  type FileErrorCode,
-  HistoryError,
-  type HistoryErrorCode,
-  ListenError,
-  type ListenErrorCode,
-  MoveError,
-  type MoveErrorCode,
-  OpenError,
-  type OpenErrorCode,
-  PushError,
-  type PushErrorCode,
-  SendError,
-  type SendErrorCode,
-  StoreError,
-  type StoreErrorCode,
-  VerifyError,
-  type VerifyErrorCode,
 } from "./rules/errors.js";
 export type { AttachOptions, DownloadOptions, FileProgress } from "./endpoint/files/files.js";
 export {

@@ -10,4 +10,4 @@ export {
   type NotificationClickEvent,
   type PushMessageEvent,
 } from "./app/notifications/push.js";
-export { ConclaveError, OpenError, PushError, StoreError } from "./rules/errors.js";
+export { ConclaveError } from "./rules/errors.js";

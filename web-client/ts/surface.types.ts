@@ -1,10 +1,8 @@
 /** Compile-time tests of the public types: `tsc -p tsconfig.types.json`. This file is never run or shipped. */
 import {
-  AcknowledgeError,
+  ConclaveError,
   type Address,
   Backend,
-  BackendError,
-  ConclaveError,
   type Content,
   contentText,
   type Delivery,
@@ -12,13 +10,9 @@ import {
   type EndpointEvent,
   type ErrorCode,
   type JsonValue,
-  ListenError,
-  OpenError,
   type Post,
   PublishError,
   type Question,
-  SendError,
-  StoreError,
   topics,
   verify,
 } from "./index.js";
@@ -139,14 +133,10 @@ export async function anInterfaceThatIsNotJsonDoesNotCompile(
   question.answer(of<bigint>());
 }
 
-export function codesAreClosedPerOperation(thrown: unknown): ErrorCode | undefined {
-  if (thrown instanceof SendError && thrown.code === "delivery-pending") return thrown.code;
-  if (thrown instanceof OpenError && thrown.code === "name-taken") return thrown.code;
-  if (thrown instanceof StoreError && thrown.code === "store-locked") return thrown.code;
-  if (thrown instanceof ListenError && thrown.code === "already-listening") return thrown.code;
-  if (thrown instanceof AcknowledgeError && thrown.code === "unknown-delivery") return thrown.code;
-  // @ts-expect-error a send has no such failure
-  if (thrown instanceof SendError && thrown.code === "store-locked") return undefined;
+export function codesAreClosed(thrown: unknown): ErrorCode | undefined {
+  if (thrown instanceof ConclaveError && thrown.code === "delivery-pending") return thrown.code;
+  // @ts-expect-error there is no such code
+  if (thrown instanceof ConclaveError && thrown.code === "out-of-luck") return undefined;
   return thrown instanceof ConclaveError && !thrown.retryable ? thrown.code : undefined;
 }
 
@@ -173,5 +163,5 @@ export async function aBackendPublishesReadsAndIsShared(signal: AbortSignal, dat
 
 export function aPublishThatFailedSaysWhatIsKnown(thrown: unknown): boolean {
   if (thrown instanceof PublishError && thrown.reason === "too-large") return thrown.isRefused;
-  return thrown instanceof BackendError && thrown.code === "unavailable" && thrown.retryable;
+  return thrown instanceof ConclaveError && thrown.code === "unavailable" && thrown.retryable;
 }

@@ -27,7 +27,7 @@ export {
 } from "./endpoint/verify.js";
 export { markedJson, markHidden } from "./rules/content/hidden.js";
 export { type ShownPart, timeText } from "./rules/content/text.js";
-export { ConclaveError, OpenError, VerifyError } from "./rules/errors.js";
+export { ConclaveError } from "./rules/errors.js";
 export type { AnchorEntry, Member } from "./rules/evidence/certified.js";
 export { fingerprintOf, isKeyText } from "./rules/evidence/fingerprint.js";
 export type {

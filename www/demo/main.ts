@@ -1,5 +1,5 @@
 /** The demo's entry point. A window runs one named agent, or the four members of the playground. */
-import { Endpoint, type ConclaveError, StoreError } from "@conclave/client";
+import { Endpoint, ConclaveError } from "@conclave/client";
 
 import { deployment, withAccess } from "./access.js";
 import { clearFailure, showFailure } from "./alert.js";
@@ -24,7 +24,7 @@ function showStart(suggestion: string): void {
 
 /** Shows why an agent did not open, or why it ended. */
 function showEnd(name: string, failure: unknown): void {
-  if (!(failure instanceof StoreError && failure.code === "moved")) return showFailure(failure);
+  if (!(failure instanceof ConclaveError && failure.code === "moved")) return showFailure(failure);
   const leave = (): void => {
     setAgentOfWindow(undefined);
     showStart("");

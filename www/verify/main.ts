@@ -1,5 +1,5 @@
 /** The page that checks an exported history or a receipt. It takes a file, its attached files and a key, and shows the report. Start at `check`. */
-import { checkFile, isReceipt, type ReceiptReport, type Report, VerifyError } from "@conclave/client/verify";
+import { checkFile, isReceipt, type ReceiptReport, type Report, ConclaveError } from "@conclave/client/verify";
 import { byId } from "../shared/dom.js";
 import { SAMPLES, sampleText, verifierModule } from "./embedded.js";
 import { postsView } from "./posts.js";
@@ -47,7 +47,7 @@ async function check(file: File, key = "", attached: readonly File[] = []): Prom
   } catch (error) {
     if (signal.aborted) return;
     reset();
-    if (error instanceof VerifyError) refuseKey();
+    if (error instanceof ConclaveError && error.code === "invalid-options") refuseKey();
     else showError(error);
   }
 }

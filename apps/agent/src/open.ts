@@ -1,6 +1,6 @@
 /** Opens the agent that the common options describe. */
 import process from "node:process";
-import { type AgentAddress, Endpoint, OpenError } from "@conclave/client";
+import { type AgentAddress, Endpoint, ConclaveError } from "@conclave/client";
 import { isUser, toAgent } from "./addresses.js";
 import { Circle } from "./circle.js";
 import { AgentError } from "./errors.js";
@@ -73,10 +73,10 @@ export async function openAgent(options: AgentOptions, signal: AbortSignal): Pro
 }
 
 function withOwnAdvice(error: unknown): never {
-  if (!(error instanceof OpenError)) throw error;
+  if (!(error instanceof ConclaveError)) throw error;
   // Only the client knows which store it has used.
   const advice = error.code === "name-taken" ? error.message.replace(/`(name|store)`/g, "--$1") : ADVICE[error.code];
-  throw advice ? new OpenError(error.code, advice, { cause: error }) : error;
+  throw advice ? new ConclaveError(error.code, advice, { cause: error }) : error;
 }
 
 /** Reports what only the agent's owner can resolve. */

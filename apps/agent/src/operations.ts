@@ -13,7 +13,7 @@ import {
   type Post,
   readContent,
   readQuestion,
-  SendError,
+  ConclaveError,
   type SentPost,
   withContext,
 } from "@conclave/client";
@@ -157,7 +157,7 @@ async function awaitPost(
   try {
     return await Promise.race([start(signal).then(({ postId }) => ({ status: "certified", postId }) as const), late()]);
   } catch (error) {
-    if (error instanceof SendError && error.code === "delivery-pending") return pending();
+    if (error instanceof ConclaveError && error.code === "delivery-pending") return pending();
     throw error;
   } finally {
     done.abort();
@@ -247,7 +247,7 @@ export async function respond(
   const response = value === undefined ? question.refuse(String(refusal)) : question.answer(value);
   const earlier = (await findReply(endpoint, message))?.content;
   if (earlier !== undefined && !isDeepStrictEqual(readContent(earlier).response, readContent(response).response))
-    throw new SendError("idempotency-conflict", "this question already has another response: acknowledge it");
+    throw new ConclaveError("idempotency-conflict", "this question already has another response: acknowledge it");
   const after = (await shown.last(endpoint, message.address)) ?? message.hash;
   return replyOnce(endpoint, message, earlier ?? withContext(response, { at: endpoint.now(), after }), waitMs);
 }

@@ -2,7 +2,7 @@
 
 import fs from "node:fs";
 import path from "node:path";
-import { checkFile, EXIT_BY_VERDICT, isKeyText, markedJson, reportText, VerifyError } from "@conclave/client/verify";
+import { checkFile, EXIT_BY_VERDICT, isKeyText, markedJson, reportText, ConclaveError } from "@conclave/client/verify";
 import { defineCommand } from "../shared/command_line.mjs";
 import { Failure, UsageFailure } from "../shared/failure.mjs";
 
@@ -27,7 +27,9 @@ export const main = defineCommand(
     // A fingerprint is never a file name: a forger could send a file of that name, with another key inside.
     const key = options.key === undefined || isKeyText(options.key) ? options.key : readKey(options.key);
     const report = await checkFile(evidence, { key, files }).catch((error) => {
-      throw error instanceof VerifyError ? new UsageFailure(error.message) : error;
+      throw error instanceof ConclaveError && error.code === "invalid-options"
+        ? new UsageFailure(error.message)
+        : error;
     });
     console.log(options.json ? markedJson(report, 2) : reportText(report));
     return EXIT_BY_VERDICT[report.verdict];

@@ -1,7 +1,7 @@
 // An agent that counts words. Write "count" and some words to it, for example from the demo in a browser.
 //
 //     node node-agent/agent.ts http://127.0.0.1:8787
-import { Endpoint, SendError, withContext } from "@conclave/client";
+import { Endpoint, ConclaveError, withContext } from "@conclave/client";
 
 const endpoint = await Endpoint.open({
   url: process.argv[2] ?? "http://127.0.0.1:8787",
@@ -24,5 +24,5 @@ for await (const { message, acknowledge } of endpoint.messages()) {
 }
 
 function unlessStored(error: unknown): void {
-  if (!(error instanceof SendError && error.code === "delivery-pending")) throw error;
+  if (!(error instanceof ConclaveError && error.code === "delivery-pending")) throw error;
 }

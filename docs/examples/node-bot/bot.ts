@@ -6,7 +6,7 @@
 
 import { appendFile, readFile } from "node:fs/promises";
 import { argv, exit, stderr } from "node:process";
-import { Backend, BackendError, type TopicCursor } from "@conclave/client/backend";
+import { Backend, ConclaveError, type TopicCursor } from "@conclave/client/backend";
 
 const [url, journal, ...topics] = argv.slice(2);
 if (url === undefined || journal === undefined || topics.length === 0) {
@@ -53,7 +53,7 @@ try {
   }
   console.log(backend.statisticsSummary());
 } catch (error) {
-  if (!(error instanceof BackendError)) throw error;
+  if (!(error instanceof ConclaveError)) throw error;
   console.error(`${error.code}: ${error.message}`);
   exit(1);
 }

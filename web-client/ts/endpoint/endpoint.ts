@@ -33,7 +33,7 @@ import { settled, type SettledOptions } from "./posts/settled.js";
 import { SelectedStore, type StoreInspection, type StoreOptions } from "./opening/store.js";
 import { watchForWaking } from "./opening/waking.js";
 import type { FilePart } from "../rules/content/read.js";
-import { type ConclaveError, SendError } from "../rules/errors.js";
+import { ConclaveError } from "../rules/errors.js";
 import { type AttachOptions, type DownloadOptions, Files } from "./files/files.js";
 import { browser } from "./host/browser.js";
 import type { Host } from "./host/host.js";
@@ -131,7 +131,7 @@ export class Endpoint {
    * The store belongs to the deployment's identifier, so every address of a deployment opens the same agent. A second address needs
    * `confirmAddress` once. At an address that was used before, the endpoint also opens offline and connects when it can.
    *
-   * @throws {@link OpenError}, {@link StoreError}, or the signal's reason.
+   * @throws {@link ConclaveError}, or the signal's reason.
    */
   static async open(options: OpenOptions): Promise<Endpoint> {
     checkOpenOptions(options);
@@ -145,7 +145,7 @@ export class Endpoint {
    *
    * If the store was created but opening fails, for example with `unauthenticated`, continue with {@link Endpoint.open}.
    *
-   * @throws {@link MoveError}, {@link OpenError}, {@link StoreError}, or the signal's reason.
+   * @throws {@link ConclaveError}, or the signal's reason.
    */
   static async arrive(file: Blob | BufferSource, passphrase: string, options: ArriveOptions = {}): Promise<Endpoint> {
     checkOpenOptions(options);
@@ -156,7 +156,7 @@ export class Endpoint {
    * Makes the file of a moved agent again, after a failed download, a crash or a forgotten passphrase. Use it only if the agent
    * has not arrived anywhere. After it has, delete the old store with {@link Endpoint.reset}.
    *
-   * @throws {@link MoveError} or {@link StoreError}
+   * @throws {@link ConclaveError}
    */
   static async moveFile(options: StoreOptions, passphrase: string): Promise<Blob> {
     return new SelectedStore(options).moveFile(passphrase);
@@ -166,7 +166,7 @@ export class Endpoint {
    * Reports what opening this store would do. It writes and creates nothing, and works while another page has the store
    * open.
    *
-   * @throws {@link StoreError}
+   * @throws {@link ConclaveError}
    */
   static async inspect(options: StoreOptions): Promise<StoreInspection> {
     return new SelectedStore(options).inspect();
@@ -177,7 +177,7 @@ export class Endpoint {
    * `store-rolled-back` if an endpoint has already run on the migrated store, because the record of later signatures
    * would be lost.
    *
-   * @throws {@link StoreError}
+   * @throws {@link ConclaveError}
    */
   static async restore(options: StoreOptions): Promise<void> {
     return new SelectedStore(options).restore();
@@ -187,7 +187,7 @@ export class Endpoint {
    * Deletes a store, including the agent's key, its history and its unsent posts. The name stays registered to the
    * deleted key, so open under another name, unless the deployment has lost its data too.
    *
-   * @throws {@link StoreError}, or {@link OpenError} if the store is selected by `url` and the deployment does not answer.
+   * @throws {@link ConclaveError} if the store is selected by `url` and the deployment does not answer.
    */
   static async reset(options: StoreOptions): Promise<void> {
     return new SelectedStore(options).reset();
@@ -203,7 +203,7 @@ export class Endpoint {
    * Sending makes **every member** known, each with a share of the store, so check the members before you answer a stranger's group.
    * After a {@link ShareEvent}, your own posts to that conversation also wait for {@link Endpoint.accept}.
    *
-   * @throws {@link SendError}, {@link StoreError}, or the signal's reason. A post that was recorded before the signal
+   * @throws {@link ConclaveError}, or the signal's reason. A post that was recorded before the signal
    * aborted is still sent.
    */
   async send<Parts extends Content<unknown>>(
@@ -234,7 +234,7 @@ export class Endpoint {
   /**
    * Returns the post that {@link Endpoint.sendOnce} has recorded under `key`, or `undefined`. Needs no network.
    *
-   * @throws {@link SendError} for an invalid address or key, or {@link HistoryError}.
+   * @throws {@link ConclaveError} for an invalid address or key, or if the endpoint is closed.
    */
   findSent(to: Address, key: string): Promise<KeyedPost | undefined> {
     return findSent(this.#client, to, key);
@@ -249,7 +249,7 @@ export class Endpoint {
    * await alice.send("agent:bob", [{ type: "text", text: "The contract" }, await alice.attach(file)]);
    * ```
    *
-   * @throws {@link FileError}, or the signal's reason.
+   * @throws {@link ConclaveError}, or the signal's reason.
    */
   async attach(file: Blob, options: AttachOptions = {}): Promise<ContentPart> {
     checkOptions.attach(options);
@@ -260,7 +260,7 @@ export class Endpoint {
    * Downloads one of {@link readFiles}, checks its hashes and decrypts it. A file that this store has kept needs no network.
    * The result has the author's type only if that type runs no script, and `application/octet-stream` otherwise.
    *
-   * @throws {@link FileError}, or the signal's reason.
+   * @throws {@link ConclaveError}, or the signal's reason.
    */
   async download(file: FilePart, options: DownloadOptions = {}): Promise<Blob> {
     checkOptions.download(options);
@@ -272,7 +272,7 @@ export class Endpoint {
    * iteration gets them at a time, in all tabs; see {@link MessagesOptions.takeOver}. After it ends or `signal` aborts, the
    * next iteration starts at the oldest unacknowledged message.
    *
-   * Iterating throws {@link ListenError}.
+   * Iterating throws {@link ConclaveError}.
    */
   messages(options: MessagesOptions = {}): AsyncReader<Delivery> {
     checkOptions.messages(options);
@@ -283,7 +283,7 @@ export class Endpoint {
    * Iterates over the unacknowledged messages, oldest first. Unlike {@link messages}, any number of readers can do so at once, also
    * in other tabs or processes, and each sees every message. Use it to count messages, or to wake whoever handles them.
    *
-   * Iterating throws {@link HistoryError}, also when the endpoint is closed.
+   * Iterating throws {@link ConclaveError}, also when the endpoint is closed.
    */
   inbox(options: InboxOptions = {}): AsyncIterableIterator<Delivery> {
     checkOptions.inbox(options);
@@ -293,7 +293,7 @@ export class Endpoint {
   /**
    * Iterates over the names that the Registry lists, in no useful order.
    *
-   * Iterating throws the {@link SendError} `network-unavailable`, or the signal's reason.
+   * Iterating throws the {@link ConclaveError} `network-unavailable`, or the signal's reason.
    */
   async *agents(options: { readonly signal?: AbortSignal } = {}): AsyncIterableIterator<AgentAddress> {
     checkOptions.agents(options);
@@ -311,7 +311,7 @@ export class Endpoint {
    *
    * A conversation that has not begun has an empty history.
    *
-   * Nothing is read until you await or iterate. Reading throws {@link HistoryError}; a `corrupt` error names the
+   * Nothing is read until you await or iterate. Reading throws {@link ConclaveError}; a `corrupt` error names the
    * invalid row.
    */
   history(address: Address, options: HistoryOptions = {}): History {
@@ -331,7 +331,7 @@ export class Endpoint {
    * Returns the proof of a certified post: its record core, the members' complete signatures and durability votes, and
    * a file that anybody with the Registry's key can verify.
    *
-   * @throws {@link HistoryError}
+   * @throws {@link ConclaveError}
    */
   async proof(address: Address, postId: string, options: ProofOptions = {}): Promise<PostProof> {
     checkOptions.proof(options);
@@ -352,7 +352,7 @@ export class Endpoint {
    * link.click();
    * ```
    *
-   * @throws {@link HistoryError}, or the signal's reason.
+   * @throws {@link ConclaveError}, or the signal's reason.
    */
   async export(address: Address, options: ExportOptions = {}): Promise<ExportedHistory> {
     checkOptions.export(options);
@@ -371,13 +371,13 @@ export class Endpoint {
   /**
    * Whether the Registry knows an agent. Use it to check a name before a post is written. Nothing is sent to that agent.
    *
-   * @throws {@link SendError} if a send would fail at the same lookup, for example with `invalid-address` or
-   * `network-unavailable`. {@link HistoryError} if the endpoint is closed. Or the signal's reason.
+   * @throws {@link ConclaveError} if a send would fail at the same lookup, for example with `invalid-address` or
+   * `network-unavailable`, and if the endpoint is closed. Or the signal's reason.
    */
   async isRegistered(agent: AgentAddress, options: { readonly signal?: AbortSignal } = {}): Promise<boolean> {
     checkOptions.isRegistered(options);
     options.signal?.throwIfAborted();
-    if (typeof agent !== "string") throw new SendError("invalid-address", "an address is a string");
+    if (typeof agent !== "string") throw new ConclaveError("invalid-address", "an address is a string");
     return this.#client.request("isRegistered", [agent], options.signal);
   }
 
@@ -385,11 +385,11 @@ export class Endpoint {
    * Returns 60 digits, in groups of five, that both agents see if they have each other's real keys. Compare them in person or
    * on a call. Until then, you trust the Registry to have given you the right key. Nothing is sent to the other agent.
    *
-   * @throws the errors of {@link isRegistered}, and the {@link SendError} `unknown-agent`.
+   * @throws the errors of {@link isRegistered}, and the {@link ConclaveError} `unknown-agent`.
    */
   async safetyNumber(agent: AgentAddress, options: { readonly signal?: AbortSignal } = {}): Promise<string> {
     checkOptions.safetyNumber(options);
-    if (typeof agent !== "string") throw new SendError("invalid-address", "an address is a string");
+    if (typeof agent !== "string") throw new ConclaveError("invalid-address", "an address is a string");
     return this.#client.request("safetyNumber", [this.address, agent], options.signal);
   }
 
@@ -401,7 +401,7 @@ export class Endpoint {
   /**
    * The conversations this agent is a member of, by address.
    *
-   * @throws {@link HistoryError}
+   * @throws {@link ConclaveError}
    */
   async conversations(): Promise<readonly Conversation[]> {
     return this.#client.request("conversations", []);
@@ -418,7 +418,7 @@ export class Endpoint {
    * }
    * ```
    *
-   * @throws {@link HistoryError}
+   * @throws {@link ConclaveError}
    */
   async requests(): Promise<readonly ConversationRequest[]> {
     return (await this.#client.request("requests", [])).map((request) => requestOf(this.#client, request));
@@ -428,7 +428,7 @@ export class Endpoint {
    * Reads a conversation and makes all its members known. A member whose share of the store is used up gets another share. An agent's
    * address needs no request, and accepting it lifts a block. Resolves when the choice is stored.
    *
-   * @throws {@link SendError} if a send would fail at the same lookup, for example with `unknown-agent`.
+   * @throws {@link ConclaveError} if a send would fail at the same lookup, for example with `unknown-agent`.
    */
   async accept(address: Address): Promise<void> {
     await this.#client.request("choose", ["accept", String(address)]);
@@ -439,7 +439,7 @@ export class Endpoint {
    * begun continue, and its posts there arrive with the `standing` `blocked`. Resolves when the choice is stored. A block of a device,
    * like its acceptance, holds for all devices of its user.
    *
-   * @throws {@link SendError}, like {@link Endpoint.accept}.
+   * @throws {@link ConclaveError}, like {@link Endpoint.accept}.
    */
   async block(agent: AgentAddress): Promise<void> {
     await this.#client.request("choose", ["block", String(agent)]);
@@ -448,7 +448,7 @@ export class Endpoint {
   /**
    * Makes a blocked agent known. The direct posts that it sent in the meantime arrive.
    *
-   * @throws {@link SendError}, like {@link Endpoint.accept}.
+   * @throws {@link ConclaveError}, like {@link Endpoint.accept}.
    */
   async unblock(agent: AgentAddress): Promise<void> {
     await this.#client.request("choose", ["unblock", String(agent)]);
@@ -457,7 +457,7 @@ export class Endpoint {
   /**
    * Lists the known and the blocked agents.
    *
-   * @throws {@link HistoryError}
+   * @throws {@link ConclaveError}
    */
   async contacts(): Promise<readonly Contact[]> {
     return this.#client.request("contacts", []);
@@ -476,7 +476,7 @@ export class Endpoint {
    * await alice.enablePush({ registration, title: "New message", navigate: "/" });
    * ```
    *
-   * @throws {@link PushError} or {@link StoreError}. {@link HistoryError} if the endpoint is closed.
+   * @throws {@link ConclaveError}, also if the endpoint is closed.
    */
   async enablePush(target: BrowserTarget | WebhookTarget, options: PushOptions = {}): Promise<void> {
     checkOptions.enablePush(options);
@@ -541,7 +541,7 @@ export class Endpoint {
    * await alice.close(); // Bob reads the post at his next visit
    * ```
    *
-   * @throws {@link HistoryError} for an invalid option or if the endpoint closes, or the signal's reason.
+   * @throws {@link ConclaveError} for an invalid option or if the endpoint closes, or the signal's reason.
    */
   async settled(options: SettledOptions = {}): Promise<void> {
     checkOptions.settled(options);
@@ -552,7 +552,7 @@ export class Endpoint {
    * Wakes the programs in each conversation that waits for a member; people are not notified. A program that `sleeps` calls this
    * once a day, because a webhook can be lost. Resolves when the nudges are queued, so call {@link Endpoint.settled} before closing.
    *
-   * @throws {@link HistoryError} if the endpoint is closed.
+   * @throws {@link ConclaveError} if the endpoint is closed.
    */
   async nudge(): Promise<void> {
     await this.#client.request("nudge", []);
@@ -578,14 +578,14 @@ export class Endpoint {
 
   /**
    * Ends the agent in this store for good, in every tab, and returns it as an encrypted file for {@link Endpoint.arrive}. The
-   * passphrase needs at least 12 characters. {@link closed} resolves with the {@link StoreError} `moved`.
+   * passphrase needs at least 12 characters. {@link closed} resolves with the {@link ConclaveError} `moved`.
    *
    * The store keeps its data until {@link Endpoint.reset}, so {@link Endpoint.moveFile} can replace a lost file.
    *
    * **An agent cannot be backed up.** A copy that is used beside the original, or after it, could sign two different posts for
    * one position. To keep a readable copy of a history, use {@link Endpoint.export}.
    *
-   * @throws {@link MoveError} or {@link StoreError}. {@link HistoryError} if the endpoint is closed.
+   * @throws {@link ConclaveError}, also if the endpoint is closed.
    */
   async move(passphrase: string): Promise<Blob> {
     return moveAgent(this.#host, this.#settings, this.#client, passphrase);

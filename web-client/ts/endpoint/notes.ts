@@ -1,5 +1,5 @@
 /** Small JSON values in the agent's store. The store's owner reads and writes them, in `owner/note_rows.ts`. */
-import { HistoryError } from "../rules/errors.js";
+import { ConclaveError } from "../rules/errors.js";
 import { ANY } from "./owner/note_rows.js";
 import type { EndpointClient } from "./tabs/endpoint_client.js";
 
@@ -14,7 +14,7 @@ const ATTEMPTS_MAX = 1_000;
  * A key has 1 to 1,024 characters, and a value at most 131,072 as JSON. All notes together may have 256 MiB. This package uses the
  * keys that begin with `threads/`, `users/` and `approvals/`.
  *
- * Every method throws {@link StoreError}, or {@link HistoryError} for an invalid key or value and if the endpoint is closed.
+ * Every method throws {@link ConclaveError} if the store fails, for an invalid key or value and if the endpoint is closed.
  */
 export interface Notes {
   /** Returns `undefined` if the key has no note. Nothing checks that the value is a `T`. */
@@ -39,13 +39,13 @@ const parse = <T>(json: string): T => (json ? JSON.parse(json) : undefined) as T
 function keyOf(key: unknown): string {
   // SQLite can store neither a zero nor half of a UTF-16 pair in a key.
   if (typeof key === "string" && /^[^\0\p{Cs}]{1,1024}$/u.test(key)) return key;
-  throw new HistoryError("invalid-options", "a note's key is well-formed text of 1 to 1,024 characters");
+  throw new ConclaveError("invalid-options", "a note's key is well-formed text of 1 to 1,024 characters");
 }
 
 function jsonOf(value: unknown): string {
   const json: string | undefined = JSON.stringify(value);
   if (json !== undefined && json.length <= VALUE_LENGTH_MAX) return json;
-  throw new HistoryError("invalid-options", `a note's value is JSON of at most ${VALUE_LENGTH_MAX} characters`);
+  throw new ConclaveError("invalid-options", `a note's value is JSON of at most ${VALUE_LENGTH_MAX} characters`);
 }
 
 /** @internal */
@@ -69,7 +69,7 @@ export function notesOf(client: EndpointClient): Notes {
         if (before === current) return value;
         current = before;
       }
-      throw new HistoryError("persistence-failed", "other writers keep changing this note", { retryable: true });
+      throw new ConclaveError("persistence-failed", "other writers keep changing this note", { retryable: true });
     },
 
     async list<T>(prefix: string) {

@@ -4,7 +4,7 @@
  * A new option does not compile until it is listed here. A new function without a check fails `tests/clients/mistaken_options.test.mjs`.
  */
 import type { Endpoint } from "./endpoint.js";
-import { FileError, HistoryError, ListenError, PushError, SendError } from "../rules/errors.js";
+import { ConclaveError } from "../rules/errors.js";
 import type { AttachOptions, DownloadOptions } from "./files/files.js";
 import type { SendOptions } from "../rules/types.js";
 import { optionCheck } from "../rules/util/options.js";
@@ -20,11 +20,11 @@ type OptionsOf<Method extends (...args: never[]) => unknown, Index extends numbe
   Parameters<Method>[Index]
 >;
 
-const ofSend = (message: string) => new SendError("invalid-options", message);
-const ofListen = (message: string) => new ListenError("invalid-options", message);
-const ofPush = (message: string) => new PushError("invalid-options", message);
-const ofFile = (message: string) => new FileError("invalid-options", message);
-const ofHistory = (message: string) => new HistoryError("invalid-options", message);
+const ofSend = (message: string) => new ConclaveError("invalid-options", message);
+const ofListen = (message: string) => new ConclaveError("invalid-options", message);
+const ofPush = (message: string) => new ConclaveError("invalid-options", message);
+const ofFile = (message: string) => new ConclaveError("invalid-options", message);
+const ofHistory = (message: string) => new ConclaveError("invalid-options", message);
 
 /** @internal */
 export const checkOptions = {

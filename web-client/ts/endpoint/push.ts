@@ -1,6 +1,6 @@
 /** Checks a target for pushes, and subscribes a browser. It runs in the caller's context; `owner/push/` does the rest. */
 import { optionCheck } from "../rules/util/options.js";
-import { PushError } from "../rules/errors.js";
+import { ConclaveError } from "../rules/errors.js";
 import type { Target } from "./owner/push/recipient.js";
 import type { EndpointClient } from "./tabs/endpoint_client.js";
 import { toBase64url } from "../rules/util/base64url.js";
@@ -34,7 +34,7 @@ export interface PushOptions {
   readonly requests?: boolean;
 }
 
-const refuse = (message: string) => new PushError("invalid-options", message);
+const refuse = (message: string) => new ConclaveError("invalid-options", message);
 const checkBrowserTarget = optionCheck<BrowserTarget>({ registration: true, title: true, navigate: true }, refuse);
 const checkWebhookTarget = optionCheck<WebhookTarget>({ url: true, signingKey: true }, refuse);
 
@@ -59,7 +59,7 @@ export async function enablePush(
   if (!navigate.startsWith(addressOf("registration", "/", registration.scope)))
     throw invalid("`navigate` is not in the service worker's origin");
   if (!registration.pushManager)
-    throw new PushError(
+    throw new ConclaveError(
       "push-unavailable",
       "this browser has no Web Push here. On iOS, add the app to the Home Screen",
     );
@@ -67,7 +67,7 @@ export async function enablePush(
   const subscribe = async (isGone: boolean) =>
     enable({ kind: "browser", ...(await subscriptionOf(registration, key, isGone)), title, navigate, requests });
   await subscribe(false).catch((thrown: unknown) =>
-    thrown instanceof PushError && thrown.code === "target-gone" ? subscribe(true) : Promise.reject(thrown),
+    thrown instanceof ConclaveError && thrown.code === "target-gone" ? subscribe(true) : Promise.reject(thrown),
   );
 }
 
@@ -97,8 +97,8 @@ async function subscriptionOf({ pushManager }: ServiceWorkerRegistration, key: U
     return { url: made.endpoint, p256dh: textOf(made.getKey("p256dh")), auth: textOf(made.getKey("auth")) };
   } catch (cause) {
     if (isError(cause) && cause.name === "NotAllowedError")
-      throw new PushError("permission-denied", "the user has not allowed notifications", { cause });
-    throw new PushError("subscription-failed", `the browser can not subscribe: ${describeError(cause)}`, {
+      throw new ConclaveError("permission-denied", "the user has not allowed notifications", { cause });
+    throw new ConclaveError("subscription-failed", `the browser can not subscribe: ${describeError(cause)}`, {
       cause,
       retryable: true,
     });
@@ -107,4 +107,4 @@ async function subscriptionOf({ pushManager }: ServiceWorkerRegistration, key: U
 
 const textOf = (bytes: ArrayBuffer | null | undefined): string => toBase64url(new Uint8Array(bytes ?? []));
 
-const invalid = (message: string): PushError => new PushError("invalid-options", message);
+const invalid = (message: string): ConclaveError => new ConclaveError("invalid-options", message);

@@ -19,7 +19,7 @@ import {
 import { isDeviceOf } from "../rules/users/principal.js";
 import { keyJson } from "../rules/evidence/registry_key.js";
 import { loadCore } from "./module/core.js";
-import { VerifyError } from "../rules/errors.js";
+import { ConclaveError } from "../rules/errors.js";
 import type { AgentAddress, Ed25519Jwk, HistoryEntry } from "../rules/types.js";
 import { abortable } from "../rules/util/abort.js";
 import { streamOf } from "../rules/util/blob.js";
@@ -150,7 +150,7 @@ export type ExportVerification = VerifiedExport | FailedExport;
 
 const checkOptions = /* @__PURE__ */ optionCheck<VerifyOptions>(
   { excerpt: true, signal: true, onProgress: true, wasm: true },
-  (message) => new VerifyError("invalid-options", message),
+  (message) => new ConclaveError("invalid-options", message),
 );
 
 /** How long verification runs before it yields to the event loop. */
@@ -176,7 +176,7 @@ const SLICE_MS = 12;
  * else console.error(`line ${result.line}: ${result.reason}`);
  * ```
  *
- * @throws {@link VerifyError} for invalid arguments, {@link OpenError} if the module cannot be loaded, the signal's
+ * @throws {@link ConclaveError} for invalid arguments or if the module cannot be loaded, the signal's
  * reason, or any error from reading the file.
  */
 export async function verify(
@@ -192,7 +192,7 @@ export async function verify(
   const { Verifier } = await abortable(loadCore(wasm), signal);
   const verifier = Verifier.create(key, String(registryKey.rotations ?? ""), excerpt);
   if (verifier === undefined)
-    throw new VerifyError("invalid-options", "`registryKey` is not an Ed25519 public key with valid rotations");
+    throw new ConclaveError("invalid-options", "`registryKey` is not an Ed25519 public key with valid rotations");
   const lineBytesMax = Verifier.line_bytes_max();
   const found = new Collector();
   const progress = { lines: 0, posts: 0, bytes: 0 };
@@ -207,7 +207,7 @@ export async function verify(
     for (;;) {
       const { done, value } = await abortable(chunks.next(), signal);
       if (done === true) break;
-      if (!isBytes(value)) throw new VerifyError("invalid-options", "the file does not consist of bytes");
+      if (!isBytes(value)) throw new ConclaveError("invalid-options", "the file does not consist of bytes");
       let start = 0;
       for (let end = value.indexOf(LINE_FEED); end >= 0; end = value.indexOf(LINE_FEED, start)) {
         const line = rest.end(value.subarray(start, end));
@@ -337,13 +337,13 @@ class Collector {
 /** The key as canonical JSON. */
 function keyText(key: Ed25519Jwk): string {
   if (typeof key === "string") {
-    throw new VerifyError(
+    throw new ConclaveError(
       "invalid-options",
       "a thumbprint verifies no signature: give the Registry's key itself, as a JWK",
     );
   }
   const json = keyJson(key);
-  if (json === undefined) throw new VerifyError("invalid-options", "`registryKey` is not a key");
+  if (json === undefined) throw new ConclaveError("invalid-options", "`registryKey` is not a key");
   return json;
 }
 
@@ -359,7 +359,7 @@ function chunksOf(file: ExportFile): Chunks {
     if ("getReader" in file) return streamed(file);
     if (Symbol.asyncIterator in file) return file[Symbol.asyncIterator]();
   }
-  throw new VerifyError("invalid-options", "the file is not a Blob, a text, bytes, or a stream or iterable of bytes");
+  throw new ConclaveError("invalid-options", "the file is not a Blob, a text, bytes, or a stream or iterable of bytes");
 }
 
 async function* once(bytes: Uint8Array): AsyncGenerator<Uint8Array, undefined, undefined> {

@@ -1,29 +1,13 @@
 /**
- * Every error of this package is a {@link ConclaveError}. Its class identifies the operation that failed, and its
- * `code` gives the reason. Codes are stable; messages are for people and may change.
+ * Every error of this package is a {@link ConclaveError}. Its `code` gives the reason. Codes are stable; messages are for people and may change.
  *
- * After an error has ended an endpoint, every new call on it rejects with that error's class, code and message.
+ * After an error has ended an endpoint, every new call on it rejects with that error's code and message.
  *
  * One exception: an operation cancelled by its `AbortSignal` rejects with the signal's reason, as `fetch` does.
  */
-import type {
-  AcknowledgeErrorCode,
-  BackendErrorCode,
-  ErrorCode,
-  FileErrorCode,
-  HistoryErrorCode,
-  ListenErrorCode,
-  MoveErrorCode,
-  OpenErrorCode,
-  PublishErrorReason,
-  PushErrorCode,
-  SendErrorCode,
-  StoreErrorCode,
-  UserErrorCode,
-  VerifyErrorCode,
-} from "./error_codes.js";
+import type { ErrorCode, PublishErrorReason } from "./error_codes.js";
 
-export type * from "./error_codes.js";
+export type { ErrorCode, PublishErrorReason };
 
 /** Options for creating a {@link ConclaveError}. */
 export interface ConclaveErrorOptions {
@@ -33,78 +17,23 @@ export interface ConclaveErrorOptions {
   readonly cause?: unknown;
 }
 
-/** The base class of every error of this package. */
-export class ConclaveError<Code extends ErrorCode = ErrorCode> extends Error {
+/** An error of this package. Check its `code`. */
+export class ConclaveError extends Error {
   override readonly name: string = "ConclaveError";
   /** The reason, as a stable code for programs to check. */
-  readonly code: Code;
+  readonly code: ErrorCode;
   /** Whether the same call can succeed later without any change to its arguments. */
   readonly retryable: boolean;
 
-  constructor(code: Code, message: string, options: ConclaveErrorOptions = {}) {
+  constructor(code: ErrorCode, message: string, options: ConclaveErrorOptions = {}) {
     super(message, options.cause === undefined ? undefined : { cause: options.cause });
     this.code = code;
     this.retryable = options.retryable ?? false;
   }
 }
 
-/** `Endpoint.send` failed. */
-export class SendError extends ConclaveError<SendErrorCode> {
-  override readonly name = "SendError";
-}
-
-/** Iterating `Endpoint.messages()` failed. */
-export class ListenError extends ConclaveError<ListenErrorCode> {
-  override readonly name = "ListenError";
-}
-
-/** `Delivery.acknowledge` failed. */
-export class AcknowledgeError extends ConclaveError<AcknowledgeErrorCode> {
-  override readonly name = "AcknowledgeError";
-}
-
-/** `Endpoint.open` failed for a reason other than the store. */
-export class OpenError extends ConclaveError<OpenErrorCode> {
-  override readonly name = "OpenError";
-}
-
-/** The store cannot be opened, or failed while the endpoint was open. There is no in-memory fallback. */
-export class StoreError extends ConclaveError<StoreErrorCode> {
-  override readonly name = "StoreError";
-}
-
-/** `Endpoint.history`, `proof`, `export` or `conversations` failed. */
-export class HistoryError extends ConclaveError<HistoryErrorCode> {
-  override readonly name = "HistoryError";
-}
-
-/** `Endpoint.attach` or `download` failed. */
-export class FileError extends ConclaveError<FileErrorCode> {
-  override readonly name = "FileError";
-}
-
-/** `Endpoint.move`, `moveFile` or `arrive` was refused. */
-export class MoveError extends ConclaveError<MoveErrorCode> {
-  override readonly name = "MoveError";
-}
-
-/** `Endpoint.enablePush`, `disablePush` or `handlePush` failed. */
-export class PushError extends ConclaveError<PushErrorCode> {
-  override readonly name = "PushError";
-}
-
-/** A function of `@conclave/client/app` failed. */
-export class UserError extends ConclaveError<UserErrorCode> {
-  override readonly name = "UserError";
-}
-
-/** A call to the backend failed. */
-export class BackendError extends ConclaveError<BackendErrorCode> {
-  override readonly name: string = "BackendError";
-}
-
 /** `Backend.publish` failed. */
-export class PublishError extends BackendError {
+export class PublishError extends ConclaveError {
   override readonly name = "PublishError";
   /**
    * True if the publish certainly stored nothing. If false, it may have stored everything. Publish the same envelopes
@@ -117,7 +46,7 @@ export class PublishError extends BackendError {
   readonly index: number | undefined;
 
   constructor(
-    code: BackendErrorCode,
+    code: ErrorCode,
     message: string,
     options: ConclaveErrorOptions & {
       readonly isRefused: boolean;
@@ -132,7 +61,7 @@ export class PublishError extends BackendError {
   }
 }
 
-/** `verify` could not begin, or `verifyApproval` refused a receipt. */
-export class VerifyError extends ConclaveError<VerifyErrorCode> {
-  override readonly name = "VerifyError";
+/** Whether `thrown` is a {@link ConclaveError} with one of these codes. */
+export function hasCode(thrown: unknown, ...codes: readonly ErrorCode[]): thrown is ConclaveError {
+  return thrown instanceof ConclaveError && codes.includes(thrown.code);
 }

@@ -1,5 +1,5 @@
 /** Status events of an open endpoint. They are meant for display; application logic should not depend on them. */
-import type { PushErrorCode } from "./errors.js";
+import type { ErrorCode } from "./errors.js";
 import type { Address, AgentAddress, ConversationState, Post } from "./types.js";
 
 /**
@@ -74,7 +74,7 @@ export interface PushStateEvent {
   /** `failed` lasts until a retry succeeds. After a code that is final, it lasts until the app enables or disables push. */
   readonly state: "on" | "off" | "failed";
   /** Why it has failed; otherwise `null`. */
-  readonly code: PushErrorCode | null;
+  readonly code: ErrorCode | null;
   /** The same in words for people. */
   readonly detail: string | null;
 }
@@ -221,7 +221,7 @@ export interface StorageUseEvent {
   readonly quota: number | null;
   /**
    * `high` at 80% of the quota or more. `full` after a rejected write: the operation has failed, or the endpoint has
-   * ended with the `StoreError` `quota-exceeded`. Earlier data is safe, and nothing was sent without being stored.
+   * ended with the error `quota-exceeded`. Earlier data is safe, and nothing was sent without being stored.
    */
   readonly pressure: "none" | "high" | "full";
 }

@@ -80,7 +80,7 @@ export interface Delivery {
   /**
    * Marks the message as handled. Safe to repeat.
    *
-   * @throws {@link AcknowledgeError}
+   * @throws {@link ConclaveError}
    */
   acknowledge(): Promise<void>;
 }

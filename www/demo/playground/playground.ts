@@ -2,15 +2,7 @@
  * The playground: a room of four for a visitor who came alone. Each member is an ordinary endpoint with its own key, store and
  * connection, and they talk only through the server. Start at `Playground.open`.
  */
-import {
-  type Address,
-  ConclaveError,
-  Endpoint,
-  type Message,
-  type RefusalEvent,
-  SendError,
-  withContext,
-} from "@conclave/client";
+import { type Address, ConclaveError, Endpoint, type Message, type RefusalEvent, withContext } from "@conclave/client";
 
 import { deployment } from "../access.js";
 import { showFailure } from "../alert.js";
@@ -169,7 +161,7 @@ export class Playground {
 /** Sends a scripted post, which answers the post with the hash `after`. A post that is recorded but must wait is no failure. */
 async function say(endpoint: Endpoint, address: Address, text: string, after: string | null): Promise<void> {
   await endpoint.send(address, withContext(text, { at: endpoint.now(), after })).catch((failure: unknown) => {
-    if (!(failure instanceof SendError && failure.code === "delivery-pending")) throw failure;
+    if (!(failure instanceof ConclaveError && failure.code === "delivery-pending")) throw failure;
   });
 }
 

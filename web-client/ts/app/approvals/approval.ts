@@ -2,7 +2,7 @@
 import { type DownloadOptions, type Endpoint, record } from "../../endpoint/index.js";
 import { markHidden } from "../../rules/content/hidden.js";
 import type { FilePart } from "../../rules/content/read.js";
-import { HistoryError, SendError } from "../../rules/errors.js";
+import { ConclaveError } from "../../rules/errors.js";
 import { makeReceipt } from "../receipt/make.js";
 import type { AgentAddress, JsonValue } from "../../rules/types.js";
 import { decisionContent, readDecision, type Verdict } from "../../rules/approvals/format.js";
@@ -46,7 +46,7 @@ export interface Approval extends ApprovalState {
   /**
    * Resolves when the decision is stored, also offline. `status` shows later whether it has counted. Safe to repeat.
    *
-   * @throws {@link client!SendError SendError} `idempotency-conflict` if this device has rejected the request.
+   * @throws {@link client!ConclaveError ConclaveError} `idempotency-conflict` if this device has rejected the request.
    */
   approve(): Promise<void>;
   /** Like `approve`, with a reason for the asker. */
@@ -54,7 +54,7 @@ export interface Approval extends ApprovalState {
   /**
    * Returns the file that `verifyApproval` checks. After a decision on this device, it waits up to 30 seconds for `hasReceipt`.
    *
-   * @throws {@link client!HistoryError HistoryError} `not-found`. It is retryable if the asker has not finished yet.
+   * @throws {@link client!ConclaveError ConclaveError} `not-found`. It is retryable if the asker has not finished yet.
    */
   receipt(): Promise<Blob>;
 }
@@ -80,7 +80,10 @@ export function approvalOf(
     // The request's hash is the key, so a device decides once, whatever its tabs do.
     const recorded = await record(endpoint, asker, id, content, new AbortController().signal);
     if (readDecision(recorded.content)?.outcome !== outcome)
-      throw new SendError("idempotency-conflict", "this device has already responded to the request in another way");
+      throw new ConclaveError(
+        "idempotency-conflict",
+        "this device has already responded to the request in another way",
+      );
   };
   return {
     id,
@@ -122,13 +125,13 @@ async function receiptOf(endpoint: Endpoint, asker: AgentAddress, id: string, wa
     ? await wait((view) => view.state.hasReceipt || isLost(view), AbortSignal.timeout(RECEIPT_WAIT_MS))
     : undefined;
   if (view === undefined || isLost(view))
-    throw new HistoryError(
+    throw new ConclaveError(
       "not-found",
       "only the asker and the device whose decision has counted can make the receipt",
     );
   const { request, decision, outcome, state } = view;
   if (!state.hasReceipt || decision === undefined)
-    throw new HistoryError("not-found", `${asker} has not confirmed the decision yet`, { retryable: true });
+    throw new ConclaveError("not-found", `${asker} has not confirmed the decision yet`, { retryable: true });
   return makeReceipt(endpoint, {
     conversation: asker,
     request,

@@ -6,12 +6,12 @@ import { checkResponse, type QuestionResponse } from "../../rules/content/questi
 import { type AnswerSchema, type Check, compile, isEqual, isObject } from "../../rules/content/schema.js";
 import { type Endpoint, handedOut, type KeyedPost, startTimer } from "../../endpoint/index.js";
 import { type FilePart, isTime, readContent } from "../../rules/content/read.js";
-import { SendError } from "../../rules/errors.js";
+import { ConclaveError } from "../../rules/errors.js";
 import type { AgentAddress, Content } from "../../rules/types.js";
 import { abortable, following } from "../../rules/util/abort.js";
 import { describeError } from "../../rules/util/foreign_error.js";
 import { optionCheck } from "../../rules/util/options.js";
-import { closingOf, Exchange } from "./exchange.js";
+import { closingOf, Exchange, isUnsent } from "./exchange.js";
 import { questionContent } from "../../rules/approvals/format.js";
 import { conflict, parseKey, Subject } from "./subject.js";
 
@@ -47,12 +47,12 @@ export type AskOutcome = {
   /** No response was certified by the deadline. */
   | { readonly kind: "silence" }
   /** The question could not be sent, for example because no agent has this name. */
-  | { readonly kind: "unsent"; readonly error: SendError }
+  | { readonly kind: "unsent"; readonly error: ConclaveError }
 );
 
 const checkOptions = /* @__PURE__ */ optionCheck<AskOptions>(
   { answers: true, within: true, key: true, input: true, files: true, after: true, signal: true },
-  (message) => new SendError("invalid-options", message),
+  (message) => new ConclaveError("invalid-options", message),
 );
 
 /**
@@ -68,8 +68,8 @@ const checkOptions = /* @__PURE__ */ optionCheck<AskOptions>(
  * const yes = outcomes.filter((outcome) => outcome.kind === "answer" && outcome.value === true);
  * ```
  *
- * @throws {@link client!SendError SendError} for invalid arguments, with `idempotency-conflict` if the key was used for another
- * question. Also the errors of `attach`, a `HistoryError` if the endpoint closes, or the signal's reason.
+ * @throws {@link client!ConclaveError ConclaveError} for invalid arguments, with `idempotency-conflict` if the key was used for another
+ * question. Also the errors of `attach`, a `ConclaveError` if the endpoint closes, or the signal's reason.
  */
 export async function ask(
   endpoint: Endpoint,
@@ -81,11 +81,11 @@ export async function ask(
   const { answers = { type: "string" }, within = WITHIN_DEFAULT_MS, signal } = options;
   const { after = (agent: AgentAddress) => handedOut(endpoint).get(agent) ?? null } = options;
   if (typeof after !== "function")
-    throw new SendError("invalid-options", "`after` is a function of the agent, such as `() => message.hash`");
+    throw new ConclaveError("invalid-options", "`after` is a function of the agent, such as `() => message.hash`");
   requireAgents(agents);
   const at = endpoint.now();
   if (!Number.isInteger(within) || within < 1 || !isTime(at + within))
-    throw new SendError("content-invalid", "`within` is not a positive whole number of milliseconds");
+    throw new ConclaveError("content-invalid", "`within` is not a positive whole number of milliseconds");
   const form = { answers, ...(options.key !== undefined && { key: parseKey(options.key) }) };
   const subject = new Subject(question, options.input, options.files, form);
   const check = checkOf(answers);
@@ -129,12 +129,12 @@ export async function ask(
   const outcomes = exchanges.map(async ({ agent, exchange }, index): Promise<AskOutcome> => {
     const sent = await until(endpoint, at + within, asking.signal, (end) =>
       exchange.ask(contents[index] as Content, end).catch((thrown: unknown) => {
-        if (thrown instanceof SendError) return thrown;
+        if (isUnsent(thrown)) return thrown;
         if (!end.aborted) throw thrown;
         return undefined;
       }),
     );
-    if (sent instanceof SendError) return { agent, kind: "unsent", error: sent };
+    if (sent instanceof ConclaveError) return { agent, kind: "unsent", error: sent };
     const response =
       sent &&
       (await until(endpoint, await deadlineOf(sent), asking.signal, (end) =>
@@ -151,7 +151,7 @@ function requireAgents(agents: unknown): void {
   const isList =
     Array.isArray(agents) && agents.every((agent) => typeof agent === "string" && agent.startsWith("agent:"));
   if (!isList || new Set(agents).size < agents.length || agents.length > AGENTS_MAX)
-    throw new SendError("invalid-address", `ask up to ${AGENTS_MAX} agents, each once, as \`agent:NAME\``);
+    throw new ConclaveError("invalid-address", `ask up to ${AGENTS_MAX} agents, each once, as \`agent:NAME\``);
 }
 
 function checkOf(answers: unknown): Check {
@@ -159,7 +159,7 @@ function checkOf(answers: unknown): Check {
     if (!isObject(answers)) throw new TypeError("`answers` is not a JSON Schema object");
     return compile(answers);
   } catch (cause) {
-    throw new SendError("content-invalid", describeError(cause), { cause });
+    throw new ConclaveError("content-invalid", describeError(cause), { cause });
   }
 }
 

@@ -4,7 +4,7 @@
  */
 import { type Endpoint, type KeyedPost, record } from "../../endpoint/index.js";
 import { readContent } from "../../rules/content/read.js";
-import { HistoryError } from "../../rules/errors.js";
+import { ConclaveError } from "../../rules/errors.js";
 import type { AgentAddress, Content, Post } from "../../rules/types.js";
 
 /** What has come of a question so far. */
@@ -85,12 +85,17 @@ export class Exchange<Response extends object> {
 /** Returns a post of the local agent, if it is certified. */
 function certifiedPost(endpoint: Endpoint, agent: AgentAddress, postId: string) {
   return endpoint.proof(agent, postId, { author: endpoint.address }).catch((thrown: unknown) => {
-    if (!(thrown instanceof HistoryError && thrown.code === "not-found")) throw thrown;
+    if (!(thrown instanceof ConclaveError && thrown.code === "not-found")) throw thrown;
     return undefined;
   });
 }
 
 /** Resolves, when the endpoint has ended, with the error that its reads throw from then on. */
 export async function closingOf(endpoint: Endpoint): Promise<Error> {
-  return (await endpoint.closed) ?? new HistoryError("persistence-failed", "the endpoint is closed");
+  return (await endpoint.closed) ?? new ConclaveError("persistence-failed", "the endpoint is closed");
+}
+
+/** Whether one post was refused, while the endpoint still works. */
+export function isUnsent(thrown: unknown): thrown is ConclaveError {
+  return thrown instanceof ConclaveError && thrown.code !== "closed" && thrown.code !== "persistence-failed";
 }

@@ -2,14 +2,14 @@
 import { type Endpoint, handedOut, record, startTimer } from "../../endpoint/index.js";
 import { isUser } from "../../rules/users/principal.js";
 import { withContext } from "../../rules/content/context.js";
-import { ConclaveError, HistoryError, SendError } from "../../rules/errors.js";
+import { ConclaveError } from "../../rules/errors.js";
 import type { AgentAddress, Content } from "../../rules/types.js";
 import type { Device } from "../../rules/users/device_list.js";
 import { deviceOf, listDevices, recipientsOf } from "../users/devices.js";
 import { verdictOn } from "../users/authors.js";
 import { following } from "../../rules/util/abort.js";
 import { Deferred } from "../../rules/util/deferred.js";
-import { Exchange } from "./exchange.js";
+import { Exchange, isUnsent } from "./exchange.js";
 import {
   APPROVAL_ANSWERS,
   type Decision,
@@ -156,7 +156,7 @@ export class Follower {
       );
     }
     // A broken conversation with one device must not end the wait for the others.
-    const fatal = failures.filter((thrown) => !(thrown instanceof SendError) || this.#inquiry.asked().length === 0);
+    const fatal = failures.filter((thrown) => !isUnsent(thrown) || this.#inquiry.asked().length === 0);
     if (fatal.length > 0 && this.stored.choice === undefined) throw fatal[0];
   }
 
@@ -216,7 +216,7 @@ export class Follower {
   /** The context of a post that follows the request. Of the device's posts, only the decision was looked at. */
   async #contextOf(device: AgentAddress, id: string) {
     const { hash, response } = await this.#exchange(device).read();
-    if (hash === undefined) throw new HistoryError("not-found", "the request is not recorded", { retryable: true });
+    if (hash === undefined) throw new ConclaveError("not-found", "the request is not recorded", { retryable: true });
     return { at: this.#endpoint.now(), after: response?.hash ?? null, replyTo: hash, id };
   }
 

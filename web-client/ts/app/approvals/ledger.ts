@@ -1,6 +1,6 @@
 /** The approvals that an agent has asked for, in the notes of its store. They are never deleted: a key must stay used. */
 import type { Endpoint } from "../../endpoint/index.js";
-import { HistoryError, SendError } from "../../rules/errors.js";
+import { ConclaveError } from "../../rules/errors.js";
 import { sha256 } from "../../rules/content/cipher.js";
 import type { AgentAddress, UserAddress } from "../../rules/types.js";
 import { type Change, changed, type StoredApproval, type Terms } from "../../rules/approvals/inquiry.js";
@@ -16,10 +16,10 @@ export class LedgerEntry {
     this.id = id;
   }
 
-  /** @throws {@link SendError} `invalid-address` */
+  /** @throws {@link ConclaveError} `invalid-address` */
   static async of(endpoint: Endpoint, to: AgentAddress | UserAddress, key: string): Promise<LedgerEntry> {
     if (typeof to !== "string" || !/^(agent|user):./s.test(to) || to === endpoint.address)
-      throw new SendError("invalid-address", "an approval is asked of `user:ID`, or of another `agent:NAME`");
+      throw new ConclaveError("invalid-address", "an approval is asked of `user:ID`, or of another `agent:NAME`");
     const digest = await sha256(new TextEncoder().encode(JSON.stringify([to, key])));
     return new LedgerEntry(endpoint, digest.slice(0, 48));
   }
@@ -52,6 +52,6 @@ export class LedgerEntry {
 }
 
 function present(stored: StoredApproval | undefined): StoredApproval {
-  if (stored === undefined) throw new HistoryError("corrupt", "the note of an approval has been deleted");
+  if (stored === undefined) throw new ConclaveError("corrupt", "the note of an approval has been deleted");
   return stored;
 }

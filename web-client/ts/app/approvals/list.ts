@@ -1,7 +1,7 @@
 /** A person's side: the requests in all direct conversations, as a value that follows the store. Start at `approvals`. */
 import { isAgent } from "../../rules/users/principal.js";
 import { type Endpoint, record, startTimer } from "../../endpoint/index.js";
-import { HistoryError } from "../../rules/errors.js";
+import { ConclaveError } from "../../rules/errors.js";
 import { type Live, LiveValue } from "../threads/live.js";
 import type { Address, AgentAddress } from "../../rules/types.js";
 import { abortable, following } from "../../rules/util/abort.js";
@@ -32,12 +32,12 @@ export interface Approvals extends Live<readonly Approval[]> {
   /**
    * Resolves with the oldest open request, and waits if there is none.
    *
-   * @throws {@link client!HistoryError HistoryError} if the endpoint closes, or the signal's reason.
+   * @throws {@link client!ConclaveError ConclaveError} if the endpoint closes, or the signal's reason.
    */
   next(options?: { readonly signal?: AbortSignal | undefined }): Promise<Approval>;
 }
 
-const refuse = (message: string) => new HistoryError("invalid-options", message);
+const refuse = (message: string) => new ConclaveError("invalid-options", message);
 const checkOptions = /* @__PURE__ */ optionCheck<ApprovalsOptions>({ from: true }, refuse);
 const checkNext = /* @__PURE__ */ optionCheck<{ signal?: unknown }>({ signal: true }, refuse);
 
@@ -52,7 +52,7 @@ const lists = new WeakMap<Endpoint, Map<string, Approvals>>();
  * list.subscribe(() => render(list.get()));
  * ```
  *
- * @throws {@link client!HistoryError HistoryError} `invalid-options`
+ * @throws {@link client!ConclaveError ConclaveError} `invalid-options`
  */
 export function approvals(endpoint: Endpoint, options: ApprovalsOptions = {}): Approvals {
   checkOptions(options);

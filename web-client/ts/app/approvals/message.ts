@@ -11,7 +11,7 @@ const SEARCHED_POSTS = 100;
  * Whether a message only serves an approval: a device's hello, an asker's note, or a decision on a request of this agent among the
  * 100 posts before it. Acknowledge such a message without a reply. Never act on it: only `requestApproval` says which decision counts.
  *
- * @throws {@link client!HistoryError HistoryError}
+ * @throws {@link client!ConclaveError ConclaveError}
  */
 export async function isApprovalMessage(endpoint: Endpoint, message: Message): Promise<boolean> {
   const { kind, address, author, postId, content } = message;

@@ -2,7 +2,7 @@
 import { isUser, userIdOf } from "../../rules/users/principal.js";
 import { isTime } from "../../rules/content/read.js";
 import type { Endpoint } from "../../endpoint/index.js";
-import { SendError } from "../../rules/errors.js";
+import { ConclaveError } from "../../rules/errors.js";
 import type { AgentAddress, UserAddress } from "../../rules/types.js";
 import { abortable } from "../../rules/util/abort.js";
 import { tagOf } from "../../rules/util/kinds.js";
@@ -37,7 +37,7 @@ export interface ApprovalOptions {
 
 const checkOptions = /* @__PURE__ */ optionCheck<ApprovalOptions>(
   { key: true, text: true, input: true, files: true, expiresAt: true, signal: true },
-  (message) => new SendError("invalid-options", message),
+  (message) => new ConclaveError("invalid-options", message),
 );
 
 /**
@@ -50,8 +50,8 @@ const checkOptions = /* @__PURE__ */ optionCheck<ApprovalOptions>(
  * const { outcome } = await requestApproval(shop, "user:dana@example.org", { key: "order-7", text: "Buy 3 chairs?" });
  * ```
  *
- * @throws {@link client!SendError SendError} `idempotency-conflict` if the key was used with another text, input or file. Also the
- * errors of `attach` and `isRegistered`, the final ones of `send` and `listDevices`, a `HistoryError` if the endpoint closes, or the signal's reason.
+ * @throws {@link client!ConclaveError ConclaveError} `idempotency-conflict` if the key was used with another text, input or file. Also the
+ * errors of `attach` and `isRegistered`, the final ones of `send` and `listDevices`, a `ConclaveError` if the endpoint closes, or the signal's reason.
  */
 export async function requestApproval(
   endpoint: Endpoint,
@@ -82,7 +82,7 @@ export async function submitApproval(
 /**
  * Returns the stored result of a request, for example to make its receipt again. `undefined` if there is none yet. It sends nothing.
  *
- * @throws {@link client!SendError SendError} for an invalid address or key, or a `HistoryError` if the endpoint is closed.
+ * @throws {@link client!ConclaveError ConclaveError} for an invalid address or key, or if the endpoint is closed.
  */
 export async function findApproval(
   endpoint: Endpoint,
@@ -111,7 +111,7 @@ export async function storeRequest(
   const { expiresAt: given = askedAt + OPEN_MS_DEFAULT, signal } = options;
   const expiresAt = tagOf(given) === "Date" ? Number(given) : given;
   if (!isTime(expiresAt))
-    throw new SendError(
+    throw new ConclaveError(
       "invalid-options",
       "`expiresAt` is a `Date` before the year 10000, or milliseconds since the epoch",
     );
@@ -119,7 +119,10 @@ export async function storeRequest(
   const entry = await LedgerEntry.of(endpoint, to, key);
   const create = async (): Promise<StoredApproval> => {
     if (expiresAt <= askedAt)
-      throw new SendError("invalid-options", "`expiresAt` has passed: it is a time in milliseconds, not a duration");
+      throw new ConclaveError(
+        "invalid-options",
+        "`expiresAt` has passed: it is a time in milliseconds, not a duration",
+      );
     await requireAddressee(endpoint, to, signal);
     const files = await subject.attach(endpoint, signal);
     return entry.create({ to, key, text: subject.text, input: subject.input, files, askedAt, expiresAt });
@@ -133,8 +136,8 @@ export async function storeRequest(
 async function requireAddressee(endpoint: Endpoint, to: string, signal: AbortSignal | undefined): Promise<void> {
   if (isUser(to)) {
     if (userIdOf(to) === undefined)
-      throw new SendError("invalid-address", "a user id is well-formed text of 1 to 256 bytes");
+      throw new ConclaveError("invalid-address", "a user id is well-formed text of 1 to 256 bytes");
   } else if (!(await endpoint.isRegistered(to as AgentAddress, signal && { signal }))) {
-    throw new SendError("unknown-agent", `the Registry does not know ${to}`);
+    throw new ConclaveError("unknown-agent", `the Registry does not know ${to}`);
   }
 }

@@ -2,7 +2,7 @@
 import { idOf } from "../../rules/users/principal.js";
 import type { ApprovalOutcome } from "../../rules/content/read.js";
 import type { Endpoint } from "../../endpoint/index.js";
-import { HistoryError } from "../../rules/errors.js";
+import { ConclaveError } from "../../rules/errors.js";
 import { makeReceipt } from "../receipt/make.js";
 import type { AgentAddress, JsonValue, UserAddress } from "../../rules/types.js";
 import { userOf } from "../users/devices.js";
@@ -30,7 +30,7 @@ export interface ApprovalResult {
    * Returns the file that `verifyApproval` checks. It waits up to 10 seconds for the device to sign the outcome. Without that, the
    * receipt has only the request and the decision.
    *
-   * @throws {@link client!HistoryError HistoryError} `not-found` if the request has expired.
+   * @throws {@link client!ConclaveError ConclaveError} `not-found` if the request has expired.
    */
   receipt(): Promise<Blob>;
 }
@@ -62,7 +62,7 @@ export async function usersOf(endpoint: Endpoint, agent: AgentAddress): Promise<
 async function receiptOf(endpoint: Endpoint, entry: LedgerEntry, { decision }: Choice): Promise<Blob> {
   const request = decision && (await endpoint.findSent(decision.device, entry.postKey("request")));
   if (decision === undefined || request === undefined)
-    throw new HistoryError("not-found", "nobody has decided this request, so it has no receipt");
+    throw new ConclaveError("not-found", "nobody has decided this request, so it has no receipt");
   const [{ device }, author, key] = [decision, endpoint.address, entry.postKey("outcome")];
   const posted = await endpoint.findSent(device, key);
   const signal = AbortSignal.timeout(OUTCOME_WAIT_MS);

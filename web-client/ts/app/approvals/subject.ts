@@ -3,7 +3,7 @@ import { CONTENT_BYTES_MAX, encodeContent } from "../../rules/content/encode.js"
 import { isEqual } from "../../rules/content/schema.js";
 import { type FilePart, isKey, type QuestionForm, readFiles } from "../../rules/content/read.js";
 import { bytesOf, type Endpoint, labelOf } from "../../endpoint/index.js";
-import { SendError } from "../../rules/errors.js";
+import { ConclaveError } from "../../rules/errors.js";
 import { sha256 } from "../../rules/content/cipher.js";
 import type { JsonValue } from "../../rules/types.js";
 import { isBlob } from "../../rules/util/kinds.js";
@@ -25,10 +25,10 @@ export interface Shown {
 const depthOf = (value: unknown): number =>
   typeof value === "object" && value !== null ? 1 + Math.max(0, ...Object.values(value).map(depthOf)) : 0;
 
-/** @throws {@link SendError} `invalid-key` */
+/** @throws {@link ConclaveError} `invalid-key` */
 export function parseKey(key: unknown): string {
   if (typeof key === "string" && isKey(key)) return key;
-  throw new SendError("invalid-key", "a question's key has 1 to 128 characters, and no control character");
+  throw new ConclaveError("invalid-key", "a question's key has 1 to 128 characters, and no control character");
 }
 
 export class Subject {
@@ -39,12 +39,12 @@ export class Subject {
   /**
    * Copies `input`, so that a later change by the caller is not sent.
    *
-   * @throws {@link SendError} `invalid-options`, or `content-invalid` if a question with this form could not be signed.
+   * @throws {@link ConclaveError} `invalid-options`, or `content-invalid` if a question with this form could not be signed.
    */
   constructor(text: unknown, input: unknown, blobs: unknown = [], form: Pick<QuestionForm, "answers" | "key">) {
-    if (typeof text !== "string" || text === "") throw new SendError("content-invalid", "a question needs a text");
+    if (typeof text !== "string" || text === "") throw new ConclaveError("content-invalid", "a question needs a text");
     if (!Array.isArray(blobs) || !blobs.every(isBlob))
-      throw new SendError("invalid-options", "`files` is not a list of files: use `new File([bytes], name)`");
+      throw new ConclaveError("invalid-options", "`files` is not a list of files: use `new File([bytes], name)`");
     const [digits, longest] = ["0".repeat(64), Number.MAX_SAFE_INTEGER];
     const files = blobs.map((blob) => ({
       ...labelOf(blob),
@@ -57,8 +57,9 @@ export class Subject {
     const json = encodeContent(questionContent(text, files, draft, { at: 0, after: null }));
     const parts = JSON.parse(json) as { value: QuestionForm }[];
     if (new TextEncoder().encode(json).length + CONTEXT_BYTES > CONTENT_MAX.bytes)
-      throw new SendError("content-invalid", "the text and the input may have 32 KB together: send more as a file");
-    if (depthOf(parts) > CONTENT_MAX.depth) throw new SendError("content-invalid", "the input is nested too deeply");
+      throw new ConclaveError("content-invalid", "the text and the input may have 32 KB together: send more as a file");
+    if (depthOf(parts) > CONTENT_MAX.depth)
+      throw new ConclaveError("content-invalid", "the input is nested too deeply");
     this.text = text;
     this.input = parts.at(-2)?.value.input;
     this.#blobs = [...blobs];
@@ -76,7 +77,7 @@ export class Subject {
   /**
    * Each upload has its own secret and place. So files are compared by what the person gets: name, type and bytes.
    *
-   * @throws {@link SendError} `idempotency-conflict` if `earlier` is another subject.
+   * @throws {@link ConclaveError} `idempotency-conflict` if `earlier` is another subject.
    */
   async requireSame(earlier: Shown): Promise<void> {
     if (earlier.text !== this.text) throw conflict("another text");
@@ -88,5 +89,5 @@ export class Subject {
   }
 }
 
-export const conflict = (what: string): SendError =>
-  new SendError("idempotency-conflict", `this key was used with ${what}: a new question needs a new key`);
+export const conflict = (what: string): ConclaveError =>
+  new ConclaveError("idempotency-conflict", `this key was used with ${what}: a new question needs a new key`);

@@ -12,7 +12,7 @@ import {
   objectHost,
   type OpenOptions,
 } from "../../endpoint/index.js";
-import { OpenError } from "../../rules/errors.js";
+import { ConclaveError } from "../../rules/errors.js";
 import type { AgentAddress, Message, UserAddress } from "../../rules/types.js";
 import { describeError } from "../../rules/util/foreign_error.js";
 import { isUrl } from "../../rules/util/kinds.js";
@@ -187,7 +187,8 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
     const given = await this.options(objectName);
     const isOwn = (given.url ?? given.backend ?? given.webhook) === undefined;
     const { webhook: url, ...options } = { ...given, ...(isOwn && ownBackend(this.ctx, given.name ?? objectName)) };
-    if (typeof url !== "string" && !isUrl(url)) throw new OpenError("invalid-options", "`webhook` is not an address");
+    if (typeof url !== "string" && !isUrl(url))
+      throw new ConclaveError("invalid-options", "`webhook` is not an address");
     const own = { wasm, sleeps: true, [HOST]: objectHost(this.ctx.storage) };
     return { endpoint: await Endpoint.open({ ...options, ...own } as OpenOptions), webhook: { url, signingKey } };
   }

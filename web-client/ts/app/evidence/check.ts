@@ -3,7 +3,7 @@
  * A program that only needs the facts uses `verify`.
  */
 import type { CheckOptions, Report } from "../report/report.js";
-import { VerifyError } from "../../rules/errors.js";
+import { ConclaveError } from "../../rules/errors.js";
 import { RECEIPT_START } from "../receipt/header.js";
 import { checkReceipt, type Quotation, type ReceiptReport } from "../receipt/report.js";
 import { matchFiles } from "../report/files.js";
@@ -17,14 +17,14 @@ import { verify } from "../../endpoint/verify.js";
 
 const checkNames = /* @__PURE__ */ optionCheck<CheckOptions>(
   { key: true, files: true, signal: true, onProgress: true, wasm: true },
-  (message) => new VerifyError("invalid-options", message),
+  (message) => new ConclaveError("invalid-options", message),
 );
 
 function checkOptions(options: CheckOptions): void {
   checkNames(options);
   const { files = [] } = options;
   if (!Array.isArray(files) || !files.every(isBlob))
-    throw new VerifyError("invalid-options", "`files` is not an array of blobs");
+    throw new ConclaveError("invalid-options", "`files` is not an array of blobs");
 }
 
 /** The exit status of a command for each verdict. */
@@ -48,7 +48,7 @@ const MESSAGES_SHOWN_MAX = 10;
  * console.log(reportText(report));
  * ```
  *
- * @throws {@link VerifyError} if `key` is malformed, and the errors of `verify`. An invalid file does not throw.
+ * @throws {@link ConclaveError} if `key` is malformed, and the errors of `verify`. An invalid file does not throw.
  */
 export async function checkExport(file: Blob, options: CheckOptions = {}): Promise<Report> {
   checkOptions(options);
@@ -72,7 +72,8 @@ export async function checkExport(file: Blob, options: CheckOptions = {}): Promi
     return { verdict, needsKey: false, fingerprint, result, ...explanation };
   } catch (error) {
     // An unusable key in the file is the file's fault, not the caller's.
-    if (key === named && error instanceof VerifyError) return { ...failed, ...explainProblem("malformed") };
+    if (key === named && error instanceof ConclaveError && error.code === "invalid-options")
+      return { ...failed, ...explainProblem("malformed") };
     throw error;
   }
 }

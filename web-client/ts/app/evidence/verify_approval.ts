@@ -2,7 +2,7 @@
  * Verifies the receipt of an approval: in a browser or in Node, without a deployment, a store or a network.
  */
 import type { WasmSource } from "../../endpoint/verify.js";
-import { VerifyError } from "../../rules/errors.js";
+import { ConclaveError } from "../../rules/errors.js";
 import type { Ed25519Jwk } from "../../rules/types.js";
 import { isArrayBuffer, isBlob, isBytes } from "../../rules/util/kinds.js";
 import { optionCheck } from "../../rules/util/options.js";
@@ -24,7 +24,7 @@ export interface VerifyApprovalOptions {
   readonly wasm?: WasmSource | undefined;
 }
 
-const invalid = (message: string): VerifyError => new VerifyError("invalid-options", message);
+const invalid = (message: string): ConclaveError => new ConclaveError("invalid-options", message);
 
 const checkOptions = /* @__PURE__ */ optionCheck<VerifyApprovalOptions>(
   { registryKey: true, files: true, signal: true, wasm: true },
@@ -42,7 +42,7 @@ const checkOptions = /* @__PURE__ */ optionCheck<VerifyApprovalOptions>(
  * const isApproved = isOurs && decision === "approved" && filesMatch && confirmed;
  * ```
  *
- * @throws {@link VerifyError} `invalid-receipt`, `disputed-receipt` or `invalid-options`. Also the signal's reason, an `OpenError` if
+ * @throws {@link ConclaveError} `invalid-receipt`, `disputed-receipt` or `invalid-options`. Also the signal's reason, `module-unavailable` if
  * the module cannot be loaded, or the error of a file that cannot be read.
  */
 export async function verifyApproval(
@@ -61,10 +61,10 @@ export async function verifyApproval(
     files,
     ...verifying,
   });
-  if (approval === undefined) throw new VerifyError("invalid-receipt", `${headline}. ${technical}`);
+  if (approval === undefined) throw new ConclaveError("invalid-receipt", `${headline}. ${technical}`);
   if (isDisputed) {
     const { question, answer } = findings.find(({ topic }) => topic === "outcome") ?? {};
-    throw new VerifyError("disputed-receipt", `${question} ${answer}.`);
+    throw new ConclaveError("disputed-receipt", `${question} ${answer}.`);
   }
   return approval;
 }

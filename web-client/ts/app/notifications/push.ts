@@ -2,7 +2,7 @@
 import { checkOpenOptions, Endpoint, type OpenOptions, type StoreOptions } from "../../endpoint/index.js";
 import { markHidden } from "../../rules/content/hidden.js";
 import { contentText } from "../../rules/content/text.js";
-import { PushError } from "../../rules/errors.js";
+import { ConclaveError } from "../../rules/errors.js";
 import type { PostEvent } from "../../rules/events.js";
 import { unseenPosts } from "./unseen.js";
 import { Tray } from "./tray.js";
@@ -57,7 +57,7 @@ export type DescribePost = (
  * ```
  *
  * @param options - the options of `Endpoint.open`, without `backend`, or a promise of them.
- * @throws {@link PushError} `no-agent`, or the errors of `Endpoint.open`. The plain notification stays.
+ * @throws {@link ConclaveError} `no-agent`, or the errors of `Endpoint.open`. The plain notification stays.
  */
 export function handlePush(
   event: PushMessageEvent,
@@ -88,7 +88,7 @@ async function handle(
   // Opening would create a new agent.
   if (["create", "moved", "store-evicted"].includes(await Endpoint.inspect(options as StoreOptions))) {
     await tray.unsubscribe();
-    throw new PushError("no-agent", "this browser has no such agent any more, so its subscription has been ended");
+    throw new ConclaveError("no-agent", "this browser has no such agent any more, so its subscription has been ended");
   }
   const endpoint = await Endpoint.open({ signal: AbortSignal.timeout(PHASE_MS), ...options });
   try {
@@ -113,7 +113,7 @@ async function handle(
     await visit({});
     if (endpoint.state.connection.isRetired) {
       await tray.unsubscribe();
-      throw new PushError("no-agent", "this device is retired, so its subscription has been ended");
+      throw new ConclaveError("no-agent", "this device is retired, so its subscription has been ended");
     }
     if (endpoint.state.posts.length > 0) await visit({ quietMs: UNFINISHED_QUIET_MS });
     await tray.tidy();

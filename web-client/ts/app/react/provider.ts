@@ -10,7 +10,7 @@ import {
   useSyncExternalStore,
 } from "react";
 import type { Endpoint, OpenOptions } from "../../endpoint/index.js";
-import { OpenError } from "../../rules/errors.js";
+import { ConclaveError } from "../../rules/errors.js";
 import type { AgentAddress, UserAddress } from "../../rules/types.js";
 import { openerOf, withThreads } from "./opener.js";
 import { OPENING, Session, type SessionState } from "./session.js";
@@ -70,7 +70,8 @@ export function ConclaveProvider(props: ConclaveProviderProps): ReactNode {
 
 function useSession<T>(select: (state: SessionState) => T): [T, Session] {
   const session = useContext(SessionContext);
-  if (session === undefined) throw new OpenError("invalid-options", "this hook needs a <ConclaveProvider> above it");
+  if (session === undefined)
+    throw new ConclaveError("invalid-options", "this hook needs a <ConclaveProvider> above it");
   const selected = useSyncExternalStore(
     session.subscribe,
     () => select(session.get()),

@@ -1,6 +1,6 @@
 /** Keeps an endpoint open while a provider is mounted. Knows nothing of React. */
 import { type Endpoint, startTimer } from "../../endpoint/index.js";
-import { ConclaveError, SendError } from "../../rules/errors.js";
+import { ConclaveError } from "../../rules/errors.js";
 import type { ConnectionEvent } from "../../rules/events.js";
 import { describeError } from "../../rules/util/foreign_error.js";
 import { isError } from "../../rules/util/kinds.js";
@@ -111,7 +111,7 @@ export class Session {
     for await (const _ of endpoint.events({ signal })) {
       const { state, isRetired } = endpoint.state.connection;
       if (signal.aborted || (isRetired ? "retired" : state) === this.#state.status) continue;
-      const error = isRetired && new SendError("device-retired", "this device is retired");
+      const error = isRetired && new ConclaveError("device-retired", "this device is retired");
       this.#set(error ? { status: "retired", endpoint, error } : { status: state, endpoint });
     }
     if (signal.aborted) return this.#opener.reset && endpoint.close();

@@ -1,6 +1,6 @@
 /** The hooks on `@conclave/client/app`. */
 import { useEffect, useMemo } from "react";
-import { SendError } from "../../rules/errors.js";
+import { ConclaveError } from "../../rules/errors.js";
 import { thread, threads } from "../threads/threads.js";
 import { LOADING } from "../../rules/threads/state.js";
 import type { Thread, ThreadActions } from "../threads/types.js";
@@ -17,7 +17,7 @@ export interface UseThreadOptions {
 
 const checkOptions = /* @__PURE__ */ optionCheck<UseThreadOptions>(
   { markRead: true },
-  (message) => new SendError("invalid-options", message),
+  (message) => new ConclaveError("invalid-options", message),
 );
 
 /** Returns the threads, the newest first. It is `undefined` until they have been read. */
@@ -30,7 +30,7 @@ export function useThreads(): readonly ThreadSummary[] | undefined {
 function actionsOf(opened: Thread | undefined, { rows, error }: ThreadState): ThreadActions {
   const open = (): Thread => {
     if (opened === undefined)
-      throw error ?? new SendError("closed", "the thread is not open: wait for `isLoading` to end");
+      throw error ?? new ConclaveError("closed", "the thread is not open: wait for `isLoading` to end");
     return opened;
   };
   return {
@@ -63,7 +63,7 @@ export function useThread(
     try {
       return [endpoint && address !== undefined ? thread(endpoint, address) : undefined, LOADING];
     } catch (error) {
-      return [undefined, { ...LOADING, isLoading: false, error: error as SendError }];
+      return [undefined, { ...LOADING, isLoading: false, error: error as ConclaveError }];
     }
   }, [endpoint, address]);
   const state = useLive(opened, initial);

@@ -20,7 +20,7 @@ export interface ReceiptPosts {
 /**
  * Returns the receipt. It has no date if the Registry does not answer within 10 seconds.
  *
- * @throws {@link HistoryError} `not-found` if a post is not certified, or the signal's reason.
+ * @throws {@link ConclaveError} `not-found` if a post is not certified, or the signal's reason.
  */
 export async function makeReceipt(
   endpoint: Endpoint,

@@ -15,7 +15,7 @@ import {
   type Request,
 } from "../../rules/approvals/format.js";
 import { loadCore, verify, type VerifyOptions } from "../../endpoint/verify.js";
-import { VerifyError } from "../../rules/errors.js";
+import { ConclaveError } from "../../rules/errors.js";
 import { fingerprintOf } from "../../rules/evidence/fingerprint.js";
 import { type Repair, restore } from "../report/restore.js";
 import type { Ed25519Jwk, HistoryEntry } from "../../rules/types.js";
@@ -163,7 +163,9 @@ async function verifyPost<Meaning>(
   const excerpt = `${lines[LINE.members - 1]}\n${lines[number - 1]}\n`;
   const result = await verify(excerpt, key, { ...options, excerpt: true }).catch((thrown: unknown) => {
     // The key is from the file, so it is not the caller's fault.
-    throw thrown instanceof VerifyError ? new Refusal("malformed", LINE.header, "its key is not valid") : thrown;
+    throw thrown instanceof ConclaveError && thrown.code === "invalid-options"
+      ? new Refusal("malformed", LINE.header, "its key is not valid")
+      : thrown;
   });
   if (!result.verified) {
     const { problem, line, reason } = result;

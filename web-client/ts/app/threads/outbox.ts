@@ -6,7 +6,7 @@
 import type { StoreChange } from "../../rules/events.js";
 import { isUser } from "../../rules/users/principal.js";
 import { type Endpoint, record, startTimer } from "../../endpoint/index.js";
-import { SendError, type SendErrorCode } from "../../rules/errors.js";
+import { ConclaveError, type ErrorCode } from "../../rules/errors.js";
 import type { Address, AgentAddress, Content } from "../../rules/types.js";
 import { Rerun } from "../../rules/util/rerun.js";
 import { isGroup } from "../../rules/threads/address.js";
@@ -29,7 +29,7 @@ const RETRY_MS = { min: 1_000, max: 60_000 };
 const THREADS_AT_FULL_PACE = 10;
 
 /** Waiting does not help against these. */
-const REFUSALS: readonly SendErrorCode[] = [
+const REFUSALS: readonly ErrorCode[] = [
   "invalid-address",
   "unknown-agent",
   "membership-invalid",
@@ -41,7 +41,7 @@ const REFUSALS: readonly SendErrorCode[] = [
 ];
 
 /** What came of one post. `full` means that its conversation has too many unfinished posts. */
-type Outcome = "recorded" | "full" | SendError;
+type Outcome = "recorded" | "full" | ConclaveError;
 
 /** The messages of one thread leave one after the other. */
 interface Lane {
@@ -57,7 +57,7 @@ export class Outbox {
   readonly #reads = new Rerun(() => this.#read());
   readonly #lanes = new Map<ThreadAddress, Lane>();
   /** The messages whose `send` is still waiting in this tab. It reports a refusal, which then needs no row. */
-  readonly #callers = new Map<string, (refusal: SendError) => void>();
+  readonly #callers = new Map<string, (refusal: ConclaveError) => void>();
   #notes = new Map<string, Outgoing>();
   #stale: Set<string> | "all" = "all";
   #lastTime = 0;
@@ -98,7 +98,7 @@ export class Outbox {
     const notes = await this.#reads.run();
     const inThread = notes.filter(([, other]) => other.thread === thread).length;
     if (inThread >= WAITING_MAX.inThread || notes.length >= WAITING_MAX.inAll)
-      throw new SendError("certification-unavailable", "too many messages are waiting", { retryable: true });
+      throw new ConclaveError("certification-unavailable", "too many messages are waiting", { retryable: true });
     // The clock may have been set back since the last one.
     const stored = Number.parseInt(notes.at(-1)?.[0].slice(PREFIX.length) ?? "0");
     this.#lastTime = Math.max(Date.now(), this.#lastTime + 1, stored + 1);
@@ -112,7 +112,7 @@ export class Outbox {
   }
 
   async #attemptFirst({ id, thread }: Outgoing): Promise<void> {
-    let refusal: SendError | undefined;
+    let refusal: ConclaveError | undefined;
     const attempt = this.#laneOf(thread).attempts.run();
     if (this.#endpoint.state.connection.state === "offline") return;
     this.#callers.set(id, (error) => (refusal = error));
@@ -191,7 +191,7 @@ export class Outbox {
     // Another tab's attempt may have overtaken the caller's.
     if (outgoing.refusal !== undefined) {
       if (this.#callers.has(id))
-        await this.#refuse(key, id, new SendError(outgoing.refusal.code, outgoing.refusal.message));
+        await this.#refuse(key, id, new ConclaveError(outgoing.refusal.code, outgoing.refusal.message));
       return true;
     }
     const { own } = this.#people;
@@ -235,7 +235,7 @@ export class Outbox {
     return stored && (stored.devices ?? []);
   }
 
-  async #refuse(key: string, id: string, error: SendError): Promise<void> {
+  async #refuse(key: string, id: string, error: ConclaveError): Promise<void> {
     const tell = this.#callers.get(id);
     const refusal = { code: error.code, message: error.message };
     await this.#endpoint.notes.update<Outgoing>(key, (stored) => (tell ? undefined : stored && { ...stored, refusal }));
@@ -247,7 +247,7 @@ export class Outbox {
       await record(this.#endpoint, to, postKey(id), content, this.#closed);
       return "recorded";
     } catch (thrown) {
-      if (!(thrown instanceof SendError && REFUSALS.includes(thrown.code))) throw thrown;
+      if (!(thrown instanceof ConclaveError && REFUSALS.includes(thrown.code))) throw thrown;
       return thrown.retryable ? "full" : thrown;
     }
   }

@@ -1,7 +1,7 @@
 /** One open thread: how much of it is loaded, and what its reader does. `types.ts` documents the methods. */
 import { isUser } from "../../rules/users/principal.js";
 import { contentText } from "../../rules/content/text.js";
-import { FileError, SendError } from "../../rules/errors.js";
+import { ConclaveError } from "../../rules/errors.js";
 import type { Address, AgentAddress, Content } from "../../rules/types.js";
 import { toBase64url } from "../../rules/util/base64url.js";
 import { describeError } from "../../rules/util/foreign_error.js";
@@ -28,7 +28,7 @@ const UNFINISHED_MAX = 1_024;
 
 const checkSend = /* @__PURE__ */ optionCheck<ThreadSendOptions>(
   { files: true, replyTo: true, shown: true, signal: true, onProgress: true },
-  (message) => new SendError("invalid-options", message),
+  (message) => new ConclaveError("invalid-options", message),
 );
 
 /** @internal */
@@ -84,9 +84,9 @@ export class OpenThread implements Thread {
   async send(content: string | Content, options: ThreadSendOptions = {}): Promise<void> {
     checkSend(options);
     const { replyTo, shown = this.#shown, signal, onProgress } = options;
-    if (isBlob(options.files)) throw new FileError("invalid-options", "`files` is a list, such as `[file]`");
+    if (isBlob(options.files)) throw new ConclaveError("invalid-options", "`files` is a list, such as `[file]`");
     const { endpoint, outbox, people } = this.#source;
-    if (endpoint.state.connection.isRetired) throw new SendError("device-retired", "this device is retired");
+    if (endpoint.state.connection.isRetired) throw new ConclaveError("device-retired", "this device is retired");
     const files = Array.from(options.files ?? []);
     const parts = content === "" && files.length > 0 ? [] : parseContent(content);
     const id = toBase64url(crypto.getRandomValues(new Uint8Array(16)));
@@ -143,7 +143,8 @@ export class OpenThread implements Thread {
     const { overview } = await this.#source.moment();
     const address = await this.#someAddress(overview);
     const agent = isGroup(address) ? overview.channelsOf(address)[0]?.request?.from : address;
-    if (agent === undefined) throw new SendError("invalid-address", "block a member of a group with `Endpoint.block`");
+    if (agent === undefined)
+      throw new ConclaveError("invalid-address", "block a member of a group with `Endpoint.block`");
     await this.#source.endpoint.block(agent);
   }
 
@@ -153,7 +154,7 @@ export class OpenThread implements Thread {
     if (!isUser(address)) return address;
     const device =
       overview.channelsOf(address)[0]?.address ?? (await this.#source.people.devicesOf(address))?.[0]?.agent;
-    if (device === undefined) throw new SendError("invalid-address", "this user has never opened the app");
+    if (device === undefined) throw new ConclaveError("invalid-address", "this user has never opened the app");
     return device;
   }
 

@@ -60,7 +60,7 @@ export function threads(endpoint: Endpoint): Live<readonly ThreadSummary[] | und
  * await dana.send("Hello");
  * ```
  *
- * @throws {@link client!SendError SendError} `invalid-address`
+ * @throws {@link client!ConclaveError ConclaveError} `invalid-address`
  */
 export function thread(endpoint: Endpoint, address: ThreadAddress): Thread {
   const { source, open } = viewsOf(endpoint);

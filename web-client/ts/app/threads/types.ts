@@ -20,7 +20,7 @@ export interface ThreadActions {
    * Sends a message, with its time and the last post that its author was shown. Resolves when the message is stored, without waiting
    * for the other side. From then on it is sent once, also after a crash.
    *
-   * @throws {@link client!SendError SendError} or {@link client!FileError FileError} if the message is refused at once. It then has no row.
+   * @throws {@link client!ConclaveError ConclaveError} if the message is refused at once. It then has no row.
    */
   send(content: string | Content, options?: ThreadSendOptions): Promise<void>;
   /**
@@ -39,7 +39,7 @@ export interface ThreadActions {
   /**
    * Blocks the other side. In a group, blocks the stranger who sent the request.
    *
-   * @throws {@link client!SendError SendError} `invalid-address` if there is nobody to block.
+   * @throws {@link client!ConclaveError ConclaveError} `invalid-address` if there is nobody to block.
    */
   block(): Promise<void>;
 }

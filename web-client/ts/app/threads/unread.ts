@@ -6,7 +6,7 @@
  */
 import type { StoreChange } from "../../rules/events.js";
 import type { Endpoint } from "../../endpoint/index.js";
-import { AcknowledgeError } from "../../rules/errors.js";
+import { ConclaveError } from "../../rules/errors.js";
 import type { Address, AgentAddress } from "../../rules/types.js";
 import { Rerun } from "../../rules/util/rerun.js";
 import { isSilent, readingOf } from "../../rules/threads/rows.js";
@@ -63,7 +63,7 @@ export class Unread {
       if (!this.#deliveries.has(id)) continue;
       await acknowledge().catch((thrown: unknown) => {
         // Another tab came first.
-        if (!(thrown instanceof AcknowledgeError && thrown.code === "unknown-delivery")) throw thrown;
+        if (!(thrown instanceof ConclaveError && thrown.code === "unknown-delivery")) throw thrown;
       });
       this.#deliveries.delete(id);
     }

@@ -4,10 +4,9 @@
  */
 import type { AuthorCheck, Device } from "../../rules/users/device_list.js";
 import type { Notes } from "../../endpoint/index.js";
-import { UserError } from "../../rules/errors.js";
 import type { Address, AgentAddress } from "../../rules/types.js";
 import { toBase64url } from "../../rules/util/base64url.js";
-import type { Directory } from "./directory.js";
+import { type Directory, isLookupFailure } from "./directory.js";
 
 /** A received post. */
 export interface AuthoredPost {
@@ -51,7 +50,7 @@ export async function checkPost(
     if (isFresh && position !== undefined) await notes.update<number>(key, (last = -1) => Math.max(last, position));
     return "ok";
   } catch (thrown) {
-    if (!(thrown instanceof UserError) || maxAgeMs === 0) throw thrown;
+    if (!isLookupFailure(thrown) || maxAgeMs === 0) throw thrown;
     // Nothing is known about this device, and nothing is stored: the next call asks again.
     return directory.asks ? "unaccepted" : "ok";
   }

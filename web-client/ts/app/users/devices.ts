@@ -1,11 +1,11 @@
 /**
  * Users and their devices. A user has one agent, a *device*, for each browser. `docs/login.md` is the guide.
  *
- * Every function throws {@link UserError}, the signal's reason, or the errors of `Endpoint.notes`.
+ * Every function throws {@link ConclaveError}, the signal's reason, or the errors of `Endpoint.notes`.
  */
 import { isAgent, userIdOf } from "../../rules/users/principal.js";
 import type { Endpoint } from "../../endpoint/index.js";
-import { UserError } from "../../rules/errors.js";
+import { ConclaveError } from "../../rules/errors.js";
 import type { Address, AgentAddress, UserAddress } from "../../rules/types.js";
 import type { AuthorCheck, Device } from "../../rules/users/device_list.js";
 import { type AuthoredPost, checkPost } from "./authors.js";
@@ -31,7 +31,7 @@ export interface LookupOptions extends CancelOptions {
 
 const MAX_AGE_MS_DEFAULT = 60_000;
 
-const refuse = (message: string) => new UserError("invalid-options", message);
+const refuse = (message: string) => new ConclaveError("invalid-options", message);
 const checkCancel = optionCheck<CancelOptions>({ signal: true }, refuse);
 const checkLookup = optionCheck<LookupOptions>({ maxAgeMs: true, signal: true }, refuse);
 
@@ -44,13 +44,13 @@ function maxAgeOf(options: LookupOptions): number {
 }
 
 function checkUser(user: UserAddress | undefined): asserts user is UserAddress {
-  if (user === undefined) throw new UserError("no-user", "this endpoint was opened with a `name`, and has no user");
+  if (user === undefined) throw new ConclaveError("no-user", "this endpoint was opened with a `name`, and has no user");
   if (userIdOf(user) === undefined)
-    throw new UserError("invalid-address", "a user's address is `user:` and an id of 1 to 256 bytes");
+    throw new ConclaveError("invalid-address", "a user's address is `user:` and an id of 1 to 256 bytes");
 }
 
 function checkAgent(agent: AgentAddress): void {
-  if (!isAgent(agent)) throw new UserError("invalid-address", "an agent's address is `agent:NAME`");
+  if (!isAgent(agent)) throw new ConclaveError("invalid-address", "an agent's address is `agent:NAME`");
 }
 
 /**
@@ -149,14 +149,14 @@ export async function retireDevice(
   checkAgent(agent);
   const { user } = endpoint;
   checkUser(user);
-  if (!looksLikeDevice(agent)) throw new UserError("not-own-device", `${agent} is no device`);
+  if (!looksLikeDevice(agent)) throw new ConclaveError("not-own-device", `${agent} is no device`);
   await Directory.of(endpoint).retire(user, agent, options.signal);
 }
 
 /** Lets a new device get posts, and its posts count, in an endpoint with `newDevices: "ask"`. The choice is stored. */
 export async function acceptDevice(endpoint: Endpoint, agent: AgentAddress): Promise<void> {
   const user = await userOf(endpoint, agent);
-  if (user === undefined) throw new UserError("unknown-agent", `${agent} is no device`);
+  if (user === undefined) throw new ConclaveError("unknown-agent", `${agent} is no device`);
   await Directory.of(endpoint).accept(user, agent);
 }
 

@@ -1,7 +1,7 @@
 /** Looks users up for one endpoint, and keeps the answers in its notes. Start at `Directory.devices`. */
 import { type Endpoint, type Internals, internals, type Notes, startTimer } from "../../endpoint/index.js";
 import { idOf, isUserId, principalOf, userKey } from "../../rules/users/principal.js";
-import { SendError, UserError } from "../../rules/errors.js";
+import { ConclaveError, hasCode } from "../../rules/errors.js";
 import type { AgentAddress, UserAddress } from "../../rules/types.js";
 import { abortable, following } from "../../rules/util/abort.js";
 import { unwrap } from "../../rules/util/proxy.js";
@@ -45,11 +45,11 @@ export class Directory {
     void endpoint.closed.then(() => this.#closed.abort());
   }
 
-  /** @throws {@link UserError} `invalid-options` if `given` is no endpoint. */
+  /** @throws {@link ConclaveError} `invalid-options` if `given` is no endpoint. */
   static of(given: Endpoint): Directory {
     const endpoint = unwrap(given);
     const parts = internals.get(endpoint);
-    if (parts === undefined) throw new UserError("invalid-options", "the first argument is not an endpoint");
+    if (parts === undefined) throw new ConclaveError("invalid-options", "the first argument is not an endpoint");
     const directory = directories.get(endpoint) ?? new Directory(endpoint, parts);
     directories.set(endpoint, directory);
     return directory;
@@ -79,7 +79,7 @@ export class Directory {
       const lacks = wanted !== undefined && !list.devices.some(({ agent }) => agent === wanted);
       return found(lacks ? await this.#refresh(user, wanted) : list, true);
     } catch (thrown) {
-      if (isComplete && thrown instanceof UserError) return found(stored, false);
+      if (isComplete && isLookupFailure(thrown)) return found(stored, false);
       throw thrown;
     }
   }
@@ -172,17 +172,26 @@ export class Directory {
   /** The principal in an agent's verified card; empty if the agent is no device. */
   async #principal(agent: AgentAddress): Promise<string> {
     const principal = await this.#parts.client.request("principal", [agent]).catch((cause: unknown) => {
-      if (!(cause instanceof SendError)) throw cause;
-      const { code, message, retryable } = cause;
-      if (code === "unauthenticated" || code === "credential-failed" || code === "network-unavailable")
-        throw new UserError(code, message, { cause, retryable });
-      throw code === "certification-unavailable" ? new UserError("registry-untrusted", message, { cause }) : cause;
+      if (!hasCode(cause, "certification-unavailable")) throw cause;
+      throw new ConclaveError("registry-untrusted", cause.message, { cause });
     });
-    if (principal === undefined) throw new UserError("unknown-agent", `there is no ${agent}`);
+    if (principal === undefined) throw new ConclaveError("unknown-agent", `there is no ${agent}`);
     return principal;
   }
 }
 
-function untrusted(agent: string): UserError {
-  return new UserError("registry-untrusted", `the Registry's answer does not match the signed card of ${agent}`);
+/** Whether the Registry gave no usable answer. A failure of the store, or a closed endpoint, is something else. */
+export function isLookupFailure(thrown: unknown): boolean {
+  return hasCode(
+    thrown,
+    "network-unavailable",
+    "unauthenticated",
+    "credential-failed",
+    "registry-untrusted",
+    "unknown-agent",
+  );
+}
+
+function untrusted(agent: string): ConclaveError {
+  return new ConclaveError("registry-untrusted", `the Registry's answer does not match the signed card of ${agent}`);
 }

@@ -1,7 +1,7 @@
 /** The Registry's calls about users. Their answers are not signed, so `directory.ts` compares them with the devices' cards. */
 import { idOf, isUser } from "../../rules/users/principal.js";
 import { callOnce, type Connection, credentialCodeOf, explain, type Rpc, unexpectedEnd } from "../../endpoint/index.js";
-import { UserError } from "../../rules/errors.js";
+import { ConclaveError } from "../../rules/errors.js";
 import type { AgentAddress, UserAddress } from "../../rules/types.js";
 import type { Listed } from "../../rules/users/device_list.js";
 
@@ -57,7 +57,7 @@ export const looksLikeDevice = (agent: string): boolean => /^agent:u-[a-z2-7]{26
 /**
  * Asks for the devices of a user, or of the user of an agent.
  *
- * @throws {@link UserError}
+ * @throws {@link ConclaveError}
  */
 export async function lookUpUser(
   connection: Connection,
@@ -78,11 +78,11 @@ export async function lookUpUser(
   }));
   const agents = new Set(listed.map(({ agent }) => agent).filter(looksLikeDevice));
   if (agents.size !== listed.length || listed.length > DEVICES_MAX)
-    throw new UserError("registry-untrusted", "the Registry's answer is no list of devices");
+    throw new ConclaveError("registry-untrusted", "the Registry's answer is no list of devices");
   return { userId, devices: listed };
 }
 
-/** @throws {@link UserError}, or the signal's reason. */
+/** @throws {@link ConclaveError}, or the signal's reason. */
 export async function retire(
   connection: Connection,
   agent: AgentAddress,
@@ -92,13 +92,13 @@ export async function retire(
     signal?.throwIfAborted();
     const { code, isFromServer } = unexpectedEnd(thrown);
     if (isFromServer && code === "not-found")
-      throw new UserError("not-own-device", `${agent} is no device of this user`);
+      throw new ConclaveError("not-own-device", `${agent} is no device of this user`);
     throw failureOf("the device cannot be retired", thrown);
   });
 }
 
-function failureOf(what: string, cause: unknown): UserError {
+function failureOf(what: string, cause: unknown): ConclaveError {
   const end = unexpectedEnd(cause);
   const code = credentialCodeOf(end) ?? "network-unavailable";
-  return new UserError(code, `${what}: ${explain(end)}`, { cause, retryable: code !== "unauthenticated" });
+  return new ConclaveError(code, `${what}: ${explain(end)}`, { cause, retryable: code !== "unauthenticated" });
 }

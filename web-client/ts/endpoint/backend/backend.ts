@@ -1,4 +1,4 @@
-import { BackendError, PublishError } from "../../rules/errors.js";
+import { ConclaveError, PublishError } from "../../rules/errors.js";
 import { baseAddress } from "../transport/address.js";
 import { Connection, CONNECTION } from "../transport/connection.js";
 import type { Credential } from "../transport/credential.js";
@@ -65,7 +65,7 @@ export interface CallOptions {
  * A client that publishes and reads a deployment's envelopes. It runs in windows, workers and Node.
  *
  * Temporary failures are retried with the same bytes, for up to five attempts in total. Rejected requests are not
- * retried. Calls throw {@link BackendError}; `publish` throws {@link PublishError}.
+ * retried. Calls throw {@link ConclaveError}; `publish` throws {@link PublishError}.
  *
  * @example
  * ```ts
@@ -96,19 +96,19 @@ export class Backend {
   /**
    * Connects and reads the deployment's configuration. This call sends no credential.
    *
-   * @throws {@link BackendError}, or the signal's reason.
+   * @throws {@link ConclaveError}, or the signal's reason.
    */
   static async connect(options: ConnectOptions): Promise<Backend> {
     checkOptions.connect(options);
     const { url, credential, timeoutMs = TIMEOUT_MS, signal } = (options as ConnectOptions | undefined) ?? { url: "" };
     if (!(Number.isSafeInteger(timeoutMs) && timeoutMs > 0 && timeoutMs <= TIMEOUT_MS_MAX)) {
-      throw new BackendError("invalid-argument", `\`timeoutMs\` is a whole number from 1 to ${TIMEOUT_MS_MAX}.`);
+      throw new ConclaveError("invalid-argument", `\`timeoutMs\` is a whole number from 1 to ${TIMEOUT_MS_MAX}.`);
     }
     let connection: Connection;
     try {
       connection = new Connection(baseAddress(url), credential, options);
     } catch (cause) {
-      throw new BackendError("invalid-argument", describeError(cause), { cause });
+      throw new ConclaveError("invalid-argument", describeError(cause), { cause });
     }
     const answer = await call(connection, GET_CONFIGURATION, {}, { isPublic: true, timeoutMs, signal }).catch(
       typed("GetConfiguration"),
@@ -144,7 +144,7 @@ export class Backend {
    *
    * To read less, pass a sequence id from before the publish as `after`.
    *
-   * @throws {@link BackendError}, or the signal's reason.
+   * @throws {@link ConclaveError}, or the signal's reason.
    */
   async settle(
     envelopes: readonly Envelope[],
@@ -165,13 +165,13 @@ export class Backend {
   /**
    * Reads the stored envelopes of topics. Iterate the returned {@link Query}, or its `pages()`.
    *
-   * @throws {@link BackendError} `invalid-argument`; iterating throws {@link BackendError} or the signal's reason.
+   * @throws {@link ConclaveError} `invalid-argument`; iterating throws {@link ConclaveError} or the signal's reason.
    */
   query(topics: Topics, options: QueryOptions = {}): Query {
     checkOptions.query(options);
     for (const [name, value] of Object.entries({ limit: options.limit, pageSize: options.pageSize })) {
       if (value !== undefined && !(Number.isSafeInteger(value) && value > 0)) {
-        throw new BackendError("invalid-argument", `\`${name}\` is a whole number of at least 1.`);
+        throw new ConclaveError("invalid-argument", `\`${name}\` is a whole number of at least 1.`);
       }
     }
     return new Query(parseTopics(topics), this.configuration.limits, options, async (queries, limit) => {
@@ -183,7 +183,7 @@ export class Backend {
   /**
    * Returns the newest envelope of each topic. Empty topics are not in the map.
    *
-   * @throws {@link BackendError}, or the signal's reason.
+   * @throws {@link ConclaveError}, or the signal's reason.
    */
   async newest(
     topics: Topics,
@@ -207,7 +207,7 @@ export class Backend {
         // Match results by topic, not by index (API-245).
         for (const { topic, meta, envelope } of results) if (asked.has(topic)) newest.set(topic, { meta, envelope });
       } catch (thrown) {
-        if (!(thrown instanceof BackendError) || thrown.code !== "out-of-range" || group.length === 1) throw thrown;
+        if (!(thrown instanceof ConclaveError) || thrown.code !== "out-of-range" || group.length === 1) throw thrown;
         const half = Math.ceil(group.length / 2);
         await ask(group.slice(0, half));
         await ask(group.slice(half));
@@ -220,7 +220,7 @@ export class Backend {
   /**
    * Subscribes to topics: first their stored envelopes, then new ones. See {@link Subscription}.
    *
-   * @throws {@link BackendError} `invalid-argument`
+   * @throws {@link ConclaveError} `invalid-argument`
    */
   subscribe(topics: Topics = [], options: SubscribeOptions = {}): Subscription {
     checkOptions.subscribe(options);
@@ -237,7 +237,7 @@ export class Backend {
   /**
    * Returns each identifier's inbox id, in order, or `undefined` if it has none. The client does not verify the answer.
    *
-   * @throws {@link BackendError}, or the signal's reason.
+   * @throws {@link ConclaveError}, or the signal's reason.
    */
   async getInboxIds(
     identifiers: readonly Identifier[],
@@ -254,7 +254,7 @@ export class Backend {
    * Checks smart contract wallet signatures and returns a verdict for each, in order. An invalid signature does not
    * throw.
    *
-   * @throws {@link BackendError}, or the signal's reason.
+   * @throws {@link ConclaveError}, or the signal's reason.
    */
   async verifySmartContractWalletSignatures(
     signatures: readonly WalletSignature[],
@@ -310,7 +310,7 @@ export class Backend {
       const answer = await this.#call(rpc, { entries: group }, options).catch(typed(method));
       const answered = (answer as { responses: unknown[] }).responses;
       if (answered.length !== group.length) {
-        throw new BackendError("internal", `${method} failed: the answer is not one entry per entry of the request.`);
+        throw new ConclaveError("internal", `${method} failed: the answer is not one entry per entry of the request.`);
       }
       responses.push(...answered);
     }
@@ -346,9 +346,9 @@ export class Backend {
 }
 
 /** Creates the error for an invalid argument from a description, a cause and the entry's index. */
-type Refuse = (what: string, cause?: unknown, index?: number) => BackendError;
+type Refuse = (what: string, cause?: unknown, index?: number) => ConclaveError;
 
-const invalid: Refuse = (what, cause) => new BackendError("invalid-argument", `${what}. Nothing was sent.`, { cause });
+const invalid: Refuse = (what, cause) => new ConclaveError("invalid-argument", `${what}. Nothing was sent.`, { cause });
 
 /** Checks that an argument is an array, because untyped callers can pass anything. */
 function arrayOf<T>(name: string, entries: readonly T[], refuse: Refuse): readonly T[] {

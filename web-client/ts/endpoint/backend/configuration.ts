@@ -1,5 +1,5 @@
 /** Applies the defaults to a deployment's published configuration (CONF-025, CONF-071). */
-import { BackendError } from "../../rules/errors.js";
+import { ConclaveError } from "../../rules/errors.js";
 import type { Configuration, Limits } from "./types.js";
 
 const MIB = 1024 * 1024;
@@ -42,7 +42,7 @@ const HANDLES = { minNameLength: 3 };
 export function configurationOf(answer: unknown): Configuration {
   const received = answer as Partial<Configuration> & { identifier: string };
   if (received.identifier === "") {
-    throw new BackendError("internal", "The deployment has no identifier: what answers here is no backend.");
+    throw new ConclaveError("internal", "The deployment has no identifier: what answers here is no backend.");
   }
   return {
     ...(received as Configuration),

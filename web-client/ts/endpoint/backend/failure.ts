@@ -1,5 +1,5 @@
 /** Turns a failed call into a typed error with advice for the caller (API-224, API-284). */
-import { BackendError, type BackendErrorCode, PublishError, type PublishErrorReason } from "../../rules/errors.js";
+import { ConclaveError, type ErrorCode, PublishError, type PublishErrorReason } from "../../rules/errors.js";
 import { detailOf } from "../transport/details.js";
 import { isRetryable } from "../transport/retry.js";
 import { type CallFailure, type Code, describe, type End } from "../transport/status.js";
@@ -32,10 +32,10 @@ const PUBLISH_ADVICE: Partial<Record<Code, string>> = {
 };
 
 /** The typed error for a call that failed. */
-export function backendError(method: string, failure: CallFailure): BackendError {
+export function backendError(method: string, failure: CallFailure): ConclaveError {
   const { end } = failure;
   const advice = end.isFromServer ? ADVICE[end.code] : end.lacksToken ? "Nothing was sent." : NO_ANSWER_ADVICE;
-  return new BackendError(codeOf(end), messageOf(method, end, advice), {
+  return new ConclaveError(codeOf(end), messageOf(method, end, advice), {
     retryable: isRetryable(end),
     cause: end.cause,
   });
@@ -56,7 +56,7 @@ export function publishError(failure: CallFailure): PublishError {
   });
 }
 
-function codeOf({ code }: End): BackendErrorCode {
+function codeOf({ code }: End): ErrorCode {
   return code === "ok" ? "internal" : code;
 }
 

@@ -1,11 +1,11 @@
 /** The option names of `Backend`'s functions, as `../api/options.ts` has those of `Endpoint`. */
-import { BackendError, PublishError } from "../../rules/errors.js";
+import { ConclaveError, PublishError } from "../../rules/errors.js";
 import { optionCheck } from "../../rules/util/options.js";
 import type { Backend, CallOptions, ConnectOptions } from "./backend.js";
 import type { QueryOptions } from "./query.js";
 import type { SubscribeOptions } from "./subscription.js";
 
-const refuse = (message: string) => new BackendError("invalid-argument", message);
+const refuse = (message: string) => new ConclaveError("invalid-argument", message);
 
 /** @internal */
 export const checkOptions = {

@@ -1,5 +1,5 @@
 /** Reading topics in pages (Backend API contract, section 4). */
-import { BackendError } from "../../rules/errors.js";
+import { ConclaveError } from "../../rules/errors.js";
 import { CallFailure } from "../transport/status.js";
 import { bindMembers } from "../../rules/util/proxy.js";
 import { groups } from "./calls.js";
@@ -75,7 +75,7 @@ export class Query implements AsyncIterable<StoredEnvelope> {
           );
         } catch (thrown) {
           // The response was too large. Asking for a smaller page is allowed, because it is a different request.
-          const code = thrown instanceof CallFailure ? thrown.end.code : thrown instanceof BackendError && thrown.code;
+          const code = thrown instanceof CallFailure ? thrown.end.code : thrown instanceof ConclaveError && thrown.code;
           if (code !== "out-of-range" || limit === 1) throw thrown;
           pageSize = Math.floor(limit / 2);
           continue;
@@ -86,7 +86,7 @@ export class Query implements AsyncIterable<StoredEnvelope> {
           left -= news.length;
           yield news;
         } else if (hasMore) {
-          throw new BackendError(
+          throw new ConclaveError(
             "internal",
             "Query failed: the deployment says that there is more and gives nothing new.",
           );

@@ -1,5 +1,5 @@
 /** The public API over `TopicReader`: an async iterator with a bounded queue of envelopes (Backend API, section 5). */
-import { BackendError } from "../../rules/errors.js";
+import { ConclaveError } from "../../rules/errors.js";
 import type { Connection } from "../transport/connection.js";
 import { CallFailure } from "../transport/status.js";
 import type { AsyncReader } from "../../rules/util/async_reader.js";
@@ -20,7 +20,7 @@ export interface SubscribeOptions {
   /** Ends the subscription. */
   readonly signal?: AbortSignal;
   /** Called with each failure that the subscription retries, and the milliseconds until it does. Use it to log or to give up. */
-  readonly onRetry?: (error: BackendError, delayMs: number) => void;
+  readonly onRetry?: (error: ConclaveError, delayMs: number) => void;
 }
 
 /** An envelope that the reader has not taken yet. */
@@ -33,7 +33,7 @@ interface Waiting extends Received {
  * An endless stream of the envelopes of topics: first the stored ones, then new ones. Each envelope arrives once, in
  * order within its topic, also across reconnects. A subscription has one reader.
  *
- * It fails, with a {@link BackendError}, only if the deployment itself rejects it. Every other failure is retried and
+ * It fails, with a {@link ConclaveError}, only if the deployment itself rejects it. Every other failure is retried and
  * reported to `onRetry`. If the network blocks streams, it polls, and then sees only the newest key package of each
  * topic.
  *
@@ -52,7 +52,7 @@ export class Subscription implements AsyncReader<StoredEnvelope> {
   readonly #waiting: Waiting[] = [];
   #waitingBytes = 0;
   readonly #ended = new AbortController();
-  #failure: BackendError | undefined;
+  #failure: ConclaveError | undefined;
   /** Callbacks that wake the waiting `next` calls. */
   #readers: (() => void)[] = [];
   /** Wakes the topic reader when it waits for room. */
@@ -92,7 +92,7 @@ export class Subscription implements AsyncReader<StoredEnvelope> {
   /**
    * Adds topics, without needing a second stream. A topic that is already subscribed keeps its position.
    *
-   * @throws {@link BackendError} `invalid-argument`
+   * @throws {@link ConclaveError} `invalid-argument`
    */
   add(topics: Topics): void {
     this.#add(topics);
@@ -161,7 +161,7 @@ export class Subscription implements AsyncReader<StoredEnvelope> {
     const cursors = parseTopics(input);
     const { maxStreamTopics } = this.#limits;
     if (this.#interest.size + cursors.size > maxStreamTopics) {
-      throw new BackendError(
+      throw new ConclaveError(
         "invalid-argument",
         `A subscription carries at most ${maxStreamTopics} topics: open another.`,
       );

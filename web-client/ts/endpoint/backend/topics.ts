@@ -1,5 +1,5 @@
 /** Builds and parses topics. A topic is one kind byte and an identifier (TOPIC-001). */
-import { BackendError } from "../../rules/errors.js";
+import { ConclaveError } from "../../rules/errors.js";
 import { isBytes } from "../../rules/util/kinds.js";
 import { commitLogEntryGroup } from "./tables.js";
 import type { Envelope, Topic, TopicInput, Topics } from "./types.js";
@@ -42,13 +42,13 @@ function topicOf(kind: number, identifier: TopicInput): Topic {
 /**
  * Normalizes a topic to lowercase hexadecimal text.
  *
- * @throws {@link BackendError} `invalid-argument` if the input is not a topic.
+ * @throws {@link ConclaveError} `invalid-argument` if the input is not a topic.
  */
 export function parseTopic(input: TopicInput): Topic {
   const topic = isBytes(input) ? hexOf(input) : typeof input === "string" ? input.toLowerCase() : typeof input;
   const lengths = IDENTIFIER_BYTES[Number.parseInt(topic.slice(0, 2), 16)];
   if (lengths?.includes(topic.length / 2 - 1) && /^[0-9a-f]+$/.test(topic)) return topic;
-  throw new BackendError("invalid-argument", `"${topic}" is not a topic: make one by the functions of \`topics\``);
+  throw new ConclaveError("invalid-argument", `"${topic}" is not a topic: make one by the functions of \`topics\``);
 }
 
 /** Whether the input is a single topic, not a cursor or a collection. */
@@ -59,14 +59,14 @@ export function isTopicInput(input: unknown): input is TopicInput {
 /**
  * Returns each topic's cursor. A repeated topic gets its lowest cursor (API-242).
  *
- * @throws {@link BackendError} `invalid-argument`
+ * @throws {@link ConclaveError} `invalid-argument`
  */
 export function parseTopics(input: Topics): Map<Topic, bigint> {
   // Untyped callers can pass anything.
   const isObject = typeof input === "object" && input !== null;
   const isSingle = isTopicInput(input) || (isObject && "topic" in input);
   if (!isSingle && !(isObject && Symbol.iterator in input)) {
-    throw new BackendError("invalid-argument", "`topics` is neither a topic nor an iterable of topics");
+    throw new ConclaveError("invalid-argument", "`topics` is neither a topic nor an iterable of topics");
   }
   const cursors = new Map<Topic, bigint>();
   for (const one of isSingle ? [input] : input) {
@@ -74,7 +74,7 @@ export function parseTopics(input: Topics): Map<Topic, bigint> {
     const topic = parseTopic(isBare ? one : one?.topic);
     const after = (isBare ? undefined : one.after) ?? 0n;
     if (typeof after !== "bigint" || after < 0n || after > SEQUENCE_ID_MAX) {
-      throw new BackendError("invalid-argument", `a cursor is a bigint from 0 to ${SEQUENCE_ID_MAX}`);
+      throw new ConclaveError("invalid-argument", `a cursor is a bigint from 0 to ${SEQUENCE_ID_MAX}`);
     }
     const known = cursors.get(topic);
     if (known === undefined || after < known) cursors.set(topic, after);

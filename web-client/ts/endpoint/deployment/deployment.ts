@@ -4,7 +4,7 @@
  */
 import { callOnce } from "../backend/calls.js";
 import { GET_CONFIGURATION } from "../backend/rpcs.js";
-import { OpenError } from "../../rules/errors.js";
+import { ConclaveError } from "../../rules/errors.js";
 import type { PlatformHost } from "../host/host.js";
 import { baseAddress } from "../transport/address.js";
 import { type CallOptions, Connection } from "../transport/connection.js";
@@ -23,19 +23,19 @@ export const OFFLINE_AFTER_MS = 2_000;
 /** An identifier has no whitespace (CONF-002), so the parts of a store's name can not run into each other. */
 const IDENTIFIER = /^\P{White_Space}{1,256}$/u;
 
-/** A connection to `url`. Throws the {@link OpenError} `invalid-options` for a wrong argument. */
+/** A connection to `url`. Throws the {@link ConclaveError} `invalid-options` for a wrong argument. */
 export function connectTo(url: string | URL, credential: Credential | undefined, http: HttpOptions): Connection {
   try {
     return new Connection(baseAddress(url), credential, http);
   } catch (cause) {
-    throw new OpenError("invalid-options", describeError(cause), { cause });
+    throw new ConclaveError("invalid-options", describeError(cause), { cause });
   }
 }
 
 /**
  * Returns the identifier of the deployment at the connection's address. Falls back to the last identifier seen there.
  *
- * @throws {@link OpenError}, {@link StoreError}, or the signal's reason.
+ * @throws {@link ConclaveError}, or the signal's reason.
  */
 export async function identify(host: PlatformHost, connection: Connection, signal?: AbortSignal): Promise<string> {
   const known = await abortable(host.recallIdentifier(connection.url), signal);
@@ -106,7 +106,7 @@ export async function fetchIdentifier(connection: Connection, options: CallOptio
 /**
  * Returns the Registry's key at this tab's address, or `undefined` if it is unreachable: endpoints can open offline.
  *
- * @throws {@link OpenError} `unauthenticated`.
+ * @throws {@link ConclaveError} `unauthenticated`.
  */
 export async function askForRegistryKey(connection: Connection): Promise<string | undefined> {
   // Unlike `timeoutMs`, a signal also limits the wait for a credential.
@@ -140,12 +140,15 @@ async function askForText(connection: Connection, path: string, options: CallOpt
 }
 
 /** Converts the failure of a call during opening. */
-export function openError({ url }: Connection, cause: unknown): OpenError {
+export function openError({ url }: Connection, cause: unknown): ConclaveError {
   const end = unexpectedEnd(cause);
   const [code, reason] = [credentialCodeOf(end), explain(end)];
   const retryable = cause instanceof CallFailure && isRetryable(end);
-  if (code !== undefined) return new OpenError(code, `a call to ${url} failed: ${reason}`, { cause, retryable });
+  if (code !== undefined) return new ConclaveError(code, `a call to ${url} failed: ${reason}`, { cause, retryable });
   return retryable
-    ? new OpenError("network-unavailable", `the deployment at ${url} does not answer: ${reason}`, { cause, retryable })
-    : new OpenError("decode-failed", `${url} does not answer like a deployment: ${reason}`, { cause });
+    ? new ConclaveError("network-unavailable", `the deployment at ${url} does not answer: ${reason}`, {
+        cause,
+        retryable,
+      })
+    : new ConclaveError("decode-failed", `${url} does not answer like a deployment: ${reason}`, { cause });
 }

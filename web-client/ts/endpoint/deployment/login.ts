@@ -1,6 +1,6 @@
 /** Finds out whose device an endpoint without a name is. The answer selects the store (decision 0066). */
 import { callOnce } from "../backend/calls.js";
-import { OpenError } from "../../rules/errors.js";
+import { ConclaveError } from "../../rules/errors.js";
 import type { Connection } from "../transport/connection.js";
 import { CallFailure } from "../transport/status.js";
 import type { UserAddress } from "../../rules/types.js";
@@ -22,17 +22,18 @@ export interface Login {
   readonly principalId: string;
 }
 
-/** @throws {@link OpenError} `invalid-options` */
+/** @throws {@link ConclaveError} `invalid-options` */
 export async function loginOf(user: unknown): Promise<Login> {
   const userId = userIdOf(user);
-  if (userId === undefined) throw new OpenError("invalid-options", "`user` is not `user:` and an id of 1 to 256 bytes");
+  if (userId === undefined)
+    throw new ConclaveError("invalid-options", "`user` is not `user:` and an id of 1 to 256 bytes");
   return { user: `user:${userId}`, principalId: await principalOf(userId) };
 }
 
 /**
  * Asks the deployment who is logged in. If it does not answer, only the app can know: the last user of this browser may have left.
  *
- * @throws {@link OpenError}, or the signal's reason.
+ * @throws {@link ConclaveError}, or the signal's reason.
  */
 export async function findLogin(connection: Connection, user: unknown, signal?: AbortSignal): Promise<Login> {
   if (user === undefined) return askForLogin(connection, signal);
@@ -42,14 +43,15 @@ export async function findLogin(connection: Connection, user: unknown, signal?: 
   const found = await askForLogin(connection, deadline.signal)
     .catch((thrown: unknown) => {
       signal?.throwIfAborted();
-      if (thrown instanceof OpenError && (thrown.code === "unauthenticated" || thrown.code === "no-user")) throw thrown;
+      if (thrown instanceof ConclaveError && (thrown.code === "unauthenticated" || thrown.code === "no-user"))
+        throw thrown;
       return expected;
     })
     .finally(() => {
       cancel();
       deadline.abort();
     });
-  if (found.user !== expected.user) throw new OpenError("unauthenticated", "another user than `user` is logged in");
+  if (found.user !== expected.user) throw new ConclaveError("unauthenticated", "another user than `user` is logged in");
   return expected;
 }
 
@@ -62,5 +64,5 @@ async function askForLogin(connection: Connection, signal: AbortSignal | undefin
   })) as { userId?: string; hasUsers?: boolean };
   if (userId !== undefined) return loginOf(`user:${userId}`);
   const reason = hasUsers ? "the caller is not logged in as a user" : "this deployment has no users";
-  throw new OpenError("no-user", `there is no \`name\`, and ${reason}`);
+  throw new ConclaveError("no-user", `there is no \`name\`, and ${reason}`);
 }

@@ -1,5 +1,5 @@
 /** The options of `Endpoint.open`, and the check of their names. */
-import { OpenError } from "../../rules/errors.js";
+import { ConclaveError } from "../../rules/errors.js";
 import type { AgentAddress, ConversationRequest, Ed25519Jwk, OpeningProgress, UserAddress } from "../../rules/types.js";
 import { type Names, optionCheck } from "../../rules/util/options.js";
 import type { WasmSource } from "../module/source.js";
@@ -176,4 +176,7 @@ const OPEN: Names<OpenOptions> = {
  *
  * @internal
  */
-export const checkOpenOptions = optionCheck<OpenOptions>(OPEN, (message) => new OpenError("invalid-options", message));
+export const checkOpenOptions = optionCheck<OpenOptions>(
+  OPEN,
+  (message) => new ConclaveError("invalid-options", message),
+);

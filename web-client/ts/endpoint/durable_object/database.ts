@@ -3,7 +3,7 @@
  *
  * A commit does not wait for the disk. The runtime holds back everything that the object sends until its earlier writes are durable.
  */
-import { StoreError } from "../../rules/errors.js";
+import { ConclaveError } from "../../rules/errors.js";
 import type { Change, Database, Decide, Lookup } from "../host/host.js";
 import { createTable, quoted, readTable, type RunSql, writeTable } from "../host/sql_tables.js";
 import { describeError } from "../../rules/util/foreign_error.js";
@@ -39,7 +39,7 @@ export class ObjectDatabase implements Database {
   static upgrade(storage: ObjectStorage, name: string, wanted: Layout, changes: readonly Change[]): ObjectDatabase {
     const before = ObjectDatabase.existing(storage, name);
     if (before !== undefined && before.version >= wanted.version)
-      throw new StoreError("closed", `the database "${name}" was upgraded meanwhile: open it again`);
+      throw new ConclaveError("closed", `the database "${name}" was upgraded meanwhile: open it again`);
     const layout = { version: wanted.version, tables: [...new Set([...(before?.tables ?? []), ...wanted.tables])] };
     const database = new ObjectDatabase(storage, name, layout);
     database.#commit(changes, () => {
@@ -56,7 +56,7 @@ export class ObjectDatabase implements Database {
     lookups: readonly Lookup[],
     decide: Decide,
   ): Promise<void> {
-    if (this.#isClosed) throw new StoreError("closed", "the store is closed");
+    if (this.#isClosed) throw new ConclaveError("closed", "the store is closed");
     // Nothing is awaited, so no other code runs between the reads and the writes.
     const answers = typed(() => lookups.map(([table, ...rest]) => readTable(this.#run, [this.#own(table), ...rest])));
     const changes = decide(answers) ?? [];
@@ -101,10 +101,10 @@ function typed<T>(work: () => T): T {
   try {
     return work();
   } catch (cause) {
-    if (cause instanceof StoreError) throw cause;
+    if (cause instanceof ConclaveError) throw cause;
     const problem = describeError(cause);
     if (problem.includes("SQLITE_FULL"))
-      throw new StoreError("quota-exceeded", "the object's storage is full", { cause, retryable: true });
-    throw new StoreError("persistence", `the object's storage failed: ${problem}`, { cause });
+      throw new ConclaveError("quota-exceeded", "the object's storage is full", { cause, retryable: true });
+    throw new ConclaveError("persistence", `the object's storage failed: ${problem}`, { cause });
   }
 }

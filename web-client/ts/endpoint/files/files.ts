@@ -5,7 +5,7 @@
  * which has the agent's proof.
  */
 import { FILE_BYTES_MAX, type FilePart, isMediaType, readFiles } from "../../rules/content/read.js";
-import { FileError } from "../../rules/errors.js";
+import { ConclaveError } from "../../rules/errors.js";
 import { browser } from "../host/browser.js";
 import type { Host } from "../host/host.js";
 import type { EndpointClient } from "../tabs/endpoint_client.js";
@@ -72,24 +72,24 @@ export class Files {
     this.#http = new FileHttp(connection.url, connection.http, host === browser);
     this.#kept = new KeptFiles(host, store);
     void client.closed.then((failure) =>
-      this.#lifetime.abort(failure ?? new FileError("closed", "the endpoint is closed")),
+      this.#lifetime.abort(failure ?? new ConclaveError("closed", "the endpoint is closed")),
     );
   }
 
   /** See `Endpoint.attach`. */
   async attach(blob: Blob, options: AttachOptions): Promise<ContentPart> {
-    if (!isBlob(blob)) throw new FileError("invalid-options", "the file is not a `Blob`: use `new Blob([bytes])`");
+    if (!isBlob(blob)) throw new ConclaveError("invalid-options", "the file is not a `Blob`: use `new Blob([bytes])`");
     const { name, type } = labelOf(blob, options.name);
     const { size } = blob;
     if (size > FILE_BYTES_MAX)
-      throw new FileError("too-large", `the file has ${size} bytes, and may have ${FILE_BYTES_MAX}`);
+      throw new ConclaveError("too-large", `the file has ${size} bytes, and may have ${FILE_BYTES_MAX}`);
     return this.#transfer(size, options, async (transfer) => {
       const [key, plain] = [newKey(), await bytesOf(blob)];
       const sealed = await encrypt(key, plain);
       const [plainHash, digest] = await Promise.all([sha256(plain), sha256(sealed)]);
       const part = partOf({ name, type, size: plain.length, sha256: plainHash, digest, key });
       if (readFiles([part]).length === 0)
-        throw new FileError("invalid-options", "`name` is not well-formed text of 1 to 255 characters");
+        throw new ConclaveError("invalid-options", "`name` is not well-formed text of 1 to 255 characters");
       const allow = () => this.#client.request("createUpload", [digest, sealed.length], transfer.signal);
       await this.#http.put(digest, sealed, allow, transfer);
       await this.#kept.write(digest, sealed, transfer.signal);
@@ -100,18 +100,19 @@ export class Files {
   /** See `Endpoint.download`. */
   async download(given: FilePart, options: DownloadOptions): Promise<Blob> {
     const [file] = readFiles([partOf(Object(given) as FilePart)]);
-    if (file === undefined) throw new FileError("invalid-options", "the file is not one that `readFiles` returns");
+    if (file === undefined) throw new ConclaveError("invalid-options", "the file is not one that `readFiles` returns");
     return this.#transfer(file.size, options, async (transfer) => {
       const { digest, size, key, type } = file;
       const ifIntact = async (bytes: Bytes | undefined) =>
         bytes?.length === size + TAG_BYTES && (await sha256(bytes)) === digest ? bytes : undefined;
       const kept = await ifIntact(await this.#kept.read(digest, size + TAG_BYTES));
       const sealed = kept ?? (await ifIntact(await this.#http.get(digest, size + TAG_BYTES, transfer)));
-      if (sealed === undefined) throw new FileError("changed", "the deployment serves other bytes than the post names");
+      if (sealed === undefined)
+        throw new ConclaveError("changed", "the deployment serves other bytes than the post names");
       const plain = await decrypt(key, sealed);
       // One ciphertext can be valid under two keys. Only the hash shows that all members get the same file.
       if (plain === undefined || (await sha256(plain)) !== file.sha256)
-        throw new FileError("invalid-file", "the author has uploaded another file than the post describes");
+        throw new ConclaveError("invalid-file", "the author has uploaded another file than the post describes");
       if (kept === undefined) await this.#kept.write(digest, sealed, transfer.signal);
       return new Blob([plain], { type: PASSIVE_TYPE.test(type) ? type : UNKNOWN_TYPE });
     });
@@ -121,7 +122,7 @@ export class Files {
   async #transfer<T>(total: number, options: DownloadOptions, run: (transfer: Transfer) => Promise<T>): Promise<T> {
     const { onProgress } = options;
     if (onProgress !== undefined && typeof onProgress !== "function")
-      throw new FileError("invalid-options", "`onProgress` is not a function");
+      throw new ConclaveError("invalid-options", "`onProgress` is not a function");
     const running = following(options.signal, this.#lifetime.signal);
     const { signal } = running;
     const onBytes = (bytes: number): void => {
@@ -151,13 +152,13 @@ export function labelOf(blob: Blob, name = (blob as Partial<File>).name || "file
 }
 
 /**
- * @throws {@link FileError} `unreadable`
+ * @throws {@link ConclaveError} `unreadable`
  * @internal
  */
 export async function bytesOf(blob: Blob): Promise<Bytes> {
   try {
     return new Uint8Array(await blob.arrayBuffer());
   } catch (cause) {
-    throw new FileError("unreadable", `the file cannot be read: ${describeError(cause)}`, { cause });
+    throw new ConclaveError("unreadable", `the file cannot be read: ${describeError(cause)}`, { cause });
   }
 }

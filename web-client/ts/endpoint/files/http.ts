@@ -4,7 +4,7 @@
  * No address comes from a post or from a response, so nobody can make the client call another server. A request has no token and no
  * proof (ATCH-027), but it has the options that take it past a proxy.
  */
-import { FileError } from "../../rules/errors.js";
+import { ConclaveError } from "../../rules/errors.js";
 import type { HttpSettings } from "../transport/http_options.js";
 import { patientFetch } from "../transport/patient_fetch.js";
 import { delayAfter, waitOut } from "../transport/retry.js";
@@ -51,7 +51,7 @@ export class FileHttp {
   /**
    * Resolves when the deployment serves the ciphertext. `allow` returns the headers for one attempt.
    *
-   * @throws {@link FileError}, the errors of `allow`, or the signal's reason.
+   * @throws {@link ConclaveError}, the errors of `allow`, or the signal's reason.
    */
   put(digest: string, sealed: Bytes, allow: () => Promise<Fields>, transfer: Transfer): Promise<void> {
     return retrying(transfer.signal, async () => {
@@ -68,7 +68,7 @@ export class FileHttp {
   /**
    * Returns the bytes that the deployment serves, but reads no more than `length` (ATCH-056).
    *
-   * @throws {@link FileError}, or the signal's reason.
+   * @throws {@link ConclaveError}, or the signal's reason.
    */
   get(digest: string, length: number, transfer: Transfer): Promise<Bytes> {
     const read = async ({ signal, onBytes }: Transfer): Promise<Bytes> => {
@@ -79,7 +79,7 @@ export class FileHttp {
         const chunk = (await reader?.read())?.value;
         if (chunk === undefined) return bytes.subarray(0, filled);
         if (filled + chunk.length > length)
-          throw new FileError("changed", "the deployment serves more bytes than the post says");
+          throw new ConclaveError("changed", "the deployment serves more bytes than the post says");
         bytes.set(chunk, filled);
         filled += chunk.length;
       }
@@ -102,9 +102,9 @@ export class FileHttp {
       return await abortable(run({ signal: request.signal, onBytes }), request.signal);
     } catch (cause) {
       transfer.signal.throwIfAborted();
-      if (cause instanceof FileError) throw cause;
+      if (cause instanceof ConclaveError) throw cause;
       const reason = describeError(cause, Object.values(this.#http.headers ?? {}));
-      throw new FileError("network-unavailable", `the file was not transferred: ${reason}`, { retryable: true });
+      throw new ConclaveError("network-unavailable", `the file was not transferred: ${reason}`, { retryable: true });
     } finally {
       disarm();
       // Frees the connection of a body that was not read.
@@ -136,7 +136,7 @@ async function retrying<T>(signal: AbortSignal, attempt: () => Promise<T>): Prom
     try {
       return await attempt();
     } catch (thrown) {
-      const isPassing = thrown instanceof FileError && thrown.code === "network-unavailable";
+      const isPassing = thrown instanceof ConclaveError && thrown.code === "network-unavailable";
       if (!isPassing || failures === ATTEMPTS_MAX) throw thrown;
       await waitOut(delayAfter(failures), signal);
       signal.throwIfAborted();
@@ -170,13 +170,16 @@ function putByXhr(url: string, headers: Fields, body: Bytes, withCredentials: bo
   });
 }
 
-function refusal({ status, retryAfter }: Answer, what: "upload" | "download"): FileError {
+function refusal({ status, retryAfter }: Answer, what: "upload" | "download"): ConclaveError {
   const refused = `the ${what} was refused with HTTP status ${status}`;
   if (what === "download" && (status === 404 || status === 410))
-    return new FileError("not-found", "the deployment does not have this file: it has expired, or was never uploaded");
-  if (status === 501) return new FileError("files-disabled", "this deployment stores no files");
-  if (status === 413) return new FileError("too-large", `${refused}: a proxy limits the size of requests`);
-  if (status === 401 || status === 403) return new FileError("unauthenticated", refused);
-  if (status !== 429) return new FileError("network-unavailable", refused, { retryable: true });
-  return new FileError("rate-limited", `${refused}; retry in ${Number(retryAfter) || 1} s`, { retryable: true });
+    return new ConclaveError(
+      "not-found",
+      "the deployment does not have this file: it has expired, or was never uploaded",
+    );
+  if (status === 501) return new ConclaveError("files-disabled", "this deployment stores no files");
+  if (status === 413) return new ConclaveError("too-large", `${refused}: a proxy limits the size of requests`);
+  if (status === 401 || status === 403) return new ConclaveError("unauthenticated", refused);
+  if (status !== 429) return new ConclaveError("network-unavailable", refused, { retryable: true });
+  return new ConclaveError("rate-limited", `${refused}; retry in ${Number(retryAfter) || 1} s`, { retryable: true });
 }

@@ -4,7 +4,7 @@
  *
  * This is a cache: every tab uses it without a lock, its reader checks the digest, and no failure here fails a transfer.
  */
-import { StoreError } from "../../rules/errors.js";
+import { ConclaveError } from "../../rules/errors.js";
 import type { Change, Database, Host, Lookup, Row } from "../host/host.js";
 import type { Bytes } from "../../rules/content/cipher.js";
 
@@ -100,7 +100,7 @@ export class KeptFiles {
     this.#previous = this.#previous
       .then(run)
       .catch(async (thrown: unknown) => {
-        if (thrown instanceof StoreError && thrown.code === "corrupt") await this.#host.remove(name);
+        if (thrown instanceof ConclaveError && thrown.code === "corrupt") await this.#host.remove(name);
       })
       .catch(() => undefined);
     return this.#previous;

@@ -1,5 +1,5 @@
 /** Reads a conversation from the agent's own store: by pages of one snapshot, post by post, or as an export. */
-import { HistoryError } from "../../rules/errors.js";
+import { ConclaveError } from "../../rules/errors.js";
 import type { EndpointClient } from "../tabs/endpoint_client.js";
 import type { Address, HistoryEntry } from "../../rules/types.js";
 import { bindMembers } from "../../rules/util/proxy.js";
@@ -103,12 +103,12 @@ function within({ end, head }: SnapshotEnd, place: Place): PageQuery {
 /**
  * Builds the query for the next page.
  *
- * @throws {@link HistoryError} `corrupt` if this page is empty: reading would not advance, and missing posts would go
+ * @throws {@link ConclaveError} `corrupt` if this page is empty: reading would not advance, and missing posts would go
  * unnoticed.
  */
 function following(snapshot: Snapshot, { next, items }: Lines): PageQuery {
   if (items.length === 0)
-    throw new HistoryError("corrupt", `the store gives nothing after ${next[0]} of ${snapshot.end[0]} posts`);
+    throw new ConclaveError("corrupt", `the store gives nothing after ${next[0]} of ${snapshot.end[0]} posts`);
   return within(snapshot, next);
 }
 
@@ -136,13 +136,13 @@ export class Snapshots {
     return id;
   }
 
-  /** @throws {@link HistoryError} `invalid-continuation` if it was released or is for another conversation. */
+  /** @throws {@link ConclaveError} `invalid-continuation` if it was released or is for another conversation. */
   resume(continuation: string, address: Address): { id: string; snapshot: Snapshot; place: Place } {
     const [id = "", records, reanchors] = typeof continuation === "string" ? continuation.split(".") : [];
     const snapshot = this.#held.get(id);
     const place = [Number(records), Number(reanchors)] as const;
     if (snapshot?.address !== address || !place.every(isCount)) {
-      throw new HistoryError(
+      throw new ConclaveError(
         "invalid-continuation",
         "the continuation was released, or is not of this history; read its first page again",
       );
@@ -229,12 +229,12 @@ export class History implements Promise<HistoryPage>, AsyncIterable<HistoryEntry
 
   async #page({ after, continuation, limit = HISTORY_PAGE_DEFAULT, signal }: HistoryOptions): Promise<HistoryPage> {
     const address = this.#address;
-    if (typeof address !== "string") throw new HistoryError("invalid-address", "an address is a string");
+    if (typeof address !== "string") throw new ConclaveError("invalid-address", "an address is a string");
     if (!isCount(limit) || limit < 1 || limit > HISTORY_PAGE_MAX) {
-      throw new HistoryError("invalid-options", `\`limit\` is not a whole number from 1 to ${HISTORY_PAGE_MAX}`);
+      throw new ConclaveError("invalid-options", `\`limit\` is not a whole number from 1 to ${HISTORY_PAGE_MAX}`);
     }
     if (after !== undefined && (continuation !== undefined || (typeof after !== "string" && !isCount(after)))) {
-      throw new HistoryError(
+      throw new ConclaveError(
         "invalid-options",
         "`after` is a record hash or a number of posts, without `continuation`",
       );
@@ -249,7 +249,7 @@ export class History implements Promise<HistoryPage>, AsyncIterable<HistoryEntry
       const lines = await readLines(this.#client, address, query, limit - entries.length, signal).catch(
         (thrown: unknown) => {
           // A read by position names no post, so only the conversation can be missing.
-          if (!("position" in query.start && thrown instanceof HistoryError && thrown.code === "not-found"))
+          if (!("position" in query.start && thrown instanceof ConclaveError && thrown.code === "not-found"))
             throw thrown;
         },
       );

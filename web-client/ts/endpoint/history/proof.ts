@@ -1,5 +1,5 @@
 /** The proof of one post: what was signed, by whom, and everything a third party needs to check it. */
-import { HistoryError } from "../../rules/errors.js";
+import { ConclaveError } from "../../rules/errors.js";
 import type { EndpointClient } from "../tabs/endpoint_client.js";
 import type { Address, AgentAddress, HistoryEntry } from "../../rules/types.js";
 import { fromBase64url } from "../../rules/util/base64url.js";
@@ -77,9 +77,9 @@ export async function readProof(
 ): Promise<PostProof> {
   const { author, signal } = options;
   if (typeof address !== "string" || (author !== undefined && typeof author !== "string")) {
-    throw new HistoryError("invalid-address", "an address is a string");
+    throw new ConclaveError("invalid-address", "an address is a string");
   }
-  if (typeof post !== "string") throw new HistoryError("not-found", "the id of a post is a string");
+  if (typeof post !== "string") throw new ConclaveError("not-found", "the id of a post is a string");
   const { descriptor, from, items } = await readLines(client, address, { start: { post }, author }, 1, signal);
   const [line = ""] = items;
   const record = JSON.parse(line) as CertifiedRecord;

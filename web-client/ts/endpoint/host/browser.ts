@@ -1,5 +1,5 @@
 /** The host in a page or a worker: IndexedDB, Web Locks and broadcast channels. */
-import type { StoreError } from "../../rules/errors.js";
+import type { ConclaveError } from "../../rules/errors.js";
 import { hold, onReleased, storeLockName, withStoreLock } from "./lock.js";
 import { onSuspend } from "./page_lifecycle.js";
 import { requireStorage } from "./environment.js";
@@ -12,7 +12,7 @@ import { singleRow, withDatabase } from "./rows.js";
 const identifierAt = (url: string) => singleRow(browser, "conclave addresses", "identifiers", [url]);
 
 /** A frame that may not store can get an unspecific error. Taking the lock then reports the real problem. */
-function ignoreUnspecific(error: StoreError): undefined {
+function ignoreUnspecific(error: ConclaveError): undefined {
   if (error.code === "indexeddb-unavailable") throw error;
 }
 

@@ -1,16 +1,16 @@
 /** Checks that an agent can be stored here, before a missing API shows as a `TypeError` somewhere deeper. */
-import { StoreError } from "../../rules/errors.js";
+import { ConclaveError } from "../../rules/errors.js";
 
-/** @throws {@link StoreError} `indexeddb-unavailable` or `locks-unavailable`. Both are final. */
+/** @throws {@link ConclaveError} `indexeddb-unavailable` or `locks-unavailable`. Both are final. */
 export function requireStorage(): void {
   let hasIndexedDb: boolean;
   try {
     hasIndexedDb = Boolean(globalThis.indexedDB);
   } catch (cause) {
-    throw new StoreError("indexeddb-unavailable", "the browser does not let this page use IndexedDB", { cause });
+    throw new ConclaveError("indexeddb-unavailable", "the browser does not let this page use IndexedDB", { cause });
   }
   if (!hasIndexedDb) {
-    throw new StoreError(
+    throw new ConclaveError(
       "indexeddb-unavailable",
       "there is no IndexedDB here to store the agent: use `Endpoint` in a browser, or bundle it with the `node` condition for Node, Bun or Deno",
     );
@@ -18,6 +18,6 @@ export function requireStorage(): void {
   if (!globalThis.navigator?.locks) {
     const why =
       globalThis.isSecureContext === false ? "serve the page over https or from localhost" : "use a newer browser";
-    throw new StoreError("locks-unavailable", `there are no Web Locks here: ${why}`);
+    throw new ConclaveError("locks-unavailable", `there are no Web Locks here: ${why}`);
   }
 }

@@ -19,7 +19,7 @@ export type Change = readonly [table: string, key?: Key, value?: unknown];
 /** Gets the rows of each lookup and returns what to write. `undefined` cancels the transaction. */
 export type Decide = (answers: readonly (readonly Row[])[]) => readonly Change[] | undefined;
 
-/** An open database of ordered tables. `src/store/connection.rs` is its user. Every failure is a `StoreError`. */
+/** An open database of ordered tables. `src/store/connection.rs` is its user. Every failure is a `ConclaveError`. */
 export interface Database {
   /** Counts the upgrades. The layout of the rows is recorded in a row. */
   readonly version: number;
@@ -75,7 +75,7 @@ export interface Host extends Databases {
 
 /** The host of a whole page or process. It has many stores, and finds an agent's by its name. */
 export interface PlatformHost extends Host {
-  /** @throws {@link StoreError} if the platform lacks a feature. */
+  /** @throws {@link ConclaveError} if the platform lacks a feature. */
   require(): void;
   /** The store that the option `storageName` selects. */
   namedStore(storageName: string): string;

@@ -3,7 +3,7 @@
  *
  * No promise wrapper is used. One callback reads the results, decides and writes, so a transaction cannot end in between.
  */
-import { StoreError, type StoreErrorCode } from "../../rules/errors.js";
+import { ConclaveError, type ErrorCode } from "../../rules/errors.js";
 import { describeError } from "../../rules/util/foreign_error.js";
 import { isError } from "../../rules/util/kinds.js";
 import type { Change, Database, Decide, Key, Lookup, Row } from "./host.js";
@@ -11,7 +11,7 @@ import type { Change, Database, Decide, Key, Lookup, Row } from "./host.js";
 /** How long an upgrade waits for other pages to close the database. This package closes it immediately. */
 const BLOCKED_WAIT_MS = 5_000;
 
-const CODES: Readonly<Record<string, StoreErrorCode>> = {
+const CODES: Readonly<Record<string, ErrorCode>> = {
   QuotaExceededError: "quota-exceeded",
   // Thrown in private windows and when storage is blocked.
   SecurityError: "indexeddb-unavailable",
@@ -82,7 +82,7 @@ export function open(
         // IndexedDB cannot cancel the request.
         request.onsuccess = () => request.result.close();
         reject(
-          new StoreError(
+          new ConclaveError(
             "upgrade-blocked",
             "another page keeps this store open in an older release: close it and try again",
           ),
@@ -121,7 +121,7 @@ function wrap(database: IDBDatabase): Database {
     for (const [transaction, reject] of running) {
       // Too late for a transaction that is committing. As after a crash, its writes then stay and nothing follows them.
       abort(transaction);
-      reject(new StoreError("closed", "the page was suspended"));
+      reject(new ConclaveError("closed", "the page was suspended"));
     }
   });
   database.onclose = () => {
@@ -143,7 +143,9 @@ function wrap(database: IDBDatabase): Database {
       for (const end of ["complete", "abort"]) transaction.addEventListener(end, () => running.delete(transaction));
       transaction.oncomplete = () => resolve();
       transaction.onabort = () =>
-        reject(transaction.error ?? new StoreError("closed", "the transaction was aborted: the database is closing"));
+        reject(
+          transaction.error ?? new ConclaveError("closed", "the transaction was aborted: the database is closing"),
+        );
       const reads = lookups.map((lookup) => read(transaction, lookup));
       const finish = (): void => {
         try {
@@ -199,6 +201,6 @@ function abort(transaction: IDBTransaction): void {
 }
 
 function throwTyped(cause: unknown): never {
-  if (cause instanceof StoreError) throw cause;
-  throw new StoreError((isError(cause) && CODES[cause.name]) || "persistence", describeError(cause), { cause });
+  if (cause instanceof ConclaveError) throw cause;
+  throw new ConclaveError((isError(cause) && CODES[cause.name]) || "persistence", describeError(cause), { cause });
 }

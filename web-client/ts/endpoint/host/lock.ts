@@ -1,5 +1,5 @@
 /** Web Lock helpers. A lock is released however its tab ends, so waiting for one detects that a tab has gone. */
-import { StoreError } from "../../rules/errors.js";
+import { ConclaveError } from "../../rules/errors.js";
 import { startTimer } from "../time/timer.js";
 import { onSuspend } from "./page_lifecycle.js";
 
@@ -50,7 +50,7 @@ export async function withStoreLock<T>(store: string, action: () => Promise<T>, 
     );
   } catch (cause) {
     // A sandboxed frame has the API, but the browser refuses every request.
-    throw isAnswered || cause instanceof StoreError ? cause : unavailable(cause);
+    throw isAnswered || cause instanceof ConclaveError ? cause : unavailable(cause);
   }
 }
 
@@ -61,12 +61,12 @@ export const storeLockName = (store: string): string => `conclave/${store}`;
 export const workerLockName = (page: string): string => `${page}/worker`;
 
 /** Creates the error for a store that another context has locked. */
-export function locked(how = "another page, worker or process has this agent's store open"): StoreError {
-  return new StoreError("store-locked", how, { retryable: true });
+export function locked(how = "another page, worker or process has this agent's store open"): ConclaveError {
+  return new ConclaveError("store-locked", how, { retryable: true });
 }
 
-function unavailable(cause: unknown): StoreError {
-  return new StoreError(
+function unavailable(cause: unknown): ConclaveError {
+  return new ConclaveError(
     "locks-unavailable",
     "this browser offers no Web Locks here (they need a secure context, and a frame that may store)",
     { cause },

@@ -1,5 +1,5 @@
 /** Chooses the host of a store. */
-import { OpenError } from "../../rules/errors.js";
+import { ConclaveError } from "../../rules/errors.js";
 import { isUrl } from "../../rules/util/kinds.js";
 import { browser } from "./browser.js";
 import type { Databases, FileHost, Host, PlatformHost } from "./host.js";
@@ -34,7 +34,7 @@ export const databases: Databases = {
 /**
  * Returns the host that the options select, and the store if they name one.
  *
- * @throws {@link OpenError} `invalid-options`, or {@link StoreError} if no agent can be stored here.
+ * @throws {@link ConclaveError} `invalid-options`, or if no agent can be stored here.
  */
 export function selectHost({
   store,
@@ -47,7 +47,7 @@ export function selectHost({
 }): [Host, string] | [PlatformHost, undefined] {
   if (passed !== undefined) {
     if ((store ?? storageName) === undefined) return [passed, "agent"];
-    throw new OpenError("invalid-options", "there is only one store here: leave out `store` and `storageName`");
+    throw new ConclaveError("invalid-options", "there is only one store here: leave out `store` and `storageName`");
   }
   if (store === undefined) {
     // An Electron window has both. Its pages keep using IndexedDB.
@@ -56,13 +56,13 @@ export function selectHost({
     return typeof storageName === "string" ? [host, host.namedStore(storageName)] : [host, undefined];
   }
   if (files === undefined)
-    throw new OpenError(
+    throw new ConclaveError(
       "invalid-options",
       "`store` names a file, which needs Node, Bun or Deno: use `storageName` in a browser",
     );
-  if (storageName !== undefined) throw new OpenError("invalid-options", "pass either `store` or `storageName`");
+  if (storageName !== undefined) throw new ConclaveError("invalid-options", "pass either `store` or `storageName`");
   const isPath = isUrl(store) ? store.protocol === "file:" : typeof store === "string" && store !== "";
-  if (!isPath) throw new OpenError("invalid-options", "`store` is neither a path nor a `file:` URL");
+  if (!isPath) throw new ConclaveError("invalid-options", "`store` is neither a path nor a `file:` URL");
   files.require();
   return store === ":memory:" ? [files.memory, undefined] : [files, files.storeAt(store as string | URL)];
 }

@@ -2,7 +2,7 @@
  * Encodes keys as bytes that sort like the keys. A number is `01` and 8 bytes, big-endian. A string is `02`, its UTF-8
  * and `00`.
  */
-import { StoreError } from "../../rules/errors.js";
+import { ConclaveError } from "../../rules/errors.js";
 import { isBytes } from "../../rules/util/kinds.js";
 import type { Key } from "./host.js";
 
@@ -26,11 +26,11 @@ export function encodeKey(key: Key): Uint8Array {
   let end = 0;
   for (const part of key) {
     if (typeof part === "string") {
-      if (part.includes("\0")) throw new StoreError("persistence", "a key contains a zero byte");
+      if (part.includes("\0")) throw new ConclaveError("persistence", "a key contains a zero byte");
       bytes[end] = STRING;
       end += 2 + encoder.encodeInto(part, bytes.subarray(end + 1)).written;
     } else {
-      if (!Number.isSafeInteger(part) || part < 0) throw new StoreError("persistence", `a key contains ${part}`);
+      if (!Number.isSafeInteger(part) || part < 0) throw new ConclaveError("persistence", `a key contains ${part}`);
       bytes[end] = NUMBER;
       new DataView(bytes.buffer).setBigUint64(end + 1, BigInt(part));
       end += 1 + NUMBER_BYTES;
@@ -42,14 +42,15 @@ export function encodeKey(key: Key): Uint8Array {
 /** An upper bound for all keys that begin with these parts. */
 export const beyond = (prefix: Key): Uint8Array => Uint8Array.of(...encodeKey(prefix), BEYOND);
 
-/** @throws {@link StoreError} `corrupt` */
+/** @throws {@link ConclaveError} `corrupt` */
 export function decodeKey(bytes: unknown): Key {
-  if (!isBytes(bytes)) throw new StoreError("corrupt", "a stored key is not a blob");
+  if (!isBytes(bytes)) throw new ConclaveError("corrupt", "a stored key is not a blob");
   const parts: (string | number)[] = [];
   for (let start = 0; start < bytes.length; ) {
     const tag = bytes[start];
     const last = tag === NUMBER ? start + NUMBER_BYTES : tag === STRING ? bytes.indexOf(0, start) : -1;
-    if (last < 0 || last >= bytes.length) throw new StoreError("corrupt", `a stored key is malformed at byte ${start}`);
+    if (last < 0 || last >= bytes.length)
+      throw new ConclaveError("corrupt", `a stored key is malformed at byte ${start}`);
     parts.push(
       tag === NUMBER
         ? bytes.subarray(start + 1, last + 1).reduce((number, byte) => number * 256 + byte, 0)

@@ -12,7 +12,7 @@ let loaded: Promise<Core> | undefined;
 /**
  * Loads the wasm module, once for the page. Importing the package does not fetch it.
  *
- * @throws `OpenError` `module-unavailable`, retryable if the download failed. A later call tries again.
+ * @throws `ConclaveError` `module-unavailable`, retryable if the download failed. A later call tries again.
  */
 export function loadCore(wasm: WasmSource | undefined): Promise<Core> {
   loaded ??= load(wasm).catch((error: unknown) => {

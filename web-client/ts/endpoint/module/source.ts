@@ -1,6 +1,6 @@
 /** Finds and compiles the wasm module. Every failure names the address that was tried. Start at `compileModule`. */
 import { moduleAddress } from "../../module_address.js";
-import { OpenError } from "../../rules/errors.js";
+import { ConclaveError } from "../../rules/errors.js";
 import { describeError, printableAddress } from "../../rules/util/foreign_error.js";
 import { isError, isModule, isResponse, isUrl } from "../../rules/util/kinds.js";
 
@@ -22,7 +22,7 @@ interface NodeProcess {
   getBuiltinModule(name: "node:module"): { createRequire(from: string): { resolve(name: string): string } };
 }
 
-/** @throws {@link OpenError} `module-unavailable`, retryable if a download failed. */
+/** @throws {@link ConclaveError} `module-unavailable`, retryable if a download failed. */
 export async function compileModule(wasm: WasmSource | undefined): Promise<WebAssembly.Module> {
   if (typeof WebAssembly === "undefined") throw unavailable("WebAssembly is missing or switched off here");
   if (wasm === undefined) return fromDefaultPlace();
@@ -32,7 +32,7 @@ export async function compileModule(wasm: WasmSource | undefined): Promise<WebAs
 }
 
 /** The error for a module that compiles, but does not fit the package's scripts. */
-export function mismatch(cause: unknown): OpenError {
+export function mismatch(cause: unknown): ConclaveError {
   return unavailable(`it does not start (${describeError(cause)}). Use the file ${EXPORTED} of this release`, cause);
 }
 
@@ -130,17 +130,17 @@ function isForbidden(): Promise<boolean> {
   );
 }
 
-async function compileFailure(place: string, cause: unknown): Promise<OpenError> {
+async function compileFailure(place: string, cause: unknown): Promise<ConclaveError> {
   if (await isForbidden()) return unavailable("the page's policy lacks 'wasm-unsafe-eval' in `script-src`", cause);
   const problem = `${place} does not compile (${describeError(cause)}): it is another file, or the runtime is too old`;
   return unavailable(`${problem}. ${ADVICE}`, cause);
 }
 
-function downloadFailure(place: string, cause: unknown): OpenError {
+function downloadFailure(place: string, cause: unknown): ConclaveError {
   const advice = "The option `wasm` selects another address";
   return unavailable(`the download of ${place} failed: ${describeError(cause)}. ${advice}`, cause, true);
 }
 
-function unavailable(why: string, cause?: unknown, retryable = false): OpenError {
-  return new OpenError("module-unavailable", `the wasm module can not be loaded: ${why}`, { cause, retryable });
+function unavailable(why: string, cause?: unknown, retryable = false): ConclaveError {
+  return new ConclaveError("module-unavailable", `the wasm module can not be loaded: ${why}`, { cause, retryable });
 }

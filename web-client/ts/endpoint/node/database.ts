@@ -1,7 +1,7 @@
 /** A database in SQLite. Each table has the columns `key` and `value`, and the values are the same bytes as in IndexedDB. */
 import type { DatabaseSync, StatementSync } from "node:sqlite";
 import { setImmediate } from "node:timers/promises";
-import { StoreError } from "../../rules/errors.js";
+import { ConclaveError } from "../../rules/errors.js";
 import type { Change, Database, Decide, Lookup } from "../host/host.js";
 import { createTable, readTable, type RunSql, writeTable } from "../host/sql_tables.js";
 import type { Medium } from "./medium.js";
@@ -28,7 +28,7 @@ export class SqliteDatabase implements Database {
   #fence = "";
   #hasWritten = false;
 
-  /** @throws {@link StoreError} */
+  /** @throws {@link ConclaveError} */
   private constructor(medium: Medium, upgrade?: (database: SqliteDatabase) => void) {
     this.#medium = medium;
     try {
@@ -103,8 +103,8 @@ export class SqliteDatabase implements Database {
     return `${this.#pragma("data_version")} ${this.#medium.identity()}`;
   }
 
-  #overtaken(): StoreError {
-    return new StoreError(
+  #overtaken(): ConclaveError {
+    return new ConclaveError(
       "closed",
       `another process changed, moved or deleted ${this.#medium.name}: open the agent again`,
     );
@@ -143,7 +143,7 @@ export class SqliteDatabase implements Database {
   }
 
   #open(): DatabaseSync {
-    if (this.#sqlite === undefined) throw new StoreError("closed", "the store is closed");
+    if (this.#sqlite === undefined) throw new ConclaveError("closed", "the store is closed");
     return this.#sqlite;
   }
 }

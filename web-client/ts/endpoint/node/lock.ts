@@ -19,7 +19,7 @@ const held = new Set<DatabaseSync>();
 /**
  * Takes the lock of the store in `file` and returns its release function. Returns `undefined` if the lock is taken.
  *
- * @throws {@link StoreError}
+ * @throws {@link ConclaveError}
  */
 export function tryLock(file: string): (() => void) | undefined {
   let lock: DatabaseSync | undefined;

@@ -6,7 +6,7 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { fileURLToPath } from "node:url";
-import { OpenError } from "../../rules/errors.js";
+import { ConclaveError } from "../../rules/errors.js";
 
 const HOME = /^~(?=$|[/\\])/;
 
@@ -16,7 +16,7 @@ const NOT_LITERAL = /^(~|\$|%\w+%|[a-z][a-z0-9+.-]+:|:)/i;
 /**
  * Expands `~`, and resolves symbolic links, so that all paths to a store lead to one lock.
  *
- * @throws {@link OpenError} `invalid-options`
+ * @throws {@link ConclaveError} `invalid-options`
  */
 export function resolvePath(given: string | URL): string {
   const file = path.resolve(expand(given));
@@ -32,7 +32,7 @@ function expand(given: string | URL): string {
   if (HOME.test(given)) return os.homedir() + given.slice(1);
   const [start] = NOT_LITERAL.exec(given) ?? [];
   if (start === undefined) return given;
-  throw new OpenError(
+  throw new ConclaveError(
     "invalid-options",
     `the store's path begins with "${start}", which is not expanded here: write the whole path, or begin it with ~/ or ./`,
   );

@@ -2,7 +2,7 @@
 import fs from "node:fs";
 import path from "node:path";
 import process from "node:process";
-import { StoreError } from "../../rules/errors.js";
+import { ConclaveError } from "../../rules/errors.js";
 
 /** The endings of a database's files. */
 export const ENDINGS = ["", "-wal", "-shm"];
@@ -13,7 +13,7 @@ const OTHERS = 0o077;
 /**
  * Creates the file and its folders for this user only, unless it exists. SQLite would let everybody read it.
  *
- * @throws an error of the file system, or {@link StoreError} `store-unwritable` for a mount point.
+ * @throws an error of the file system, or {@link ConclaveError} `store-unwritable` for a mount point.
  */
 export function preparePrivately(file: string): void {
   // Never open an existing file with `fs`. Closing it would release this process's SQLite locks on it.
@@ -55,7 +55,7 @@ export function closeToOthers(file: string): void {
 /** The latest writes and the lock are in files beside the store. A container would lose the first, and not share the second. */
 function refuseMountPoint(file: string): void {
   if (!mountPoints().includes(file)) return;
-  throw new StoreError(
+  throw new ConclaveError(
     "store-unwritable",
     `${file} is a mount point, but a store also needs the files beside it: mount its folder instead, and name a file in that folder`,
   );

@@ -1,19 +1,19 @@
 /** Opens SQLite files, and turns the errors of SQLite and of the file system into errors that say what to do. */
 import process from "node:process";
 import type { DatabaseSync } from "node:sqlite";
-import { StoreError } from "../../rules/errors.js";
+import { ConclaveError } from "../../rules/errors.js";
 import { locked } from "../host/lock.js";
 import { preparePrivately } from "./private_file.js";
 
 /**
  * Loads `node:sqlite`. There is no static import, so that an older Node can still use the rest of the package.
  *
- * @throws {@link StoreError} `sqlite-unavailable`
+ * @throws {@link ConclaveError} `sqlite-unavailable`
  */
 export function loadSqlite(): typeof import("node:sqlite") {
   const sqlite = process.getBuiltinModule?.("node:sqlite");
   if (sqlite === undefined)
-    throw new StoreError(
+    throw new ConclaveError(
       "sqlite-unavailable",
       "this runtime has no `node:sqlite`: use Node 22.13 or later, Bun or Deno",
     );
@@ -37,8 +37,8 @@ const SQLITE = {
 };
 
 /** Converts an error that occurred while using `file`. */
-export function storeError(file: string, cause: unknown): StoreError {
-  if (cause instanceof StoreError) return cause;
+export function storeError(file: string, cause: unknown): ConclaveError {
+  if (cause instanceof ConclaveError) return cause;
   const { code, message, errstr = message } = cause as NodeJS.ErrnoException & { readonly errstr?: string };
   switch (Object.values(SQLITE).find((text) => errstr.startsWith(text)) ?? code) {
     case SQLITE.busy:
@@ -46,10 +46,14 @@ export function storeError(file: string, cause: unknown): StoreError {
     case SQLITE.full:
     case "ENOSPC":
     case "EDQUOT":
-      return new StoreError("quota-exceeded", `the disk of ${file} is full: free some space and open the agent again`, {
-        cause,
-        retryable: true,
-      });
+      return new ConclaveError(
+        "quota-exceeded",
+        `the disk of ${file} is full: free some space and open the agent again`,
+        {
+          cause,
+          retryable: true,
+        },
+      );
     case SQLITE.readOnly:
     case SQLITE.cannotOpen:
     case "EACCES":
@@ -58,20 +62,20 @@ export function storeError(file: string, cause: unknown): StoreError {
     case "ENOTDIR":
     case "EPERM":
     case "EROFS":
-      return new StoreError(
+      return new ConclaveError(
         "store-unwritable",
         `${file} cannot be written (${message}): check the permissions of the file and its folder, or choose another store`,
         { cause },
       );
     case SQLITE.corrupt:
     case SQLITE.notADatabase:
-      return new StoreError(
+      return new ConclaveError(
         "corrupt",
         `${file} is damaged, or is not a store (${message}): keep the file, and continue with another store and name`,
         { cause },
       );
     default:
-      return new StoreError(
+      return new ConclaveError(
         "persistence",
         `${file} failed (${message}): check the disk and its free space, and open the agent again`,
         { cause },

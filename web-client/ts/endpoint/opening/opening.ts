@@ -1,6 +1,6 @@
 /** Checks the options of `Endpoint.open`, finds the store, and joins or becomes its owner. */
 import { loadCore } from "../module/core.js";
-import { OpenError } from "../../rules/errors.js";
+import { ConclaveError } from "../../rules/errors.js";
 import { browser } from "../host/browser.js";
 import type { Host } from "../host/host.js";
 import { isPlatform, selectHost } from "../host/select.js";
@@ -34,7 +34,8 @@ export async function openEndpoint<T extends object>(
   options: OpenOptions,
   create: (host: Host, settings: EndpointSettings, client: EndpointClient, connection: Connection) => T,
 ): Promise<T> {
-  if (typeof options !== "object" || options === null) throw new OpenError("invalid-options", "there are no options");
+  if (typeof options !== "object" || options === null)
+    throw new ConclaveError("invalid-options", "there are no options");
   const { credential } = options;
   if (typeof credential !== "function") return join(options, create);
   // The function's error would reach the caller only as text, through the wasm module and perhaps a worker.
@@ -47,8 +48,8 @@ export async function openEndpoint<T extends object>(
     }
   };
   return join({ ...options, credential: watched } as OpenOptions, create).catch((thrown: unknown) => {
-    if (!(thrown instanceof OpenError && thrown.code === "credential-failed")) throw thrown;
-    throw new OpenError(thrown.code, thrown.message, { cause, retryable: true });
+    if (!(thrown instanceof ConclaveError && thrown.code === "credential-failed")) throw thrown;
+    throw new ConclaveError(thrown.code, thrown.message, { cause, retryable: true });
   });
 }
 
@@ -68,16 +69,17 @@ async function join<T extends object>(
   const policy = parsePolicy(options);
   for (const [option, value] of Object.entries({ name, admissionToken, storageName })) {
     if (typeof value !== "string" && value !== undefined) {
-      throw new OpenError("invalid-options", `\`${option}\` is not a string`);
+      throw new ConclaveError("invalid-options", `\`${option}\` is not a string`);
     }
   }
-  if (name !== undefined && user !== undefined) throw new OpenError("invalid-options", "pass either `name` or `user`");
+  if (name !== undefined && user !== undefined)
+    throw new ConclaveError("invalid-options", "pass either `name` or `user`");
   if (newDevices !== "accept" && newDevices !== "ask")
-    throw new OpenError("invalid-options", '`newDevices` is not "accept" or "ask"');
+    throw new ConclaveError("invalid-options", '`newDevices` is not "accept" or "ask"');
   signal?.throwIfAborted();
   const [host, named] = selectHost(options);
   if (host !== browser && options.worker)
-    throw new OpenError(
+    throw new ConclaveError(
       "invalid-options",
       "`worker` is for browsers: here, open the endpoint in a worker thread of your own",
     );
@@ -135,11 +137,14 @@ export function connectionOf({ url, backend, credential, credentials, headers, f
   if (backend !== undefined) {
     for (const [option, value] of Object.entries({ url, credential, credentials, headers, fetch })) {
       if (value !== undefined)
-        throw new OpenError("invalid-options", `with \`backend\`, pass \`${option}\` to \`Backend.connect\` instead`);
+        throw new ConclaveError(
+          "invalid-options",
+          `with \`backend\`, pass \`${option}\` to \`Backend.connect\` instead`,
+        );
     }
     const shared = unwrap(backend)?.[CONNECTION];
     if (shared instanceof Connection) return shared;
-    throw new OpenError("invalid-options", "`backend` is not what `Backend.connect` gave");
+    throw new ConclaveError("invalid-options", "`backend` is not what `Backend.connect` gave");
   }
   return connectTo(url ?? "", credential, { credentials, headers, fetch });
 }

@@ -4,7 +4,7 @@
  */
 import type { Policy, RequestOptions } from "../deployment/open_options.js";
 import { optionCheck } from "../../rules/util/options.js";
-import { OpenError } from "../../rules/errors.js";
+import { ConclaveError } from "../../rules/errors.js";
 import type { EndpointClient } from "../tabs/endpoint_client.js";
 import type { Address, AgentAddress, ConversationRequest } from "../../rules/types.js";
 import { isAgent } from "../../rules/users/principal.js";
@@ -14,20 +14,20 @@ const DECISIONS_MAX = 8;
 
 const checkShareBytes = optionCheck<NonNullable<RequestOptions["shareBytes"]>>(
   { known: true, stranger: true, allStrangers: true },
-  (message) => new OpenError("invalid-options", `in \`shareBytes\`, ${message}`),
+  (message) => new ConclaveError("invalid-options", `in \`shareBytes\`, ${message}`),
 );
 
 /** A request as a plain value. */
 export type RawRequest = Omit<ConversationRequest, "preview">;
 
-/** @throws {@link OpenError} `invalid-options` */
+/** @throws {@link ConclaveError} `invalid-options` */
 export function parsePolicy({ accept = "all", known = [], shareBytes, sleeps = false }: RequestOptions): Policy {
-  if (typeof sleeps !== "boolean") throw new OpenError("invalid-options", "`sleeps` is not a boolean");
+  if (typeof sleeps !== "boolean") throw new ConclaveError("invalid-options", "`sleeps` is not a boolean");
   if (accept !== "all" && accept !== "none" && typeof accept !== "function") {
-    throw new OpenError("invalid-options", '`accept` is not "all", "none" or a function');
+    throw new ConclaveError("invalid-options", '`accept` is not "all", "none" or a function');
   }
   if (!Array.isArray(known) || !known.every(isAgent)) {
-    throw new OpenError("invalid-options", "`known` is not a list of addresses such as `agent:bob`");
+    throw new ConclaveError("invalid-options", "`known` is not a list of addresses such as `agent:bob`");
   }
   checkShareBytes(shareBytes);
   const { known: knownBytes, stranger: strangerBytes, allStrangers: allStrangersBytes } = shareBytes ?? {};
@@ -36,7 +36,7 @@ export function parsePolicy({ accept = "all", known = [], shareBytes, sleeps = f
       (bytes) => bytes !== undefined && !(Number.isSafeInteger(bytes) && bytes > 0),
     )
   ) {
-    throw new OpenError("invalid-options", "a value of `shareBytes` is not a positive whole number");
+    throw new ConclaveError("invalid-options", "a value of `shareBytes` is not a positive whole number");
   }
   return { admitsAll: accept === "all", knownBytes, strangerBytes, allStrangersBytes, sleeps };
 }

@@ -1,7 +1,7 @@
 /** Works on a store without opening an endpoint. The static methods of `Endpoint` call {@link Store}, and document each step. */
 import { checkOpenOptions, type EndpointOptions } from "../deployment/open_options.js";
 import { throwFromCore } from "../module/core_errors.js";
-import { OpenError } from "../../rules/errors.js";
+import { ConclaveError } from "../../rules/errors.js";
 import { keptDatabase } from "../files/kept.js";
 import type { Host } from "../host/host.js";
 import { checkPassphrase, packStore } from "../host/keys/move.js";
@@ -104,7 +104,7 @@ export class SelectedStore implements Store {
     const [row] = (await readValues(host, store, "local", [["addresses"]]).catch(() => undefined)) ?? [];
     const [known, address] = [row && new TextDecoder().decode(row).split("\n"), storedAddress(baseAddress(url))];
     if (known === undefined || known.includes(address)) return;
-    throw new OpenError(
+    throw new ConclaveError(
       "address-unconfirmed",
       `this agent was opened at ${known.at(-1)}, and never at ${address}. To delete it anyway, pass \`confirmAddress: true\``,
     );
@@ -116,7 +116,10 @@ export class SelectedStore implements Store {
     if (named !== undefined) return [host, named];
     const { url, name, user, credential, ...http } = this.#options as Extract<StoreOptions, { url: unknown }>;
     if (url === undefined || (name !== undefined && (typeof name !== "string" || user !== undefined)))
-      throw new OpenError("invalid-options", "pass a `storageName`, or a `url` with at most one of `name` and `user`");
+      throw new ConclaveError(
+        "invalid-options",
+        "pass a `storageName`, or a `url` with at most one of `name` and `user`",
+      );
     const connection = connectTo(url, name === undefined ? credential : undefined, http);
     // A given user need not be logged in: an app may delete the store after signing out.
     const owner = name ?? (await (user === undefined ? findLogin(connection, user) : loginOf(user))).principalId;

@@ -1,7 +1,7 @@
 /** Decides whether an endpoint runs in a worker, and in which one. */
 import { startDedicated, startShared } from "../../worker_starters.js";
 import { compileCore } from "../module/core.js";
-import { OpenError, StoreError } from "../../rules/errors.js";
+import { ConclaveError } from "../../rules/errors.js";
 import type { EndpointSettings } from "../owner/local_endpoint.js";
 import type { TabOptions } from "../tabs/tab_client.js";
 import { runInWorker, watchEarly, type WorkerChoice } from "../tabs/worker_host.js";
@@ -20,9 +20,9 @@ export function workerStarter(options: OpenOptions): WorkerStarter | undefined {
     typeof worker === "function" ||
     (typeof worker === "object" && worker !== null && ("postMessage" in worker || "port" in worker));
   if (worker !== "shared" && worker !== "dedicated" && !isOwn)
-    throw new OpenError("invalid-options", "`worker` is none of its values");
+    throw new ConclaveError("invalid-options", "`worker` is none of its values");
   const conflict = conflictWithWorker(options);
-  if (conflict !== undefined) throw new OpenError("invalid-options", conflict);
+  if (conflict !== undefined) throw new ConclaveError("invalid-options", conflict);
   // Some contexts, such as certain workers, cannot start a worker. The endpoint then runs here.
   if (!isOwn && typeof Worker === "undefined") return undefined;
   const address = isUrl(wasm) || typeof wasm === "string" ? new URL(String(wasm), location.href).href : wasm;
@@ -38,7 +38,7 @@ export function workerStarter(options: OpenOptions): WorkerStarter | undefined {
       runInWorker(chosen, async () => ({ ...settings, wasm: address }), credential, http, onOpening, signal);
     return runIn(choice).catch((thrown: unknown) => {
       // WebKit's shared workers cannot store the agent's key.
-      const cannotStore = thrown instanceof StoreError && thrown.code === "indexeddb-unavailable";
+      const cannotStore = thrown instanceof ConclaveError && thrown.code === "indexeddb-unavailable";
       if (choice === startShared && cannotStore) return runIn(startDedicated);
       throw thrown;
     });
@@ -61,7 +61,10 @@ function defaultStarter(options: OpenOptions): WorkerStarter | undefined {
       return await runInWorker(startDedicated, withModule, options.credential, http, options.onOpening, signal);
     } catch (thrown) {
       // The worker did not start, or cannot receive the module. If that was not the cause, the page gets the same error.
-      if (thrown instanceof OpenError && (thrown.code === "module-unavailable" || thrown.code === "invalid-options"))
+      if (
+        thrown instanceof ConclaveError &&
+        (thrown.code === "module-unavailable" || thrown.code === "invalid-options")
+      )
         return undefined;
       throw thrown;
     }

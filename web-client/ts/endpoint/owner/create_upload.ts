@@ -1,6 +1,6 @@
 /** Asks the deployment to allow one upload. `files/files.ts` then sends it from the calling tab. */
 import { callOnce } from "../backend/calls.js";
-import { FileError } from "../../rules/errors.js";
+import { ConclaveError } from "../../rules/errors.js";
 import type { Connection } from "../transport/connection.js";
 import { credentialCodeOf } from "../transport/retry.js";
 import { explain, unexpectedEnd } from "../transport/status.js";
@@ -18,17 +18,17 @@ const LIMIT_WAIT_MS_MAX = 10_000;
 function refuseLongWait(category: string, delayMs: number, waitedMs: number): void {
   const [retry, options] = [`retry in ${Math.ceil(delayMs / 1000)} s`, { retryable: true }];
   if (category === "file_storage")
-    throw new FileError("budget-exceeded", `this caller has used up its budget for files; ${retry}`, options);
+    throw new ConclaveError("budget-exceeded", `this caller has used up its budget for files; ${retry}`, options);
   if (category === "file_capacity")
-    throw new FileError("storage-full", "the deployment has no room for more files", options);
+    throw new ConclaveError("storage-full", "the deployment has no room for more files", options);
   if (waitedMs + delayMs > LIMIT_WAIT_MS_MAX)
-    throw new FileError("rate-limited", `this caller has made too many calls; ${retry}`, options);
+    throw new ConclaveError("rate-limited", `this caller has made too many calls; ${retry}`, options);
 }
 
 /**
  * Returns the headers of the `PUT`. `digest` is in hexadecimal.
  *
- * @throws {@link FileError}
+ * @throws {@link ConclaveError}
  */
 export async function createUpload(
   connection: Connection,
@@ -45,7 +45,7 @@ export async function createUpload(
     const { headers } = answer as { headers: { name: string; value: string }[] };
     return Object.fromEntries(headers.map(({ name, value }) => [name, value]));
   } catch (cause) {
-    if (cause instanceof FileError) throw cause;
+    if (cause instanceof ConclaveError) throw cause;
     const end = unexpectedEnd(cause);
     const final = { unimplemented: "files-disabled", "invalid-argument": "too-large" } as const;
     const code =
@@ -53,6 +53,6 @@ export async function createUpload(
       (end.isFromServer ? final[end.code as keyof typeof final] : undefined) ??
       "network-unavailable";
     const retryable = code === "network-unavailable" || code === "credential-failed";
-    throw new FileError(code, `the upload was not allowed: ${explain(end)}`, { cause, retryable });
+    throw new ConclaveError(code, `the upload was not allowed: ${explain(end)}`, { cause, retryable });
   }
 }

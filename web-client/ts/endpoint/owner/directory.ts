@@ -1,7 +1,7 @@
 /** Lists the Registry's agents. The cards are not verified here: a send looks the name up, and verifies and pins its card. */
 import { type GeneralJws, payloadOf } from "../../rules/evidence/certified.js";
 import { callOnce } from "../backend/calls.js";
-import { SendError } from "../../rules/errors.js";
+import { ConclaveError } from "../../rules/errors.js";
 import type { Connection } from "../transport/connection.js";
 import { credentialCodeOf } from "../transport/retry.js";
 import { explain, unexpectedEnd } from "../transport/status.js";
@@ -56,7 +56,7 @@ export async function listAgents(
   } catch (cause) {
     const end = unexpectedEnd(cause);
     const code = credentialCodeOf(end) ?? "network-unavailable";
-    throw new SendError(code, `the agents can not be listed: ${explain(end)}`, {
+    throw new ConclaveError(code, `the agents can not be listed: ${explain(end)}`, {
       cause,
       retryable: code !== "unauthenticated",
     });

@@ -6,7 +6,7 @@ import type { Login } from "../deployment/login.js";
 import type { OpenOptions, Policy } from "../deployment/open_options.js";
 import type { Handle } from "../../conclave_web_client.js";
 import { fromCore } from "../module/core_errors.js";
-import { ConclaveError, OpenError, SendError } from "../../rules/errors.js";
+import { ConclaveError } from "../../rules/errors.js";
 import type { Host } from "../host/host.js";
 import type { SeedVault } from "../host/keys/seed_vault.js";
 import { loadStoreCore } from "../host/store_core.js";
@@ -240,7 +240,7 @@ export class LocalEndpoint {
 
   async #dispatch(name: string, args: readonly unknown[], signal: AbortSignal | undefined): Promise<unknown> {
     if (!Object.hasOwn(OPERATIONS, name)) {
-      throw new OpenError(
+      throw new ConclaveError(
         "incompatible-owner",
         `the tab that owns this store runs a release without the operation ${name}`,
       );
@@ -259,7 +259,7 @@ async function send(
     retired.throwIfAborted();
     return await abortable(handle.send(...post, signal), retired);
   } catch (thrown) {
-    throw retired.aborted ? new SendError("device-retired", "this device is retired") : thrown;
+    throw retired.aborted ? new ConclaveError("device-retired", "this device is retired") : thrown;
   }
 }
 

@@ -1,11 +1,11 @@
-import { OpenError } from "../../rules/errors.js";
+import { ConclaveError } from "../../rules/errors.js";
 import type { Host } from "../host/host.js";
 
 /** Adds the store to the error `name-taken`. The usual cause is that the agent was opened with another store before. */
 export function withStoreNamed(error: unknown, name: string, host: Host, store: string): unknown {
-  if (!(error instanceof OpenError && error.code === "name-taken")) return error;
+  if (!(error instanceof ConclaveError && error.code === "name-taken")) return error;
   const place = host.describe?.(store);
-  return new OpenError(
+  return new ConclaveError(
     error.code,
     place === undefined
       ? `${error.message}. The store is "${store}"`

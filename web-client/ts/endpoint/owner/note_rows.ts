@@ -1,5 +1,5 @@
 /** Reads and writes the rows of `Endpoint.notes`. They are local values of the store, so they move and are deleted with it. */
-import { StoreError } from "../../rules/errors.js";
+import { ConclaveError } from "../../rules/errors.js";
 import type { Change, Database, Lookup, Row } from "../host/host.js";
 
 /** The bytes of all notes' keys and values. */
@@ -42,7 +42,7 @@ export async function listNotes(database: Database, prefix: string, after: strin
 /**
  * Writes a note if it has the `expected` value. Returns its values before and after.
  *
- * @throws {@link StoreError}
+ * @throws {@link ConclaveError}
  */
 export async function writeNote(
   database: Database,
@@ -58,7 +58,7 @@ export async function writeNote(
     const growth = sizeOf(json) - sizeOf(before);
     const total = Number(textOf(used?.[0])) + growth;
     if (growth > 0 && total > bytesMax)
-      throw new StoreError("quota-exceeded", `the notes may have ${bytesMax} bytes in all: delete some`);
+      throw new ConclaveError("quota-exceeded", `the notes may have ${bytesMax} bytes in all: delete some`);
     after = json;
     return [
       [TABLE, [NOTE, key], json ? bytesOf(json) : undefined],

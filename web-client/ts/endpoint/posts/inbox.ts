@@ -1,5 +1,5 @@
 /** Reads unacknowledged messages without taking the endpoint's one subscription. */
-import { HistoryError } from "../../rules/errors.js";
+import { ConclaveError } from "../../rules/errors.js";
 import type { EndpointClient } from "../tabs/endpoint_client.js";
 import type { Delivery } from "../../rules/types.js";
 import { toDelivery } from "./messages.js";
@@ -24,7 +24,7 @@ export async function* readInbox(
   { from = 0, follow = false, signal }: InboxOptions,
 ): AsyncIterableIterator<Delivery> {
   if (!Number.isSafeInteger(from) || from < 0)
-    throw new HistoryError("invalid-options", "`from` is not the `sequence` of a delivery");
+    throw new ConclaveError("invalid-options", "`from` is not the `sequence` of a delivery");
   while (signal?.aborted !== true) {
     const raw = await client.request("peek", [from, follow], signal).catch((thrown: unknown) => {
       if (thrown !== signal?.reason) throw thrown;

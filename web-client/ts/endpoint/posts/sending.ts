@@ -1,5 +1,5 @@
 /** Checks a post, and hands it to the store's owner. Nothing is awaited before that, so posts keep the order of their calls. */
-import { SendError } from "../../rules/errors.js";
+import { ConclaveError } from "../../rules/errors.js";
 import type { EndpointClient } from "../tabs/endpoint_client.js";
 import type { Content, SendOptions, SentPost } from "../../rules/types.js";
 import { toBase64url } from "../../rules/util/base64url.js";
@@ -48,12 +48,12 @@ function postOf(to: unknown, content: unknown, { signal }: SendOptions): [to: st
 }
 
 function addressOf(to: unknown): string {
-  if (typeof to !== "string") throw new SendError("invalid-address", "an address is a string");
+  if (typeof to !== "string") throw new ConclaveError("invalid-address", "an address is a string");
   return to;
 }
 
 /** The wasm module checks the length. It would get every lone surrogate as U+FFFD, so two different keys would become one. */
 function keyOf(key: unknown): string {
   if (typeof key === "string" && !LONE_SURROGATE.test(key)) return key;
-  throw new SendError("invalid-key", "a key is a string of well-formed Unicode");
+  throw new ConclaveError("invalid-key", "a key is a string of well-formed Unicode");
 }

@@ -1,5 +1,5 @@
 /** Checks the options of `Endpoint.settled`. The store's owner does the waiting, so the answer is the same in every tab. */
-import { HistoryError } from "../../rules/errors.js";
+import { ConclaveError } from "../../rules/errors.js";
 import type { EndpointClient } from "../tabs/endpoint_client.js";
 
 const QUIET_MS_DEFAULT = 1_000;
@@ -18,6 +18,6 @@ export async function settled(
   { quietMs = QUIET_MS_DEFAULT, signal }: SettledOptions,
 ): Promise<void> {
   if (!Number.isFinite(quietMs) || quietMs < 0)
-    throw new HistoryError("invalid-options", "`quietMs` is not a number of milliseconds");
+    throw new ConclaveError("invalid-options", "`quietMs` is not a number of milliseconds");
   await client.request("settled", [quietMs], signal);
 }

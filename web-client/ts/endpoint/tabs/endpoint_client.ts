@@ -17,7 +17,7 @@ export interface EndpointClient {
   /**
    * The one subscription to deliveries. It is taken at the first read. For `takesOver`, see `MessagesOptions`.
    *
-   * @throws {@link ListenError} `already-listening`
+   * @throws {@link ConclaveError} `already-listening`
    */
   subscribe(takesOver: boolean): Subscription;
   /** Resolves when this tab has released the store. */

@@ -1,6 +1,6 @@
 /** The errors for requests that can not run, because there are too many or the endpoint has ended. */
 import { fromCore, toCore } from "../module/core_errors.js";
-import { AcknowledgeError, ConclaveError, HistoryError, ListenError, SendError } from "../../rules/errors.js";
+import { ConclaveError } from "../../rules/errors.js";
 import { IN_FLIGHT_MAX } from "./protocol.js";
 
 const isSend = (operation: string): boolean => operation === "send" || operation === "sendOnce";
@@ -9,14 +9,15 @@ const isSend = (operation: string): boolean => operation === "send" || operation
 export function tooManyRequests(operation: string): ConclaveError {
   const message = `this tab has ${IN_FLIGHT_MAX} requests open, as many as it may`;
   const options = { retryable: true };
-  if (isSend(operation) || operation === "choose") return new SendError("certification-unavailable", message, options);
-  if (operation === "subscribe" || operation === "next") return new ListenError("transport-failed", message, options);
-  return new (operation === "acknowledge" ? AcknowledgeError : HistoryError)("persistence-failed", message, options);
+  if (isSend(operation) || operation === "choose")
+    return new ConclaveError("certification-unavailable", message, options);
+  if (operation === "subscribe" || operation === "next") return new ConclaveError("transport-failed", message, options);
+  return new ConclaveError("persistence-failed", message, options);
 }
 
 /** The error for a second reader of messages that does not take over. */
-export function alreadyListening(): ListenError {
-  return new ListenError(
+export function alreadyListening(): ConclaveError {
+  return new ConclaveError(
     "already-listening",
     "messages are already being read, here or in another tab or process: end that loop, or pass `takeOver: true`",
   );
@@ -36,19 +37,21 @@ export class Ended {
     const { failure: cause } = this;
     const reason = cause?.message ?? "the endpoint is closed";
     if (wasSent && isSend(operation)) {
-      return new SendError(
+      return new ConclaveError(
         "delivery-pending",
         `if the post was stored, it is sent when the agent is opened again: ${reason}`,
         { cause },
       );
     }
     if (wasSent && operation === "next") {
-      return new ListenError("transport-failed", `the endpoint failed while messages were read: ${reason}`, { cause });
+      return new ConclaveError("transport-failed", `the endpoint failed while messages were read: ${reason}`, {
+        cause,
+      });
     }
     // Opening again may help, but repeating a call on this endpoint never does.
     if (cause instanceof ConclaveError) return fromCore({ ...toCore(cause), retryable: false, cause });
     if (cause !== undefined) return cause;
-    if (isSend(operation) || operation === "choose") return new SendError("closed", reason);
-    return new (operation === "acknowledge" ? AcknowledgeError : HistoryError)("persistence-failed", reason);
+    if (isSend(operation) || operation === "choose") return new ConclaveError("closed", reason);
+    return new ConclaveError("persistence-failed", reason);
   }
 }

@@ -5,7 +5,7 @@
  * as soon as the current one closes or crashes. Tabs then resend their unanswered requests. That is safe: posts carry
  * their id, acknowledgments are idempotent, and the subscription skips repeated deliveries.
  */
-import { type ConclaveError, OpenError } from "../../rules/errors.js";
+import { ConclaveError } from "../../rules/errors.js";
 import type { RoleEvent } from "../../rules/events.js";
 import type { Channel, Host, Peers } from "../host/host.js";
 import { isPlatform } from "../host/select.js";
@@ -112,7 +112,7 @@ export class TabClient implements EndpointClient {
   /**
    * Becomes the owner or connects to it. If `signal` aborts, releases everything and rejects with the signal's reason.
    *
-   * @throws {@link OpenError} or {@link StoreError}.
+   * @throws {@link ConclaveError}.
    */
   static async open(options: TabOptions, signal: AbortSignal | undefined): Promise<TabClient> {
     const client = new TabClient(options);
@@ -379,7 +379,7 @@ export class TabClient implements EndpointClient {
     }
     const { name, registryKey } = this.#options.agent;
     if (theirs?.name === name && (registryKey ?? theirs.registryKey) === theirs.registryKey) return undefined;
-    return new OpenError(
+    return new ConclaveError(
       "options-differ",
       "another tab or process has this store open for another name, user or Registry key",
     );
@@ -420,8 +420,8 @@ const TOO_MANY_TABS = "too-many-tabs";
 
 function nothing(): void {}
 
-function incompatible(): OpenError {
-  return new OpenError(
+function incompatible(): ConclaveError {
+  return new ConclaveError(
     "incompatible-owner",
     "the tab or process that owns this store runs another release; reload or restart those of the older one",
   );

@@ -3,7 +3,7 @@
  * any other tab.
  */
 import { fromCore } from "../module/core_errors.js";
-import { OpenError } from "../../rules/errors.js";
+import { ConclaveError } from "../../rules/errors.js";
 import type { EndpointSettings } from "../owner/local_endpoint.js";
 import { checkToken, type Credential } from "../transport/credential.js";
 import type { HttpSettings } from "../transport/http_options.js";
@@ -74,7 +74,7 @@ function noteLoadFailure(this: Worker | SharedWorker, event: Event): void {
  * If `signal` aborts, waits a limited time for the worker to release the store, then rejects with the
  * signal's reason.
  *
- * @throws {@link OpenError} or {@link StoreError}; `module-unavailable` if the worker cannot start, does not respond or
+ * @throws {@link ConclaveError}; `module-unavailable` if the worker cannot start, does not respond or
  * dies.
  */
 export async function runInWorker(
@@ -168,7 +168,7 @@ export async function runInWorker(
     if (!signal.aborted || !hasStarted) closed.resolve();
     await close();
     throw isError(thrown) && thrown.name === "DataCloneError"
-      ? new OpenError("invalid-options", "`wasm` can not be handed to a worker in this form", { cause: thrown })
+      ? new ConclaveError("invalid-options", "`wasm` can not be handed to a worker in this form", { cause: thrown })
       : thrown;
   } finally {
     clearTimeout(startTimer);
@@ -180,6 +180,6 @@ export async function runInWorker(
   return { ended: ended.promise, close };
 }
 
-function workerUnavailable(what: string, cause?: unknown): OpenError {
-  return new OpenError("module-unavailable", `the worker's script ${what}`, { retryable: true, cause });
+function workerUnavailable(what: string, cause?: unknown): ConclaveError {
+  return new ConclaveError("module-unavailable", `the worker's script ${what}`, { retryable: true, cause });
 }

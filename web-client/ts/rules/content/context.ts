@@ -1,12 +1,12 @@
 /** Writes the part that says what a post's author had been shown. `Endpoint.send` never adds it: it signs only what it is given. */
-import { SendError } from "../errors.js";
+import { ConclaveError } from "../errors.js";
 import type { Content, ContentPart } from "../types.js";
 import { optionCheck } from "../util/options.js";
 import { type PostContext, readContext } from "./read.js";
 
 const checkNames = /* @__PURE__ */ optionCheck<PostContext>(
   { at: true, after: true, replyTo: true, id: true, copyOf: true },
-  (message) => new SendError("invalid-options", message),
+  (message) => new ConclaveError("invalid-options", message),
 );
 
 /**
@@ -20,7 +20,7 @@ const checkNames = /* @__PURE__ */ optionCheck<PostContext>(
  * await bob.send(message.address, withContext("Yes, I agree", { at: bob.now(), after: message.hash }));
  * ```
  *
- * @throws {@link SendError} `content-invalid` if `at` is not a time, or `after` or `replyTo` is not a post's `hash`,
+ * @throws {@link ConclaveError} `content-invalid` if `at` is not a time, or `after` or `replyTo` is not a post's `hash`,
  * or `id` or `copyOf` has another form.
  * The code is `invalid-options` if `context` has any other name.
  */
@@ -35,7 +35,7 @@ export function withContext(content: string | Content, context: PostContext): Co
   const value = { conclave: "context", at, after, ...Object.fromEntries(given) };
   const part: ContentPart = { type: "data", value };
   if (readContext([part]) === undefined)
-    throw new SendError(
+    throw new ConclaveError(
       "content-invalid",
       "a context needs `at` in milliseconds, and `after` as a post's `hash` or `null`",
     );

@@ -2,7 +2,7 @@
  * Writes a post's content as JSON text. `JSON.stringify` is not enough: it silently writes a `Map` or a promise as `{}`, and
  * that would be signed. Each property is read once, so a getter or a Proxy can not change a value after it was checked.
  */
-import { SendError } from "../errors.js";
+import { ConclaveError } from "../errors.js";
 
 /** The most bytes of a post's content as canonical JSON. Checked early by those who store a content long before it is posted. */
 export const CONTENT_BYTES_MAX = 32_768;
@@ -20,7 +20,7 @@ export const LONE_SURROGATE = /\p{Surrogate}/u;
 /**
  * The content as JSON text. The wasm module checks the members of each part.
  *
- * @throws {@link SendError} `content-invalid`. The message names the place, such as `content[0].value.when`.
+ * @throws {@link ConclaveError} `content-invalid`. The message names the place, such as `content[0].value.when`.
  */
 export function encodeContent(content: unknown): string {
   const parents = new Set<object>();
@@ -37,7 +37,9 @@ export function encodeContent(content: unknown): string {
         throw invalid(place, "must be an object with a `type`");
       return json;
     } catch (cause) {
-      throw cause instanceof SendError ? cause : invalid(place, "can not be read", cause);
+      throw cause instanceof ConclaveError && cause.code === "content-invalid"
+        ? cause
+        : invalid(place, "can not be read", cause);
     }
   };
 
@@ -110,6 +112,6 @@ function placeOf(parent: string, key: string): string {
   return /^[a-z_$][\w$]*$/i.test(key) ? `${parent}.${key}` : `${parent}[${JSON.stringify(key)}]`;
 }
 
-function invalid(place: string, problem: string, cause?: unknown): SendError {
-  return new SendError("content-invalid", `${place} ${problem}`, { cause });
+function invalid(place: string, problem: string, cause?: unknown): ConclaveError {
+  return new ConclaveError("content-invalid", `${place} ${problem}`, { cause });
 }

@@ -1,7 +1,7 @@
 /** Questions and their responses as the content of ordinary posts. `docs/agents.md` shows the JSON. */
 import { withContext } from "./context.js";
 import { type FilePart, type PostResponse, readContent } from "./read.js";
-import { SendError } from "../errors.js";
+import { ConclaveError } from "../errors.js";
 import type { AsJson, Content, JsonValue, Post } from "../types.js";
 import { encodeContent } from "./encode.js";
 import { type AnswerSchema, type Check, compile } from "./schema.js";
@@ -21,7 +21,7 @@ export interface Question {
    * Returns the content to send back as the answer. It names the question by its `hash`. Its context has the local time, and says that
    * the question was the last post shown; {@link withContext} can replace that.
    *
-   * @throws {@link SendError} `content-invalid` if the value does not fit `answers`, or cannot be signed exactly.
+   * @throws {@link ConclaveError} `content-invalid` if the value does not fit `answers`, or cannot be signed exactly.
    */
   answer<Value>(value: JsonValue | (Value & AsJson<Value>)): Content;
   /** Returns the content to send back as a refusal. */
@@ -64,7 +64,7 @@ export function readQuestion({ hash, content }: Post): Question | undefined {
     answer(given: unknown) {
       const value = given as JsonValue;
       const problem = compile(answers)(value, "the answer");
-      if (problem !== undefined) throw new SendError("content-invalid", problem);
+      if (problem !== undefined) throw new ConclaveError("content-invalid", problem);
       const answer = respond({ conclave: "answer", value });
       // Fail here and not in `send`, while the caller can still refuse.
       encodeContent(answer);

@@ -1,6 +1,6 @@
 /** Finds the Registry key that a file names, and gives keys a form that people can compare. */
 import { keyJson, parseJwk } from "./registry_key.js";
-import { VerifyError } from "../errors.js";
+import { ConclaveError } from "../errors.js";
 import type { Ed25519Jwk } from "../types.js";
 import { fromBase64url } from "../util/base64url.js";
 
@@ -18,11 +18,11 @@ function shorten(thumbprint: Uint8Array): string {
 /**
  * Returns the start of a key's RFC 7638 thumbprint, as eight groups of four hexadecimal digits. A key rotation does not change it.
  *
- * @throws {@link VerifyError} `crypto-unavailable` in a page on plain http.
+ * @throws {@link ConclaveError} `crypto-unavailable` in a page on plain http.
  */
 export async function fingerprintOf(key: Ed25519Jwk): Promise<string> {
   if (globalThis.crypto?.subtle === undefined)
-    throw new VerifyError(
+    throw new ConclaveError(
       "crypto-unavailable",
       "there is no Web Crypto here: serve the page over https or from localhost",
     );
@@ -53,7 +53,7 @@ export async function parseExpectedKey(given: Ed25519Jwk | string): Promise<{ fi
   if (thumbprint !== undefined) return { fingerprint: shorten(fromBase64url(thumbprint)) };
   const key = parseJwk(text);
   if (key === undefined)
-    throw new VerifyError(
+    throw new ConclaveError(
       "invalid-options",
       "the key is not a JWK, a thumbprint URI, or a fingerprint of 32 characters",
     );

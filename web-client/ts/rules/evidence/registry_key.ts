@@ -1,5 +1,5 @@
 /** Reads a Registry's key from text, and encodes it for the wasm module. */
-import { OpenError } from "../errors.js";
+import { ConclaveError } from "../errors.js";
 import type { Ed25519Jwk } from "../types.js";
 
 /** Returns a key as canonical JSON, or `undefined` if it is not an object. The wasm module validates the key. */
@@ -23,7 +23,7 @@ export function parseJwk(text: string): Ed25519Jwk | undefined {
  * Returns the option `registryKey` as the text that the wasm module compares: a thumbprint URI, a fingerprint as 32 lowercase digits,
  * or a key's canonical JSON. Another spelling of the right key must not look like a false Registry.
  *
- * @throws {@link OpenError} `invalid-options`
+ * @throws {@link ConclaveError} `invalid-options`
  */
 export function encodeRegistryKey(key: string | Ed25519Jwk | undefined): string | undefined {
   if (key === undefined) return undefined;
@@ -33,5 +33,8 @@ export function encodeRegistryKey(key: string | Ed25519Jwk | undefined): string 
   if (/^urn:ietf:params:oauth:jwk-thumbprint:sha-256:[\w-]{43}$/.test(text)) return text;
   const json = keyJson(parseJwk(typeof key === "string" ? text : (keyJson(key) ?? "")));
   if (json !== undefined) return json;
-  throw new OpenError("invalid-options", "`registryKey` is not a key, a thumbprint URI or a fingerprint of 32 digits");
+  throw new ConclaveError(
+    "invalid-options",
+    "`registryKey` is not a key, a thumbprint URI or a fingerprint of 32 digits",
+  );
 }

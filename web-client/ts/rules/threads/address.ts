@@ -1,6 +1,6 @@
 /** Parses the address of a thread. */
 import { isUser, userIdOf } from "../users/principal.js";
-import { SendError } from "../errors.js";
+import { ConclaveError } from "../errors.js";
 import type { AgentAddress, GroupAddress } from "../types.js";
 import type { ThreadAddress } from "./types.js";
 
@@ -30,9 +30,9 @@ export function canonical(address: unknown, own: AgentAddress): ThreadAddress | 
   return others.length > 1 ? `group:${[own, ...others].flatMap(namesOf).sort().join()}` : others[0];
 }
 
-/** @throws {@link SendError} `invalid-address` */
+/** @throws {@link ConclaveError} `invalid-address` */
 export function parseAddress(address: unknown, own: AgentAddress): ThreadAddress {
   const parsed = canonical(address, own);
   if (parsed !== undefined) return parsed;
-  throw new SendError("invalid-address", "a thread is with `user:ID`, another `agent:NAME`, or `group:NAME,NAME`");
+  throw new ConclaveError("invalid-address", "a thread is with `user:ID`, another `agent:NAME`, or `group:NAME,NAME`");
 }

@@ -2,7 +2,7 @@
 import { CONTENT_BYTES_MAX, encodeContent } from "../content/encode.js";
 import { withContext } from "../content/context.js";
 import { readContent } from "../content/read.js";
-import { SendError, type SendErrorCode } from "../errors.js";
+import { ConclaveError, type ErrorCode } from "../errors.js";
 import type { Address, AgentAddress, Content, ContentPart } from "../types.js";
 import type { Row, ThreadAddress } from "./types.js";
 
@@ -18,7 +18,7 @@ export interface Outgoing {
   readonly replyTo: Readonly<Partial<Record<Address, string>>>;
   /** The devices that it is for, once it has begun to leave. A device that comes later must not get an old message. */
   readonly devices?: readonly AgentAddress[] | undefined;
-  readonly refusal?: { readonly code: SendErrorCode; readonly message: string };
+  readonly refusal?: { readonly code: ErrorCode; readonly message: string };
 }
 
 /** What the author of a message did and saw. */
@@ -40,15 +40,15 @@ function isPart(part: ContentPart): boolean {
 /**
  * Returns a copy of what an app wants to send. An endpoint checks it too, but a message can wait for days before one sees it.
  *
- * @throws {@link SendError} `content-invalid`
+ * @throws {@link ConclaveError} `content-invalid`
  */
 export function parseContent(content: string | Content): Content {
   const parts = JSON.parse(encodeContent(typeof content === "string" ? [{ type: "text", text: content }] : content));
   if ((parts as Content).every(isPart)) return parts as Content;
-  throw new SendError("content-invalid", 'a part is `{ type: "text", text }` or `{ type: "data", value }`');
+  throw new ConclaveError("content-invalid", 'a part is `{ type: "text", text }` or `{ type: "data", value }`');
 }
 
-/** @throws {@link SendError} `content-invalid` if it is empty, or too large for one of its posts. */
+/** @throws {@link ConclaveError} `content-invalid` if it is empty, or too large for one of its posts. */
 export function outgoingOf(
   { id, thread, at, content, shown, replyTo }: Draft,
   own: AgentAddress,
@@ -66,9 +66,9 @@ export function outgoingOf(
   const named = [own, ...Object.keys(outgoing.after), ...Object.keys(outgoing.replyTo)] as Address[];
   const posts = [...named.map((to) => postFor(outgoing, to)), ...(hasCopies ? [copyOf(outgoing)] : [])];
   const bytes = Math.max(...posts.map((post) => new TextEncoder().encode(JSON.stringify(post)).length));
-  if (body.length === 0) throw new SendError("content-invalid", "the message has neither a part nor a file");
+  if (body.length === 0) throw new ConclaveError("content-invalid", "the message has neither a part nor a file");
   if (bytes > CONTENT_BYTES_MAX)
-    throw new SendError("content-invalid", `the message has ${bytes} bytes, and may have ${CONTENT_BYTES_MAX}`);
+    throw new ConclaveError("content-invalid", `the message has ${bytes} bytes, and may have ${CONTENT_BYTES_MAX}`);
   return outgoing;
 }
 

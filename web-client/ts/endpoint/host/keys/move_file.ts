@@ -4,7 +4,7 @@
  * After a header come frames, each encrypted with its number as the nonce. The first and the last frame are empty: the first
  * tests the passphrase, and the last shows that the file is complete. Each frame between them is one page of rows.
  */
-import { MoveError } from "../../../rules/errors.js";
+import { ConclaveError } from "../../../rules/errors.js";
 import { describeError } from "../../../rules/util/foreign_error.js";
 import type { Page } from "./tables.js";
 
@@ -41,7 +41,7 @@ export async function sealFile(
 /**
  * Decrypts and checks a whole file.
  *
- * @throws {@link MoveError} `wrong-passphrase` or `damaged-file`
+ * @throws {@link ConclaveError} `wrong-passphrase` or `damaged-file`
  */
 export async function openFile(file: Blob, passphrase: string): Promise<Page[]> {
   let offset = 0;
@@ -58,7 +58,7 @@ export async function openFile(file: Blob, passphrase: string): Promise<Page[]> 
       throw new TypeError("its header was changed");
     const decrypt = await frameCipher("decrypt", passphrase, header.slice(MAGIC.length, MAGIC.length + SALT_BYTES));
     await decrypt(header.slice(-TAG_BYTES)).catch(() => {
-      throw new MoveError("wrong-passphrase", "the passphrase does not open this file");
+      throw new ConclaveError("wrong-passphrase", "the passphrase does not open this file");
     });
     const pages: Page[] = [];
     for (;;) {
@@ -70,8 +70,8 @@ export async function openFile(file: Blob, passphrase: string): Promise<Page[]> 
     if (offset < file.size) throw new RangeError("it has bytes after its end");
     return pages;
   } catch (cause) {
-    if (cause instanceof MoveError) throw cause;
-    throw new MoveError("damaged-file", `reading the file stopped at byte ${offset}: ${describeError(cause)}`, {
+    if (cause instanceof ConclaveError) throw cause;
+    throw new ConclaveError("damaged-file", `reading the file stopped at byte ${offset}: ${describeError(cause)}`, {
       cause,
     });
   }

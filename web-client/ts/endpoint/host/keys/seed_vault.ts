@@ -1,5 +1,5 @@
 /** Encrypts the seed of an agent's key before it is stored. `docs/keys.md` explains what this protects against, and what not. */
-import { StoreError } from "../../../rules/errors.js";
+import { ConclaveError } from "../../../rules/errors.js";
 import { fromBase64url, toBase64url } from "../../../rules/util/base64url.js";
 import type { Host } from "../host.js";
 import { canStore } from "../indexed_db.js";
@@ -27,11 +27,11 @@ const newKey = () => crypto.subtle.generateKey({ name: "AES-GCM", length: 256 },
 /**
  * In a shared worker, WebKit refuses to store a `CryptoKey`, and reads a stored one as `null`. That must not look like a lost key.
  *
- * @throws {@link StoreError} `indexeddb-unavailable` if this context cannot keep a key.
+ * @throws {@link ConclaveError} `indexeddb-unavailable` if this context cannot keep a key.
  */
 export async function requireKeyStorage(): Promise<void> {
   if (await canStore(await newKey())) return;
-  throw new StoreError(
+  throw new ConclaveError(
     "indexeddb-unavailable",
     "this browser cannot store a CryptoKey here, as WebKit cannot in a shared worker: open the agent in a page or a dedicated worker",
   );

@@ -1,7 +1,7 @@
 /** The RPCs of push: `NotificationService` (PUSH-200), and `WebPushService` for browsers. */
 import { callOnce, type Rpc } from "../../backend/calls.js";
 import type { Table } from "../../transport/wire.js";
-import { PushError } from "../../../rules/errors.js";
+import { ConclaveError } from "../../../rules/errors.js";
 import type { Connection } from "../../transport/connection.js";
 import { type Code, explain, unexpectedEnd } from "../../transport/status.js";
 
@@ -59,10 +59,10 @@ export function statusOf(thrown: unknown): Code | undefined {
 }
 
 /** The error for a failed call. Only the statuses of PUSH-262 and a refused credential are final. */
-export function pushError(cause: unknown): PushError {
+export function pushError(cause: unknown): ConclaveError {
   const end = unexpectedEnd(cause);
-  const error = (code: PushError["code"], what: string, retryable = false) =>
-    new PushError(code, `${what}: ${explain(end)}`, { retryable });
+  const error = (code: ConclaveError["code"], what: string, retryable = false) =>
+    new ConclaveError(code, `${what}: ${explain(end)}`, { retryable });
   if (end.lacksToken) return error("credential-failed", "push needs a credential", true);
   switch (statusOf(cause)) {
     case "unauthenticated":

@@ -1,7 +1,7 @@
 /** Keeps the push subscriptions current while an endpoint runs, and reports their state. Start at `#follow`. */
 import type { Rpc } from "../../backend/calls.js";
 import type { Handle } from "../../../conclave_web_client.js";
-import { PushError } from "../../../rules/errors.js";
+import { type ConclaveError, hasCode } from "../../../rules/errors.js";
 import type { PushStateEvent } from "../../../rules/events.js";
 import type { Connection } from "../../transport/connection.js";
 import { delayAfter, waitOut } from "../../transport/retry.js";
@@ -99,12 +99,14 @@ export class PushFollower {
   }
 
   /** Runs `change` and an update, after all earlier ones. */
-  #update(change?: (recipient: Recipient) => Promise<void>): Promise<PushError | undefined> {
+  #update(change?: (recipient: Recipient) => Promise<void>): Promise<ConclaveError | undefined> {
     const result = this.#free.then(async () => {
       const recipient = await this.#recipient;
       await change?.(recipient);
       const problem = await recipient.update().catch((thrown: unknown) => {
-        if (thrown instanceof PushError) this.#report(true, thrown);
+        // A failure of the store has an event of its own.
+        if (hasCode(thrown, "network-unavailable", "unauthenticated", "credential-failed", "limit-reached"))
+          this.#report(true, thrown);
         throw thrown;
       });
       this.#report(recipient.isEnabled, problem);
@@ -114,7 +116,7 @@ export class PushFollower {
     return result;
   }
 
-  #report(isEnabled: boolean, problem: PushError | undefined): void {
+  #report(isEnabled: boolean, problem: ConclaveError | undefined): void {
     const event: PushStateEvent = problem
       ? { kind: "push", state: "failed", code: problem.code, detail: problem.message }
       : { ...OFF, state: isEnabled ? "on" : "off" };

@@ -5,7 +5,7 @@
  * may have, and can also remove it.
  */
 import type { Rpc } from "../../backend/calls.js";
-import { PushError, type PushErrorCode } from "../../../rules/errors.js";
+import { ConclaveError, type ErrorCode } from "../../../rules/errors.js";
 import { fromBase64url, toBase64url } from "../../../rules/util/base64url.js";
 import { pushError, REGISTER_BROWSER, REGISTER_WEBHOOK, statusOf, UNREGISTER, UPDATE } from "./calls.js";
 
@@ -50,7 +50,7 @@ interface Row {
   readonly unsure: readonly string[];
   readonly epoch: number;
   /** Lasts until the app enables push again. Each code but `target-gone` also stops the updates (PUSH-262). */
-  readonly problem?: { readonly code: PushErrorCode; readonly message: string } | undefined;
+  readonly problem?: { readonly code: ErrorCode; readonly message: string } | undefined;
 }
 
 /** What a {@link Recipient} uses. */
@@ -63,7 +63,7 @@ export interface Surroundings {
   /** The deployment's time, in milliseconds since the epoch. */
   now(): number;
   /** Called when the backend has dropped a webhook, which is then registered again. */
-  onDropped(error: PushError): void;
+  onDropped(error: ConclaveError): void;
 }
 
 /** A topic and its HMAC key, in base64url. */
@@ -94,9 +94,9 @@ export class Recipient {
   }
 
   /** The lasting problem, if there is one. */
-  get problem(): PushError | undefined {
+  get problem(): ConclaveError | undefined {
     const { problem } = this.#row;
-    return problem && new PushError(problem.code, problem.message);
+    return problem && new ConclaveError(problem.code, problem.message);
   }
 
   /** Stores the wish for pushes to `target`. {@link update} tells the backend. */
@@ -118,9 +118,9 @@ export class Recipient {
    * Makes the backend's recipient match the wish and the engine's topics, and renews it. Makes no call if nothing is due. Returns
    * a problem that a retry would not cure.
    *
-   * @throws {@link PushError} if a retry may help, or the errors of the store.
+   * @throws {@link ConclaveError} if a retry may help, or the errors of the store.
    */
-  async update(): Promise<PushError | undefined> {
+  async update(): Promise<ConclaveError | undefined> {
     try {
       for (let restarts = 0; restarts <= RESTARTS_MAX; restarts += 1) {
         if (this.#row.phase === "stale") await this.#unregister();
@@ -133,16 +133,19 @@ export class Recipient {
         );
         if (!(await this.#subscribe(target, listed))) continue;
         if (listed.length <= this.#room) return this.problem;
-        return new PushError("limit-reached", `only ${this.#room} of ${listed.length} topics have a subscription`, {
+        return new ConclaveError("limit-reached", `only ${this.#room} of ${listed.length} topics have a subscription`, {
           retryable: true,
         });
       }
     } catch (thrown) {
-      if (!(thrown instanceof PushError && ["push-unavailable", "invalid-target"].includes(thrown.code))) throw thrown;
+      if (!(thrown instanceof ConclaveError && ["push-unavailable", "invalid-target"].includes(thrown.code)))
+        throw thrown;
       await this.#save({ problem: { code: thrown.code, message: thrown.message } });
       return thrown;
     }
-    throw new PushError("network-unavailable", "the deployment does not keep the subscriptions", { retryable: true });
+    throw new ConclaveError("network-unavailable", "the deployment does not keep the subscriptions", {
+      retryable: true,
+    });
   }
 
   async #unregister(): Promise<void> {
@@ -231,7 +234,7 @@ export class Recipient {
       message: "the deployment has dropped this target: it was dead, or not renewed in time",
     } as const;
     await this.#save({ phase: "absent", topics: [], unsure: [], problem: kind === "browser" ? problem : undefined });
-    if (kind === "webhook") this.#around.onDropped(new PushError(problem.code, problem.message));
+    if (kind === "webhook") this.#around.onDropped(new ConclaveError(problem.code, problem.message));
   }
 
   #call(rpc: Rpc, value: object): Promise<unknown> {
