@@ -124,6 +124,8 @@ pub(crate) struct DevArguments {
 pub(crate) enum Layer {
     /// Formatting, types, lints, the tests of every crate, and a few mutants.
     Unit,
+    /// The client's rules, which need no network and no store: tests/rules.
+    Rules,
     /// The built worker in workerd, state on disk: tests/platform.
     Platform,
     /// Third-party gRPC-Web clients against the worker: tests/clients.

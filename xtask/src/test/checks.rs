@@ -38,6 +38,14 @@ pub(super) fn types(tools: &Tools) -> anyhow::Result<Outcome> {
     TYPED_PROJECTS.iter().copied().map(of).collect()
 }
 
+/// Checks the floors of the client, and looks for a forgotten `await`. The client must be built.
+pub(super) fn script_lints(workspace: &Workspace, tools: &Tools) -> Outcome {
+    check(
+        "npm run lint",
+        tools.node().args(["--run", "lint"]).current_dir(workspace.root()),
+    )
+}
+
 /// Tests the script that finds the requirements' tests, and checks with it that every requirement has one.
 pub(super) fn requirements(tools: &Tools) -> Outcome {
     let tests = ["--test", "--test-reporter=dot", "xtask/scripts/*.test.mjs"];

@@ -75,6 +75,9 @@ fn build_and_check(workspace: &Workspace, plan: &Plan, summary: &Summary) -> Opt
         let tools = ready.tools();
         summary.test("formatting", || checks::formatting(workspace, tools));
         summary.test("types", || checks::types(tools));
+        summary.test("lints of TypeScript", || {
+            Ok(checks::script_lints(workspace, tools))
+        });
         summary.test("requirements", || Ok(checks::requirements(tools)));
     }
     Some(ready)

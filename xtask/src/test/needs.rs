@@ -39,7 +39,7 @@ fn needs_of(layer: Layer) -> (&'static [Need], &'static [Need]) {
         XmtpSdk,
     };
     match layer {
-        Layer::Unit => (&[], &[]),
+        Layer::Unit | Layer::Rules => (&[], &[]),
         Layer::Platform => (&[Gateway], &[TestWorker, HistoryChecker]),
         Layer::Clients => (&[Gateway], &[TestWorker, Python, TonicClient]),
         Layer::Browser => (&[Gateway, CHROMIUM], &[TestWorker, StoreSuite]),

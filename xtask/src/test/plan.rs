@@ -8,7 +8,7 @@ use crate::{
     workspace::Workspace,
 };
 
-/// The files of the quick run: the product's main paths in workerd, Chromium and Node. They must pass on quick builds,
+/// The files of the quick run, beside the whole layer of rules: the product's main paths in workerd, Chromium and Node. They must pass on quick builds,
 /// with the npm packages of the root alone.
 const MAIN_PATHS: &[&str] = &[
     "platform/durability",
@@ -29,7 +29,7 @@ const LONGEST: &[&str] = &["release/deploy", "release/quick_start"];
 /// The files that mean nothing on quick builds: one has the size budgets, and in the other wrangler makes release builds.
 const RELEASE_ONLY: &[&str] = &["platform/size", "platform/wrangler"];
 
-const LEFT_OUT: &str = "That was the quick run. `cargo xtask test --all` tests release builds, and adds lints, doc examples, more seeds,\n\
+const LEFT_OUT: &str = "That was the quick run. `cargo xtask test --all` tests release builds, and adds clippy, doc examples, more seeds,\n\
     mutants, the other tests in workerd, Chromium and Node, Firefox, WebKit, third-party clients, XMTP's SDK, Bun, Deno and the packed release.";
 
 const FILE_SUFFIX: &str = ".test.mjs";
@@ -60,6 +60,10 @@ impl TestFile {
 
     pub(super) fn name(&self) -> &str {
         &self.name
+    }
+
+    fn is_quick(&self) -> bool {
+        self.layer == Layer::Rules || MAIN_PATHS.contains(&self.name())
     }
 
     /// The path below the root of the checkout.
@@ -133,12 +137,12 @@ impl Plan {
         self.scope != Scope::Quick
     }
 
-    /// Whether formatting, types and requirements are checked.
+    /// Whether formatting, types, the TypeScript and requirements are checked.
     pub(super) fn has_quick_checks(&self) -> bool {
         self.has_checks() && self.scope != Scope::Rest
     }
 
-    /// Whether lints and mutants run.
+    /// Whether clippy and mutants run.
     pub(super) fn has_thorough_checks(&self) -> bool {
         self.has_checks() && self.has_thorough_tests()
     }
@@ -164,8 +168,8 @@ impl Plan {
             }
         }
         files.retain(|file| match self.scope {
-            Scope::Quick => MAIN_PATHS.contains(&file.name()),
-            Scope::Rest => !MAIN_PATHS.contains(&file.name()),
+            Scope::Quick => file.is_quick(),
+            Scope::Rest => !file.is_quick(),
             Scope::All => true,
         });
         files.retain(|file| !(self.debug && RELEASE_ONLY.contains(&file.name())));
@@ -205,6 +209,12 @@ mod tests {
             ["", "--rest", "--all"].map(checks),
             [(true, false), (false, true), (true, true)]
         );
+    }
+
+    #[test]
+    fn the_quick_run_has_every_test_of_the_rules() {
+        let (quick, rules) = (names(""), names("rules"));
+        assert!(!rules.is_empty() && rules.iter().all(|name| quick.contains(name)));
     }
 
     #[test]

@@ -1,6 +1,6 @@
 /** Connects the wasm module to the hosts. It is apart from `core.ts`, so that `verify` loads no host. */
 import { type Core, loadCore, startCore } from "../module/core.js";
-import type { EndpointOptions } from "../deployment/open_options.js";
+import type { WasmSource } from "../module/source.js";
 import type { Host } from "./host.js";
 import { databases, isPlatform } from "./select.js";
 
@@ -8,7 +8,7 @@ import { databases, isPlatform } from "./select.js";
  * Loads the wasm module for a function that opens a store. A passed host gets a new instance each time: a Durable Object that is
  * reset stops in the middle of a call, and a shared instance would then hang for all its neighbours.
  */
-export async function loadStoreCore(host: Host, wasm: EndpointOptions["wasm"]): Promise<Core> {
+export async function loadStoreCore(host: Host, wasm: WasmSource | undefined): Promise<Core> {
   const [core, ofCore] = isPlatform(host) ? [await loadCore(wasm), databases] : [await startCore(wasm), host];
   core.use_databases(ofCore);
   return core;

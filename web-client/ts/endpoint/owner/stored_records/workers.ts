@@ -59,12 +59,12 @@ export function serveChecks(): void {
     checker = new (await loadCore(message)).RecordChecker();
     return true;
   };
-  addEventListener("message", ({ data }) =>
+  addEventListener("message", ({ data }) => {
     answer(data).then(
       (verdict) => postMessage(verdict),
       () => postMessage(null),
-    ),
-  );
+    );
+  });
 }
 
 /** Some bundlers turn a module worker into a classic one. Only that kind may call `importScripts`. */
