@@ -80,8 +80,8 @@ test("a new device's hello brings an old request before the asker's next look", 
   const patient = await program(t, "patient");
   await submitApproval(patient, "user:cleo", ORDER);
   // At the age of a day, the next look is a minute away. That is longer than this test waits.
-  const [[note, stored]] = await patient.notes.list("approvals/asked/");
-  await patient.notes.put(note, { ...stored, askedAt: stored.askedAt - 86_400_000 });
+  const [[note, stored]] = await patient.values.list("approvals/asked/");
+  await patient.values.put(note, { ...stored, askedAt: stored.askedAt - 86_400_000 });
   await submitApproval(patient, "user:cleo", ORDER);
   const list = approvals(await device(t, "cleo", "laptop"), { from: [patient.address, "agent:not-registered"] });
   t.after(list.subscribe(() => undefined));
@@ -234,7 +234,9 @@ test("a decision that stays uncertified gets `received`, and counts when its dev
 
   slow = await program(t, "slow");
   const asked = requestApproval(slow, "user:iris", ORDER);
-  await until("the note", () => slow.state.posts.some(({ content }) => readContent(content).note?.kind === "received"));
+  await until("the signal", () =>
+    slow.state.posts.some(({ content }) => readContent(content).signal?.kind === "received"),
+  );
   assert.equal(await findApproval(slow, "user:iris", ORDER.key), undefined);
   laptop = await device(t, "iris", "laptop");
   assert.equal((await asked).outcome, "approved");
@@ -282,7 +284,7 @@ test("an invalid request is refused and leaves its key free, and closing ends ev
     ["invalid-options", { timeout: 1 }],
   ])
     await assert.rejects(requestApproval(careless, to, { ...ORDER, ...change }), { code }, JSON.stringify(change));
-  assert.deepEqual(await careless.notes.list("approvals/"), []);
+  assert.deepEqual(await careless.values.list("approvals/"), []);
 
   const century = { ...ORDER, expiresAt: Date.now() + 100 * 365 * 86_400_000 };
   const waits = [requestApproval(careless, "user:kim", century), approvals(careless).next()];

@@ -57,15 +57,15 @@ test("a script sends, waits, acknowledges, reads, exports and verifies", async (
   assert.partialDeepStrictEqual(await alice("verify", "bob.jsonl"), { exit: 1, error: { code: "not-verified" } });
 });
 
-test("requests are listed, accepted and blocked", async () => {
+test("invitations are listed, accepted and blocked", async () => {
   const carol = (...args) => machine.command("carol", ...args);
   await carol("status");
   for (const name of ["welcome", "unwelcome"])
     void (await machine.member(name)).run(send, ["agent:carol", `I am ${name}`]);
-  await until("both requests", async () => (await carol("requests")).requests.length === 2);
+  await until("both invitations", async () => (await carol("invitations")).invitations.length === 2);
   assert.deepEqual(await carol("block", "unwelcome"), { exit: 0, blocked: "agent:unwelcome" });
   assert.deepEqual(
-    (await carol("requests")).requests.map(({ from }) => from),
+    (await carol("invitations")).invitations.map(({ from }) => from),
     ["agent:welcome"],
   );
   await carol("accept", "welcome");

@@ -77,11 +77,11 @@ test("a person is notified of a contact's post, but of no own post, vote, strang
   assert.deepEqual(made[0].payloads, [{ web_push: 8030, mutable: true, notification }]);
 });
 
-test("with `requests`, a stranger's invitation notifies a person who is away", async () => {
+test("with `invitations`, a stranger's invitation notifies a person who is away", async () => {
   const { made, target } = browser();
   {
     await using curious = await open("curious");
-    await curious.enablePush(target, { requests: true });
+    await curious.enablePush(target, { invitations: true });
   }
   await using stranger = await open("caller");
   stranger.send("agent:curious", "hello").catch(() => undefined);

@@ -65,7 +65,7 @@ test("a message has one row from its send to its certificate, and is read once f
   const { rows } = await reader.shows("one certified", "two certified");
   assert.equal(await (await bobsTab.download(rows[1].files[0])).text(), "%PDF");
   const [summary] = await list.when("two unread", ([first]) => first?.unread === 2 && first.last.entry);
-  assert.deepEqual([summary.address, summary.last.text, summary.isRequest], ["agent:alice", "two", true]);
+  assert.deepEqual([summary.address, summary.last.text, summary.isInvitation], ["agent:alice", "two", true]);
 
   await reader.markRead(rows.slice(0, 1));
   await list.when("one unread", ([{ unread }]) => unread === 1);
@@ -73,7 +73,7 @@ test("a message has one row from its send to its certificate, and is read once f
   const answer = (await writer.shows("one certified", "two certified", "yes to one certified")).rows[2];
   const { after, replyTo } = readContent(answer.content).context;
   assert.deepEqual([after, replyTo], [rows[0].hash, rows[0].hash]);
-  await list.when("the end of the request", ([{ isRequest }]) => !isRequest);
+  await list.when("the end of the invitation", ([{ isInvitation }]) => !isInvitation);
 });
 
 test("a notice that was read stays read when it is certified", async () => {
@@ -108,15 +108,15 @@ test("a refused message leaves no row", async () => {
   assert.deepEqual(await threads(erin).load(), []);
 });
 
-test("a stranger's request can be previewed, accepted and blocked", async () => {
+test("a stranger's invitation can be previewed, accepted and blocked", async () => {
   const [frank, grace] = [await open("frank"), await open("grace", { accept: "none" })];
   const [list, reader] = [watched(threads(grace)), watched(thread(grace, "agent:frank"))];
   await thread(frank, "agent:grace").send("may I?");
-  await list.when("the request", ([first]) => first?.isRequest);
-  const { request } = await reader.when("the preview", ({ request }) => request?.preview);
-  assert.deepEqual(request, { from: "agent:frank", isWaiting: true, preview: "may I?" });
+  await list.when("the invitation", ([first]) => first?.isInvitation);
+  const { invitation } = await reader.when("the preview", ({ invitation }) => invitation?.preview);
+  assert.deepEqual(invitation, { from: "agent:frank", isWaiting: true, preview: "may I?" });
   await reader.accept();
-  assert.equal((await reader.shows("may I? certified")).request, undefined);
+  assert.equal((await reader.shows("may I? certified")).invitation, undefined);
   await reader.block();
   await list.when("an empty list", ({ length }) => length === 0);
   await reader.when("the block", ({ isBlocked }) => isBlocked);

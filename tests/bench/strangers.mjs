@@ -4,7 +4,7 @@
 
 import { setTimeout as sleep } from "node:timers/promises";
 import { registerAgent } from "../support/agents.mjs";
-import * as fillRequests from "../support/attacks/fill_requests.mjs";
+import * as fillInvitations from "../support/attacks/fill_invitations.mjs";
 import * as findConversations from "../support/attacks/find_conversations.mjs";
 import * as forgeInvitations from "../support/attacks/forge_invitations.mjs";
 import * as writeJunk from "../support/attacks/write_junk.mjs";
@@ -12,7 +12,7 @@ import { launchOrdinary } from "../support/browser.mjs";
 import { CALLS_OVER_HTTP, Deployment } from "../support/deployment.mjs";
 import { EndpointPage } from "../support/endpoints.mjs";
 import { lookUp } from "../support/private_topics.mjs";
-import { commitsOf, countLookups, inviteAndWait } from "../support/requests.mjs";
+import { commitsOf, countLookups, inviteAndWait } from "../support/invitations.mjs";
 import { prepareCase } from "./support/cases.mjs";
 import { isQuick, report, reportValue } from "./support/figures.mjs";
 import { measureVictims } from "./support/victims.mjs";
@@ -20,7 +20,7 @@ import { measureVictims } from "./support/victims.mjs";
 /** An endpoint opens 20 invitations a second, so these numbers decide how long the run takes. */
 const FORGERIES_WARM_UP = isQuick ? 30 : 400;
 const FORGERIES_TIMED = isQuick ? 30 : 2_000;
-const REQUESTS_PER_NAME = isQuick ? 2 : 9;
+const INVITATIONS_PER_NAME = isQuick ? 2 : 9;
 /**
  * The pause between the starts of two victims. Each wakes once a second. If they woke together, they would compete for the
  * cores and each would take longer.
@@ -150,9 +150,9 @@ async function forgeAll(stranger, impersonated) {
 async function fill([ann, ben]) {
   const victim = await open("full");
   const usualMs = await ann.post(victim);
-  const sent = await fillRequests.attack({ url, victim, names: 32, each: REQUESTS_PER_NAME });
+  const sent = await fillInvitations.attack({ url, victim, names: 32, each: INVITATIONS_PER_NAME });
   reportTime(
-    `${fillRequests.label}: a new contact's first post behind ${sent} invitations, against none`,
+    `${fillInvitations.label}: a new contact's first post behind ${sent} invitations, against none`,
     usualMs,
     await ben.post(victim),
   );

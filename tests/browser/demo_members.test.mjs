@@ -10,12 +10,12 @@ describe("the demo with many agents", () => {
   const suite = inBrowser();
   const { named, profile, agent, pair } = demoOf(suite);
 
-  test("a stranger's conversation is a request that can be blocked or accepted", async () => {
+  test("a stranger's conversation is an invitation that can be blocked or accepted", async () => {
     const [alice, bob] = await pair();
-    const requests = bob.page.getByTestId("requests");
-    const choose = (name) => requests.getByRole("button", { name, exact: true }).click();
+    const invitations = bob.page.getByTestId("invitations");
+    const choose = (name) => invitations.getByRole("button", { name, exact: true }).click();
     await choose("Block");
-    await requests.getByText(`${alice.name} is blocked.`).waitFor();
+    await invitations.getByText(`${alice.name} is blocked.`).waitFor();
     await bob.page.locator("#list-pane:focus").waitFor();
     await alice.say("second");
     await choose("Unblock");
@@ -24,9 +24,9 @@ describe("the demo with many agents", () => {
     const carol = await agent("carol");
     await carol.talkTo(bob.name);
     await carol.say("hello");
-    await requests.getByText(`${carol.name} wants to talk.`).waitFor();
+    await invitations.getByText(`${carol.name} wants to talk.`).waitFor();
     await choose("Accept");
-    await requests.waitFor({ state: "hidden" });
+    await invitations.waitFor({ state: "hidden" });
     await bob.holds(["hello"]);
   });
 

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { afterEach, before, describe, test } from "node:test";
 import { registerAgent } from "../support/agents.mjs";
-import * as fillRequests from "../support/attacks/fill_requests.mjs";
+import * as fillInvitations from "../support/attacks/fill_invitations.mjs";
 import * as findConversations from "../support/attacks/find_conversations.mjs";
 import * as forgeInvitations from "../support/attacks/forge_invitations.mjs";
 import * as writeJunk from "../support/attacks/write_junk.mjs";
@@ -11,7 +11,7 @@ import { connect } from "../support/clients.mjs";
 import { CALLS_OVER_HTTP } from "../support/deployment.mjs";
 import { EndpointPage } from "../support/endpoints.mjs";
 import { directKeys, firstMessage, inOrder, lookUp, memberOf } from "../support/private_topics.mjs";
-import { commitsOf, countLookups, inviteAndWait, requestAt, standings } from "../support/requests.mjs";
+import { commitsOf, countLookups, inviteAndWait, invitationAt, standings } from "../support/invitations.mjs";
 import { storesInPage } from "../support/stores.mjs";
 import { inBrowser } from "../support/suite.mjs";
 import { until } from "../support/until.mjs";
@@ -105,28 +105,28 @@ describe("private conversations", () => {
     });
     assert.deepEqual(afterForgeries, alone);
     assert.equal(lookups.count, 0);
-    assert.deepEqual((await page.call("forged", "requests")).map(({ from }) => from).sort(), [
+    assert.deepEqual((await page.call("forged", "invitations")).map(({ from }) => from).sort(), [
       "agent:one",
       "agent:three",
       "agent:two",
     ]);
   });
 
-  test("strangers who fill every place for requests stop neither a friend nor a new contact", async () => {
+  test("strangers who fill every place for invitations stop neither a friend nor a new contact", async () => {
     await join({}, "friend", "early", "late");
     const [victim] = await join({ accept: "none", known: ["agent:friend"] }, "full");
     await page.send("early", "agent:full", "before the flood");
-    await requestAt(page, "full", "agent:early");
-    await fillRequests.attack({ url, victim, names: 17, each: 16 });
+    await invitationAt(page, "full", "agent:early");
+    await fillInvitations.attack({ url, victim, names: 17, each: 16 });
     await page.call("friend", "send", "agent:full", "during the flood");
     await inviteAndWait(page, await registerAgent(url, "last"), victim);
     await page.send("late", "agent:full", "after the flood");
-    await requestAt(page, "full", "agent:late");
+    await invitationAt(page, "full", "agent:late");
 
-    const requests = await page.call("full", "requests");
-    assert.equal(requests.length, 256);
-    assert.equal(await page.evaluate(() => window.agents.full.endpoint.state.requests.length), 256);
-    assert.ok(requests.some(({ from }) => from === "agent:early"));
+    const invitations = await page.call("full", "invitations");
+    assert.equal(invitations.length, 256);
+    assert.equal(await page.evaluate(() => window.agents.full.endpoint.state.invitations.length), 256);
+    assert.ok(invitations.some(({ from }) => from === "agent:early"));
     for (const address of ["agent:early", "agent:late"]) await page.call("full", "accept", address);
     assert.deepEqual(await standings(page, "full", 3), ["known", "known", "known"]);
   });

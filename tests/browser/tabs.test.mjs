@@ -274,15 +274,15 @@ describe("many tabs", () => {
         answered: () => new Promise(() => undefined),
         close: () => Promise.reject(new RangeError("trapped")),
         watch: () => () => undefined,
-        request: () => ((asked += 1), new Promise(() => undefined)),
+        call: () => ((asked += 1), new Promise(() => undefined)),
       });
       const client = await TabClient.open(
         { host, store: "trapped", agent: { name: "" }, isShared: true, run },
         undefined,
       );
-      const request = client.request("conversations", []).catch((error) => error.code);
+      const call = client.call("conversations", []).catch((error) => error.code);
       const closing = await client.close().catch((error) => error.message);
-      return [asked, closing, await request, await client.closed];
+      return [asked, closing, await call, await client.closed];
     });
     assert.deepEqual(seen, [1, "trapped", "persistence-failed", undefined]);
     assert.equal(

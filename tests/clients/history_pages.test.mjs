@@ -27,7 +27,7 @@ const end = place(items.length);
 const clientOf = (...sizes) => {
   let at = 0;
   return {
-    request: async () => {
+    call: async () => {
       const from = at;
       at += sizes.shift();
       const head = { end, head: null, from: place(from), next: place(at) };

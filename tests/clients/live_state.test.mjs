@@ -32,7 +32,7 @@ describe("the present of an endpoint", () => {
       limits: [],
       conversations: [unavailable],
       recoveries: [recovery],
-      requests: [],
+      invitations: [],
       shares: [],
       stalls: [stall],
       posts: [post("stored")],
@@ -44,9 +44,9 @@ describe("the present of an endpoint", () => {
     assert.deepEqual(live.current(), [online]);
   });
 
-  test("ends the waits for requests and shares when another tab takes over", () => {
+  test("ends the waits for invitations and shares when another tab takes over", () => {
     const live = new LiveState();
-    const request = { kind: "request", address: ADDRESS, isWaiting: true };
+    const invitation = { kind: "invitation", address: ADDRESS, isWaiting: true };
     const share = { kind: "share", address: ADDRESS, usedUpBy: ADDRESS };
     const full = ["agent:bob", "agent:carol"].map((member) => ({
       kind: "member-full",
@@ -54,9 +54,9 @@ describe("the present of an endpoint", () => {
       member,
       isFull: true,
     }));
-    for (const event of [request, share, ...full]) live.take(event);
+    for (const event of [invitation, share, ...full]) live.take(event);
     const ends = [
-      { ...request, isWaiting: false },
+      { ...invitation, isWaiting: false },
       { ...share, usedUpBy: null },
       ...full.map((event) => ({ ...event, isFull: false })),
     ];

@@ -1,4 +1,4 @@
-// Requests between the tabs of one store, without a browser: the parser, the RPC client and server, the subscription.
+// Calls between the tabs of one store, without a browser: the parser, the RPC client and server, the subscription.
 
 import assert from "node:assert/strict";
 import { getEventListeners } from "node:events";
@@ -15,11 +15,11 @@ const { TabSubscription } = await import(`${dist}endpoint/tabs/subscription.js`)
 const { fromCore } = await import(`${dist}endpoint/module/core_errors.js`);
 const { ConclaveError } = await import(`${dist}rules/errors.js`);
 
-/** A fake endpoint. Each request waits in `asked` until the test settles it. */
+/** A fake endpoint. Each call waits in `asked` until the test settles it. */
 class Scripted {
   asked = [];
   listeners = new Set();
-  request(operation, args, signal) {
+  call(operation, args, signal) {
     return new Promise((resolve, reject) => this.asked.push({ operation, args, signal, resolve, reject }));
   }
   watch(listener) {
@@ -27,8 +27,8 @@ class Scripted {
     listener(["now"]);
     return () => this.listeners.delete(listener);
   }
-  /** Lets pending work run, then lists the requests as `operation arguments`. */
-  async requests() {
+  /** Lets pending work run, then lists the calls as `operation arguments`. */
+  async calls() {
     await turn();
     return this.asked.map(({ operation, args }) => `${operation} ${JSON.stringify(args)}`);
   }
@@ -53,7 +53,7 @@ describe("messages between tabs", () => {
       { kind: "hello", tab: "a" },
       { kind: "owner", epoch: "e", state: "opening" },
       { kind: "welcome", epoch: "e", agent: "" },
-      { kind: "request", epoch: "e", number: 1, operation: "send", args: [] },
+      { kind: "call", epoch: "e", number: 1, operation: "send", args: [] },
       { kind: "abort", epoch: "e", number: 1 },
       { kind: "bye", epoch: "e" },
       { kind: "response", epoch: "e", number: 1, result: "" },
@@ -94,10 +94,10 @@ describe("messages between tabs", () => {
 });
 
 describe("an RPC client of the owner", () => {
-  test("answers come to their own requests, whatever their order", async () => {
+  test("answers come to their own calls, whatever their order", async () => {
     const endpoint = new Scripted();
     const { rpc } = connectTo(endpoint);
-    const [one, two] = [rpc.request("history", ["1"]), rpc.request("verify", ["2"])];
+    const [one, two] = [rpc.call("history", ["1"]), rpc.call("verify", ["2"])];
     endpoint.asked[1].resolve("second");
     endpoint.asked[0].resolve("first");
     assert.deepEqual(await Promise.all([one, two]), ["first", "second"]);
@@ -106,7 +106,7 @@ describe("an RPC client of the owner", () => {
   test("a failure crosses with its class, code, words, retryability and cause", async () => {
     const endpoint = new Scripted();
     const { rpc } = connectTo(endpoint);
-    const sending = rpc.request("send", []);
+    const sending = rpc.call("send", []);
     const cause = new ConclaveError("persistence-failed", "the disk", { cause: new RangeError("deep") });
     endpoint.asked[0].reject(new ConclaveError("network-unavailable", "out of reach", { retryable: true, cause }));
     const failure = await sending.catch((error) => error);
@@ -121,7 +121,7 @@ describe("an RPC client of the owner", () => {
     const endpoint = new Scripted();
     const { rpc } = connectTo(endpoint);
     const controller = new AbortController();
-    const sending = rpc.request("send", [], controller.signal);
+    const sending = rpc.call("send", [], controller.signal);
     controller.abort("enough");
     assert.equal(await sending.catch((reason) => reason), "enough");
     assert.ok(endpoint.asked[0].signal.aborted);
@@ -130,29 +130,29 @@ describe("an RPC client of the owner", () => {
   test("what waits when the owner is gone is to be asked again, and a late answer is nobody's", async () => {
     const endpoint = new Scripted();
     const { rpc } = connectTo(endpoint);
-    const sending = rpc.request("send", []);
+    const sending = rpc.call("send", []);
     rpc.disconnect();
     endpoint.asked[0].resolve("late");
     assert.equal(await sending.catch((reason) => reason), DISCONNECTED);
-    assert.equal(await rpc.request("send", []).catch((reason) => reason), DISCONNECTED);
+    assert.equal(await rpc.call("send", []).catch((reason) => reason), DISCONNECTED);
   });
 
-  test("a tab has no more than its share of requests open, on either side", async () => {
+  test("a tab has no more than its share of calls open, on either side", async () => {
     const endpoint = new Scripted();
     const { rpc, server } = connectTo(endpoint);
-    const waiting = Array.from({ length: IN_FLIGHT_MAX }, () => rpc.request("send", []));
-    const refusal = await rpc.request("send", []).catch((error) => error);
+    const waiting = Array.from({ length: IN_FLIGHT_MAX }, () => rpc.call("send", []));
+    const refusal = await rpc.call("send", []).catch((error) => error);
     assert.ok(refusal instanceof ConclaveError && refusal.retryable);
-    assert.match(refusal.message, /this tab has 1024 requests open/);
+    assert.match(refusal.message, /this tab has 1024 calls open/);
     assert.equal(endpoint.asked.length, IN_FLIGHT_MAX);
     endpoint.asked[0].resolve(undefined);
     await waiting[0];
-    rpc.request("send", []);
+    rpc.call("send", []);
     assert.equal(endpoint.asked.length, IN_FLIGHT_MAX + 1);
     const replies = [];
     const careless = server.accept((message) => replies.push(message));
     for (let number = 0; number <= IN_FLIGHT_MAX; number += 1) {
-      careless.receive({ kind: "request", epoch: "epoch", number, operation: "send", args: [] });
+      careless.receive({ kind: "call", epoch: "epoch", number, operation: "send", args: [] });
     }
     assert.equal(endpoint.asked.length, 2 * IN_FLIGHT_MAX + 1);
     assert.deepEqual(
@@ -161,19 +161,19 @@ describe("an RPC client of the owner", () => {
     );
   });
 
-  test("a request beyond what the owner still carries out of given up ones is refused and not left without an answer", async () => {
+  test("a call beyond what the owner still carries out of given up ones is refused and not left without an answer", async () => {
     const endpoint = new Scripted();
     const { rpc } = connectTo(endpoint);
     const controller = new AbortController();
-    const given = Array.from({ length: IN_FLIGHT_MAX }, () => rpc.request("send", [], controller.signal));
+    const given = Array.from({ length: IN_FLIGHT_MAX }, () => rpc.call("send", [], controller.signal));
     controller.abort("enough");
     await Promise.allSettled(given);
-    const refused = await rpc.request("history", []).catch((error) => error);
+    const refused = await rpc.call("history", []).catch((error) => error);
     assert.ok(refused instanceof ConclaveError && refused.retryable, String(refused));
-    assert.match(refused.message, /this tab has 1024 requests open/);
+    assert.match(refused.message, /this tab has 1024 calls open/);
     endpoint.asked[0].reject("enough");
     await turn();
-    const taken = rpc.request("history", []);
+    const taken = rpc.call("history", []);
     endpoint.asked.at(-1).resolve("page");
     assert.equal(await taken, "page");
   });
@@ -207,7 +207,7 @@ describe("the readers of several tabs", () => {
       this.unacknowledged.push(letter);
       this.#wake();
     }
-    async request(operation, [id]) {
+    async call(operation, [id]) {
       if (operation === "subscribe") {
         assert.equal(this.#reader, undefined);
         return (this.#reader = { given: new Set() });
@@ -285,8 +285,8 @@ describe("the readers of several tabs", () => {
   });
 
   test("a delivery that is on its way to a cancelled reader is not handed out", async () => {
-    const { rpc } = connectTo({ request: async (operation) => (operation === "next" ? delivery("a") : 1) });
-    const late = { request: (...args) => rpc.request(...args).finally(() => args[0] === "next" && taken.cancel()) };
+    const { rpc } = connectTo({ call: async (operation) => (operation === "next" ? delivery("a") : 1) });
+    const late = { call: (...args) => rpc.call(...args).finally(() => args[0] === "next" && taken.cancel()) };
     const taken = new TabSubscription(
       async () => late,
       () => undefined,
@@ -367,7 +367,7 @@ describe("a subscription over several owners", () => {
     const cancelled = taken.cancel();
     second.endpoint.asked.shift().resolve(undefined);
     assert.equal(await reading, undefined);
-    assert.deepEqual(await second.endpoint.requests(), ["unsubscribe [1]"]);
+    assert.deepEqual(await second.endpoint.calls(), ["unsubscribe [1]"]);
     second.endpoint.asked.shift().resolve(undefined);
     await cancelled;
   });
@@ -409,7 +409,7 @@ describe("a subscription over several owners", () => {
     constructor(read) {
       this.#read = read;
     }
-    async request(operation, args) {
+    async call(operation, args) {
       await turn();
       const [subscription] = args;
       if (operation === "next") return subscription === this.#subscriber ? this.#read(subscription) : undefined;

@@ -15,7 +15,7 @@ const [ME, MY_PHONE, LAPTOP, PHONE] = ["agent:me-laptop", "agent:me-phone", "age
 
 /** One store. Its posts are certified at once, unless `refusals` has an error for their receiver. */
 class Store {
-  notes = new Map();
+  values = new Map();
   histories = new Map();
   keys = new Set();
   inbox = new Map();
@@ -44,11 +44,11 @@ class Store {
     const events = new Broadcast();
     const own = new Set();
     const update = async (key, change) => {
-      const value = change(structuredClone(this.notes.get(key)));
-      if (JSON.stringify(value) === JSON.stringify(this.notes.get(key))) return value;
-      if (value === undefined) this.notes.delete(key);
-      else this.notes.set(key, JSON.parse(JSON.stringify(value)));
-      for (const listener of this.listeners) listener({ kind: "note", key });
+      const value = change(structuredClone(this.values.get(key)));
+      if (JSON.stringify(value) === JSON.stringify(this.values.get(key))) return value;
+      if (value === undefined) this.values.delete(key);
+      else this.values.set(key, JSON.parse(JSON.stringify(value)));
+      for (const listener of this.listeners) listener({ kind: "value", key });
       return value;
     };
     const endpoint = {
@@ -57,12 +57,12 @@ class Store {
       state: { connection: { state: "online" }, posts: [], stalls: [], recoveries: [], shares: [] },
       events: ({ signal } = {}) => events.subscribe([], signal),
       onChange: (listener) => [own, this.listeners].forEach((set) => set.add(listener)),
-      notes: {
+      values: {
         update,
-        get: async (key) => this.notes.get(key),
+        get: async (key) => this.values.get(key),
         put: (key, value) => update(key, () => value),
         delete: (key) => update(key, () => undefined),
-        list: async (prefix) => [...this.notes].filter(([key]) => key.startsWith(prefix)),
+        list: async (prefix) => [...this.values].filter(([key]) => key.startsWith(prefix)),
       },
       conversations: async () =>
         [...this.histories].map(([address, { length }]) => ({
@@ -70,7 +70,7 @@ class Store {
           posts: length,
           unfinished: this.unfinished[address],
         })),
-      requests: async () => [],
+      invitations: async () => [],
       contacts: async () => [],
       history: async (to, { after, limit }) => ({ entries: this.histories.get(to).slice(after, after + limit) }),
       inbox: ({ from }) =>
@@ -105,7 +105,7 @@ class Store {
 
 const OFFLINE = new ConclaveError("network-unavailable", "no network", { retryable: true });
 const FULL = new ConclaveError("certification-unavailable", "too many unfinished posts", { retryable: true });
-const emptied = (store) => until("the messages to leave", () => store.notes.size === 0);
+const emptied = (store) => until("the messages to leave", () => store.values.size === 0);
 
 test("after a crash, two tabs finish the messages in order: no device is left out, and a later one gets no old message", async (context) => {
   const store = new Store();
@@ -143,7 +143,7 @@ test("a full device is left out, and a message waits only while all are full", a
   const tab = store.open(context);
   store.refusals.set(PHONE, FULL);
   await tab.send("one");
-  assert.equal(store.notes.size, 0);
+  assert.equal(store.values.size, 0);
   store.refusals.set(LAPTOP, FULL);
   await tab.send("two");
   assert.deepEqual(store.texts(MY_PHONE), ["one"], "no copy of a message that nobody has");

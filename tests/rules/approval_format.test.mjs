@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import {
   decisionContent,
-  noteContent,
+  signalContent,
   readDecision,
   readOutcome,
   readRequest,
@@ -80,7 +80,7 @@ test("a decision names one request, and only the word `approve` approves", () =>
 });
 
 test("an outcome names a decision unless the request has expired, and notes are sentences", () => {
-  const note = (fields) => noteContent(fields, { at: NOW, after: null });
+  const note = (fields) => signalContent(fields, { at: NOW, after: null });
   const outcome = (word, decision) => note({ kind: "outcome", question: hash(1), outcome: word, decision });
   assert.deepEqual(readOutcome(outcome("expired", null)), {
     request: hash(1),

@@ -5,7 +5,7 @@ import { test } from "node:test";
 import {
   APPROVAL_ANSWERS,
   decisionContent,
-  noteContent,
+  signalContent,
   questionContent,
 } from "../../target/client-package/dist/rules/approvals/format.js";
 import {
@@ -30,7 +30,7 @@ const request = (deadline = DAY_MS, at = 0) =>
   post(SHOP, questionContent("Buy?", [], { answers: APPROVAL_ANSWERS, deadline, key: "order" }, { at, after: null }));
 const decision = ({ hash }, outcome, author = LAPTOP) =>
   post(author, decisionContent({ request: hash, outcome, at: 0 }));
-const note = (fields, author = SHOP) => post(author, noteContent(fields, { at: 0, after: null }));
+const note = (fields, author = SHOP) => post(author, signalContent(fields, { at: 0, after: null }));
 const outcome = ({ hash }, word, counted, author) =>
   note({ kind: "outcome", question: hash, outcome: word, decision: counted?.hash ?? null }, author);
 

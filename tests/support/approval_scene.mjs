@@ -2,7 +2,7 @@
 
 import {
   decisionContent,
-  noteContent,
+  signalContent,
   questionContent,
 } from "../../target/client-package/dist/rules/approvals/format.js";
 import { encrypt, newKey, sha256 } from "../../target/client-package/dist/rules/content/cipher.js";
@@ -65,7 +65,7 @@ export class Scene {
 
   /** @param {Post} request @param {Post} decision */
   outcome(request, { hash }, { author = this.asker, ...fields } = {}) {
-    const content = noteContent(
+    const content = signalContent(
       { kind: "outcome", question: request.hash, outcome: "approved", decision: hash, ...fields },
       { at: at + 61_000, after: hash },
     );

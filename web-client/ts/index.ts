@@ -17,7 +17,7 @@ export {
   FILE_BYTES_MAX,
   type FilePart,
   type PostContext,
-  type PostNote,
+  type PostSignal,
   type PostResponse,
   type QuestionForm,
   readContent,
@@ -40,7 +40,7 @@ export {
 } from "./endpoint/history/history.js";
 export type { InboxOptions } from "./endpoint/posts/inbox.js";
 export type { MessagesOptions } from "./endpoint/posts/messages.js";
-export type { Notes } from "./endpoint/notes.js";
+export type { Values } from "./endpoint/values.js";
 export type {
   ConnectionEvent,
   ConversationEvent,
@@ -55,7 +55,7 @@ export type {
   RecoveryEvent,
   RecoveryWait,
   RefusalEvent,
-  RequestEvent,
+  InvitationEvent,
   RoleEvent,
   ShareEvent,
   StallEvent,
@@ -80,7 +80,7 @@ export type {
   Content,
   ContentPart,
   Conversation,
-  ConversationRequest,
+  Invitation,
   ConversationState,
   Delivery,
   Ed25519Jwk,
@@ -101,7 +101,7 @@ export type {
   DeploymentOptions,
   EndpointOptions,
   OpenOptions,
-  RequestOptions,
+  InvitationOptions,
   SharedConnection,
 } from "./endpoint/deployment/open_options.js";
 export type { SettledOptions } from "./endpoint/posts/settled.js";

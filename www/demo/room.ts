@@ -15,7 +15,7 @@ import { ROLES, roomAddress } from "./playground/cast.js";
 import { Experiments } from "./playground/experiments.js";
 import type { Playground } from "./playground/playground.js";
 import { conversationOfWindow, setConversationOfWindow } from "./remembered.js";
-import { RequestList } from "./requests.js";
+import { InvitationList } from "./invitations.js";
 import { keyWarnings } from "./safety.js";
 
 /** The page of an open agent: the conversation list and the selected conversation. */
@@ -28,7 +28,7 @@ export class Room {
   );
   readonly #endpoint: Endpoint;
   readonly #playground: Playground | undefined;
-  readonly #requests: RequestList;
+  readonly #invitations: InvitationList;
   readonly #list: ConversationList;
   readonly #main = element("div", { class: "selected" });
   readonly #threads: ReturnType<typeof threads>;
@@ -43,7 +43,7 @@ export class Room {
   constructor(endpoint: Endpoint, playground: Playground | undefined) {
     this.#endpoint = endpoint;
     this.#playground = playground;
-    this.#requests = new RequestList(endpoint, (address) => this.#show(address));
+    this.#invitations = new InvitationList(endpoint, (address) => this.#show(address));
     this.#threads = threads(endpoint);
     this.#list = new ConversationList(endpoint.name, (address) => this.#show(address));
     const advice = hint(
@@ -71,7 +71,7 @@ export class Room {
           action("Leave", "leave", () => endpoint.close()),
         ),
         section("Conversations", this.#list.element, this.#beginForm()),
-        this.#requests.element,
+        this.#invitations.element,
         invitation(playground === undefined ? endpoint.address : roomAddress()),
         moveForm(endpoint),
       ),
@@ -105,7 +105,7 @@ export class Room {
     this.#status.dataset["state"] = state;
     setText(this.#status, state);
     this.#status.title = detail ?? "";
-    void this.#requests.refresh();
+    void this.#invitations.refresh();
     const shown = this.#shown?.address;
     const listed = this.#listed();
     this.#list.render(listed, shown);
@@ -114,9 +114,9 @@ export class Room {
     this.#shown?.setNote(shown === undefined ? [] : [...keyWarnings(this.#endpoint, shown), ...this.#notesOf(shown)]);
   }
 
-  /** The threads, after the opened ones that are empty or blocked. A waiting request is in the list of requests. */
+  /** The threads, after the opened ones that are empty or blocked. A waiting invitation is in the list of invitations. */
   #listed(): Listed[] {
-    const waiting = this.#endpoint.state.requests.map(({ address }) => address);
+    const waiting = this.#endpoint.state.invitations.map(({ address }) => address);
     const stored = (this.#threads.get() ?? []) as readonly Listed[];
     const opened = [...this.#views.keys()].filter((address) => !stored.some((one) => one.address === address));
     return [

@@ -38,7 +38,7 @@ Exit status: 0 done, ${EXIT.failure} failed, ${EXIT.timeout} timed out (a post i
 ${EXIT_BY_VERDICT.intact} a file is intact, but verify had no key to compare it with, ${EXIT_BY_VERDICT.partial} the report on a file warns,
 ${EXIT.notApproved} a request for approval was rejected or has expired.`;
 
-/** The commands that admit strangers by default. Another, such as `requests`, must not admit them in passing. */
+/** The commands that admit strangers by default. Another, such as `invitations`, must not admit them in passing. */
 const LISTENERS = ["mcp", "serve", "wait"];
 
 export function commands(signal: AbortSignal): Command {
@@ -408,7 +408,7 @@ function addContacts(program: Command, { print, withAgent }: Context): void {
         );
         await print(
           status,
-          `${status.agent} is ${status.connection}. Unacknowledged messages: ${status.unacknowledged}. Requests: ${status.requests}.`,
+          `${status.agent} is ${status.connection}. Unacknowledged messages: ${status.unacknowledged}. Invitations: ${status.invitations}.`,
           ...status.limits.map(({ problem }) => problem),
           ...lines,
         );
@@ -427,21 +427,21 @@ function addContacts(program: Command, { print, withAgent }: Context): void {
     );
 
   program
-    .command("requests")
+    .command("invitations")
     .description("list the conversations that strangers want to begin")
     .action(
       withAgent(async (endpoint) => {
-        const requests = await operations.requests(endpoint);
-        const lines = requests.map(({ address, from, preview }) =>
+        const invitations = await operations.invitations(endpoint);
+        const lines = invitations.map(({ address, from, preview }) =>
           postText(`${address}, begun by ${from} (not certified)`, preview),
         );
-        await print({ requests }, lines.join("\n") || "no requests");
+        await print({ invitations }, lines.join("\n") || "no invitations");
       }),
     );
 
   program
     .command("accept <address>")
-    .description("accept a request, make an agent known, or grant another share of the store")
+    .description("accept an invitation, make an agent known, or grant another share of the store")
     .action(
       withAgent(async (endpoint, text: string) => {
         const accepted = toAddress(text);

@@ -31,7 +31,7 @@ const RECORDED_POLL_MS = 100;
 /** How long a report waits for the first connection. */
 const CONNECT_WAIT_MS = 3_000;
 
-/** How long an agent that has just come online reads the invitations that it has missed, before it lists its requests. */
+/** How long an agent that has just come online reads the invitations that it has missed, before it lists them. */
 const CATCH_UP_MS = 1_000;
 
 /** How long an agent that has just come online with pending posts waits for the deployment to refuse them. */
@@ -54,11 +54,11 @@ async function connected(endpoint: Endpoint): Promise<void> {
   }
 }
 
-export async function requests(endpoint: Endpoint) {
+export async function invitations(endpoint: Endpoint) {
   await connected(endpoint);
   if (endpoint.state.role === "owner") await setTimeout(CATCH_UP_MS);
   const listed = [];
-  for (const { address, from, isWaiting, preview } of await endpoint.requests()) {
+  for (const { address, from, isWaiting, preview } of await endpoint.invitations()) {
     if (isWaiting) listed.push({ address, from, preview: contentView((await preview().catch(() => null)) ?? []) });
   }
   return listed;
@@ -76,7 +76,7 @@ async function awaitRefusal(endpoint: Endpoint): Promise<void> {
 export async function status(endpoint: Endpoint) {
   await connected(endpoint);
   await awaitRefusal(endpoint);
-  const { connection, limits, stalls, requests, shares } = endpoint.state;
+  const { connection, limits, stalls, invitations, shares } = endpoint.state;
   const conversations = (await endpoint.conversations()).map(({ address, posts, unfinished }) => {
     const waitingFor = stalls.find((stall) => stall.address === address)?.waits?.missing ?? [];
     return {
@@ -93,7 +93,7 @@ export async function status(endpoint: Endpoint) {
     agent: endpoint.address,
     connection: connection.state,
     unacknowledged,
-    requests: requests.length,
+    invitations: invitations.length,
     limits: limits.map((limit) => ({ category: limit.category, retryAt: limit.retryAt, problem: limitAdvice(limit) })),
     conversations,
   };

@@ -6,7 +6,7 @@ import {
   type FilePart,
   type JsonValue,
   type PostContext,
-  type PostNote,
+  type PostSignal,
   type PostResponse,
   type QuestionForm,
   readContent,
@@ -29,7 +29,7 @@ export interface ContentView {
   /** An answer or a refusal, with the `hash` of its question. */
   readonly response?: PostResponse;
   /** What an asker reports about an approval. */
-  readonly note?: PostNote;
+  readonly signal?: PostSignal;
   readonly context?: PostContext;
 }
 
@@ -38,7 +38,7 @@ const questionView = ({ id: _id, key: _key, ...form }: QuestionForm): QuestionFo
 
 /** `hash` is that of a certified post. */
 export function contentView(content: Content, hash?: string): ContentView {
-  const { text, data, files, context, question, response, note } = readContent(content);
+  const { text, data, files, context, question, response, signal } = readContent(content);
   const fileView = ({ name, type, size, sha256 }: FilePart, index: number): FileView => ({
     ...(hash !== undefined && { id: fileId(hash, index) }),
     name,
@@ -52,7 +52,7 @@ export function contentView(content: Content, hash?: string): ContentView {
     ...(files.length > 0 && { files: files.map(fileView) }),
     ...(question && { question: questionView(question) }),
     ...(response && { response }),
-    ...(note && { note }),
+    ...(signal && { signal }),
     ...(context && { context }),
   };
 }

@@ -6,7 +6,7 @@ import { History, type HistoryOptions, Snapshots } from "./history/history.js";
 import { type InboxOptions, readInbox } from "./posts/inbox.js";
 import { Messages, type MessagesOptions } from "./posts/messages.js";
 import { moveAgent, unpackAgent } from "./opening/moving.js";
-import { type Notes, notesOf } from "./notes.js";
+import { type Values, valuesOf } from "./values.js";
 import type { EndpointEvent, EndpointState, StoreChange } from "../rules/events.js";
 import { openEndpoint } from "./opening/opening.js";
 import { checkOptions } from "./options.js";
@@ -20,14 +20,14 @@ import type {
   Content,
   ContentPart,
   Conversation,
-  ConversationRequest,
+  Invitation,
   Delivery,
   Ed25519Jwk,
   SendOptions,
   SentPost,
   UserAddress,
 } from "../rules/types.js";
-import { requestOf } from "./opening/requests.js";
+import { invitationOf } from "./opening/invitations.js";
 import { findSent, type KeyedPost, send, sendOnce } from "./posts/sending.js";
 import { settled, type SettledOptions } from "./posts/settled.js";
 import { SelectedStore, type StoreInspection, type StoreOptions } from "./opening/store.js";
@@ -81,7 +81,7 @@ export class Endpoint {
   /** Returns the time for {@link withContext}, in milliseconds since the epoch. Once connected, it follows the deployment's clock. */
   readonly now: () => number;
   /** Small values that are stored with the agent, and that all its tabs share. */
-  readonly notes: Notes;
+  readonly values: Values;
 
   readonly #client: EndpointClient;
   readonly #host: Host;
@@ -103,7 +103,7 @@ export class Endpoint {
     this.storeFile = host.pathOf?.(settings.store);
     this.closed = client.closed;
     this.now = deploymentClock(client);
-    this.notes = notesOf(client);
+    this.values = valuesOf(client);
     this.#client = client;
     this.#files = new Files(host, settings.store, client, connection);
     const stopWatching = client.watch((events) => {
@@ -115,7 +115,7 @@ export class Endpoint {
       }
     });
     // Ignore errors: the endpoint may have ended in the meantime.
-    const wake = () => void client.request("wake", []).catch(() => undefined);
+    const wake = () => void client.call("wake", []).catch(() => undefined);
     const stopWaking = isPlatform(host) ? watchForWaking(wake) : undefined;
     void client.closed.then(() => {
       stopWaking?.();
@@ -298,7 +298,7 @@ export class Endpoint {
   async *agents(options: { readonly signal?: AbortSignal } = {}): AsyncIterableIterator<AgentAddress> {
     checkOptions.agents(options);
     for (let after: string | undefined = ""; after !== undefined; ) {
-      const page: AgentPage = await this.#client.request("agents", [after], options.signal);
+      const page: AgentPage = await this.#client.call("agents", [after], options.signal);
       yield* page.agents;
       after = page.next;
     }
@@ -378,7 +378,7 @@ export class Endpoint {
     checkOptions.isRegistered(options);
     options.signal?.throwIfAborted();
     if (typeof agent !== "string") throw new ConclaveError("invalid-address", "an address is a string");
-    return this.#client.request("isRegistered", [agent], options.signal);
+    return this.#client.call("isRegistered", [agent], options.signal);
   }
 
   /**
@@ -390,12 +390,12 @@ export class Endpoint {
   async safetyNumber(agent: AgentAddress, options: { readonly signal?: AbortSignal } = {}): Promise<string> {
     checkOptions.safetyNumber(options);
     if (typeof agent !== "string") throw new ConclaveError("invalid-address", "an address is a string");
-    return this.#client.request("safetyNumber", [this.address, agent], options.signal);
+    return this.#client.call("safetyNumber", [this.address, agent], options.signal);
   }
 
   /** Returns the key of the Registry that this agent trusts. Use it to verify the agent's exports. */
   async registryKey(): Promise<Ed25519Jwk> {
-    return this.#client.request("registryKey", []);
+    return this.#client.call("registryKey", []);
   }
 
   /**
@@ -404,7 +404,7 @@ export class Endpoint {
    * @throws {@link ConclaveError}
    */
   async conversations(): Promise<readonly Conversation[]> {
-    return this.#client.request("conversations", []);
+    return this.#client.call("conversations", []);
   }
 
   /**
@@ -412,26 +412,26 @@ export class Endpoint {
    *
    * @example
    * ```ts
-   * for (const request of await alice.requests()) {
-   *   if (confirm(`Talk to ${request.from}?`)) await alice.accept(request.address);
-   *   else await alice.block(request.from);
+   * for (const invitation of await alice.invitations()) {
+   *   if (confirm(`Talk to ${invitation.from}?`)) await alice.accept(invitation.address);
+   *   else await alice.block(invitation.from);
    * }
    * ```
    *
    * @throws {@link ConclaveError}
    */
-  async requests(): Promise<readonly ConversationRequest[]> {
-    return (await this.#client.request("requests", [])).map((request) => requestOf(this.#client, request));
+  async invitations(): Promise<readonly Invitation[]> {
+    return (await this.#client.call("invitations", [])).map((invitation) => invitationOf(this.#client, invitation));
   }
 
   /**
    * Reads a conversation and makes all its members known. A member whose share of the store is used up gets another share. An agent's
-   * address needs no request, and accepting it lifts a block. Resolves when the choice is stored.
+   * address needs no invitation, and accepting it lifts a block. Resolves when the choice is stored.
    *
    * @throws {@link ConclaveError} if a send would fail at the same lookup, for example with `unknown-agent`.
    */
   async accept(address: Address): Promise<void> {
-    await this.#client.request("choose", ["accept", String(address)]);
+    await this.#client.call("choose", ["accept", String(address)]);
   }
 
   /**
@@ -442,7 +442,7 @@ export class Endpoint {
    * @throws {@link ConclaveError}, like {@link Endpoint.accept}.
    */
   async block(agent: AgentAddress): Promise<void> {
-    await this.#client.request("choose", ["block", String(agent)]);
+    await this.#client.call("choose", ["block", String(agent)]);
   }
 
   /**
@@ -451,7 +451,7 @@ export class Endpoint {
    * @throws {@link ConclaveError}, like {@link Endpoint.accept}.
    */
   async unblock(agent: AgentAddress): Promise<void> {
-    await this.#client.request("choose", ["unblock", String(agent)]);
+    await this.#client.call("choose", ["unblock", String(agent)]);
   }
 
   /**
@@ -460,7 +460,7 @@ export class Endpoint {
    * @throws {@link ConclaveError}
    */
   async contacts(): Promise<readonly Contact[]> {
-    return this.#client.request("contacts", []);
+    return this.#client.call("contacts", []);
   }
 
   /**
@@ -490,7 +490,7 @@ export class Endpoint {
    * @throws the errors of {@link Endpoint.enablePush}.
    */
   async disablePush(): Promise<void> {
-    await this.#client.request("choosePush", ["null"]);
+    await this.#client.call("choosePush", ["null"]);
   }
 
   /**
@@ -510,7 +510,7 @@ export class Endpoint {
     return this.#events.subscribe(this.#live.current(), options.signal);
   }
 
-  /** Calls `listener` after any tab has written a note, acknowledged a message or changed a contact. Returns the function that stops it. */
+  /** Calls `listener` after any tab has written a value, acknowledged a message or changed a contact. Returns the function that stops it. */
   onChange(listener: (change: StoreChange) => void): () => void {
     const own = (change: StoreChange): void => listener(change);
     this.#listeners.add(own);
@@ -555,7 +555,7 @@ export class Endpoint {
    * @throws {@link ConclaveError} if the endpoint is closed.
    */
   async nudge(): Promise<void> {
-    await this.#client.request("nudge", []);
+    await this.#client.call("nudge", []);
   }
 
   /**
@@ -563,7 +563,7 @@ export class Endpoint {
    * other tabs, and by the `Backend` that the endpoint was opened with.
    */
   async statistics(): Promise<Statistics> {
-    return this.#client.request("statistics", []);
+    return this.#client.call("statistics", []);
   }
 
   /** Returns the {@link statistics} as human-readable text. The format may change. */
@@ -573,7 +573,7 @@ export class Endpoint {
 
   /** Sets every count of the {@link statistics} to 0, for everyone who shares the connection. */
   async clearStatistics(): Promise<void> {
-    await this.#client.request("clearStatistics", []);
+    await this.#client.call("clearStatistics", []);
   }
 
   /**
@@ -599,7 +599,7 @@ export class Endpoint {
   async close(): Promise<void> {
     // A script closes as soon as its post is certified here. The other members may still lack its vote.
     if (this.#host !== browser && this.state.role === "owner") {
-      await this.#client.request("drain", [], AbortSignal.timeout(DRAIN_MS)).catch(() => undefined);
+      await this.#client.call("drain", [], AbortSignal.timeout(DRAIN_MS)).catch(() => undefined);
     }
     await this.#client.close();
   }

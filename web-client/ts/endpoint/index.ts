@@ -7,7 +7,7 @@ export type { ObjectStorage } from "./durable_object/storage.js";
 export { Endpoint } from "./endpoint.js";
 export type { AttachOptions, DownloadOptions } from "./files/files.js";
 export { HISTORY_PAGE_MAX } from "./history/history.js";
-export type { Notes } from "./notes.js";
+export type { Values } from "./values.js";
 export type { StoreOptions } from "./opening/store.js";
 export type { KeyedPost } from "./posts/sending.js";
 export type { WebhookTarget } from "./push.js";

@@ -39,7 +39,7 @@ export const checkOptions = {
   settled: optionCheck<SettledOptions>({ quietMs: true, signal: true }, ofHistory),
   inbox: optionCheck<InboxOptions>({ from: true, follow: true, signal: true }, ofHistory),
   history: optionCheck<HistoryOptions>({ after: true, continuation: true, limit: true, signal: true }, ofHistory),
-  enablePush: optionCheck<PushOptions>({ requests: true }, ofPush),
+  enablePush: optionCheck<PushOptions>({ invitations: true }, ofPush),
   proof: optionCheck<ProofOptions>({ author: true, signal: true }, ofHistory),
   export: optionCheck<ExportOptions>(
     { confirm: true, timestamp: true, ending: true, within: true, signal: true },

@@ -28,10 +28,10 @@ export interface WebhookTarget {
 /** How to enable push. */
 export interface PushOptions {
   /**
-   * Also notifies a person of a stranger's request, at most once in 10 minutes. **Anybody can then wake that person.** The default
-   * is `false`. A webhook always gets requests.
+   * Also notifies a person of a stranger's invitation, at most once in 10 minutes. **Anybody can then wake that person.** The default
+   * is `false`. A webhook always gets invitations.
    */
-  readonly requests?: boolean;
+  readonly invitations?: boolean;
 }
 
 const refuse = (message: string) => new ConclaveError("invalid-options", message);
@@ -46,10 +46,10 @@ const checkWebhookTarget = optionCheck<WebhookTarget>({ url: true, signingKey: t
 export async function enablePush(
   client: EndpointClient,
   target: BrowserTarget | WebhookTarget,
-  { requests = false }: PushOptions,
+  { invitations = false }: PushOptions,
 ): Promise<void> {
-  const enable = (checked: Target) => client.request("choosePush", [JSON.stringify(checked)]);
-  if (typeof requests !== "boolean") throw invalid("`requests` is not a boolean");
+  const enable = (checked: Target) => client.call("choosePush", [JSON.stringify(checked)]);
+  if (typeof invitations !== "boolean") throw invalid("`invitations` is not a boolean");
   if (!("registration" in Object(target))) return enable(webhookOf(target as WebhookTarget));
   checkBrowserTarget(target);
   const { registration, title, navigate: relative } = target as BrowserTarget;
@@ -63,9 +63,15 @@ export async function enablePush(
       "push-unavailable",
       "this browser has no Web Push here. On iOS, add the app to the Home Screen",
     );
-  const key = await client.request("pushServerKey", []);
+  const key = await client.call("pushServerKey", []);
   const subscribe = async (isGone: boolean) =>
-    enable({ kind: "browser", ...(await subscriptionOf(registration, key, isGone)), title, navigate, requests });
+    enable({
+      kind: "browser",
+      ...(await subscriptionOf(registration, key, isGone)),
+      title,
+      navigate,
+      requests: invitations,
+    });
   await subscribe(false).catch((thrown: unknown) =>
     thrown instanceof ConclaveError && thrown.code === "target-gone" ? subscribe(true) : Promise.reject(thrown),
   );

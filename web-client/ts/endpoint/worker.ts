@@ -6,7 +6,7 @@ import { tabOptions } from "./tabs/tab_options.js";
 import { CHECKER_NAME, serveChecks, startCheckers } from "./owner/stored_records/workers.js";
 import { hold, onReleased, workerLockName } from "./host/lock.js";
 import { TabClient } from "./tabs/tab_client.js";
-import type { TokenAnswer, WorkerMessage, WorkerRequest } from "./tabs/worker_host.js";
+import type { TokenAnswer, WorkerMessage, WorkerStart } from "./tabs/worker_host.js";
 import { Connection } from "./transport/connection.js";
 
 const workerName = (globalThis as { name?: unknown }).name;
@@ -15,7 +15,7 @@ const isSharedWorker = "onconnect" in globalThis;
 const startThreads = workerName === "conclave" ? startCheckers : undefined;
 
 /** Opens a `TabClient` for a page, until the page closes it or dies. */
-async function serve(port: MessagePort, { settings, credential, http, page }: WorkerRequest): Promise<void> {
+async function serve(port: MessagePort, { settings, credential, http, page }: WorkerStart): Promise<void> {
   const ending = new AbortController();
   const post = (message: WorkerMessage): void => port.postMessage(message);
   let resolveToken: (answer: Promise<string>) => void = () => undefined;
@@ -60,7 +60,7 @@ async function serve(port: MessagePort, { settings, credential, http, page }: Wo
 /** Serves this package's messages. Ignores others, which a page may send to its own worker. */
 function listen(target: EventTarget): void {
   target.addEventListener("message", (event) => {
-    const { data, ports } = event as MessageEvent<{ conclave?: WorkerRequest } | null>;
+    const { data, ports } = event as MessageEvent<{ conclave?: WorkerStart } | null>;
     if (data?.conclave !== undefined && ports[0] !== undefined) void serve(ports[0], data.conclave);
   });
 }

@@ -14,7 +14,7 @@ export type EndpointEvent =
   | PushStateEvent
   | RecoveryEvent
   | RefusalEvent
-  | RequestEvent
+  | InvitationEvent
   | ShareEvent
   | MemberFullEvent
   | PostEvent
@@ -124,15 +124,15 @@ export interface RefusalEvent {
   readonly detail: string;
 }
 
-/** A stranger's conversation began or ceased to wait for `Endpoint.accept`. A request that is admitted at once has no event. */
-export interface RequestEvent {
-  readonly kind: "request";
+/** A stranger's conversation began or ceased to wait for `Endpoint.accept`. An invitation that is admitted at once has no event. */
+export interface InvitationEvent {
+  readonly kind: "invitation";
   readonly address: Address;
   /** The agent that asks. */
   readonly from: AgentAddress;
   /** Every member, the local agent included, in canonical order. */
   readonly members: readonly AgentAddress[];
-  /** `false` when the request was accepted, admitted or blocked, or was dropped for a newer one. */
+  /** `false` when the invitation was accepted, admitted or blocked, or was dropped for a newer one. */
   readonly isWaiting: boolean;
 }
 
@@ -253,8 +253,8 @@ export interface EndpointState {
   readonly conversations: readonly ConversationEvent[];
   /** The recovery progress of those conversations. */
   readonly recoveries: readonly RecoveryEvent[];
-  /** The requests that wait for `Endpoint.accept`. */
-  readonly requests: readonly RequestEvent[];
+  /** The invitations that wait for `Endpoint.accept`. */
+  readonly invitations: readonly InvitationEvent[];
   /** The conversations that are not read because a share is used up, here or at another member. */
   readonly shares: readonly (ShareEvent | MemberFullEvent)[];
   /** The stalled conversations. */
@@ -265,7 +265,7 @@ export interface EndpointState {
 
 /** A write to the store that has no {@link EndpointEvent}. */
 export type StoreChange =
-  | { readonly kind: "note"; readonly key: string }
+  | { readonly kind: "value"; readonly key: string }
   /** `id` is that of the {@link Delivery}. */
   | { readonly kind: "acknowledgment"; readonly id: string }
   /** An agent was accepted, admitted, blocked or unblocked. */

@@ -172,7 +172,7 @@ export interface SendOptions {
 export type Standing = "known" | "stranger" | "blocked";
 
 /** A conversation that a stranger began, and that this agent has neither accepted nor posted to. */
-export interface ConversationRequest {
+export interface Invitation {
   readonly address: Address;
   /** The agent that asks. Its signature and its card are verified. */
   readonly from: AgentAddress;

@@ -12,14 +12,14 @@ const askers = new WeakMap<Endpoint, Asker>();
 
 export class Asker {
   readonly #endpoint: Endpoint;
-  /** By the key of their note. */
+  /** By the key of their value. */
   readonly #followers = new Map<string, Follower>();
   readonly #closed = new AbortController();
 
   private constructor(endpoint: Endpoint) {
     this.#endpoint = endpoint;
     // Another process may have chosen, or may have listed a device.
-    endpoint.onChange((change) => change.kind === "note" && this.#followers.get(change.key)?.wake());
+    endpoint.onChange((change) => change.kind === "value" && this.#followers.get(change.key)?.wake());
     void this.#watch();
   }
 
@@ -31,12 +31,12 @@ export class Asker {
 
   /** Returns the approval's follower. A pass is then running or about to begin. */
   follow(entry: LedgerEntry, stored: StoredApproval): Follower {
-    const running = this.#followers.get(entry.noteKey);
+    const running = this.#followers.get(entry.valueKey);
     running?.wake();
     if (running !== undefined) return running;
     const follower = new Follower(this.#endpoint, entry, stored);
-    this.#followers.set(entry.noteKey, follower);
-    void follower.run(this.#closed.signal).then(() => this.#followers.delete(entry.noteKey));
+    this.#followers.set(entry.valueKey, follower);
+    void follower.run(this.#closed.signal).then(() => this.#followers.delete(entry.valueKey));
     return follower;
   }
 
@@ -50,7 +50,7 @@ export class Asker {
 
   async #watch(): Promise<void> {
     for await (const event of this.#endpoint.events()) {
-      if (event.kind === "post" && readContent(event.content).note?.kind === "hello") void this.knock(event.author);
+      if (event.kind === "post" && readContent(event.content).signal?.kind === "hello") void this.knock(event.author);
       // After a change of the store's owner, other events may be missing.
       const isForAll = event.kind === "role" || (event.kind === "connection" && event.state === "online");
       for (const follower of this.#followers.values()) {

@@ -13,7 +13,7 @@ import { Exchange, isUnsent } from "./exchange.js";
 import {
   APPROVAL_ANSWERS,
   type Decision,
-  noteContent,
+  signalContent,
   questionContent,
   readDecision,
 } from "../../rules/approvals/format.js";
@@ -31,7 +31,7 @@ const mayDecide = (device: Device | undefined): boolean => device === undefined 
 
 /** Names a step. One pass tries each step once. */
 const nameOf = (step: Step): string =>
-  [step.kind, "device" in step && step.device, "note" in step && step.note.kind].join();
+  [step.kind, "device" in step && step.device, "signal" in step && step.signal.kind].join();
 
 export class Follower {
   readonly entry: LedgerEntry;
@@ -191,7 +191,7 @@ export class Follower {
     }
   }
 
-  async #take(step: Extract<Step, { kind: "check" | "ask" | "note" }>, signal: AbortSignal): Promise<void> {
+  async #take(step: Extract<Step, { kind: "check" | "ask" | "signal" }>, signal: AbortSignal): Promise<void> {
     const [endpoint, { device }] = [this.#endpoint, step];
     if (step.kind === "check") {
       const found = await deviceOf(endpoint, device, { maxAgeMs: 0, signal });
@@ -207,9 +207,9 @@ export class Follower {
       };
       await this.#exchange(device).ask(questionContent(text, files, form, context), signal);
     } else {
-      const id = this.entry.postKey(step.note.kind);
-      await record(endpoint, device, id, noteContent(step.note, await this.#contextOf(device, id)), signal);
-      this.#inquiry.noted(device, step.note);
+      const id = this.entry.postKey(step.signal.kind);
+      await record(endpoint, device, id, signalContent(step.signal, await this.#contextOf(device, id)), signal);
+      this.#inquiry.noted(device, step.signal);
     }
   }
 

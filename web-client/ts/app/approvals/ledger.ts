@@ -1,4 +1,4 @@
-/** The approvals that an agent has asked for, in the notes of its store. They are never deleted: a key must stay used. */
+/** The approvals that an agent has asked for, in the values of its store. They are never deleted: a key must stay used. */
 import type { Endpoint } from "../../endpoint/index.js";
 import { ConclaveError } from "../../rules/errors.js";
 import { sha256 } from "../../rules/content/cipher.js";
@@ -24,7 +24,7 @@ export class LedgerEntry {
     return new LedgerEntry(endpoint, digest.slice(0, 48));
   }
 
-  get noteKey(): string {
+  get valueKey(): string {
     return `approvals/asked/${this.id}`;
   }
 
@@ -34,7 +34,7 @@ export class LedgerEntry {
   }
 
   find(): Promise<StoredApproval | undefined> {
-    return this.#endpoint.notes.get<StoredApproval>(this.noteKey);
+    return this.#endpoint.values.get<StoredApproval>(this.valueKey);
   }
 
   async load(): Promise<StoredApproval> {
@@ -43,15 +43,15 @@ export class LedgerEntry {
 
   /** Returns what is stored afterwards. That has other terms if another call came first. */
   create(terms: Terms): Promise<StoredApproval> {
-    return this.#endpoint.notes.putIfAbsent<StoredApproval>(this.noteKey, { ...terms, devices: [] });
+    return this.#endpoint.values.putIfAbsent<StoredApproval>(this.valueKey, { ...terms, devices: [] });
   }
 
   async change(change: Change): Promise<void> {
-    await this.#endpoint.notes.update<StoredApproval>(this.noteKey, (stored) => changed(present(stored), change));
+    await this.#endpoint.values.update<StoredApproval>(this.valueKey, (stored) => changed(present(stored), change));
   }
 }
 
 function present(stored: StoredApproval | undefined): StoredApproval {
-  if (stored === undefined) throw new ConclaveError("corrupt", "the note of an approval has been deleted");
+  if (stored === undefined) throw new ConclaveError("corrupt", "the value of an approval has been deleted");
   return stored;
 }

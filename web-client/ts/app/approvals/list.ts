@@ -10,7 +10,7 @@ import { optionCheck } from "../../rules/util/options.js";
 import { unwrap } from "../../rules/util/proxy.js";
 import { type Approval, approvalOf } from "./approval.js";
 import { closingOf } from "./exchange.js";
-import { noteContent } from "../../rules/approvals/format.js";
+import { signalContent } from "../../rules/approvals/format.js";
 import { Requests, type RequestView } from "../../rules/approvals/requests.js";
 
 const HELLO_KEY = "approvals hello";
@@ -178,8 +178,8 @@ class ApprovalList {
         if (event.kind === "role" || (event.kind === "post" && this.#includes(event.address))) refresh();
         if (event.kind === "connection" && event.isRetired) refresh();
         if (event.kind === "connection" && event.state === "online") this.#sayHello(signal);
-        // A request that cannot be accepted now keeps waiting, and `Endpoint.requests` lists it.
-        if (event.kind === "request" && event.isWaiting && this.#from && this.#includes(event.address))
+        // An invitation that cannot be accepted now keeps waiting, and `Endpoint.invitations` lists it.
+        if (event.kind === "invitation" && event.isWaiting && this.#from && this.#includes(event.address))
           endpoint.accept(event.address).catch(() => undefined);
       }
     };
@@ -197,7 +197,7 @@ class ApprovalList {
     const endpoint = this.#endpoint;
     const greet = async (asker: AgentAddress): Promise<void> => {
       if ((await endpoint.conversations()).some(({ address }) => address === asker)) return;
-      const hello = noteContent({ kind: "hello" }, { at: endpoint.now(), after: null });
+      const hello = signalContent({ kind: "hello" }, { at: endpoint.now(), after: null });
       await record(endpoint, asker, HELLO_KEY, hello, signal);
     };
     if (endpoint.user !== undefined) for (const asker of this.#from ?? []) greet(asker).catch(() => undefined);

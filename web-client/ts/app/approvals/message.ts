@@ -8,14 +8,14 @@ import { readDecision, readRequest } from "../../rules/approvals/format.js";
 const SEARCHED_POSTS = 100;
 
 /**
- * Whether a message only serves an approval: a device's hello, an asker's note, or a decision on a request of this agent among the
+ * Whether a message only serves an approval: a device's hello, an asker's signal, or a decision on a request of this agent among the
  * 100 posts before it. Acknowledge such a message without a reply. Never act on it: only `requestApproval` says which decision counts.
  *
  * @throws {@link client!ConclaveError ConclaveError}
  */
 export async function isApprovalMessage(endpoint: Endpoint, message: Message): Promise<boolean> {
   const { kind, address, author, postId, content } = message;
-  if (readContent(content).note !== undefined) return true;
+  if (readContent(content).signal !== undefined) return true;
   const decision = kind === "direct" ? readDecision(content) : undefined;
   if (decision === undefined) return false;
   const { position } = await endpoint.proof(address, postId, { author });

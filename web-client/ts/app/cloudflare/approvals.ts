@@ -1,7 +1,7 @@
 /**
  * Follows an object's approvals during one opening, and hands each result to the app (decision 0068).
  *
- * The notes list the approvals that need an opening. Nobody waits for a decision: its post wakes the object, and an alarm does the rest.
+ * Stored values list the approvals that need an opening. Nobody waits for a decision: its post wakes the object, and an alarm does the rest.
  */
 import { Asker } from "../approvals/asker.js";
 import type { Follower } from "../approvals/follower.js";
@@ -51,7 +51,7 @@ export class ObjectApprovals {
   /** Follows the approvals that earlier openings have left. */
   static async resume(endpoint: Endpoint, handlers: ApprovalHandlers): Promise<ObjectApprovals> {
     const approvals = new ObjectApprovals(endpoint, handlers);
-    for (const [key] of await endpoint.notes.list(FOLLOWED))
+    for (const [key] of await endpoint.values.list(FOLLOWED))
       await approvals.#follow(new LedgerEntry(endpoint, key.slice(FOLLOWED.length)));
     return approvals;
   }
@@ -60,14 +60,14 @@ export class ObjectApprovals {
   async request(to: AgentAddress | UserAddress, options: ApprovalOptions): Promise<void> {
     const [entry] = await storeRequest(this.#endpoint, to, options);
     // Before anything is posted. After a reset in between, the caller has got an error, and nobody was asked.
-    await this.#endpoint.notes.put(FOLLOWED + entry.id, true);
+    await this.#endpoint.values.put(FOLLOWED + entry.id, true);
     await abortable((await this.#follow(entry)).passed(), options.signal);
   }
 
-  /** Takes a note or a decision, which are not for `onMessage`. Returns `false` for any other message. */
+  /** Takes a signal or a decision, which are not for `onMessage`. Returns `false` for any other message. */
   async take(message: Message, asksForApprovals: boolean): Promise<boolean> {
     const { author, content } = message;
-    if (readContent(content).note?.kind === "hello") await Asker.of(this.#endpoint).knock(author);
+    if (readContent(content).signal?.kind === "hello") await Asker.of(this.#endpoint).knock(author);
     // The first test needs no history, so it also finds the decision on a request that is far back.
     return (asksForApprovals && readDecision(content) !== undefined) || isApprovalMessage(this.#endpoint, message);
   }
@@ -79,7 +79,7 @@ export class ObjectApprovals {
       if (followed.phase.kind === "ended" && followed.phase.dueAt <= Date.now()) await this.#handle(id, followed);
       if (followed.phase.kind === "handled" && followed.follower.isOver) {
         this.#followed.delete(id);
-        await this.#endpoint.notes.delete(FOLLOWED + id);
+        await this.#endpoint.values.delete(FOLLOWED + id);
       }
     }
   }
@@ -101,7 +101,7 @@ export class ObjectApprovals {
   }
 
   async #follow(entry: LedgerEntry): Promise<Follower> {
-    const [stored, isHandled] = await Promise.all([entry.load(), this.#endpoint.notes.get(HANDLED + entry.id)]);
+    const [stored, isHandled] = await Promise.all([entry.load(), this.#endpoint.values.get(HANDLED + entry.id)]);
     const follower = Asker.of(this.#endpoint).follow(entry, stored);
     if (this.#followed.has(entry.id)) return follower;
     const followed: Followed = { follower, phase: { kind: isHandled ? "handled" : "open" } };
@@ -133,7 +133,7 @@ export class ObjectApprovals {
         for (const error of reply === undefined ? [] : await follower.reply(reply, signal))
           this.#handlers.onError(error);
       });
-      await this.#endpoint.notes.put(HANDLED + id, true);
+      await this.#endpoint.values.put(HANDLED + id, true);
       followed.phase = { kind: "handled" };
     } catch (error) {
       const waitMs = (this.#endpoint.now() - (follower.stored.choice?.at ?? 0)) / 4;

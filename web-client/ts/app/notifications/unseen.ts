@@ -16,7 +16,7 @@ interface Seen {
 }
 
 /**
- * Passes the known agents' new posts to `show`, oldest first, and then remembers them. `hasOthers` tells of a request, or of a new
+ * Passes the known agents' new posts to `show`, oldest first, and then remembers them. `hasOthers` tells of an invitation, or of a new
  * post of a stranger or a blocked agent. Their text is never passed on.
  */
 export async function unseenPosts(
@@ -29,7 +29,7 @@ export async function unseenPosts(
   let { from, hashes } = ((await row.read()) as Seen | undefined) ?? { from: 0, hashes: [] };
   const passed = new Set(hashes);
   const posts: (PostEvent | Message)[] = [];
-  let hasOthers = endpoint.state.requests.length > 0;
+  let hasOthers = endpoint.state.invitations.length > 0;
   const take = (post: PostEvent | Message): void => {
     // A copy is what this user wrote on another device.
     if (passed.has(post.hash) || readContent(post.content).context?.copyOf !== undefined) return;

@@ -10,8 +10,8 @@ import type { ThreadAddress, ThreadSummary } from "../../rules/threads/types.js"
 const LAST_POSTS = 4;
 
 /** A thread whose last message has no time comes first while it needs attention, and last after that. */
-const timeOf = ({ last, unread, isRequest }: ThreadSummary): number =>
-  last?.at ?? (unread > 0 || isRequest ? Number.MAX_SAFE_INTEGER : 0);
+const timeOf = ({ last, unread, isInvitation }: ThreadSummary): number =>
+  last?.at ?? (unread > 0 || isInvitation ? Number.MAX_SAFE_INTEGER : 0);
 
 export function threadList(source: Source): Live<readonly ThreadSummary[] | undefined> {
   const tails = new Map<Address, Tail>();
@@ -31,8 +31,8 @@ export function threadList(source: Source): Live<readonly ThreadSummary[] | unde
     const last = rows.findLast(({ kind }) => kind === "post");
     // Conversations that only carry copies, and copies that do not count, make no thread.
     if (last === undefined && channels.every(({ isOwnDevice }) => isOwnDevice)) return [];
-    const isRequest = channels.some(({ request }) => request !== undefined);
-    return [{ address, members: overview.membersOf(address), last, unread, isRequest }];
+    const isInvitation = channels.some(({ invitation }) => invitation !== undefined);
+    return [{ address, members: overview.membersOf(address), last, unread, isInvitation }];
   };
 
   const read = async (): Promise<ThreadSummary[]> => {

@@ -1,5 +1,5 @@
 /**
- * Stores each message as a note, and deletes the note when every conversation has its post. Start at `#deliver`.
+ * Stores each message as a value, and deletes the value when every conversation has its post. Start at `#deliver`.
  *
  * No lock is needed. Any tab may deliver any message, because all make the same posts, in the same order, with `sendOnce`.
  */
@@ -14,7 +14,7 @@ import { copyOf, type Outgoing, postFor } from "../../rules/threads/outgoing.js"
 import type { People } from "./people.js";
 import type { ThreadAddress } from "../../rules/threads/types.js";
 
-/** A key continues with a time, so the notes are listed in the order of their sends. */
+/** A key continues with a time, so the values are listed in the order of their sends. */
 const PREFIX = "threads/out/";
 
 /** The key for `sendOnce` of a message's post, in each of its conversations. */
@@ -58,7 +58,7 @@ export class Outbox {
   readonly #lanes = new Map<ThreadAddress, Lane>();
   /** The messages whose `send` is still waiting in this tab. It reports a refusal, which then needs no row. */
   readonly #callers = new Map<string, (refusal: ConclaveError) => void>();
-  #notes = new Map<string, Outgoing>();
+  #values = new Map<string, Outgoing>();
   #stale: Set<string> | "all" = "all";
   #lastTime = 0;
 
@@ -75,9 +75,9 @@ export class Outbox {
     if (change.kind === "unknown") {
       this.#stale = "all";
       this.resume();
-    } else if (change.kind === "note" && change.key.startsWith(PREFIX)) {
+    } else if (change.kind === "value" && change.key.startsWith(PREFIX)) {
       if (this.#stale !== "all") this.#stale.add(change.key);
-      // The tab that wrote the note delivers it, unless that tab dies first.
+      // The tab that wrote the value delivers it, unless that tab dies first.
       this.#eachWaiting((thread) => this.#retryLater(thread));
     }
   }
@@ -95,20 +95,20 @@ export class Outbox {
   /** Stores a message. `attempt` then tries to deliver it, and throws a refusal. Calls must not overlap. */
   async add(outgoing: Outgoing): Promise<{ attempt(): Promise<void> }> {
     const { id, thread } = outgoing;
-    const notes = await this.#reads.run();
-    const inThread = notes.filter(([, other]) => other.thread === thread).length;
-    if (inThread >= WAITING_MAX.inThread || notes.length >= WAITING_MAX.inAll)
+    const values = await this.#reads.run();
+    const inThread = values.filter(([, other]) => other.thread === thread).length;
+    if (inThread >= WAITING_MAX.inThread || values.length >= WAITING_MAX.inAll)
       throw new ConclaveError("certification-unavailable", "too many messages are waiting", { retryable: true });
     // The clock may have been set back since the last one.
-    const stored = Number.parseInt(notes.at(-1)?.[0].slice(PREFIX.length) ?? "0");
+    const stored = Number.parseInt(values.at(-1)?.[0].slice(PREFIX.length) ?? "0");
     this.#lastTime = Math.max(Date.now(), this.#lastTime + 1, stored + 1);
-    await this.#endpoint.notes.put(`${PREFIX}${String(this.#lastTime).padStart(16, "0")}/${id}`, outgoing);
+    await this.#endpoint.values.put(`${PREFIX}${String(this.#lastTime).padStart(16, "0")}/${id}`, outgoing);
     return { attempt: () => this.#attemptFirst(outgoing) };
   }
 
   async discard(isMeant: (outgoing: Outgoing) => boolean): Promise<void> {
     for (const [key, outgoing] of await this.#reads.run())
-      if (isMeant(outgoing)) await this.#endpoint.notes.delete(key);
+      if (isMeant(outgoing)) await this.#endpoint.values.delete(key);
   }
 
   async #attemptFirst({ id, thread }: Outgoing): Promise<void> {
@@ -122,21 +122,21 @@ export class Outbox {
   }
 
   async #read(): Promise<[string, Outgoing][]> {
-    const { notes } = this.#endpoint;
+    const { values } = this.#endpoint;
     const stale = this.#stale;
     this.#stale = new Set();
     try {
-      if (stale === "all") this.#notes = new Map(await notes.list<Outgoing>(PREFIX));
+      if (stale === "all") this.#values = new Map(await values.list<Outgoing>(PREFIX));
       for (const key of stale === "all" ? [] : stale) {
-        const outgoing = await notes.get<Outgoing>(key);
-        if (outgoing === undefined) this.#notes.delete(key);
-        else this.#notes.set(key, outgoing);
+        const outgoing = await values.get<Outgoing>(key);
+        if (outgoing === undefined) this.#values.delete(key);
+        else this.#values.set(key, outgoing);
       }
     } catch (thrown) {
       this.#stale = "all";
       throw thrown;
     }
-    return [...this.#notes].sort(([one], [other]) => (one < other ? -1 : 1));
+    return [...this.#values].sort(([one], [other]) => (one < other ? -1 : 1));
   }
 
   #eachWaiting(act: (thread: ThreadAddress) => void): void {
@@ -208,7 +208,7 @@ export class Outbox {
       // A copy that cannot be made is left out: the receiver has the message.
       const others = owns.filter((device) => chosen.includes(device) && device !== thread);
       await Promise.all(others.map((to) => this.#record(to, id, copyOf(outgoing))));
-      await this.#endpoint.notes.delete(key);
+      await this.#endpoint.values.delete(key);
       return true;
     }
     const [refusal] = outcomes;
@@ -217,7 +217,7 @@ export class Outbox {
       return true;
     }
     // Nobody has the message, so the next attempt may choose other devices.
-    await this.#endpoint.notes.update<Outgoing>(key, (stored) => stored && { ...stored, devices: undefined });
+    await this.#endpoint.values.update<Outgoing>(key, (stored) => stored && { ...stored, devices: undefined });
     return false;
   }
 
@@ -230,15 +230,17 @@ export class Outbox {
   /** Returns the devices that the first attempt found; `undefined` if the message is gone. */
   async #choose(key: string, devices: readonly AgentAddress[]): Promise<readonly AgentAddress[] | undefined> {
     const fix = (stored: Outgoing | undefined) => stored && { ...stored, devices: stored.devices ?? devices };
-    const { notes } = this.#endpoint;
-    const stored = await (devices.length === 0 ? notes.get<Outgoing>(key) : notes.update(key, fix));
+    const { values } = this.#endpoint;
+    const stored = await (devices.length === 0 ? values.get<Outgoing>(key) : values.update(key, fix));
     return stored && (stored.devices ?? []);
   }
 
   async #refuse(key: string, id: string, error: ConclaveError): Promise<void> {
     const tell = this.#callers.get(id);
     const refusal = { code: error.code, message: error.message };
-    await this.#endpoint.notes.update<Outgoing>(key, (stored) => (tell ? undefined : stored && { ...stored, refusal }));
+    await this.#endpoint.values.update<Outgoing>(key, (stored) =>
+      tell ? undefined : stored && { ...stored, refusal },
+    );
     tell?.(error);
   }
 

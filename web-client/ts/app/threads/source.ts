@@ -69,7 +69,7 @@ export class Source {
     endpoint.onChange((change) => {
       this.outbox.take(change);
       this.unread.take(change);
-      if (change.kind !== "note" || change.key.startsWith("threads/")) this.changed();
+      if (change.kind !== "value" || change.key.startsWith("threads/")) this.changed();
     });
     this.outbox.resume();
     void this.#follow();
@@ -187,12 +187,12 @@ export class Source {
     this.#countedSequence = countedSequence;
     const outgoing = await this.outbox.read();
     const { state } = endpoint;
-    const [conversations, requests, contacts] = await Promise.all([
+    const [conversations, invitations, contacts] = await Promise.all([
       endpoint.conversations(),
-      endpoint.requests(),
+      endpoint.invitations(),
       endpoint.contacts(),
     ]);
-    const inventory = { outgoing, state, conversations, requests, contacts };
+    const inventory = { outgoing, state, conversations, invitations, contacts };
     const blocked = contacts.flatMap(({ agent, standing }) => (standing === "blocked" ? [agent] : []));
     const parties = await this.#partiesIn([...addressesIn(inventory), ...blocked]);
     const overview = new Overview(inventory, endpoint.address, this.people.own, parties);

@@ -16,7 +16,7 @@ import { ownKey } from "../../rules/threads/rows.js";
 import type { Reading, Source } from "./source.js";
 import { LOADING } from "../../rules/threads/state.js";
 import { Tail } from "./tail.js";
-import type { Party, Row, ThreadAddress, ThreadRequest, ThreadState } from "../../rules/threads/types.js";
+import type { Party, Row, ThreadAddress, ThreadInvitation, ThreadState } from "../../rules/threads/types.js";
 import type { Thread, ThreadSendOptions } from "./types.js";
 
 /** How many posts are read from each conversation, at first and at each `loadOlder`. */
@@ -37,7 +37,7 @@ export class OpenThread implements Thread {
   readonly #source: Source;
   readonly #live: LiveValue<ThreadState>;
   readonly #tails = new Map<Address, Tail>();
-  /** The first message of each waiting request; `undefined` while it is fetched. */
+  /** The first message of each waiting invitation; `undefined` while it is fetched. */
   readonly #previews = new Map<Address, string | undefined>();
   /** How many older posts the next read adds. */
   #older = 0;
@@ -128,7 +128,7 @@ export class OpenThread implements Thread {
 
   async accept(): Promise<void> {
     const { overview } = await this.#source.moment();
-    const asked = overview.channelsOf(this.address).flatMap(({ address, request }) => (request ? [address] : []));
+    const asked = overview.channelsOf(this.address).flatMap(({ address, invitation }) => (invitation ? [address] : []));
     const waiting = [...asked, ...overview.fullIn(this.address)];
     // Accepting one device of a user accepts them all.
     const addresses = waiting.length > 0 ? waiting : [await this.#someAddress(overview)];
@@ -142,7 +142,7 @@ export class OpenThread implements Thread {
   async block(): Promise<void> {
     const { overview } = await this.#source.moment();
     const address = await this.#someAddress(overview);
-    const agent = isGroup(address) ? overview.channelsOf(address)[0]?.request?.from : address;
+    const agent = isGroup(address) ? overview.channelsOf(address)[0]?.invitation?.from : address;
     if (agent === undefined)
       throw new ConclaveError("invalid-address", "block a member of a group with `Endpoint.block`");
     await this.#source.endpoint.block(agent);
@@ -180,7 +180,7 @@ export class OpenThread implements Thread {
       waitingFor: this.#waitingFor(overview, reading),
       leftOut: inUse.map(({ agent }) => agent).filter(isFull),
       heldDevices: inUse.flatMap(({ agent, isAccepted }) => (isAccepted ? [] : [agent])),
-      request: this.#requestOf(overview),
+      invitation: this.#invitationOf(overview),
       isFull: overview.fullIn(address).length > 0,
       isBlocked: overview.isBlocked(address),
     };
@@ -210,10 +210,10 @@ export class OpenThread implements Thread {
     return isStalled || (open.length > 0 && !hasDevice) ? [address] : [];
   }
 
-  #requestOf(overview: Overview): ThreadRequest | undefined {
-    const request = overview.channelsOf(this.address).find((channel) => channel.request)?.request;
-    if (request === undefined) return undefined;
-    const { address, from, isWaiting } = request;
+  #invitationOf(overview: Overview): ThreadInvitation | undefined {
+    const invitation = overview.channelsOf(this.address).find((channel) => channel.invitation)?.invitation;
+    if (invitation === undefined) return undefined;
+    const { address, from, isWaiting } = invitation;
     if (isWaiting && !this.#previews.has(address)) {
       this.#previews.set(address, undefined);
       const show = (content: Content | null): void => {
@@ -222,7 +222,7 @@ export class OpenThread implements Thread {
         this.#previews.set(address, contentText(content));
         this.#source.changed();
       };
-      request.preview().then(show, () => show(null));
+      invitation.preview().then(show, () => show(null));
     }
     return { from: overview.partyOf(from), isWaiting, preview: isWaiting ? this.#previews.get(address) : undefined };
   }

@@ -36,7 +36,7 @@ function viewsOf(given: Endpoint): Views {
 }
 
 /**
- * Lists an endpoint's threads, the newest first, with strangers' requests. The snapshot is `undefined` until the store has been read.
+ * Lists an endpoint's threads, the newest first, with strangers' invitations. The snapshot is `undefined` until the store has been read.
  *
  * The first call of this function or of {@link thread} also resumes the messages that were `waiting` when the agent was last closed.
  *

@@ -32,12 +32,12 @@ export interface ThreadActions {
   loadOlder(): Promise<void>;
   /** Removes a row that has no `conversation` yet. A post that a conversation has cannot be taken back. */
   discard(row: Row): Promise<void>;
-  /** Accepts the request, grants another share of the store, or ends the block. */
+  /** Accepts the invitation, grants another share of the store, or ends the block. */
   accept(): Promise<void>;
   /** Lets one of the `heldDevices` take part. */
   acceptDevice(device: AgentAddress): Promise<void>;
   /**
-   * Blocks the other side. In a group, blocks the stranger who sent the request.
+   * Blocks the other side. In a group, blocks the stranger who sent the invitation.
    *
    * @throws {@link client!ConclaveError ConclaveError} `invalid-address` if there is nobody to block.
    */

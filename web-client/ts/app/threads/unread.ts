@@ -1,7 +1,7 @@
 /**
  * Knows which posts are unread. A certified post is unread until its delivery is acknowledged.
  *
- * A notice has no delivery yet. So the hashes of the notices that were read are kept in a note, and their deliveries are
+ * A notice has no delivery yet. So the hashes of the notices that were read are kept in a value, and their deliveries are
  * acknowledged when they come.
  */
 import type { StoreChange } from "../../rules/events.js";
@@ -50,14 +50,14 @@ export class Unread {
   take(change: StoreChange): void {
     if (change.kind === "acknowledgment") this.#deliveries.delete(change.id);
     else if (change.kind === "unknown") this.#stale = "all";
-    else if (change.kind === "note" && change.key === SEEN && this.#stale === "nothing") this.#stale = "seen";
+    else if (change.kind === "value" && change.key === SEEN && this.#stale === "nothing") this.#stale = "seen";
   }
 
   read(): Promise<UnreadPosts> {
     return this.#reads.run();
   }
 
-  /** Acknowledges deliveries one by one, because a tab may have only so many requests open. */
+  /** Acknowledges deliveries one by one, because a tab may have only so many calls open. */
   async acknowledge(deliveries: readonly Unacknowledged[]): Promise<void> {
     for (const { id, acknowledge } of deliveries) {
       if (!this.#deliveries.has(id)) continue;
@@ -72,7 +72,7 @@ export class Unread {
   /** Marks posts as read that may not be certified yet. */
   async see(hashes: readonly string[]): Promise<void> {
     if (hashes.length === 0) return;
-    await this.#endpoint.notes.update<string[]>(SEEN, (seen = []) => {
+    await this.#endpoint.values.update<string[]>(SEEN, (seen = []) => {
       const open = new Set([...this.#endpoint.state.posts, ...this.#deliveries.values()].map(({ hash }) => hash));
       const needed = seen.filter((hash, at) => open.has(hash) || at >= seen.length - SEEN_KEPT);
       return [...new Set([...needed, ...hashes])].slice(-SEEN_MAX);
@@ -83,7 +83,7 @@ export class Unread {
     const stale = this.#stale;
     this.#stale = "nothing";
     try {
-      if (stale !== "nothing") this.#seen = new Set(await this.#endpoint.notes.get<string[]>(SEEN));
+      if (stale !== "nothing") this.#seen = new Set(await this.#endpoint.values.get<string[]>(SEEN));
     } catch (thrown) {
       this.#stale = "all";
       throw thrown;

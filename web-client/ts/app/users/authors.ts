@@ -3,7 +3,7 @@
  * out, so peers must enforce retirement (decision 0066).
  */
 import type { AuthorCheck, Device } from "../../rules/users/device_list.js";
-import type { Notes } from "../../endpoint/index.js";
+import type { Values } from "../../endpoint/index.js";
 import type { Address, AgentAddress } from "../../rules/types.js";
 import { toBase64url } from "../../rules/util/base64url.js";
 import { type Directory, isLookupFailure } from "./directory.js";
@@ -25,7 +25,7 @@ export function verdictOn(device: Device | undefined): AuthorCheck {
   return device?.isAccepted ? "ok" : "unaccepted";
 }
 
-/** The note that has the position of an author's last post that was seen to count. A group's address is too long for a key. */
+/** The value that has the position of an author's last post that was seen to count. A group's address is too long for a key. */
 async function countedKey(conversation: Address, author: AgentAddress): Promise<string> {
   const hash = await crypto.subtle.digest("SHA-256", new TextEncoder().encode(conversation));
   return `users/counted/${author}/${toBase64url(new Uint8Array(hash, 0, 16))}`;
@@ -34,20 +34,20 @@ async function countedKey(conversation: Address, author: AgentAddress): Promise<
 /** Goes by the order of the history. A post's time is its author's word, and a thief would date it back. */
 export async function checkPost(
   directory: Directory,
-  notes: Notes,
+  values: Values,
   conversation: Address,
   { author, position }: AuthoredPost,
   maxAgeMs: number,
 ): Promise<AuthorCheck> {
   const key = await countedKey(conversation, author);
-  if (position !== undefined && position <= ((await notes.get<number>(key)) ?? -1)) return "ok";
+  if (position !== undefined && position <= ((await values.get<number>(key)) ?? -1)) return "ok";
   try {
     const user = await directory.userOf(author);
     if (user === undefined) return "ok";
     const { devices, isFresh } = await directory.devices(user, maxAgeMs, author);
     const verdict = verdictOn(devices.find(({ agent }) => agent === author));
     if (verdict !== "ok") return verdict;
-    if (isFresh && position !== undefined) await notes.update<number>(key, (last = -1) => Math.max(last, position));
+    if (isFresh && position !== undefined) await values.update<number>(key, (last = -1) => Math.max(last, position));
     return "ok";
   } catch (thrown) {
     if (!isLookupFailure(thrown) || maxAgeMs === 0) throw thrown;

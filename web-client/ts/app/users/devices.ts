@@ -1,7 +1,7 @@
 /**
  * Users and their devices. A user has one agent, a *device*, for each browser. `docs/login.md` is the guide.
  *
- * Every function throws {@link ConclaveError}, the signal's reason, or the errors of `Endpoint.notes`.
+ * Every function throws {@link ConclaveError}, the signal's reason, or the errors of `Endpoint.values`.
  */
 import { isAgent, userIdOf } from "../../rules/users/principal.js";
 import type { Endpoint } from "../../endpoint/index.js";
@@ -132,7 +132,7 @@ export async function checkAuthor(
   const maxAgeMs = maxAgeOf(options);
   checkAgent(post?.author);
   if (post.author === endpoint.address || !looksLikeDevice(post.author)) return "ok";
-  return abortable(checkPost(Directory.of(endpoint), endpoint.notes, conversation, post, maxAgeMs), options.signal);
+  return abortable(checkPost(Directory.of(endpoint), endpoint.values, conversation, post, maxAgeMs), options.signal);
 }
 
 /**
@@ -176,7 +176,7 @@ export function watchDevices(endpoint: Endpoint, listener: (user: UserAddress) =
     listener(user);
   };
   const stop = endpoint.onChange(async (change) => {
-    const changed = change.kind === "note" ? userOfKey(change.key) : undefined;
+    const changed = change.kind === "value" ? userOfKey(change.key) : undefined;
     if (changed !== undefined) await review(changed);
     if (change.kind === "unknown") for (const user of await directory.users().catch(() => [])) await review(user);
   });

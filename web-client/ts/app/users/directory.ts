@@ -1,5 +1,5 @@
-/** Looks users up for one endpoint, and keeps the answers in its notes. Start at `Directory.devices`. */
-import { type Endpoint, type Internals, internals, type Notes, startTimer } from "../../endpoint/index.js";
+/** Looks users up for one endpoint, and keeps the answers in its values. Start at `Directory.devices`. */
+import { type Endpoint, type Internals, internals, type Values, startTimer } from "../../endpoint/index.js";
 import { idOf, isUserId, principalOf, userKey } from "../../rules/users/principal.js";
 import { ConclaveError, hasCode } from "../../rules/errors.js";
 import type { AgentAddress, UserAddress } from "../../rules/types.js";
@@ -14,10 +14,10 @@ const LOOKUP_MS_MAX = 10_000;
 const PAUSE_AFTER_FAILURE_MS = 10_000;
 
 const LIST = "users/list/";
-/** A user id may contain any character, and a note's key may not. */
+/** A user id may contain any character, and a value's key may not. */
 const listKey = (user: UserAddress): string => LIST + encodeURIComponent(idOf(user));
 
-/** The user whose list a note is, or `undefined` for any other note. */
+/** The user whose list a value is, or `undefined` for any other value. */
 export const userOfKey = (key: string): UserAddress | undefined =>
   key.startsWith(LIST) ? `user:${decodeURIComponent(key.slice(LIST.length))}` : undefined;
 
@@ -30,7 +30,7 @@ export interface Found {
 const directories = new WeakMap<Endpoint, Directory>();
 
 export class Directory {
-  readonly #notes: Notes;
+  readonly #values: Values;
   readonly #address: AgentAddress;
   readonly #parts: Internals;
   readonly #closed = new AbortController();
@@ -39,7 +39,7 @@ export class Directory {
   #failedAt = -Infinity;
 
   private constructor(endpoint: Endpoint, parts: Internals) {
-    this.#notes = endpoint.notes;
+    this.#values = endpoint.values;
     this.#address = endpoint.address;
     this.#parts = parts;
     void endpoint.closed.then(() => this.#closed.abort());
@@ -61,11 +61,11 @@ export class Directory {
   }
 
   /**
-   * Returns a user's devices, from the notes if they are younger than `maxAgeMs` and include `wanted`. After a failed lookup an
+   * Returns a user's devices, from the values if they are younger than `maxAgeMs` and include `wanted`. After a failed lookup an
    * older answer will do, unless `maxAgeMs` is 0.
    */
   async devices(user: UserAddress, maxAgeMs: number, wanted?: AgentAddress): Promise<Found> {
-    const stored = await this.#notes.get<DeviceList>(listKey(user));
+    const stored = await this.#values.get<DeviceList>(listKey(user));
     const found = (list: DeviceList, isFresh: boolean) => ({ devices: devicesOf(list, user, this.asks), isFresh });
     // A fresh answer must not be older than this call, so it cannot be shared.
     if (maxAgeMs === 0) return found(await this.#refresh(user, wanted), true);
@@ -87,7 +87,7 @@ export class Directory {
   /** Returns the user whose id matches an agent's signed card, or `undefined` if the agent is no device. */
   async userOf(agent: AgentAddress): Promise<UserAddress | undefined> {
     if (!looksLikeDevice(agent)) return undefined;
-    const stored = await this.#notes.get<UserAddress>(userKey(agent));
+    const stored = await this.#values.get<UserAddress>(userKey(agent));
     if (stored !== undefined) return stored;
     const principal = await this.#principal(agent);
     if (principal === "") return undefined;
@@ -95,19 +95,19 @@ export class Directory {
     const { userId, devices } = await this.#ask(agent);
     if (!isUserId(userId) || (await principalOf(userId)) !== principal) throw untrusted(agent);
     await this.#store(`user:${userId}`, devices, askedAt);
-    return this.#notes.putIfAbsent<UserAddress>(userKey(agent), `user:${userId}`);
+    return this.#values.putIfAbsent<UserAddress>(userKey(agent), `user:${userId}`);
   }
 
   /** Throws unless a listed agent's signed card names this user. */
   async requireDeviceOf(user: UserAddress, agent: AgentAddress): Promise<void> {
-    if ((await this.#notes.get(userKey(agent))) === user) return;
+    if ((await this.#values.get(userKey(agent))) === user) return;
     if ((await this.#principal(agent)) !== (await principalOf(idOf(user)))) throw untrusted(agent);
-    await this.#notes.put(userKey(agent), user);
+    await this.#values.put(userKey(agent), user);
   }
 
   async accept(user: UserAddress, agent: AgentAddress): Promise<void> {
     await this.devices(user, Infinity, agent);
-    await this.#notes.update<DeviceList>(listKey(user), (list) => list && withAccepted(list, agent));
+    await this.#values.update<DeviceList>(listKey(user), (list) => list && withAccepted(list, agent));
   }
 
   async retire(user: UserAddress, agent: AgentAddress, signal: AbortSignal | undefined): Promise<void> {
@@ -121,12 +121,12 @@ export class Directory {
 
   /** A user's stored devices, without a lookup. */
   async stored(user: UserAddress): Promise<DeviceList["devices"] | undefined> {
-    return (await this.#notes.get<DeviceList>(listKey(user)))?.devices;
+    return (await this.#values.get<DeviceList>(listKey(user)))?.devices;
   }
 
   /** The users that have a stored list. */
   async users(): Promise<UserAddress[]> {
-    return (await this.#notes.list(LIST)).flatMap(([key]) => userOfKey(key) ?? []);
+    return (await this.#values.list(LIST)).flatMap(([key]) => userOfKey(key) ?? []);
   }
 
   /** Asks the Registry. A question by agent is answered with that device, however many its user has. */
@@ -139,12 +139,12 @@ export class Directory {
   }
 
   async #store(user: UserAddress, devices: Answer["devices"], askedAt: number): Promise<DeviceList> {
-    const list = await this.#notes.update<DeviceList>(listKey(user), (before) =>
+    const list = await this.#values.update<DeviceList>(listKey(user), (before) =>
       withAnswer(before, devices, askedAt, Date.now()),
     );
     // The endpoint learns that it is retired from a refused call, and an idle one makes none.
     if (devices.some(({ agent, state }) => agent === this.#address && state === "retired"))
-      await this.#parts.client.request("userId", [this.#address]).catch(() => undefined);
+      await this.#parts.client.call("userId", [this.#address]).catch(() => undefined);
     return list as DeviceList;
   }
 
@@ -171,7 +171,7 @@ export class Directory {
 
   /** The principal in an agent's verified card; empty if the agent is no device. */
   async #principal(agent: AgentAddress): Promise<string> {
-    const principal = await this.#parts.client.request("principal", [agent]).catch((cause: unknown) => {
+    const principal = await this.#parts.client.call("principal", [agent]).catch((cause: unknown) => {
       if (!hasCode(cause, "certification-unavailable")) throw cause;
       throw new ConclaveError("registry-untrusted", cause.message, { cause });
     });

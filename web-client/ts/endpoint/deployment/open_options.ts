@@ -1,6 +1,6 @@
 /** The options of `Endpoint.open`, and the check of their names. */
 import { ConclaveError } from "../../rules/errors.js";
-import type { AgentAddress, ConversationRequest, Ed25519Jwk, OpeningProgress, UserAddress } from "../../rules/types.js";
+import type { AgentAddress, Invitation, Ed25519Jwk, OpeningProgress, UserAddress } from "../../rules/types.js";
 import { type Names, optionCheck } from "../../rules/util/options.js";
 import type { WasmSource } from "../module/source.js";
 import type { CONNECTION, Connection } from "../transport/connection.js";
@@ -41,7 +41,7 @@ export type OpenOptions = DeploymentOptions & EndpointOptions;
 export type ArriveOptions = Partial<DeploymentOptions> & Omit<EndpointOptions, "name" | "user">;
 
 /** The options of `Endpoint.open`, apart from those that select the deployment. */
-export interface EndpointOptions extends RequestOptions {
+export interface EndpointOptions extends InvitationOptions {
   /**
    * The agent's name. It is registered at first use and belongs to this store's key from then on.
    *
@@ -108,18 +108,18 @@ export interface EndpointOptions extends RequestOptions {
 }
 
 /** The options of `Endpoint.open` that decide whose posts are read, and whom the agent wakes. */
-export interface RequestOptions {
+export interface InvitationOptions {
   /**
-   * Which requests are admitted without a call of `Endpoint.accept`. An admitted agent remains a stranger, with a stranger's limits.
+   * Which invitations are admitted without a call of `Endpoint.accept`. An admitted agent remains a stranger, with a stranger's limits.
    *
-   * - `"all"`, the default: every request, while strangers have room in the store.
-   * - `"none"`: every request waits.
-   * - A function: admits a request by returning `true`. Otherwise, or if it throws, the request waits. It runs where `open` was
-   *   called, for at most 8 requests at once. It is asked again about waiting requests when the store is reopened.
+   * - `"all"`, the default: every invitation, while strangers have room in the store.
+   * - `"none"`: every invitation waits.
+   * - A function: admits an invitation by returning `true`. Otherwise, or if it throws, the invitation waits. It runs where `open` was
+   *   called, for at most 8 invitations at once. It is asked again about waiting invitations when the store is reopened.
    *
    * Give all tabs of one agent the same value: `"all"` applies whenever a tab with that value owns the store.
    */
-  readonly accept?: "all" | "none" | ((request: ConversationRequest) => boolean | Promise<boolean>);
+  readonly accept?: "all" | "none" | ((invitation: Invitation) => boolean | Promise<boolean>);
   /** Agents that become known, unless they are blocked. They are looked up in the background, and may register later. */
   readonly known?: readonly AgentAddress[];
   /**
@@ -136,7 +136,7 @@ export interface RequestOptions {
   readonly sleeps?: boolean;
 }
 
-/** The part of the options that the engine needs; `src/endpoint/requests.rs` reads it. */
+/** The part of the options that the engine needs; `src/endpoint/invitations.rs` reads it. */
 export interface Policy {
   readonly admitsAll: boolean;
   readonly knownBytes: number | undefined;

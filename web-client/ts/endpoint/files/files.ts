@@ -90,7 +90,7 @@ export class Files {
       const part = partOf({ name, type, size: plain.length, sha256: plainHash, digest, key });
       if (readFiles([part]).length === 0)
         throw new ConclaveError("invalid-options", "`name` is not well-formed text of 1 to 255 characters");
-      const allow = () => this.#client.request("createUpload", [digest, sealed.length], transfer.signal);
+      const allow = () => this.#client.call("createUpload", [digest, sealed.length], transfer.signal);
       await this.#http.put(digest, sealed, allow, transfer);
       await this.#kept.write(digest, sealed, transfer.signal);
       return part;

@@ -105,7 +105,7 @@ export async function exportConversation(
   missing.push(...unnamed);
 
   const history = await exportHistory(client, address, signal, heads);
-  const { x: registryKey, rotations = "" } = await client.request("registryKey", [], signal);
+  const { x: registryKey, rotations = "" } = await client.call("registryKey", [], signal);
   const fileOf = (timestamped: boolean, ...more: string[]): Blob => {
     // Without users, the checkers of earlier releases can read the file.
     const format = users.length > 0 ? { users, version: 4 } : { version: 3 };
@@ -137,7 +137,7 @@ export async function exportConversation(
  */
 export async function timestampOf(client: EndpointClient, file: Blob): Promise<string> {
   const hash = new Uint8Array(await crypto.subtle.digest("SHA-256", await file.arrayBuffer()));
-  return client.request("timestamp", [toBase64url(hash)], AbortSignal.timeout(TIMESTAMP_WAIT_MS));
+  return client.call("timestamp", [toBase64url(hash)], AbortSignal.timeout(TIMESTAMP_WAIT_MS));
 }
 
 function membersToAsk(members: Members, own: AgentAddress, confirm: boolean | readonly AgentAddress[]) {
@@ -163,7 +163,7 @@ async function gatherHeads(
     const waitedMs = performance.now() - started;
     const isDue = waitedMs >= askAtMs;
     if (isDue) askAtMs = waitedMs + bounded(waitedMs, ASK_MS);
-    const heads = await client.request("signHead", [conversationId, isDue ? places : 0, sinceMs], signal);
+    const heads = await client.call("signHead", [conversationId, isDue ? places : 0, sinceMs], signal);
     places = toAsk(heads);
     if (places === 0 || waitedMs >= withinMs) return heads;
     await abortable(

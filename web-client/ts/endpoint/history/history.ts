@@ -90,7 +90,7 @@ export async function readLines(
 ): Promise<Lines> {
   signal?.throwIfAborted();
   const [first = "", descriptor = "", ...items] = (
-    await client.request("history", [address, JSON.stringify({ ...query, limit })], signal)
+    await client.call("history", [address, JSON.stringify({ ...query, limit })], signal)
   ).split("\n");
   return { ...(JSON.parse(first) as PageHead), descriptor, items };
 }

@@ -10,7 +10,7 @@ const LOOKUP_WAIT_MS = 10_000;
 /** The agent that exports. */
 export interface Exporter {
   readonly user: UserAddress | undefined;
-  readonly notes: { get(key: string): Promise<unknown> };
+  readonly values: { get(key: string): Promise<unknown> };
 }
 
 /** Returns the ids, each once, and a sentence for each device whose user could not be found. */
@@ -21,11 +21,11 @@ export async function usersOf(
   signal: AbortSignal | undefined,
 ): Promise<{ users: string[]; missing: string[] }> {
   const find = async (member: Member): Promise<string | undefined> => {
-    for (const user of [own.user, await own.notes.get(userKey(member.agent))]) {
+    for (const user of [own.user, await own.values.get(userKey(member.agent))]) {
       const userId = userIdOf(user);
       if (userId !== undefined && (await isDeviceOf(member, userId))) return userId;
     }
-    const userId = await client.request("userId", [member.agent], AbortSignal.timeout(LOOKUP_WAIT_MS)).catch(() => "");
+    const userId = await client.call("userId", [member.agent], AbortSignal.timeout(LOOKUP_WAIT_MS)).catch(() => "");
     return (await isDeviceOf(member, userId)) ? userId : undefined;
   };
   const devices = [...members].filter(isDevice);

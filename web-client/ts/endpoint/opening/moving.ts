@@ -19,7 +19,7 @@ export async function moveAgent(
 ): Promise<Blob> {
   if (user !== undefined) throw new ConclaveError("invalid-options", "a device does not move: log in on the other one");
   checkPassphrase(passphrase);
-  await client.request("retire", [url]).catch((thrown: unknown) => {
+  await client.call("retire", [url]).catch((thrown: unknown) => {
     // The end of the endpoint can overtake the response.
     if (!(thrown instanceof ConclaveError && thrown.code === "moved")) throw thrown;
   });

@@ -24,7 +24,7 @@ import {
 import { internals } from "./internals.js";
 import { findLogin } from "../deployment/login.js";
 import { encodeRegistryKey } from "../../rules/evidence/registry_key.js";
-import { applyRequestOptions, parsePolicy } from "./requests.js";
+import { applyInvitationOptions, parsePolicy } from "./invitations.js";
 
 /** Asks the Registry to make the name of a new device. */
 const NEW_DEVICE = "u-new";
@@ -113,18 +113,18 @@ async function join<T extends object>(
     signal,
   );
   try {
-    const registered = name ?? (await client.request("name", [], signal));
+    const registered = name ?? (await client.call("name", [], signal));
     const endpoint = create(host, { ...settings, name: registered }, client, connection);
     internals.set(endpoint, { client, connection, asksAboutNewDevices: newDevices === "ask" });
     // The store's owner may use another address and credential, so each tab checks its own. Registering has done that.
     const key = hasRegistered
       ? undefined
       : await abortable(choice.registryKey ?? askForRegistryKey(connection), signal);
-    if (key !== undefined) await client.request("checkRegistryKey", [key], signal);
+    if (key !== undefined) await client.call("checkRegistryKey", [key], signal);
     // The owner answers in order, so `state` is complete after this response.
-    await client.request("admitAddress", [settings.address, settings.confirmAddress], signal);
+    await client.call("admitAddress", [settings.address, settings.confirmAddress], signal);
     await choice.remember?.();
-    applyRequestOptions(client, options);
+    applyInvitationOptions(client, options);
     return endpoint;
   } catch (thrown) {
     await client.close();

@@ -20,7 +20,7 @@ export class EventHub {
   readonly ended = new Deferred<ConclaveError | undefined>();
   readonly live = new LiveState();
   readonly storage: StorageUse;
-  /** Wakes the requests that wait for a delivery. */
+  /** Wakes the calls that wait for a delivery. */
   readonly deliveries = new Broadcast<true>();
   readonly keys = new KnownKeys();
   readonly nextTask = nextTask;
@@ -41,6 +41,8 @@ export class EventHub {
   }
 
   progress(event: EndpointEvent): void {
+    // The wasm module still calls an invitation a request.
+    if ((event.kind as string) === "request") event = { ...event, kind: "invitation" } as EndpointEvent;
     this.#emit(event);
     if (event.kind !== "post" || event.stage !== "certified") return;
     for (const full of this.live.current()) {

@@ -20,7 +20,7 @@ function isAtRest(event: EndpointEvent): boolean {
     (event.kind === "conversation" && event.state === "ready") ||
     (event.kind === "limit" && event.retryAt === null) ||
     (event.kind === "push" && event.state === "off") ||
-    (event.kind === "request" && !event.isWaiting) ||
+    (event.kind === "invitation" && !event.isWaiting) ||
     (event.kind === "share" && event.usedUpBy === null) ||
     (event.kind === "member-full" && !event.isFull) ||
     (event.kind === "post" && event.stage === "certified") ||
@@ -32,7 +32,7 @@ function isAtRest(event: EndpointEvent): boolean {
 function endOf(event: EndpointEvent): EndpointEvent[] {
   if (event.kind === "recovery" || event.kind === "stall") return [{ ...event, waits: null }];
   if (event.kind === "limit") return [{ ...event, retryAt: null }];
-  if (event.kind === "request") return [{ ...event, isWaiting: false }];
+  if (event.kind === "invitation") return [{ ...event, isWaiting: false }];
   if (event.kind === "share") return [{ ...event, usedUpBy: null }];
   return event.kind === "member-full" ? [{ ...event, isFull: false }] : [];
 }
@@ -75,7 +75,7 @@ export class LiveState {
       limits: this.#of("limit"),
       conversations: this.#of("conversation"),
       recoveries: this.#of("recovery"),
-      requests: this.#of("request"),
+      invitations: this.#of("invitation"),
       shares: this.#of("share", "member-full"),
       stalls: this.#of("stall"),
       posts: this.#of("post"),

@@ -1,5 +1,5 @@
 /**
- * Runs an endpoint in this page or worker: opens the wasm module and passes the tabs' requests to it. Start at `OPERATIONS`.
+ * Runs an endpoint in this page or worker: opens the wasm module and passes the tabs' calls to it. Start at `OPERATIONS`.
  */
 import type { WasmSource } from "../module/source.js";
 import type { Login } from "../deployment/login.js";
@@ -19,7 +19,7 @@ import { createUpload } from "./create_upload.js";
 import { askForUserId, listAgents } from "./directory.js";
 import { EventHub } from "./event_hub.js";
 import { withStoreNamed } from "./name_taken.js";
-import { listNotes, readNote, writeNote } from "./note_rows.js";
+import { listValues, readValue, writeValue } from "./value_rows.js";
 import { reportOpened } from "./opened_reports.js";
 import { PushFollower } from "./push/follower.js";
 import type { Target } from "./push/recipient.js";
@@ -83,7 +83,7 @@ const flag = (value: unknown): boolean => value === true;
 /** The module refuses any other text. */
 const choice = String as (value: unknown) => "accept" | "admit" | "know" | "block" | "unblock";
 
-/** Every request that a tab can make. A new method of `Endpoint` needs a line here, and usually a method of `Handle` in Rust. */
+/** Every call that a tab can make. A new method of `Endpoint` needs a line here, and usually a method of `Handle` in Rust. */
 const OPERATIONS = {
   send: operation([String, String, String], (context, to, contentJson, postId) =>
     send(context, to, contentJson, postId, undefined),
@@ -116,11 +116,11 @@ const OPERATIONS = {
     await handle.acknowledge(id);
     events.changed({ kind: "acknowledgment", id });
   }),
-  readNote: operation([String], ({ handle }, key) => readNote(handle.database(), key)),
-  listNotes: operation([String, String], ({ handle }, prefix, after) => listNotes(handle.database(), prefix, after)),
-  writeNote: operation([String, String, String], async ({ handle, events }, key, json, expected) => {
-    const values = await writeNote(handle.database(), [key, json], expected);
-    if (values[0] !== values[1]) events.changed({ kind: "note", key });
+  readValue: operation([String], ({ handle }, key) => readValue(handle.database(), key)),
+  listValues: operation([String, String], ({ handle }, prefix, after) => listValues(handle.database(), prefix, after)),
+  writeValue: operation([String, String, String], async ({ handle, events }, key, json, expected) => {
+    const values = await writeValue(handle.database(), [key, json], expected);
+    if (values[0] !== values[1]) events.changed({ kind: "value", key });
     return values;
   }),
   history: operation([String, String], ({ handle }, address, queryJson) => handle.history(address, queryJson)),
@@ -130,7 +130,7 @@ const OPERATIONS = {
   timestamp: operation([String], ({ handle, connection, signal }, sha256) =>
     fetchTimestamp(connection, sha256, (line) => handle.is_timestamp(line), signal),
   ),
-  requests: operation([], ({ handle }) => handle.requests()),
+  invitations: operation([], ({ handle }) => handle.requests()),
   contacts: operation([], ({ handle }) => handle.contacts()),
   preview: operation([String], ({ handle }, address) => handle.preview(address)),
   choose: operation([choice, String], async ({ handle, events }, chosen, address) => {
@@ -145,7 +145,7 @@ const OPERATIONS = {
   checkRegistryKey: operation([String], ({ handle }, keyJson) => handle.check_registry_key(keyJson)),
   admitAddress: operation([String, flag], async ({ handle, push }, address, isConfirmed) => {
     await handle.admit_address(address, isConfirmed);
-    // This is the last request of an opening, and `state` must be complete after it.
+    // This is the last call of an opening, and `state` must be complete after it.
     await push.loaded;
   }),
   pushServerKey: operation([], ({ push }) => push.serverKey()),
@@ -207,8 +207,8 @@ export class LocalEndpoint {
     this.#parts = parts;
   }
 
-  /** Runs a request of any tab. Rejects with a typed error, or with the signal's reason. */
-  request(operation: string, args: readonly unknown[], signal?: AbortSignal): Promise<unknown> {
+  /** Runs a call of any tab. Rejects with a typed error, or with the signal's reason. */
+  call(operation: string, args: readonly unknown[], signal?: AbortSignal): Promise<unknown> {
     const result = abortable(this.#dispatch(operation, args, signal), signal).catch((thrown: unknown) => {
       const error = fromCore(thrown);
       if (error instanceof ConclaveError) this.#parts.events.storage.failed(error);
@@ -220,7 +220,7 @@ export class LocalEndpoint {
     return result;
   }
 
-  /** Resolves when every request has settled. An endpoint that has ended settles them all. */
+  /** Resolves when every call has settled. An endpoint that has ended settles them all. */
   answered(): Promise<unknown> {
     return Promise.allSettled(this.#pending);
   }

@@ -15,7 +15,7 @@ export function deploymentClock(client: EndpointClient): () => number {
   client.watch((events) => {
     // Ignore errors: the endpoint may have ended in the meantime.
     if (events.some((event) => event.kind === "connection" && event.state === "online"))
-      client.request("clockOffset", []).then(take, () => undefined);
+      client.call("clockOffset", []).then(take, () => undefined);
   });
   return () => Date.now() + offsetMs;
 }

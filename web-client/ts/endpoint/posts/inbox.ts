@@ -26,7 +26,7 @@ export async function* readInbox(
   if (!Number.isSafeInteger(from) || from < 0)
     throw new ConclaveError("invalid-options", "`from` is not the `sequence` of a delivery");
   while (signal?.aborted !== true) {
-    const raw = await client.request("peek", [from, follow], signal).catch((thrown: unknown) => {
+    const raw = await client.call("peek", [from, follow], signal).catch((thrown: unknown) => {
       if (thrown !== signal?.reason) throw thrown;
       return undefined;
     });

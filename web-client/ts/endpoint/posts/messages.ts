@@ -93,7 +93,7 @@ export class Messages implements AsyncReader<Delivery> {
 
 /** @internal */
 export function toDelivery(client: EndpointClient, [id, messageJson, standing, sequence, hash]: RawDelivery): Delivery {
-  const acknowledge = (): Promise<void> => client.request("acknowledge", [id]);
+  const acknowledge = (): Promise<void> => client.call("acknowledge", [id]);
   const projection = JSON.parse(messageJson) as Message;
   const message = { ...projection, hash, author: projection.sender };
   return { id, sequence: Number(sequence), message, standing, acknowledge };

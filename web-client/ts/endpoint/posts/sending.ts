@@ -21,7 +21,7 @@ export async function send(
   content: unknown,
   options: SendOptions,
 ): Promise<SentPost> {
-  return { postId: await client.request("send", postOf(to, content, options), options.signal) };
+  return { postId: await client.call("send", postOf(to, content, options), options.signal) };
 }
 
 /** @internal */
@@ -32,18 +32,18 @@ export async function sendOnce(
   content: unknown,
   options: SendOptions,
 ): Promise<SentPost> {
-  return { postId: await client.request("sendOnce", [...postOf(to, content, options), keyOf(key)], options.signal) };
+  return { postId: await client.call("sendOnce", [...postOf(to, content, options), keyOf(key)], options.signal) };
 }
 
 /** @internal */
 export async function findSent(client: EndpointClient, to: unknown, key: unknown): Promise<KeyedPost | undefined> {
-  return client.request("findSent", [addressOf(to), keyOf(key)]);
+  return client.call("findSent", [addressOf(to), keyOf(key)]);
 }
 
 function postOf(to: unknown, content: unknown, { signal }: SendOptions): [to: string, json: string, postId: string] {
   signal?.throwIfAborted();
   const parts = typeof content === "string" ? [{ type: "text", text: content }] : content;
-  // Generate the id here, so that a request repeated to a new owner tab is still the same post.
+  // Generate the id here, so that a call repeated to a new owner tab is still the same post.
   return [addressOf(to), encodeContent(parts), `pst_${toBase64url(crypto.getRandomValues(new Uint8Array(32)))}`];
 }
 

@@ -19,5 +19,5 @@ export async function settled(
 ): Promise<void> {
   if (!Number.isFinite(quietMs) || quietMs < 0)
     throw new ConclaveError("invalid-options", "`quietMs` is not a number of milliseconds");
-  await client.request("settled", [quietMs], signal);
+  await client.call("settled", [quietMs], signal);
 }

@@ -11,7 +11,7 @@ export interface EndpointClient {
   /** Resolves when the endpoint has ended, with the failure that ended it if there was one. */
   readonly closed: Promise<ConclaveError | undefined>;
   /** Runs one of the `OPERATIONS` of `owner/local_endpoint.ts`. Rejects with the signal's reason when the signal aborts. */
-  request<O extends Operation>(operation: O, args: ArgumentsOf<O>, signal?: AbortSignal): Promise<ResultOf<O>>;
+  call<O extends Operation>(operation: O, args: ArgumentsOf<O>, signal?: AbortSignal): Promise<ResultOf<O>>;
   /** Returns a function that stops watching. */
   watch(watcher: Watcher): () => void;
   /**

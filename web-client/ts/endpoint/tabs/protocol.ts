@@ -2,14 +2,14 @@
  * The messages between the tabs of one store, and their parser.
  *
  * The store's channel carries `hello` (a tab looks for the owner) and `owner` (the owner's state). Each tab also has its own
- * channel to the owner, which starts with `welcome`. There the tab sends `request`, `abort` and `bye`, and the owner sends
+ * channel to the owner, which starts with `welcome`. There the tab sends `call`, `abort` and `bye`, and the owner sends
  * `response`, `failure` and `events`. These carry an epoch that names one period of ownership, so stale messages are dropped.
  */
 
 /** The version of the tab protocol. Tabs with different versions do not work together. */
 export const PROTOCOL = 3;
 
-/** The maximum number of open requests per tab, including watches. */
+/** The maximum number of open calls per tab, including watches. */
 export const IN_FLIGHT_MAX = 1024;
 
 /** The most tabs one owner serves. */
@@ -20,7 +20,7 @@ const FIELDS = {
   hello: { tab: "string" },
   owner: { epoch: "string", state: "string" },
   welcome: { epoch: "string", agent: "string" },
-  request: { epoch: "string", number: "number", operation: "string", args: "array" },
+  call: { epoch: "string", number: "number", operation: "string", args: "array" },
   abort: { epoch: "string", number: "number" },
   bye: { epoch: "string" },
   response: { epoch: "string", number: "number", result: "any" },

@@ -48,7 +48,7 @@ export class Readers {
     while (this.#line.includes(reader)) {
       const turn = this.#turn;
       if (turn?.reader === reader) {
-        const delivery = await this.#endpoint.request("next", [await this.#subscription]);
+        const delivery = await this.#endpoint.call("next", [await this.#subscription]);
         turn.isHandling = true;
         if (this.#turn === turn) return delivery;
       } else await this.#changed.promise;
@@ -64,9 +64,9 @@ export class Readers {
     this.#turn = reader && { reader, isHandling: false };
     // A new subscription starts at the oldest unacknowledged delivery. An endpoint that has ended has none to cancel.
     this.#subscription = this.#subscription
-      .then((id) => turn && this.#endpoint.request("unsubscribe", [id]))
+      .then((id) => turn && this.#endpoint.call("unsubscribe", [id]))
       .catch(() => undefined)
-      .then(() => reader && this.#endpoint.request("subscribe", []));
+      .then(() => reader && this.#endpoint.call("subscribe", []));
     // `next` reports a failure.
     this.#subscription.catch(() => undefined);
   }

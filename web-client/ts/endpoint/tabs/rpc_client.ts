@@ -1,14 +1,14 @@
-/** Sends a tab's requests to one owner of the store, and matches the responses. The owner may be the same tab. */
+/** Sends a tab's calls to one owner of the store, and matches the responses. The owner may be the same tab. */
 import { fromCore } from "../module/core_errors.js";
 import { Deferred } from "../../rules/util/deferred.js";
 import type { Watcher } from "../owner/messages.js";
 import { IN_FLIGHT_MAX, type Post, type TabMessage } from "./protocol.js";
-import { tooManyRequests } from "./request_errors.js";
+import { tooManyCalls } from "./call_errors.js";
 
-/** The rejection of a request whose owner went away. The request should be sent to the next owner. */
+/** The rejection of a call whose owner went away. The call should be sent to the next owner. */
 export const DISCONNECTED = Symbol("the owner is gone");
 
-/** Shared by all clients in this context, so that a late response to an earlier client matches no request of a later one. */
+/** Shared by all clients in this context, so that a late response to an earlier client matches no call of a later one. */
 let lastNumber = 0;
 
 export class RpcClient {
@@ -26,9 +26,9 @@ export class RpcClient {
   }
 
   /** Rejects with {@link DISCONNECTED} if the owner goes away before it responds. */
-  request(operation: string, args: readonly unknown[], signal?: AbortSignal): Promise<unknown> {
+  call(operation: string, args: readonly unknown[], signal?: AbortSignal): Promise<unknown> {
     if (this.#post === undefined) return Promise.reject(DISCONNECTED);
-    if (this.#pending.size + this.#watchers.size >= IN_FLIGHT_MAX) return Promise.reject(tooManyRequests(operation));
+    if (this.#pending.size + this.#watchers.size >= IN_FLIGHT_MAX) return Promise.reject(tooManyCalls(operation));
     const { epoch } = this;
     const number = ++lastNumber;
     const response = new Deferred<unknown>();
@@ -37,7 +37,7 @@ export class RpcClient {
       this.#post?.({ kind: "abort", epoch, number });
       this.#remove(number)?.reject(signal?.reason);
     };
-    this.#post({ kind: "request", epoch, number, operation, args });
+    this.#post({ kind: "call", epoch, number, operation, args });
     if (signal === undefined) return response.promise;
     if (signal.aborted) abort();
     signal.addEventListener("abort", abort);
@@ -49,7 +49,7 @@ export class RpcClient {
     const { epoch } = this;
     const number = ++lastNumber;
     this.#watchers.set(number, watcher);
-    this.#post?.({ kind: "request", epoch, number, operation: "watch", args: [] });
+    this.#post?.({ kind: "call", epoch, number, operation: "watch", args: [] });
     return () => {
       this.#watchers.delete(number);
       this.#post?.({ kind: "abort", epoch, number });

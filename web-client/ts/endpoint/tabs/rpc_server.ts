@@ -1,15 +1,15 @@
-/** Runs the requests of all tabs in the tab that owns the store. The owner's own requests take the same path. */
+/** Runs the calls of all tabs in the tab that owns the store. The owner's own calls take the same path. */
 import { toCore } from "../module/core_errors.js";
 import type { LocalEndpoint } from "../owner/local_endpoint.js";
 import { whenAborted } from "../../rules/util/abort.js";
 import { IN_FLIGHT_MAX, type Post, type TabMessage } from "./protocol.js";
 import { type Reader, Readers } from "./readers.js";
-import { alreadyListening, tooManyRequests } from "./request_errors.js";
+import { alreadyListening, tooManyCalls } from "./call_errors.js";
 
 /** The server's end of the connection to one tab. */
 export interface RpcSession {
   receive(message: TabMessage): void;
-  /** Aborts the tab's requests and frees its subscription. */
+  /** Aborts the tab's calls and frees its subscription. */
   close(): void;
 }
 
@@ -54,16 +54,16 @@ export class RpcServer {
       if (operation === "subscribe") return subscribe(number, args[0]);
       if (operation === "next") return named && this.#readers.next(named);
       if (operation === "unsubscribe") return named && unsubscribe();
-      return this.#endpoint.request(operation, args, signal);
+      return this.#endpoint.call(operation, args, signal);
     };
     const reply: Post = (message) => {
       if (!isClosed) post(message);
     };
-    const run = async ({ number, operation, args }: TabMessage & { kind: "request" }): Promise<void> => {
+    const run = async ({ number, operation, args }: TabMessage & { kind: "call" }): Promise<void> => {
       if (isClosed || open.has(number)) return;
-      // An aborted request still counts until it has finished here.
+      // An aborted call still counts until it has finished here.
       if (open.size >= IN_FLIGHT_MAX)
-        return reply({ kind: "failure", epoch, number, failure: toCore(tooManyRequests(operation)) });
+        return reply({ kind: "failure", epoch, number, failure: toCore(tooManyCalls(operation)) });
       const controller = new AbortController();
       const { signal } = controller;
       open.set(number, controller);
@@ -85,7 +85,7 @@ export class RpcServer {
     return {
       receive: (message) => {
         if (message.kind === "abort") open.get(message.number)?.abort();
-        else if (message.kind === "request") void run(message);
+        else if (message.kind === "call") void run(message);
       },
       close: () => {
         isClosed = true;

@@ -2,7 +2,7 @@
 import { abortable } from "../../rules/util/abort.js";
 import type { RawDelivery } from "../owner/messages.js";
 import type { Subscription } from "./endpoint_client.js";
-import { Ended } from "./request_errors.js";
+import { Ended } from "./call_errors.js";
 import { DISCONNECTED, type RpcClient } from "./rpc_client.js";
 
 export class TabSubscription implements Subscription {
@@ -32,7 +32,7 @@ export class TabSubscription implements Subscription {
     try {
       while (this.#current === undefined) {
         const rpc = await abortable(this.#connected(), this.#cancelled.signal);
-        const id = await rpc.request("subscribe", [this.#rank ?? null]).catch(ignoreDisconnect);
+        const id = await rpc.call("subscribe", [this.#rank ?? null]).catch(ignoreDisconnect);
         if (id !== undefined) this.#current = { rpc, id };
       }
       // Another reader may reach the next owner first.
@@ -51,7 +51,7 @@ export class TabSubscription implements Subscription {
     await (this.#begun ??= this.#subscribe());
     while (!signal.aborted && this.#current !== undefined) {
       const { rpc, id } = this.#current;
-      const delivery = (await rpc.request("next", [id]).catch(ignoreDisconnect)) as RawDelivery | undefined;
+      const delivery = (await rpc.call("next", [id]).catch(ignoreDisconnect)) as RawDelivery | undefined;
       // A delivery that was on its way belongs to the next reader.
       if (signal.aborted) break;
       if (delivery) {
@@ -73,7 +73,7 @@ export class TabSubscription implements Subscription {
     this.#cancelled.abort(DISCONNECTED);
     this.#free();
     if (this.#current !== undefined)
-      await this.#current.rpc.request("unsubscribe", [this.#current.id]).catch(ignoreDisconnect);
+      await this.#current.rpc.call("unsubscribe", [this.#current.id]).catch(ignoreDisconnect);
   }
 
   /** Call this when the acknowledgment of a token is stored. */

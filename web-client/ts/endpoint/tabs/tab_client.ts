@@ -2,7 +2,7 @@
  * Connects this tab to the owner of a store, and runs the endpoint when this tab becomes the owner. Start at `#enter`.
  *
  * The owner is the tab that holds the store's lock. Every tab queues for the lock, so the host picks the next owner
- * as soon as the current one closes or crashes. Tabs then resend their unanswered requests. That is safe: posts carry
+ * as soon as the current one closes or crashes. Tabs then resend their unanswered calls. That is safe: posts carry
  * their id, acknowledgments are idempotent, and the subscription skips repeated deliveries.
  */
 import { ConclaveError } from "../../rules/errors.js";
@@ -17,8 +17,8 @@ import type { Watcher } from "../owner/messages.js";
 import { locked } from "../host/lock.js";
 import { onResume, onSuspend } from "../host/page_lifecycle.js";
 import { type OwnerState, parse, type TabMessage, TABS_MAX, withVersion } from "./protocol.js";
-import { alreadyListening, Ended } from "./request_errors.js";
-import { RequestQueue } from "./request_queue.js";
+import { alreadyListening, Ended } from "./call_errors.js";
+import { CallQueue } from "./call_queue.js";
 import { RpcClient } from "./rpc_client.js";
 import { RpcServer } from "./rpc_server.js";
 import { TabSubscription } from "./subscription.js";
@@ -79,7 +79,7 @@ export class TabClient implements EndpointClient {
   readonly #channel: Channel;
   #rpc: RpcClient | undefined;
   #connected = new Deferred<RpcClient>();
-  readonly #requests = new RequestQueue();
+  readonly #calls = new CallQueue();
   /** Aborts this tab's wait for the lock, its connection to the owner, and its opening of the endpoint. */
   #presence = new AbortController();
   /** Settles when all work under `#presence` has stopped. */
@@ -126,8 +126,8 @@ export class TabClient implements EndpointClient {
     return client;
   }
 
-  async request<O extends Operation>(operation: O, args: ArgumentsOf<O>, signal?: AbortSignal): Promise<ResultOf<O>> {
-    const result = await this.#requests.request(operation, args, signal);
+  async call<O extends Operation>(operation: O, args: ArgumentsOf<O>, signal?: AbortSignal): Promise<ResultOf<O>> {
+    const result = await this.#calls.call(operation, args, signal);
     if (operation === "acknowledge") this.#subscription?.forget(String(args[0]));
     return result as ResultOf<O>;
   }
@@ -300,7 +300,7 @@ export class TabClient implements EndpointClient {
     this.#channel.close();
     this.#disconnect();
     this.#connected.reject(this.#ended);
-    this.#requests.end(this.#ended);
+    this.#calls.end(this.#ended);
     for (const stop of this.#stopWatchingPage) stop();
     this.#neighbours.delete(this);
     this.#closed.resolve(failure);
@@ -317,7 +317,7 @@ export class TabClient implements EndpointClient {
     this.#connected.resolve(rpc);
     this.#setRole(this.#epoch === undefined ? "attached" : "owner");
     for (const watcher of this.#watchers.keys()) this.#watchers.set(watcher, rpc.watch(watcher));
-    this.#requests.connect(rpc);
+    this.#calls.connect(rpc);
   }
 
   #disconnect(): void {
@@ -325,7 +325,7 @@ export class TabClient implements EndpointClient {
     if (rpc === undefined) return;
     this.#rpc = undefined;
     this.#connected = new Deferred<RpcClient>();
-    this.#requests.disconnect();
+    this.#calls.disconnect();
     rpc.disconnect();
     this.#setRole("waiting");
   }

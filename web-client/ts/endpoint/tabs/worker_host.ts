@@ -1,5 +1,5 @@
 /**
- * Starts a worker that queues for the store on the page's behalf. The page then sends its requests to the owner like
+ * Starts a worker that queues for the store on the page's behalf. The page then sends its calls to the owner like
  * any other tab.
  */
 import { fromCore } from "../module/core_errors.js";
@@ -28,8 +28,8 @@ const WORKER_WAIT_MS = 30_000;
 /** How long a page waits for its worker to release the store before terminating it. */
 const CLOSE_WAIT_MS = 5_000;
 
-/** The request that a page sends to its worker, together with a port for the replies. */
-export interface WorkerRequest {
+/** The message that a page sends to its worker, together with a port for the replies. */
+export interface WorkerStart {
   readonly settings: EndpointSettings;
   /** A bearer token, or `null` if the worker must ask the page for one. */
   readonly credential: string | null | undefined;
@@ -149,7 +149,7 @@ export async function runInWorker(
   };
   try {
     const settings = await abortable(Promise.race([getSettings(), failed]), signal);
-    const request: WorkerRequest = {
+    const start: WorkerStart = {
       settings,
       credential: typeof credential === "function" ? null : credential,
       http,
@@ -161,7 +161,7 @@ export async function runInWorker(
       WORKER_WAIT_MS,
     );
     if ("port" in worker) worker.port.start();
-    script.postMessage({ conclave: request }, [theirs]);
+    script.postMessage({ conclave: start }, [theirs]);
     await abortable(Promise.race([ready.promise, failed]), signal);
   } catch (thrown) {
     // Wait only for an aborted worker that has started, because it may hold the store's lock.

@@ -8,7 +8,7 @@ import {
   type ApprovalOutcome,
   type FilePart,
   type PostContext,
-  type PostNote,
+  type PostSignal,
   type QuestionForm,
   readContent,
 } from "../content/read.js";
@@ -73,9 +73,9 @@ export function readDecision(content: Content): Decision | undefined {
 
 /** Returns the outcome in a post. */
 export function readOutcome(content: Content): Outcome | undefined {
-  const { note, context } = readContent(content);
-  if (note?.kind !== "outcome" || context === undefined || "copyOf" in context) return undefined;
-  return { request: note.question, outcome: note.outcome, decision: note.decision, at: context.at };
+  const { signal, context } = readContent(content);
+  if (signal?.kind !== "outcome" || context === undefined || "copyOf" in context) return undefined;
+  return { request: signal.question, outcome: signal.outcome, decision: signal.decision, at: context.at };
 }
 
 /** Leaves out the fields that are `undefined`, which `send` would refuse. */
@@ -104,7 +104,7 @@ export function decisionContent({ request, outcome, reason, at }: Decision): Con
   return withContext([part], { at, after: request, replyTo: request });
 }
 
-/** The content of a note. */
-export function noteContent({ kind, ...fields }: PostNote, context: PostContext): Content {
+/** The content of a signal. */
+export function signalContent({ kind, ...fields }: PostSignal, context: PostContext): Content {
   return withContext([partOf(kind, fields)], context);
 }

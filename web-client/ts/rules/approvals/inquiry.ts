@@ -5,7 +5,7 @@
  * others can see follows only from what is stored.
  */
 import { isUser } from "../users/principal.js";
-import type { ApprovalOutcome, FilePart, PostNote } from "../content/read.js";
+import type { ApprovalOutcome, FilePart, PostSignal } from "../content/read.js";
 import type { AgentAddress, JsonValue, UserAddress } from "../types.js";
 import type { Verdict } from "./format.js";
 
@@ -76,7 +76,7 @@ export type Step =
   | { readonly kind: "check"; readonly device: AgentAddress }
   /** Post the request. Nobody can decide it if `deadline` is not after `at`. */
   | { readonly kind: "ask"; readonly device: AgentAddress; readonly deadline: number; readonly at: number }
-  | { readonly kind: "note"; readonly device: AgentAddress; readonly note: PostNote };
+  | { readonly kind: "signal"; readonly device: AgentAddress; readonly signal: PostSignal };
 
 /** Applies a change. The caller reads and writes in one atomic step, so the first choice stays for ever. */
 export function changed(stored: StoredApproval, change: Change): StoredApproval {
@@ -92,7 +92,7 @@ class Device {
   decidedSince: number | undefined;
   /** `confirmed` by a lookup that began after its decision was read. `retired` is final. */
   standing: "unchecked" | "confirmed" | "retired" = "unchecked";
-  readonly notes = new Set<PostNote["kind"]>();
+  readonly signals = new Set<PostSignal["kind"]>();
 }
 
 export class Inquiry {
@@ -133,9 +133,9 @@ export class Inquiry {
     this.#device(agent).standing = isRetired ? "retired" : "confirmed";
   }
 
-  /** The step `note` is done. */
-  noted(agent: AgentAddress, { kind }: PostNote): void {
-    this.#device(agent).notes.add(kind);
+  /** The step `signal` is done. */
+  noted(agent: AgentAddress, { kind }: PostSignal): void {
+    this.#device(agent).signals.add(kind);
   }
 
   /** A device of the user that is not listed has said hello. */
@@ -222,8 +222,8 @@ export class Inquiry {
 
   /** The announced decisions that have had no "received". */
   #deciding() {
-    return this.#asked().flatMap(({ agent, line: { request }, decidingSince, notes }) =>
-      request !== undefined && decidingSince !== undefined && !notes.has("received")
+    return this.#asked().flatMap(({ agent, line: { request }, decidingSince, signals }) =>
+      request !== undefined && decidingSince !== undefined && !signals.has("received")
         ? [{ agent, request, dueAt: decidingSince + RECEIVED_AFTER_MS }]
         : [],
     );
@@ -241,14 +241,18 @@ export class Inquiry {
   #acknowledgments(now: number): Step[] {
     return this.#deciding()
       .filter(({ dueAt }) => dueAt <= now)
-      .map(({ agent, request }) => ({ kind: "note", device: agent, note: { kind: "received", question: request } }));
+      .map(({ agent, request }) => ({
+        kind: "signal",
+        device: agent,
+        signal: { kind: "received", question: request },
+      }));
   }
 
   #outcomes({ outcome, decision }: Choice): Step[] {
-    return this.#asked().flatMap(({ agent, line: { request }, notes }): Step[] => {
-      if (request === undefined || notes.has("outcome")) return [];
-      const note = { kind: "outcome", question: request, outcome, decision: decision?.hash ?? null } as const;
-      return [{ kind: "note", device: agent, note }];
+    return this.#asked().flatMap(({ agent, line: { request }, signals }): Step[] => {
+      if (request === undefined || signals.has("outcome")) return [];
+      const signal = { kind: "outcome", question: request, outcome, decision: decision?.hash ?? null } as const;
+      return [{ kind: "signal", device: agent, signal }];
     });
   }
 }

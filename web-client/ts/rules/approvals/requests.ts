@@ -69,10 +69,10 @@ class Found {
     const keep = <Fields>(all: Map<string, Said<Fields>>, request: string, fields: Fields): void => {
       if (!all.has(request)) all.set(request, { ...fields, hash, postId, author, isCertified });
     };
-    const { question, response, note } = readContent(content);
+    const { question, response, signal } = readContent(content);
     const request = isTheirs && question ? readRequest(content) : undefined;
     const decision = !isTheirs && response ? readDecision(content) : undefined;
-    const outcome = isTheirs && note ? readOutcome(content) : undefined;
+    const outcome = isTheirs && signal ? readOutcome(content) : undefined;
     if (request !== undefined) keep(this.requests, hash, request);
     if (decision !== undefined) keep(this.decisions, decision.request, decision);
     if (outcome !== undefined) keep(this.outcomes, outcome.request, outcome);

@@ -43,7 +43,7 @@ export type PostResponse =
 export type ApprovalOutcome = "approved" | "rejected" | "expired";
 
 /** A post that only reports on an approval. `question` is the `hash` of the request in the same conversation. */
-export type PostNote =
+export type PostSignal =
   /** A new device asks for its user's requests. */
   | { readonly kind: "hello" }
   /** The asker has seen a decision that is not certified yet. */
@@ -77,7 +77,7 @@ export interface FilePart {
 
 /** The meaning of a post's content. */
 export interface ContentReading {
-  /** The parts other than the context, the question's form, the response and the note. */
+  /** The parts other than the context, the question's form, the response and the signal. */
   readonly body: Content;
   /** The text parts, one line after the other. */
   readonly text: string;
@@ -90,8 +90,8 @@ export interface ContentReading {
   readonly question: QuestionForm | undefined;
   /** Set if the post has an answer or a refusal, and nothing else but a context. */
   readonly response: PostResponse | undefined;
-  /** Set if the post has a note, and nothing else but a context. */
-  readonly note: PostNote | undefined;
+  /** Set if the post has a signal, and nothing else but a context. */
+  readonly signal: PostSignal | undefined;
 }
 
 /** The end of the year 9999. */
@@ -151,7 +151,7 @@ const RESPONSES: Record<PostResponse["kind"], Form> = {
   answer: { question: isHash, value: (value) => value !== undefined },
   refusal: { question: isHash, reason: (value) => typeof value === "string" },
 };
-const NOTES: Record<PostNote["kind"], Form> = {
+const SIGNALS: Record<PostSignal["kind"], Form> = {
   hello: {},
   received: { question: isHash },
   outcome: {
@@ -216,7 +216,7 @@ export function readFiles(content: Content): FilePart[] {
 }
 
 /**
- * Reads the text, the data, the files, the context, and the question, response or note out of a post's content. A part that is not valid stays in
+ * Reads the text, the data, the files, the context, and the question, response or signal out of a post's content. A part that is not valid stays in
  * `body`. The strings are as they were signed: use {@link contentText} or {@link markHidden} to show them.
  *
  * @example
@@ -232,8 +232,8 @@ export function readContent(content: Content): ContentReading {
   const meant = context?.copyOf === undefined ? rest : [];
   const question = parseQuestion(meant);
   const response = parseOnly<PostResponse>(meant, RESPONSES);
-  const note = parseOnly<PostNote>(meant, NOTES);
-  const body = (question ?? response ?? note) === undefined ? rest : rest.slice(0, -1);
+  const signal = parseOnly<PostSignal>(meant, SIGNALS);
+  const body = (question ?? response ?? signal) === undefined ? rest : rest.slice(0, -1);
   return {
     body,
     text: body.flatMap((part) => (part.type === "text" ? [part.text] : [])).join("\n"),
@@ -242,6 +242,6 @@ export function readContent(content: Content): ContentReading {
     context,
     question,
     response,
-    note,
+    signal,
   };
 }

@@ -2,11 +2,18 @@
 import type { AnswerSchema } from "./schema.js";
 import type { Content } from "../types.js";
 import { markedJson, markHidden } from "./hidden.js";
-import { type ContentReading, type FilePart, type PostNote, type PostResponse, readContent, readFile } from "./read.js";
+import {
+  type ContentReading,
+  type FilePart,
+  type PostSignal,
+  type PostResponse,
+  readContent,
+  readFile,
+} from "./read.js";
 
 /** One part of a post, ready to show. Its hidden characters are marked. */
 export interface ShownPart {
-  /** `data` is JSON. `sentence` stands for a question's form, an answer, a refusal or a note, and `file` for a file. */
+  /** `data` is JSON. `sentence` stands for a question's form, an answer, a refusal or a signal, and `file` for a file. */
   readonly kind: "text" | "data" | "sentence" | "file";
   readonly text: string;
 }
@@ -41,9 +48,9 @@ function responseText(response: PostResponse): string {
   return `Answers: ${typeof value === "boolean" ? (value ? "yes" : "no") : markedJson(value)}`;
 }
 
-function noteText(note: PostNote): string {
-  if (note.kind === "hello") return "Reports a new device.";
-  return note.kind === "received" ? "Reports a decision as received." : `Reports the request as ${note.outcome}.`;
+function signalText(signal: PostSignal): string {
+  if (signal.kind === "hello") return "Reports a new device.";
+  return signal.kind === "received" ? "Reports a decision as received." : `Reports the request as ${signal.outcome}.`;
 }
 
 /** The size comes first: a download checks it, and a name could imitate whatever follows it. The key is a secret, and is left out. */
@@ -52,7 +59,7 @@ function fileText({ name, type, size }: FilePart): string {
 }
 
 /** Returns everything in a post but its context, in the author's order. */
-export function shownParts({ body, question, response, note }: ContentReading): ShownPart[] {
+export function shownParts({ body, question, response, signal }: ContentReading): ShownPart[] {
   const parts = body.map((part): ShownPart => {
     if (part.type === "text") return { kind: "text", text: markHidden(part.text) };
     const file = readFile(part);
@@ -63,7 +70,7 @@ export function shownParts({ body, question, response, note }: ContentReading): 
     ? formText(question.answers, question.deadline)
     : response
       ? responseText(response)
-      : note && noteText(note);
+      : signal && signalText(signal);
   return sentence === undefined ? parts : [...parts, { kind: "sentence", text: sentence }];
 }
 

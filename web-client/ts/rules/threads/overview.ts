@@ -1,6 +1,6 @@
 /** Sorts everything that an endpoint has into threads, without reading a history. Does no I/O. */
 import { isUser } from "../users/principal.js";
-import type { Address, AgentAddress, Contact, Conversation, ConversationRequest, UserAddress } from "../types.js";
+import type { Address, AgentAddress, Contact, Conversation, Invitation, UserAddress } from "../types.js";
 import type { EndpointState, PostEvent } from "../events.js";
 import { isGroup, othersIn } from "./address.js";
 import type { Outgoing } from "./outgoing.js";
@@ -11,23 +11,23 @@ export interface Inventory {
   readonly outgoing: readonly Outgoing[];
   readonly state: EndpointState;
   readonly conversations: readonly Conversation[];
-  readonly requests: readonly ConversationRequest[];
+  readonly invitations: readonly Invitation[];
   readonly contacts: readonly Contact[];
 }
 
-/** A conversation, or a request for one. */
+/** A conversation, or an invitation for one. */
 export interface Channel {
   readonly address: Address;
   readonly posts: number;
   readonly unfinished: number;
   readonly pending: PostEvent[];
-  readonly request: ConversationRequest | undefined;
+  readonly invitation: Invitation | undefined;
   readonly isOwnDevice: boolean;
 }
 
 /** Every conversation's address. */
-export const addressesIn = ({ conversations, requests, state }: Inventory): Set<Address> =>
-  new Set([...conversations, ...requests, ...state.posts].map(({ address }) => address));
+export const addressesIn = ({ conversations, invitations, state }: Inventory): Set<Address> =>
+  new Set([...conversations, ...invitations, ...state.posts].map(({ address }) => address));
 
 export class Overview {
   readonly state: EndpointState;
@@ -46,7 +46,7 @@ export class Overview {
     ownUser: UserAddress | undefined,
     parties: ReadonlyMap<AgentAddress, Party>,
   ) {
-    const { outgoing, state, conversations, requests, contacts } = inventory;
+    const { outgoing, state, conversations, invitations, contacts } = inventory;
     this.state = state;
     this.#own = own;
     this.#ownUser = ownUser;
@@ -54,7 +54,7 @@ export class Overview {
     this.#outgoing = outgoing;
     this.#blocked = new Set(contacts.flatMap(({ agent, standing }) => (standing === "blocked" ? [agent] : [])));
     const counts = new Map(conversations.map((conversation) => [conversation.address, conversation]));
-    const asked = new Map(requests.map((request) => [request.address, request]));
+    const asked = new Map(invitations.map((invitation) => [invitation.address, invitation]));
     for (const address of addressesIn(inventory)) {
       const thread = isGroup(address) ? address : parties.get(address);
       if (thread === undefined) continue;
@@ -64,7 +64,7 @@ export class Overview {
         posts,
         unfinished,
         pending: [],
-        request: asked.get(address),
+        invitation: asked.get(address),
         isOwnDevice: thread === ownUser,
       };
       this.#byAddress.set(address, channel);

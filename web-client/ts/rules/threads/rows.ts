@@ -72,7 +72,7 @@ export function readingOf(content: Content): Reading {
 
 /** Whether a post is only a signal between programs. */
 export function isSilent(content: Content): boolean {
-  const kind = readingOf(content).note?.kind;
+  const kind = readingOf(content).signal?.kind;
   return kind === "hello" || kind === "received";
 }
 
@@ -98,7 +98,7 @@ const startOf = ({ entries }: Strand, now: number): number =>
 
 function baseRow(key: string, author: AgentAddress, content: Content, facts: Facts): Row {
   const from = facts.partyOf(author);
-  const { shown, files, question, response, note } = readingOf(content);
+  const { shown, files, question, response, signal } = readingOf(content);
   return {
     key,
     kind: "post",
@@ -113,7 +113,7 @@ function baseRow(key: string, author: AgentAddress, content: Content, facts: Fac
     error: undefined,
     isUnread: false,
     isRetired: false,
-    isApproval: (question ?? response ?? note) !== undefined,
+    isApproval: (question ?? response ?? signal) !== undefined,
     conversation: undefined,
     hash: undefined,
     postId: undefined,

@@ -10,7 +10,7 @@ export const LOADING: ThreadState = {
   waitingFor: [],
   leftOut: [],
   heldDevices: [],
-  request: undefined,
+  invitation: undefined,
   isFull: false,
   isBlocked: false,
 };

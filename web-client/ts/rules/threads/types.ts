@@ -68,11 +68,11 @@ export interface ThreadSummary {
   /** How many of the others' messages are not marked as read. */
   readonly unread: number;
   /** A stranger began the thread, and this agent has neither accepted nor answered it. */
-  readonly isRequest: boolean;
+  readonly isInvitation: boolean;
 }
 
 /** A stranger's wish to talk. Answer it with {@link Thread.accept}, {@link Thread.block} or a message. */
-export interface ThreadRequest {
+export interface ThreadInvitation {
   readonly from: Party;
   /** `true` if the thread is not read until it is accepted. See the option `accept` of `Endpoint.open`. */
   readonly isWaiting: boolean;
@@ -98,7 +98,7 @@ export interface ThreadState {
   readonly leftOut: readonly AgentAddress[];
   /** With `newDevices: "ask"`: the devices that get nothing, and whose posts are hidden, until {@link Thread.acceptDevice}. */
   readonly heldDevices: readonly AgentAddress[];
-  readonly request: ThreadRequest | undefined;
+  readonly invitation: ThreadInvitation | undefined;
   /** A member has used up its share of the store. The thread is not read until {@link Thread.accept}. */
   readonly isFull: boolean;
   /** The other side is blocked, so the list leaves this thread out. {@link Thread.accept} ends that. */

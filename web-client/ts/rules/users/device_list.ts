@@ -25,7 +25,7 @@ export interface Device {
 /** A device as the Registry lists it. */
 export type Listed = Omit<Device, "user" | "isNew" | "isAccepted">;
 
-/** A user's stored note. */
+/** A user's stored value. */
 export interface DeviceList {
   /** When the question was sent, on the local clock. */
   readonly askedAt: number;

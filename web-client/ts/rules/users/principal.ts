@@ -31,7 +31,7 @@ export function userIdOf(address: unknown): string | undefined {
   return isUserId(userId) ? userId : undefined;
 }
 
-/** The key of the note that has a device's user, once `@conclave/client/app` has looked it up. */
+/** The key of the value that has a device's user, once `@conclave/client/app` has looked it up. */
 export const userKey = (agent: string): string => `users/of/${agent}`;
 
 /** The `principalId` in the cards of a user's devices. */

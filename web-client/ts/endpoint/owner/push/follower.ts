@@ -36,7 +36,7 @@ export class PushFollower {
     this.#recipient = handle.push_row().then((stored) => {
       const recipient = new Recipient(stored, {
         store: (row) => handle.set_push_row(row),
-        topics: (isProgram, wantsRequests) => handle.push_topics(isProgram, wantsRequests),
+        topics: (isProgram, wantsInvitations) => handle.push_topics(isProgram, wantsInvitations),
         call: (rpc, value) => this.#call(rpc, value),
         now: () => Date.now() + connection.clockOffsetMs,
         onDropped: (error) => this.#report(true, error),

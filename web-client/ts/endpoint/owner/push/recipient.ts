@@ -58,7 +58,7 @@ export interface Surroundings {
   /** Resolves when the row is on disk. */
   store(row: string): Promise<void>;
   /** See `push_topics` in `src/endpoint/push.rs`. */
-  topics(isProgram: boolean, wantsRequests: boolean): Promise<string[]>;
+  topics(isProgram: boolean, wantsInvitations: boolean): Promise<string[]>;
   call(rpc: Rpc, value: object): Promise<unknown>;
   /** The deployment's time, in milliseconds since the epoch. */
   now(): number;

@@ -1,11 +1,11 @@
-// Tests `Endpoint.notes` and `Endpoint.onChange`, with two endpoints that share one store.
+// Tests `Endpoint.values` and `Endpoint.onChange`, with two endpoints that share one store.
 
 import assert from "node:assert/strict";
 import path from "node:path";
 import { after, before, test } from "node:test";
 import { Endpoint } from "../../target/client-package/dist/node.js";
 import { memory } from "../../target/client-package/dist/endpoint/node/memory_host.js";
-import { ANY, writeNote } from "../../target/client-package/dist/endpoint/owner/note_rows.js";
+import { ANY, writeValue } from "../../target/client-package/dist/endpoint/owner/value_rows.js";
 import { Deployment, temporaryFolder } from "../support/deployment.mjs";
 import { until } from "../support/until.mjs";
 
@@ -24,15 +24,15 @@ async function open(name, store = ":memory:") {
   return opened.at(-1);
 }
 
-test("two tabs agree on a note, hear of each other's writes, and keep them when the owner leaves", async () => {
+test("two tabs agree on a value, hear of each other's writes, and keep them when the owner leaves", async () => {
   const [owner, attached] = [await open("alice"), await open("alice")];
   const changes = [];
   attached.onChange((change) => changes.push(change));
-  const firsts = await Promise.all([owner.notes.putIfAbsent("first", 1), attached.notes.putIfAbsent("first", 2)]);
+  const firsts = await Promise.all([owner.values.putIfAbsent("first", 1), attached.values.putIfAbsent("first", 2)]);
   assert.equal(firsts[0], firsts[1]);
-  const count = ({ notes }) => notes.update("count", (sum = 0) => sum + 1);
+  const count = ({ values }) => values.update("count", (sum = 0) => sum + 1);
   await Promise.all([owner, attached, owner, attached, owner].map(count));
-  await owner.notes.put("last", null);
+  await owner.values.put("last", null);
   await until("the last change", () => changes.some(({ key }) => key === "last"));
   assert.deepEqual(
     changes.map(({ key }) => key),
@@ -40,7 +40,7 @@ test("two tabs agree on a note, hear of each other's writes, and keep them when 
   );
 
   await owner.close();
-  assert.deepEqual(await attached.notes.list(""), [
+  assert.deepEqual(await attached.values.list(""), [
     ["count", 5],
     ["first", firsts[0]],
     ["last", null],
@@ -49,15 +49,15 @@ test("two tabs agree on a note, hear of each other's writes, and keep them when 
 });
 
 test("a list has exactly the keys with its prefix, over several pages", async () => {
-  const { notes } = await open("bob");
+  const { values } = await open("bob");
   const keys = ["b/", ...Array.from({ length: 130 }, (_, index) => `b/${1000 + index}`)];
-  await Promise.all(["a", "b", ...keys, "b0", "c"].map((key) => notes.put(key, { key })));
-  await notes.delete(keys.pop());
+  await Promise.all(["a", "b", ...keys, "b0", "c"].map((key) => values.put(key, { key })));
+  await values.delete(keys.pop());
   assert.deepEqual(
-    await notes.list("b/"),
+    await values.list("b/"),
     keys.map((key) => [key, { key }]),
   );
-  assert.equal(await notes.get("missing"), undefined);
+  assert.equal(await values.get("missing"), undefined);
   for (const [key, value] of [
     ["", 1],
     ["\0", 1],
@@ -66,25 +66,25 @@ test("a list has exactly the keys with its prefix, over several pages", async ()
     ["a", undefined],
     ["a", "x".repeat(131_072)],
   ])
-    await assert.rejects(notes.put(key, value), { name: "ConclaveError", code: "invalid-options" });
+    await assert.rejects(values.put(key, value), { name: "ConclaveError", code: "invalid-options" });
 });
 
-test("notes move with their agent, and a reset deletes them", async () => {
+test("values move with their agent, and a reset deletes them", async () => {
   const [store, passphrase] = [path.join(folder.path, "agent.db"), "a passphrase that is long enough"];
   const carol = await open("carol", store);
-  await carol.notes.put("secret", { n: 1 });
+  await carol.values.put("secret", { n: 1 });
   const arrived = await Endpoint.arrive(await carol.move(passphrase), passphrase, { store: ":memory:" });
   opened.push(arrived);
-  assert.deepEqual(await arrived.notes.list(""), [["secret", { n: 1 }]]);
-  await assert.rejects(carol.notes.put("late", 1));
+  assert.deepEqual(await arrived.values.list(""), [["secret", { n: 1 }]]);
+  await assert.rejects(carol.values.put("late", 1));
 
   await Endpoint.reset({ store });
-  assert.deepEqual(await (await open("dave", store)).notes.list(""), []);
+  assert.deepEqual(await (await open("dave", store)).values.list(""), []);
 });
 
-test("full notes refuse only a write that needs more room", async () => {
-  const database = await memory.upgrade("memory:notes", 1, ["local"], () => []);
-  const write = (key, json) => writeNote(database, [key, json], ANY, 10);
+test("full values refuse only a write that needs more room", async () => {
+  const database = await memory.upgrade("memory:values", 1, ["local"], () => []);
+  const write = (key, json) => writeValue(database, [key, json], ANY, 10);
   await write("a", "123456789");
   await assert.rejects(write("b", "1"), { name: "ConclaveError", code: "quota-exceeded" });
   await write("a", "");

@@ -1,14 +1,14 @@
-// Tests requests, blocks and shares through the package's API, and the end of a store that was copied.
+// Tests invitations, blocks and shares through the package's API, and the end of a store that was copied.
 
 import assert from "node:assert/strict";
 import { afterEach, before, describe, test } from "node:test";
 import { CALLS_OVER_HTTP } from "../support/deployment.mjs";
 import { EndpointPage } from "../support/endpoints.mjs";
-import { countLookups, requestAt, standings } from "../support/requests.mjs";
+import { countLookups, invitationAt, standings } from "../support/invitations.mjs";
 import { inBrowser } from "../support/suite.mjs";
 import { until } from "../support/until.mjs";
 
-describe("requests and blocks", () => {
+describe("invitations and blocks", () => {
   const suite = inBrowser({ shards: 2, variables: CALLS_OVER_HTTP });
   let page;
   before(async () => {
@@ -20,17 +20,17 @@ describe("requests and blocks", () => {
   const contactsOf = async (name) =>
     (await page.call(name, "contacts")).map(({ agent, standing }) => `${agent} ${standing}`).sort();
 
-  test("a request shows who asks and the first post, survives a reload, and is signed only when accepted", async () => {
+  test("an invitation shows who asks and the first post, survives a reload, and is signed only when accepted", async () => {
     await page.join("ask-a");
     await page.joinWith({ accept: "none" }, "ask-b");
     await page.send("ask-a", "agent:ask-b", "may I?");
-    await requestAt(page, "ask-b", "agent:ask-a");
+    await invitationAt(page, "ask-b", "agent:ask-a");
     await page.call("ask-b", "close");
     await page.joinWith({ accept: "none" }, "ask-b");
-    await requestAt(page, "ask-b", "agent:ask-a");
+    await invitationAt(page, "ask-b", "agent:ask-a");
     const shown = await page.evaluate(async () => {
-      const [{ preview, ...request }] = await window.agents["ask-b"].endpoint.requests();
-      return { ...request, post: await preview() };
+      const [{ preview, ...invitation }] = await window.agents["ask-b"].endpoint.invitations();
+      return { ...invitation, post: await preview() };
     });
     assert.deepEqual(shown, {
       address: "agent:ask-a",
@@ -42,7 +42,7 @@ describe("requests and blocks", () => {
     assert.deepEqual(await page.call("ask-b", "conversations"), []);
 
     await page.call("ask-b", "accept", "agent:ask-a");
-    assert.deepEqual([await page.call("ask-b", "requests"), (await stateOf("ask-b")).requests], [[], []]);
+    assert.deepEqual([await page.call("ask-b", "invitations"), (await stateOf("ask-b")).invitations], [[], []]);
     assert.deepEqual(await standings(page, "ask-b", 1), ["known"]);
   });
 
@@ -52,7 +52,7 @@ describe("requests and blocks", () => {
     await page.call("all-a", "send", group, "hello");
     await standings(page, "all-b", 1);
     assert.deepEqual(
-      (await page.call("all-b", "requests")).map(({ address, isWaiting }) => [address, isWaiting]),
+      (await page.call("all-b", "invitations")).map(({ address, isWaiting }) => [address, isWaiting]),
       [[group, false]],
     );
     const lookups = countLookups(page);
@@ -60,16 +60,16 @@ describe("requests and blocks", () => {
     await page.call("all-a", "send", group, "thanks");
     assert.equal(lookups.count, 0);
     assert.deepEqual(await standings(page, "all-b", 2), ["stranger", "known"]);
-    assert.deepEqual(await page.call("all-b", "requests"), []);
+    assert.deepEqual(await page.call("all-b", "invitations"), []);
   });
 
-  test("a function decides about requests while the endpoint runs in a worker", async () => {
+  test("a function decides about invitations while the endpoint runs in a worker", async () => {
     await page.join("rule-yes", "rule-no", "rule-error");
     await page.evaluate(async () => {
       const { Endpoint } = await import("/client/index.js");
       window.asked = [];
-      const accept = async (request) => {
-        const [{ text }] = await request.preview();
+      const accept = async (invitation) => {
+        const [{ text }] = await invitation.preview();
         window.asked.push(text);
         if (text === "error") throw new Error("a fault of the host");
         return text === "yes";
@@ -81,8 +81,8 @@ describe("requests and blocks", () => {
     for (const text of ["error", "no"]) await page.send(`rule-${text}`, "agent:ruler", text);
     await until("two decisions", () => page.evaluate(() => window.asked.length === 2));
     await page.call("rule-yes", "send", "agent:ruler", "yes");
-    const requests = (await page.call("ruler", "requests")).map(({ from, isWaiting }) => `${from} ${isWaiting}`);
-    assert.deepEqual(requests.sort(), ["agent:rule-error true", "agent:rule-no true", "agent:rule-yes false"]);
+    const invitations = (await page.call("ruler", "invitations")).map(({ from, isWaiting }) => `${from} ${isWaiting}`);
+    assert.deepEqual(invitations.sort(), ["agent:rule-error true", "agent:rule-no true", "agent:rule-yes false"]);
   });
 
   test("an agent named as known needs no acceptance, even if it registers later", async () => {

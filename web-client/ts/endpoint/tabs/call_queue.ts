@@ -1,12 +1,12 @@
 /**
- * The unanswered requests of one tab, in the order of their calls. Every owner of the store receives them in that order.
+ * The unanswered calls of one tab, in the order in which they were made. Every owner of the store receives them in that order.
  *
  * Nothing here awaits before it sends: promises that wait for the same event can resume in a different order than they began.
  */
 import { abortable } from "../../rules/util/abort.js";
 import { Deferred } from "../../rules/util/deferred.js";
 import { IN_FLIGHT_MAX } from "./protocol.js";
-import { type Ended, tooManyRequests } from "./request_errors.js";
+import { type Ended, tooManyCalls } from "./call_errors.js";
 import { DISCONNECTED, type RpcClient } from "./rpc_client.js";
 
 interface Queued {
@@ -15,20 +15,20 @@ interface Queued {
   readonly signal: AbortSignal | undefined;
   readonly resolve: (result: unknown) => void;
   readonly reject: (reason: unknown) => void;
-  /** Resolves when the last owner that received the request has answered or is gone. */
+  /** Resolves when the last owner that received the call has answered or is gone. */
   attempt?: Promise<void>;
 }
 
-export class RequestQueue {
+export class CallQueue {
   readonly #unanswered = new Set<Queued>();
   #rpc: RpcClient | undefined;
   #ended: Ended | undefined;
 
-  /** Sends a request to the owner, and again to each next owner until one answers. */
-  async request(operation: string, args: readonly unknown[], signal?: AbortSignal): Promise<unknown> {
+  /** Sends a call to the owner, and again to each next owner until one answers. */
+  async call(operation: string, args: readonly unknown[], signal?: AbortSignal): Promise<unknown> {
     signal?.throwIfAborted();
     if (this.#ended !== undefined) throw this.#ended.errorFor(operation, false);
-    if (this.#unanswered.size >= IN_FLIGHT_MAX) throw tooManyRequests(operation);
+    if (this.#unanswered.size >= IN_FLIGHT_MAX) throw tooManyCalls(operation);
     const { promise: answer, resolve, reject } = new Deferred<unknown>();
     const queued: Queued = { operation, args, signal, resolve, reject };
     this.#unanswered.add(queued);
@@ -36,18 +36,18 @@ export class RequestQueue {
     return abortable(answer, signal).finally(() => this.#unanswered.delete(queued));
   }
 
-  /** Sends every unanswered request to a new owner. */
+  /** Sends every unanswered call to a new owner. */
   connect(rpc: RpcClient): void {
     this.#rpc = rpc;
     for (const queued of [...this.#unanswered]) this.#send(queued);
   }
 
-  /** Holds new requests back until the next {@link connect}. */
+  /** Holds new calls back until the next {@link connect}. */
   disconnect(): void {
     this.#rpc = undefined;
   }
 
-  /** Fails every unanswered and every later request. The `RpcClient` must be disconnected already. */
+  /** Fails every unanswered and every later call. The `RpcClient` must be disconnected already. */
   end(ended: Ended): void {
     this.#ended = ended;
     for (const { operation, attempt, reject } of this.#unanswered) {
@@ -59,7 +59,7 @@ export class RequestQueue {
   #send(queued: Queued): void {
     const { operation, args, signal, resolve, reject } = queued;
     if (this.#rpc === undefined || signal?.aborted === true) return;
-    queued.attempt = this.#rpc.request(operation, args, signal).then(resolve, (thrown: unknown) => {
+    queued.attempt = this.#rpc.call(operation, args, signal).then(resolve, (thrown: unknown) => {
       if (thrown !== DISCONNECTED) reject(thrown);
     });
   }

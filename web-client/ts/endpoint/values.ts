@@ -1,6 +1,6 @@
-/** Small JSON values in the agent's store. The store's owner reads and writes them, in `owner/note_rows.ts`. */
+/** Small JSON values in the agent's store. The store's owner reads and writes them, in `owner/value_rows.ts`. */
 import { ConclaveError } from "../rules/errors.js";
-import { ANY } from "./owner/note_rows.js";
+import { ANY } from "./owner/value_rows.js";
 import type { EndpointClient } from "./tabs/endpoint_client.js";
 
 const VALUE_LENGTH_MAX = 131_072;
@@ -8,29 +8,29 @@ const VALUE_LENGTH_MAX = 131_072;
 const ATTEMPTS_MAX = 1_000;
 
 /**
- * JSON values under text keys, in the agent's store. All tabs see the same notes, and no other agent sees them. A write is on disk
- * when it resolves. Notes move with the agent, and `Endpoint.reset` deletes them.
+ * JSON values under text keys, in the agent's store. All tabs see the same values, and no other agent sees them. A write is on disk
+ * when it resolves. Values move with the agent, and `Endpoint.reset` deletes them.
  *
- * A key has 1 to 1,024 characters, and a value at most 131,072 as JSON. All notes together may have 256 MiB. This package uses the
+ * A key has 1 to 1,024 characters, and a value at most 131,072 as JSON. All values together may have 256 MiB. This package uses the
  * keys that begin with `threads/`, `users/` and `approvals/`.
  *
  * Every method throws {@link ConclaveError} if the store fails, for an invalid key or value and if the endpoint is closed.
  */
-export interface Notes {
-  /** Returns `undefined` if the key has no note. Nothing checks that the value is a `T`. */
+export interface Values {
+  /** Returns `undefined` if the key has no value. Nothing checks that the value is a `T`. */
   get<T = unknown>(key: string): Promise<T | undefined>;
   /** Stores a value as `JSON.stringify` writes it, in place of any other. */
   put(key: string, value: unknown): Promise<void>;
-  /** Deletes the note, if there is one. */
+  /** Deletes the value, if there is one. */
   delete(key: string): Promise<void>;
   /** Stores the value unless the key has one, in one step. Resolves with the value that the key has afterwards. */
   putIfAbsent<T>(key: string, value: T): Promise<T>;
   /**
-   * Replaces a value with the result of `change`, in one step, and resolves with that result. `undefined` stands for no note.
+   * Replaces a value with the result of `change`, in one step, and resolves with that result. `undefined` stands for no value.
    * `change` runs again if another writer came first. If the store's owner dies during the write, it may also run on its own result.
    */
   update<T>(key: string, change: (current: T | undefined) => T | undefined): Promise<T | undefined>;
-  /** Returns the notes whose keys begin with `prefix`, in the order of the keys. */
+  /** Returns the values whose keys begin with `prefix`, in the order of the keys. */
   list<T = unknown>(prefix: string): Promise<[key: string, value: T][]>;
 }
 
@@ -39,20 +39,20 @@ const parse = <T>(json: string): T => (json ? JSON.parse(json) : undefined) as T
 function keyOf(key: unknown): string {
   // SQLite can store neither a zero nor half of a UTF-16 pair in a key.
   if (typeof key === "string" && /^[^\0\p{Cs}]{1,1024}$/u.test(key)) return key;
-  throw new ConclaveError("invalid-options", "a note's key is well-formed text of 1 to 1,024 characters");
+  throw new ConclaveError("invalid-options", "a value's key is well-formed text of 1 to 1,024 characters");
 }
 
 function jsonOf(value: unknown): string {
   const json: string | undefined = JSON.stringify(value);
   if (json !== undefined && json.length <= VALUE_LENGTH_MAX) return json;
-  throw new ConclaveError("invalid-options", `a note's value is JSON of at most ${VALUE_LENGTH_MAX} characters`);
+  throw new ConclaveError("invalid-options", `a value is JSON of at most ${VALUE_LENGTH_MAX} characters`);
 }
 
 /** @internal */
-export function notesOf(client: EndpointClient): Notes {
-  const read = async (key: string) => client.request("readNote", [keyOf(key)]);
+export function valuesOf(client: EndpointClient): Values {
+  const read = async (key: string) => client.call("readValue", [keyOf(key)]);
   const write = async (key: string, json: string, expected: string) =>
-    client.request("writeNote", [keyOf(key), json, expected]);
+    client.call("writeValue", [keyOf(key), json, expected]);
   return {
     get: async (key) => parse(await read(key)),
     put: async (key, value) => void (await write(key, jsonOf(value), ANY)),
@@ -69,15 +69,15 @@ export function notesOf(client: EndpointClient): Notes {
         if (before === current) return value;
         current = before;
       }
-      throw new ConclaveError("persistence-failed", "other writers keep changing this note", { retryable: true });
+      throw new ConclaveError("persistence-failed", "other writers keep changing this value", { retryable: true });
     },
 
     async list<T>(prefix: string) {
-      const notes: [string, T][] = [];
+      const values: [string, T][] = [];
       for (;;) {
-        const page = await client.request("listNotes", [prefix === "" ? "" : keyOf(prefix), notes.at(-1)?.[0] ?? ""]);
-        if (page.length === 0) return notes;
-        for (const [key, json] of page) notes.push([key, parse(json)]);
+        const page = await client.call("listValues", [prefix === "" ? "" : keyOf(prefix), values.at(-1)?.[0] ?? ""]);
+        if (page.length === 0) return values;
+        for (const [key, json] of page) values.push([key, parse(json)]);
       }
     },
   };

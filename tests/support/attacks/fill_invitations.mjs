@@ -5,7 +5,7 @@
 import { registerAgent } from "../agents.mjs";
 import { inviterOf, publishAs } from "../private_topics.mjs";
 
-export const label = "fill an agent's places for requests";
+export const label = "fill an agent's places for invitations";
 
 /**
  * Each of `names` new agents sends `each` valid invitations, all to different groups. Returns the number of invitations.

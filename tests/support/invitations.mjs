@@ -8,19 +8,19 @@ import { inviterOf, publishAs } from "./private_topics.mjs";
 import { until } from "./until.mjs";
 
 /**
- * Waits until an agent reports a waiting request at `address`, and returns the event.
+ * Waits until an agent reports a waiting invitation at `address`, and returns the event.
  * @param {EndpointPage} page @param {string} name @param {Address} address
  */
-export const requestAt = (page, name, address) =>
+export const invitationAt = (page, name, address) =>
   page.event(
     name,
-    "a request",
-    (event, at) => event.kind === "request" && event.address === at && event.isWaiting,
+    "an invitation",
+    (event, at) => event.kind === "invitation" && event.address === at && event.isWaiting,
     address,
   );
 
 /**
- * Sends a valid invitation and waits for its request. The victim, which must admit nobody, has then read all earlier ones.
+ * Sends a valid invitation and waits for its event. The victim, which must admit nobody, has then read all earlier ones.
  * @param {EndpointPage} page @param {Agent} signer @param {Member} victim @param {(Agent | Member)[]} [members]
  */
 export async function inviteAndWait(page, signer, victim, members = [signer, victim]) {
@@ -29,9 +29,9 @@ export async function inviteAndWait(page, signer, victim, members = [signer, vic
   await page.evaluate(
     async ([name, address]) => {
       for await (const event of window.agents[name].endpoint.events({ signal: AbortSignal.timeout(120_000) })) {
-        if (event.kind === "request" && event.address === address) return;
+        if (event.kind === "invitation" && event.address === address) return;
       }
-      throw new Error(`${name} has no request at ${address}`);
+      throw new Error(`${name} has no invitation at ${address}`);
     },
     [victim.name, names.length === 2 ? `agent:${signer.name}` : `group:${names}`],
   );

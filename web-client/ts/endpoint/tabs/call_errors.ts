@@ -1,13 +1,13 @@
-/** The errors for requests that can not run, because there are too many or the endpoint has ended. */
+/** The errors for calls that can not run, because there are too many or the endpoint has ended. */
 import { fromCore, toCore } from "../module/core_errors.js";
 import { ConclaveError } from "../../rules/errors.js";
 import { IN_FLIGHT_MAX } from "./protocol.js";
 
 const isSend = (operation: string): boolean => operation === "send" || operation === "sendOnce";
 
-/** The error for a request beyond {@link IN_FLIGHT_MAX}. */
-export function tooManyRequests(operation: string): ConclaveError {
-  const message = `this tab has ${IN_FLIGHT_MAX} requests open, as many as it may`;
+/** The error for a call beyond {@link IN_FLIGHT_MAX}. */
+export function tooManyCalls(operation: string): ConclaveError {
+  const message = `this tab has ${IN_FLIGHT_MAX} calls open, as many as it may`;
   const options = { retryable: true };
   if (isSend(operation) || operation === "choose")
     return new ConclaveError("certification-unavailable", message, options);
@@ -32,7 +32,7 @@ export class Ended {
     this.failure = failure;
   }
 
-  /** The error for a request. `wasSent` means that an owner received the request and did not answer. */
+  /** The error for a call. `wasSent` means that an owner received the call and did not answer. */
   errorFor(operation: string, wasSent: boolean): unknown {
     const { failure: cause } = this;
     const reason = cause?.message ?? "the endpoint is closed";

@@ -1,17 +1,17 @@
-import { type Address, type ConversationRequest, contentText, type Endpoint } from "@conclave/client";
+import { type Address, type Invitation, contentText, type Endpoint } from "@conclave/client";
 
 import { nameOf } from "./addresses.js";
 import { showFailure } from "./alert.js";
 import { element } from "../shared/dom.js";
 import { titleOf } from "./people.js";
 
-/** Strangers choose how many requests there are, so only some are shown. */
+/** Strangers choose how many invitations there are, so only some are shown. */
 const SHOWN_MAX = 8;
 const PREVIEW_LENGTH_MAX = 140;
 
-/** Lists the requests, used-up shares and blocked agents, with a button for each choice. Hidden while there are none. */
-export class RequestList {
-  readonly element = element("section", { class: "requests", "data-testid": "requests", hidden: true });
+/** Lists the invitations, used-up shares and blocked agents, with a button for each choice. Hidden while there are none. */
+export class InvitationList {
+  readonly element = element("section", { class: "invitations", "data-testid": "invitations", hidden: true });
   readonly #endpoint: Endpoint;
   readonly #onAccept: (address: Address) => void;
   /** The data that is shown. Rendering it again would lose the focus. */
@@ -39,16 +39,16 @@ export class RequestList {
 
   async #render(): Promise<void> {
     const endpoint = this.#endpoint;
-    const requests = (await endpoint.requests()).slice(0, SHOWN_MAX);
+    const invitations = (await endpoint.invitations()).slice(0, SHOWN_MAX);
     const blocked = (await endpoint.contacts())
       .filter(({ standing }) => standing === "blocked")
       .map(({ agent }) => agent);
     const shares = endpoint.state.shares.slice(0, SHOWN_MAX);
-    const shown = JSON.stringify([requests, blocked, shares]);
+    const shown = JSON.stringify([invitations, blocked, shares]);
     if (shown === this.#shown) return;
     this.#shown = shown;
     const items = [
-      ...requests.map((request) => this.#request(request)),
+      ...invitations.map((invitation) => this.#invitation(invitation)),
       ...shares.map((share) =>
         share.kind === "share"
           ? this.#item(`Posts of ${titleOf(share.address, endpoint.name)} wait for room.`, {
@@ -61,16 +61,16 @@ export class RequestList {
     // The pane takes the focus, not the next button: a second Enter must not accept another stranger.
     if (this.element.contains(document.activeElement)) this.element.parentElement?.focus();
     this.element.hidden = items.length === 0;
-    this.element.replaceChildren(element("h2", {}, "Requests"), ...items);
+    this.element.replaceChildren(element("h2", {}, "Invitations"), ...items);
   }
 
-  #request({ address, from, isWaiting, preview }: ConversationRequest): HTMLElement {
+  #invitation({ address, from, isWaiting, preview }: Invitation): HTMLElement {
     const group = address === from ? "" : ` in a group (${titleOf(address, this.#endpoint.name)})`;
     const item = this.#item(`${nameOf(from)} wants to talk${group}.`, {
       Accept: () => this.#endpoint.accept(address).then(() => this.#onAccept(address)),
       Block: () => this.#endpoint.block(from),
     });
-    // An admitted request is in the list of conversations, with its certified posts.
+    // An admitted invitation is in the list of conversations, with its certified posts.
     if (!isWaiting) return item;
     preview().then(
       (content) => {

@@ -1,0 +1,104 @@
+/**
+ * Conversations that strangers began, and the options that decide about them. The rules are in the engine. `applyInvitationOptions`
+ * runs in the caller's context, because a function cannot be passed to the worker or tab that runs the engine.
+ */
+import type { Policy, InvitationOptions } from "../deployment/open_options.js";
+import { optionCheck } from "../../rules/util/options.js";
+import { ConclaveError } from "../../rules/errors.js";
+import type { EndpointClient } from "../tabs/endpoint_client.js";
+import type { Address, AgentAddress, Invitation } from "../../rules/types.js";
+import { isAgent } from "../../rules/users/principal.js";
+
+/** The most calls of the `accept` function that run at once. */
+const DECISIONS_MAX = 8;
+
+const checkShareBytes = optionCheck<NonNullable<InvitationOptions["shareBytes"]>>(
+  { known: true, stranger: true, allStrangers: true },
+  (message) => new ConclaveError("invalid-options", `in \`shareBytes\`, ${message}`),
+);
+
+/** An invitation as a plain value. */
+export type RawInvitation = Omit<Invitation, "preview">;
+
+/** @throws {@link ConclaveError} `invalid-options` */
+export function parsePolicy({ accept = "all", known = [], shareBytes, sleeps = false }: InvitationOptions): Policy {
+  if (typeof sleeps !== "boolean") throw new ConclaveError("invalid-options", "`sleeps` is not a boolean");
+  if (accept !== "all" && accept !== "none" && typeof accept !== "function") {
+    throw new ConclaveError("invalid-options", '`accept` is not "all", "none" or a function');
+  }
+  if (!Array.isArray(known) || !known.every(isAgent)) {
+    throw new ConclaveError("invalid-options", "`known` is not a list of addresses such as `agent:bob`");
+  }
+  checkShareBytes(shareBytes);
+  const { known: knownBytes, stranger: strangerBytes, allStrangers: allStrangersBytes } = shareBytes ?? {};
+  if (
+    [knownBytes, strangerBytes, allStrangersBytes].some(
+      (bytes) => bytes !== undefined && !(Number.isSafeInteger(bytes) && bytes > 0),
+    )
+  ) {
+    throw new ConclaveError("invalid-options", "a value of `shareBytes` is not a positive whole number");
+  }
+  return { admitsAll: accept === "all", knownBytes, strangerBytes, allStrangersBytes, sleeps };
+}
+
+/** @internal */
+export function invitationOf(client: EndpointClient, { address, from, members, isWaiting }: RawInvitation): Invitation {
+  return { address, from, members: [...members], isWaiting, preview: () => client.call("preview", [address]) };
+}
+
+/**
+ * Applies the options `known` and `accept` until the endpoint ends.
+ *
+ * @internal
+ */
+export function applyInvitationOptions(client: EndpointClient, { accept, known = [] }: InvitationOptions): void {
+  if (known.length > 0) introduce(client, known);
+  if (typeof accept === "function")
+    decideBy(client, (invitation) => known.includes(invitation.from) || accept(invitation));
+}
+
+/** Makes agents known. A lookup that fails is repeated after a reconnect, and when that agent writes. */
+function introduce(client: EndpointClient, agents: readonly AgentAddress[]): void {
+  const missing = new Set(agents);
+  const lookUp = async (wanted: readonly AgentAddress[]): Promise<void> => {
+    for (const agent of wanted) {
+      if (missing.delete(agent)) await client.call("choose", ["know", agent]).catch(() => missing.add(agent));
+    }
+  };
+  client.watch((events) => {
+    for (const event of events) {
+      if (event.kind === "connection" && event.state === "online") void lookUp([...missing]);
+      else if (event.kind === "invitation") void lookUp([event.from]);
+      else if (event.kind === "post") void lookUp([event.author]);
+    }
+  });
+}
+
+/** Asks `rule` about each invitation that begins to wait. */
+function decideBy(client: EndpointClient, rule: (invitation: Invitation) => boolean | Promise<boolean>): void {
+  // The engine limits the invitations, and reports each one that it drops.
+  const undecided = new Map<Address, RawInvitation>();
+  let running = 0;
+  const decide = async (): Promise<void> => {
+    running += 1;
+    for (const [address, invitation] of undecided) {
+      undecided.delete(address);
+      try {
+        if ((await rule(invitationOf(client, invitation))) === true) await client.call("choose", ["admit", address]);
+      } catch {
+        // The invitation keeps waiting, and `Endpoint.invitations` lists it.
+      }
+    }
+    running -= 1;
+  };
+  void client.closed.then(() => undecided.clear());
+  client.watch((events) => {
+    for (const event of events) {
+      if (event.kind === "begin") undecided.clear();
+      if (event.kind !== "invitation") continue;
+      if (event.isWaiting) undecided.set(event.address, event);
+      else undecided.delete(event.address);
+      if (running < DECISIONS_MAX) void decide();
+    }
+  });
+}

@@ -1,0 +1,69 @@
+/** Reads and writes the rows of `Endpoint.values`. They are local values of the store, so they move and are deleted with it. */
+import { ConclaveError } from "../../rules/errors.js";
+import type { Change, Database, Lookup, Row } from "../host/host.js";
+
+/** The bytes of all values' keys and values. */
+const VALUES_BYTES_MAX = 256 << 20;
+const PAGE_ROWS = 64;
+
+/** See `src/store/mod.rs`. */
+const TABLE = "local";
+const SCOPE = "note";
+/** The row that counts the bytes, in decimal digits. */
+const USED: Lookup = [TABLE, "at", ["note-bytes"], 1];
+
+/** In place of the expected value: write whatever is stored. It is not JSON, so no value has it. */
+export const ANY = "*";
+
+/** A key, and its value as JSON text. An absent value has the empty text. */
+export type RawValue = readonly [key: string, json: string];
+
+const at = (key: string): Lookup => [TABLE, "at", [SCOPE, key], 1];
+const bytesOf = (text: string): Uint8Array => new TextEncoder().encode(text);
+const textOf = (row: Row | undefined): string => new TextDecoder().decode(row?.[1] as Uint8Array | undefined);
+
+export async function readValue(database: Database, key: string): Promise<string> {
+  let json = "";
+  await database.transact(false, [TABLE], [at(key)], ([rows]) => void (json = textOf(rows?.[0])));
+  return json;
+}
+
+/** Reads a page of the values with a prefix: those after a key, or with the empty key the first. An empty page is the end. */
+export async function listValues(database: Database, prefix: string, after: string): Promise<RawValue[]> {
+  const following: Lookup = [TABLE, "after", [SCOPE, after || prefix], PAGE_ROWS];
+  let rows: Row[] = [];
+  await database.transact(false, [TABLE], after ? [following] : [at(prefix), following], (found) => {
+    rows = found.flat().filter(([[scope, key]]) => scope === SCOPE && String(key).startsWith(prefix));
+    return [];
+  });
+  return rows.map((row) => [String(row[0][1]), textOf(row)]);
+}
+
+/**
+ * Writes a value if it has the `expected` value. Returns its values before and after.
+ *
+ * @throws {@link ConclaveError}
+ */
+export async function writeValue(
+  database: Database,
+  [key, json]: RawValue,
+  expected: string,
+  bytesMax = VALUES_BYTES_MAX,
+): Promise<[before: string, after: string]> {
+  const sizeOf = (value: string): number => (value ? bytesOf(key + value).length : 0);
+  let [before, after] = ["", ""];
+  await database.transact(true, [TABLE], [at(key), USED], ([value, used]): Change[] => {
+    before = after = textOf(value?.[0]);
+    if (before === json || (expected !== ANY && expected !== before)) return [];
+    const growth = sizeOf(json) - sizeOf(before);
+    const total = Number(textOf(used?.[0])) + growth;
+    if (growth > 0 && total > bytesMax)
+      throw new ConclaveError("quota-exceeded", `the values may have ${bytesMax} bytes in all: delete some`);
+    after = json;
+    return [
+      [TABLE, [SCOPE, key], json ? bytesOf(json) : undefined],
+      [TABLE, USED[2], bytesOf(String(total))],
+    ];
+  });
+  return [before, after];
+}
