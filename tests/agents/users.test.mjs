@@ -6,8 +6,8 @@ import { Endpoint, verify } from "../../target/client-package/dist/node.js";
 import { checkExport, reportText } from "../../target/client-package/dist/verify.js";
 import {
   acceptDevice,
-  checkAuthor,
   deviceOf,
+  judgePost,
   listDevices,
   recipientsOf,
   retireDevice,
@@ -33,6 +33,8 @@ const open = async (user, options) => Endpoint.open({ url: machine.url, credenti
 const device = (user, browser, options) => open(user, { storageName: `${user} ${browser}`, ...options });
 const program = (name, options) =>
   Endpoint.open({ url: machine.url, name, credential: PROGRAM_KEY, store: ":memory:", ...options });
+const checkOf = async (reader, { address: author }, position, options) =>
+  (await judgePost(reader, author, { author, content: [], position }, options)).device;
 const states = (devices) => Object.fromEntries(devices.map(({ agent, state }) => [agent, state]));
 
 /** A `fetch` that counts lookups of users, and lets a test answer a call in the deployment's place. */
@@ -160,8 +162,7 @@ test("a peer asks about a user once a minute, uses the stored answer offline, an
   const before = network.lookups;
   assert.equal(await userOf(shop, lea.address), lea.user);
   assert.equal(await userOf(shop, "agent:some-program"), undefined);
-  for (const position of [0, 1])
-    assert.equal(await checkAuthor(shop, lea.address, { author: lea.address, position }), "ok");
+  for (const position of [0, 1]) assert.equal(await checkOf(shop, lea, position), "ok");
   const [{ isNew, openedAt, registeredAt }] = await listDevices(shop, lea.user);
   assert.deepEqual([isNew, openedAt, registeredAt > 0, network.lookups], [false, undefined, true, before]);
 
@@ -192,7 +193,7 @@ test("with `newDevices: ask`, a new device gets nothing and its posts do not cou
   await using laptop = await device("noa", "laptop");
   assert.deepEqual(await recipientsOf(shop, laptop.user), [laptop.address]);
   await using phone = await device("noa", "phone");
-  const check = () => checkAuthor(shop, phone.address, { author: phone.address, position: 0 });
+  const check = () => checkOf(shop, phone, 0);
   assert.equal(await check(), "unaccepted");
   assert.deepEqual(await recipientsOf(shop, laptop.user, NOW), [laptop.address]);
   await acceptDevice(shop, phone.address);
@@ -206,7 +207,7 @@ test("a retired device keeps its history and sends no more, and peers mark its l
   await using phone = await device("ole", "phone");
   await using stolen = await device("ole", "laptop");
   await using stranger = await open("pia");
-  const check = (position, options) => checkAuthor(shop, stolen.address, { author: stolen.address, position }, options);
+  const check = (position, options) => checkOf(shop, stolen, position, options);
   await stolen.send(shop.address, "before");
   assert.equal(await check(0), "ok");
   await assert.rejects(retireDevice(stranger, stolen.address), { code: "not-own-device" });

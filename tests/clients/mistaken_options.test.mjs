@@ -79,7 +79,7 @@ test("every public function that takes options refuses unknown ones, before it l
     ["endpoint/verify.d.ts", await import(new URL("verify.js", DIST))],
     ...["ask", "list", "request"].map((name) => [`app/approvals/${name}.d.ts`, approvals, list]),
     ["app/evidence/verify_approval.d.ts", await import(new URL("verify.js", DIST))],
-    ["app/users/devices.d.ts", await import(new URL("app.js", DIST))],
+    ...["users/devices", "users/judge"].map((name) => [`app/${name}.d.ts`, approvals]),
     ["app/evidence/check.d.ts", await import(new URL("verify.js", DIST))],
   ]) {
     for (const [name, position] of takingOptions(file)) {

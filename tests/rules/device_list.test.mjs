@@ -31,6 +31,27 @@ test("a retired device stays retired, whatever the Registry says later", () => {
   assert.deepEqual(shown(after([listed("a", "retired")], [listed("a")])), ["a retired"]);
 });
 
+test("a retired device stays retired while the Registry does not list it, and when it is listed again", () => {
+  const answers = [[listed("a", "retired"), listed("b")], []];
+  assert.deepEqual(shown(after(...answers)), ["a retired"]);
+  assert.deepEqual(shown(after(...answers, [listed("a"), listed("c")]), false), ["a retired", "c active new"]);
+});
+
+test("a list keeps the devices that were retired last, and always fits into a stored value", () => {
+  const [time, agent] = [1_800_000_000_000, (number) => `agent:u-${String(number).padStart(26, "0")}`];
+  const retired = (n) => ({
+    agent: agent(n),
+    state: "retired",
+    registeredAt: time,
+    openedAt: time,
+    retiredAt: time + n,
+  });
+  const answers = Array.from({ length: 9 }, (_, at) => Array.from({ length: 201 }, (_, n) => retired(201 * at + n)));
+  const list = after(...answers);
+  assert.deepEqual([list.devices.length, list.devices[0].agent], [601, agent(9 * 201 - 601)]);
+  assert.ok(JSON.stringify(list).length < 131_072);
+});
+
 test("a slow answer adds what it knows and removes nothing, unless the clock was set back", () => {
   const later = withAnswer(undefined, [listed("a"), listed("b"), listed("c")], 5, 5);
   const slow = [listed("a", "idle"), listed("b", "retired")];

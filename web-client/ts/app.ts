@@ -22,11 +22,10 @@ export type { ApprovalState, ApprovalStatus } from "./rules/approvals/requests.j
 export type { ApprovalResult } from "./app/approvals/result.js";
 export { thread, threads } from "./app/threads/threads.js";
 export type * from "./app/threads/types.js";
-export type { AuthoredPost } from "./app/users/authors.js";
+export { judgePost } from "./app/users/judge.js";
 export {
   acceptDevice,
   type CancelOptions,
-  checkAuthor,
   deviceOf,
   listDevices,
   type LookupOptions,
@@ -36,4 +35,5 @@ export {
   watchDevices,
 } from "./app/users/devices.js";
 export type * from "./rules/threads/types.js";
-export type { AuthorCheck, Device } from "./rules/users/device_list.js";
+export type { Device } from "./rules/users/device_list.js";
+export type { DeviceCheck, JudgedPost, Judgement, PostKind } from "./rules/users/judgement.js";

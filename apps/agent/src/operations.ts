@@ -17,7 +17,7 @@ import {
   type SentPost,
   withContext,
 } from "@conclave/client";
-import { ask as askAgents, type AskOptions, checkAuthor } from "@conclave/client/app";
+import { ask as askAgents, type AskOptions, judgePost } from "@conclave/client/app";
 import { toAddress, toAgent } from "./addresses.js";
 import { Circle } from "./circle.js";
 import { AgentError, report } from "./errors.js";
@@ -178,7 +178,7 @@ export function isWanted({ standing, message }: Delivery, { from, knownOnly }: F
 
 /** Acknowledges a message if its device is retired, and says whether it did. Whoever holds that device no longer speaks for its user. */
 export async function dropIfRetired(endpoint: Endpoint, { message, acknowledge }: Delivery): Promise<boolean> {
-  if ((await checkAuthor(endpoint, message.address, { author: message.author })) !== "retired") return false;
+  if ((await judgePost(endpoint, message.address, message)).device !== "retired") return false;
   await acknowledge();
   console.error(`conclave-agent: dropped a message of ${message.author}, because that device is retired`);
   return true;

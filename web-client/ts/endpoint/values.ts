@@ -12,7 +12,7 @@ const ATTEMPTS_MAX = 1_000;
  * when it resolves. Values move with the agent, and `Endpoint.reset` deletes them.
  *
  * A key has 1 to 1,024 characters, and a value at most 131,072 as JSON. All values together may have 256 MiB. This package uses the
- * keys that begin with `threads/`, `users/` and `approvals/`.
+ * keys that begin with `threads/`, `users/`, `notifications/` and `approvals/`.
  *
  * Every method throws {@link ConclaveError} if the store fails, for an invalid key or value and if the endpoint is closed.
  */

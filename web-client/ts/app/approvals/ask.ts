@@ -11,12 +11,16 @@ import type { AgentAddress, Content } from "../../rules/types.js";
 import { abortable, following } from "../../rules/util/abort.js";
 import { describeError } from "../../rules/util/foreign_error.js";
 import { optionCheck } from "../../rules/util/options.js";
+import { judgePost } from "../users/judge.js";
 import { closingOf, Exchange, isUnsent } from "./exchange.js";
 import { questionContent } from "../../rules/approvals/format.js";
 import { conflict, parseKey, Subject } from "./subject.js";
 
 const AGENTS_MAX = 256;
 const WITHIN_DEFAULT_MS = 30_000;
+
+/** A response's device is looked up anew. Unlike with 0, the stored answer is used if the Registry gives none. */
+const FRESH_MS = 1;
 
 /** How to ask. */
 export interface AskOptions {
@@ -58,6 +62,8 @@ const checkOptions = /* @__PURE__ */ optionCheck<AskOptions>(
 /**
  * Asks up to 256 agents one question, each in its direct conversation. Resolves with an outcome for each, in the same order,
  * when all have responded or the time is up. The agents respond with the help of `readQuestion`.
+ *
+ * The response of a device that is retired, or not accepted yet, is `invalid`.
  *
  * Questions and responses are ordinary certified posts. So responses are also delivered as messages, even late ones, and a call
  * that repeats a `key` finds them. A question without `key` and `files` keeps its place among the caller's sends.
@@ -140,7 +146,11 @@ export async function ask(
       (await until(endpoint, await deadlineOf(sent), asking.signal, (end) =>
         responseOf(endpoint, agent, exchange, end),
       ));
-    if (response === undefined) return { agent, kind: "silence" };
+    const post = exchange.responsePost;
+    if (response === undefined || post === undefined) return { agent, kind: "silence" };
+    const { device } = await judgePost(endpoint, agent, post, { maxAgeMs: FRESH_MS, signal: asking.signal });
+    if (device !== "ok")
+      return { agent, kind: "invalid", reason: `the device is ${device}`, postId: post.postId, hash: post.hash };
     handedOut(endpoint).set(agent, response.hash);
     return { agent, ...response };
   });

@@ -5,7 +5,7 @@
 import { type Endpoint, type KeyedPost, record } from "../../endpoint/index.js";
 import { readContent } from "../../rules/content/read.js";
 import { ConclaveError } from "../../rules/errors.js";
-import type { AgentAddress, Content, Post } from "../../rules/types.js";
+import type { AgentAddress, Content, HistoryEntry, Post } from "../../rules/types.js";
 
 /** What has come of a question so far. */
 export interface Progress<Response> {
@@ -29,6 +29,7 @@ export class Exchange<Response extends object> {
   /** The certified question, and the number of posts that were read. */
   #certified: { readonly hash: string; read: number } | undefined;
   #response: Progress<Response>["response"];
+  #responsePost: HistoryEntry | undefined;
 
   /** `parse` gets the posts that respond to the question. It returns `undefined` for one that does not count. */
   constructor(endpoint: Endpoint, agent: AgentAddress, key: string, parse: (content: Content) => Response | undefined) {
@@ -60,13 +61,18 @@ export class Exchange<Response extends object> {
     return { isAsked: true, hash, response, isAnnounced };
   }
 
+  /** The post of the response that `read` has found. */
+  get responsePost(): HistoryEntry | undefined {
+    return this.#responsePost;
+  }
+
   async #readHistory(postId: string): Promise<void> {
     const question = (this.#certified ??= await this.#locate(postId));
     if (question === undefined || this.#response !== undefined) return;
     for await (const post of this.#endpoint.history(this.#agent, { after: question.read })) {
       question.read += 1;
       this.#response = this.#responseIn(post, question.hash);
-      if (this.#response !== undefined) return;
+      if (this.#response !== undefined) return void (this.#responsePost = post);
     }
   }
 

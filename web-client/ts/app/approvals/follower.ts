@@ -6,7 +6,7 @@ import { ConclaveError } from "../../rules/errors.js";
 import type { AgentAddress, Content } from "../../rules/types.js";
 import type { Device } from "../../rules/users/device_list.js";
 import { deviceOf, listDevices, recipientsOf } from "../users/devices.js";
-import { verdictOn } from "../users/authors.js";
+import { checkDevice } from "../../rules/users/judgement.js";
 import { following } from "../../rules/util/abort.js";
 import { Deferred } from "../../rules/util/deferred.js";
 import { Exchange, isUnsent } from "./exchange.js";
@@ -27,7 +27,7 @@ const LOOK_MS_MAX = 60_000;
 const CALL_MS_MAX = 10_000;
 
 /** `undefined` stands for an agent that is no device. */
-const mayDecide = (device: Device | undefined): boolean => device === undefined || verdictOn(device) === "ok";
+const mayDecide = (device: Device | undefined): boolean => device === undefined || checkDevice(device) === "ok";
 
 /** Names a step. One pass tries each step once. */
 const nameOf = (step: Step): string =>

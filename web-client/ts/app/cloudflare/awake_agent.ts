@@ -1,7 +1,7 @@
 /** One opening of an object's agent. It handles messages until nothing has happened for a while, and closes. Start at `#run`. */
 import { delay, type Endpoint, startTimer, type WebhookTarget } from "../../endpoint/index.js";
 import type { Message } from "../../rules/types.js";
-import { checkAuthor } from "../users/devices.js";
+import { judgePost } from "../users/judge.js";
 import { abortable } from "../../rules/util/abort.js";
 import { type ApprovalHandlers, ObjectApprovals } from "./approvals.js";
 import { type Handlers, Responder } from "./responder.js";
@@ -25,8 +25,9 @@ export interface App extends Handlers, ApprovalHandlers {
 }
 
 /** A retired device's message does not count. That of a device that waits to be accepted fails, so that it comes again. */
-async function counts(endpoint: Endpoint, { address, author }: Message): Promise<boolean> {
-  const verdict = await checkAuthor(endpoint, address, { author });
+async function counts(endpoint: Endpoint, message: Message): Promise<boolean> {
+  const { address, author } = message;
+  const { device: verdict } = await judgePost(endpoint, address, message);
   if (verdict === "unaccepted") throw new Error(`the messages of ${author} wait until that device is accepted`);
   return verdict === "ok";
 }

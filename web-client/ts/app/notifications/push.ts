@@ -7,7 +7,6 @@ import type { PostEvent } from "../../rules/events.js";
 import { unseenPosts } from "./unseen.js";
 import { Tray } from "./tray.js";
 import type { AgentAddress, Message, UserAddress } from "../../rules/types.js";
-import { checkAuthor, userOf } from "../users/devices.js";
 
 /** How long opening may take, and then the visit. Firefox ends a push event after 60 seconds. */
 const PHASE_MS = 20_000;
@@ -97,18 +96,9 @@ async function handle(
       await endpoint.settled({ ...quiet, signal }).catch((thrown: unknown) => {
         if (!signal.aborted) throw thrown;
       });
-      await unseenPosts(endpoint, async (posts, hasOthers) => {
-        const names = new Map<AgentAddress, AgentAddress | UserAddress>();
-        for (const { author } of posts) {
-          if (names.has(author)) continue;
-          // A retired device must not speak as its user.
-          const check = await checkAuthor(endpoint, author, { author });
-          if (check === "ok") names.set(author, (await userOf(endpoint, author).catch(() => undefined)) ?? author);
-        }
-        const shown = posts.filter(({ author }) => names.has(author));
-        const words = (post: PostEvent | Message) => describe(post, names.get(post.author) ?? post.author);
-        await tray.add(shown, words, hasOthers || shown.length < posts.length);
-      });
+      await unseenPosts(endpoint, (posts, hasOthers) =>
+        tray.add([...posts.keys()], (post) => describe(post, posts.get(post) ?? post.author), hasOthers),
+      );
     };
     await visit({});
     if (endpoint.state.connection.isRetired) {

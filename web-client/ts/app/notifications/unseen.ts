@@ -1,8 +1,12 @@
 /** Finds the posts that no earlier push has shown. Otherwise each push would bring back the notifications that were dismissed. */
 import { readContent } from "../../rules/content/read.js";
-import { browser, type Endpoint, singleRow } from "../../endpoint/index.js";
+import type { Endpoint } from "../../endpoint/index.js";
 import type { PostEvent } from "../../rules/events.js";
-import type { Message } from "../../rules/types.js";
+import type { AgentAddress, Message, UserAddress } from "../../rules/types.js";
+import { kindOf } from "../../rules/users/judgement.js";
+import { judgePost } from "../users/judge.js";
+
+const SEEN = "notifications/seen";
 
 /** One look shows at most this many posts: the newest. */
 const POSTS_MAX = 8;
@@ -16,35 +20,37 @@ interface Seen {
 }
 
 /**
- * Passes the known agents' new posts to `show`, oldest first, and then remembers them. `hasOthers` tells of an invitation, or of a new
- * post of a stranger or a blocked agent. Their text is never passed on.
+ * Passes the known agents' new posts to `show`, oldest first and each with who it is from, and then remembers them. `hasOthers` tells
+ * of an invitation, or of a new post of a stranger, a blocked agent or a device that does not count. Their text is never passed on.
  */
 export async function unseenPosts(
   endpoint: Endpoint,
-  show: (posts: (PostEvent | Message)[], hasOthers: boolean) => Promise<void>,
+  show: (posts: ReadonlyMap<PostEvent | Message, AgentAddress | UserAddress>, hasOthers: boolean) => Promise<void>,
 ): Promise<void> {
-  const [{ x }, contacts] = await Promise.all([endpoint.registryKey(), endpoint.contacts()]);
+  const contacts = await endpoint.contacts();
   const known = new Set(contacts.filter(({ standing }) => standing === "known").map(({ agent }) => agent));
-  const row = singleRow(browser, "conclave notifications", "seen", [x, endpoint.address]);
-  let { from, hashes } = ((await row.read()) as Seen | undefined) ?? { from: 0, hashes: [] };
+  let { from, hashes } = (await endpoint.values.get<Seen>(SEEN)) ?? { from: 0, hashes: [] };
   const passed = new Set(hashes);
-  const posts: (PostEvent | Message)[] = [];
+  const posts: [PostEvent | Message, AgentAddress | UserAddress][] = [];
   let hasOthers = endpoint.state.invitations.length > 0;
-  const take = (post: PostEvent | Message): void => {
-    // A copy is what this user wrote on another device.
-    if (passed.has(post.hash) || readContent(post.content).context?.copyOf !== undefined) return;
+  const take = async (post: PostEvent | Message): Promise<void> => {
+    if (passed.has(post.hash)) return;
     passed.add(post.hash);
-    if (!known.has(post.author)) hasOthers = true;
-    else if (posts.push(post) > POSTS_MAX) posts.shift();
+    // A stranger's post causes no lookup. One that calls itself a copy only silences its author.
+    if (!known.has(post.author)) return void (hasOthers ||= kindOf(readContent(post.content), true) !== "copy");
+    const { kind, from, device } = await judgePost(endpoint, post.address, post);
+    if (kind === "copy" || kind === "signal") return;
+    if (device !== "ok") hasOthers = true;
+    else if (posts.push([post, from]) > POSTS_MAX) posts.shift();
   };
   // Before the inbox: a post that is certified in between is then found twice, and not lost.
   const unfinished = endpoint.state.posts.filter(({ author }) => author !== endpoint.address);
   for await (const { sequence, message } of endpoint.inbox({ from })) {
-    take(message);
+    await take(message);
     from = sequence + 1;
   }
-  for (const post of unfinished) take(post);
+  for (const post of unfinished) await take(post);
   hashes = unfinished.map(({ hash }) => hash);
-  await show(posts, hasOthers);
-  await row.write({ from, hashes } satisfies Seen);
+  await show(new Map(posts), hasOthers);
+  await endpoint.values.put(SEEN, { from, hashes } satisfies Seen);
 }

@@ -1,12 +1,12 @@
 /** What threads ask about users and their devices. `../users.ts` has the rules, and this file keeps its answers in memory. */
-import { isUser } from "../../rules/users/principal.js";
+import { isUser, looksLikeDevice } from "../../rules/users/principal.js";
 import type { Endpoint } from "../../endpoint/index.js";
 import type { Address, AgentAddress, Post, UserAddress } from "../../rules/types.js";
-import { acceptDevice, checkAuthor, listDevices, recipientsOf, userOf, watchDevices } from "../users/devices.js";
-import type { AuthorCheck, Device } from "../../rules/users/device_list.js";
-import { verdictOn } from "../users/authors.js";
+import { acceptDevice, listDevices, recipientsOf, userOf, watchDevices } from "../users/devices.js";
+import type { Device } from "../../rules/users/device_list.js";
+import { checkOf, type DeviceCheck } from "../../rules/users/judgement.js";
 import { Directory } from "../users/directory.js";
-import { looksLikeDevice } from "../users/registry.js";
+import { judgePost } from "../users/judge.js";
 import { Answers } from "./answers.js";
 import type { Party } from "../../rules/threads/types.js";
 
@@ -21,7 +21,7 @@ export interface People {
   /** Throws if it is not known. */
   recipientsOf(user: UserAddress, maxAgeMs?: number): Promise<readonly AgentAddress[]>;
   /** Tells whether a received post counts. */
-  judge(conversation: Address, post: Post & { readonly position?: number }): Promise<AuthorCheck>;
+  judge(conversation: Address, post: Post & { readonly position?: number }): Promise<DeviceCheck>;
   accept(device: AgentAddress): Promise<void>;
 }
 
@@ -48,16 +48,16 @@ export function peopleOf(endpoint: Endpoint, onChange: () => void): People {
     recipientsOf: (user, maxAgeMs) => recipientsOf(endpoint, user, maxAgeMs === undefined ? {} : { maxAgeMs }),
     accept: (device) => acceptDevice(endpoint, device),
 
-    async judge(conversation, { author, hash, position }) {
+    async judge(conversation, post) {
+      const { author, hash, position } = post;
       const user = await partyOf(author);
-      // While a device's user is not known, the device may be a new one.
-      if (user === undefined) return Directory.of(endpoint).asks ? "unaccepted" : "ok";
-      if (!isUser(user)) return "ok";
-      const check = () => checkAuthor(endpoint, conversation, { author, position });
-      const verdict = await answers.get(about(user, hash, position), check);
-      if (verdict !== undefined) return verdict;
+      if (user !== undefined && !isUser(user)) return checkOf({ kind: "program" });
+      const question = user === undefined ? `judge ${author}` : about(user, hash, position);
+      const judgement = await answers.get(question, () => judgePost(endpoint, conversation, post));
+      if (judgement !== undefined) return judgement.device;
       // Until the Registry has answered, the stored list decides.
-      return verdictOn((await devicesOf(user))?.find(({ agent }) => agent === author));
+      if (user === undefined) return checkOf({ kind: "unknown", asks: Directory.of(endpoint).asks });
+      return checkOf({ kind: "device", user, device: (await devicesOf(user))?.find(({ agent }) => agent === author) });
     },
   };
 }

@@ -8,7 +8,8 @@ import { isUser } from "../../rules/users/principal.js";
 import type { Endpoint } from "../../endpoint/index.js";
 import type { EndpointEvent, PostEvent } from "../../rules/events.js";
 import type { Address, AgentAddress, HistoryEntry } from "../../rules/types.js";
-import type { AuthorCheck, Device } from "../../rules/users/device_list.js";
+import type { Device } from "../../rules/users/device_list.js";
+import type { DeviceCheck } from "../../rules/users/judgement.js";
 import { Rerun } from "../../rules/util/rerun.js";
 import { canonical, isGroup, othersIn } from "../../rules/threads/address.js";
 import { Outbox } from "./outbox.js";
@@ -163,7 +164,7 @@ export class Source {
 
   /** Returns the posts that are not "ok". If one post of a device is, then so are its earlier ones. */
   async #judge(strands: readonly Strand[]) {
-    const verdicts = new Map<HistoryEntry | PostEvent, AuthorCheck>();
+    const verdicts = new Map<HistoryEntry | PostEvent, DeviceCheck>();
     for (const strand of strands) {
       const cleared = new Set<string>();
       for (const post of postsOf(strand).reverse()) {

@@ -3,14 +3,12 @@
  *
  * Every function throws {@link ConclaveError}, the signal's reason, or the errors of `Endpoint.values`.
  */
-import { isAgent, userIdOf } from "../../rules/users/principal.js";
+import { isAgent, looksLikeDevice, userIdOf } from "../../rules/users/principal.js";
 import type { Endpoint } from "../../endpoint/index.js";
 import { ConclaveError } from "../../rules/errors.js";
-import type { Address, AgentAddress, UserAddress } from "../../rules/types.js";
-import type { AuthorCheck, Device } from "../../rules/users/device_list.js";
-import { type AuthoredPost, checkPost } from "./authors.js";
+import type { AgentAddress, UserAddress } from "../../rules/types.js";
+import type { Device } from "../../rules/users/device_list.js";
 import { Directory, userOfKey } from "./directory.js";
-import { looksLikeDevice } from "./registry.js";
 import { abortable } from "../../rules/util/abort.js";
 import { optionCheck } from "../../rules/util/options.js";
 
@@ -35,7 +33,8 @@ const refuse = (message: string) => new ConclaveError("invalid-options", message
 const checkCancel = optionCheck<CancelOptions>({ signal: true }, refuse);
 const checkLookup = optionCheck<LookupOptions>({ maxAgeMs: true, signal: true }, refuse);
 
-function maxAgeOf(options: LookupOptions): number {
+/** @internal */
+export function maxAgeOf(options: LookupOptions): number {
   checkLookup(options);
   const { maxAgeMs = MAX_AGE_MS_DEFAULT, signal } = options;
   if (typeof maxAgeMs !== "number" || !(maxAgeMs >= 0)) throw refuse("`maxAgeMs` is not a number of at least 0");
@@ -49,13 +48,14 @@ function checkUser(user: UserAddress | undefined): asserts user is UserAddress {
     throw new ConclaveError("invalid-address", "a user's address is `user:` and an id of 1 to 256 bytes");
 }
 
-function checkAgent(agent: AgentAddress): void {
+/** @internal */
+export function checkAgent(agent: AgentAddress): void {
   if (!isAgent(agent)) throw new ConclaveError("invalid-address", "an agent's address is `agent:NAME`");
 }
 
 /**
  * Lists a user's devices, oldest first; by default those of the endpoint's own user. A user who has never opened the app has none.
- * The Registry lists at most 100 retired devices, and 100 others.
+ * The Registry lists at most 100 retired devices, and 100 others. A device that this store has seen retired stays so.
  *
  * @example
  * ```ts
@@ -115,24 +115,6 @@ export async function deviceOf(
   if (user === undefined) return undefined;
   const { devices } = await abortable(Directory.of(endpoint).devices(user, maxAgeMs, agent), signal);
   return devices.find((device) => device.agent === agent);
-}
-
-/**
- * Tells whether a received post counts. Threads call this for every post. `conversation` is the address that the endpoint reports.
- *
- * A certified post that was once `ok` after a lookup stays so, as do its author's earlier posts. If the Registry does not answer,
- * the result follows what is stored and may change later; only with `maxAgeMs: 0` does the call fail.
- */
-export async function checkAuthor(
-  endpoint: Endpoint,
-  conversation: Address,
-  post: AuthoredPost,
-  options: LookupOptions = {},
-): Promise<AuthorCheck> {
-  const maxAgeMs = maxAgeOf(options);
-  checkAgent(post?.author);
-  if (post.author === endpoint.address || !looksLikeDevice(post.author)) return "ok";
-  return abortable(checkPost(Directory.of(endpoint), endpoint.values, conversation, post, maxAgeMs), options.signal);
 }
 
 /**

@@ -1,12 +1,12 @@
 /** Looks users up for one endpoint, and keeps the answers in its values. Start at `Directory.devices`. */
 import { type Endpoint, type Internals, internals, type Values, startTimer } from "../../endpoint/index.js";
-import { idOf, isUserId, principalOf, userKey } from "../../rules/users/principal.js";
+import { idOf, isUserId, looksLikeDevice, principalOf, userKey } from "../../rules/users/principal.js";
 import { ConclaveError, hasCode } from "../../rules/errors.js";
 import type { AgentAddress, UserAddress } from "../../rules/types.js";
 import { abortable, following } from "../../rules/util/abort.js";
 import { unwrap } from "../../rules/util/proxy.js";
 import { type Device, type DeviceList, devicesOf, withAccepted, withAnswer } from "../../rules/users/device_list.js";
-import { type Answer, looksLikeDevice, lookUpUser, retire } from "./registry.js";
+import { type Answer, lookUpUser, retire } from "./registry.js";
 
 /** The longest wait for an answer, including the waits at a rate limit. */
 const LOOKUP_MS_MAX = 10_000;
@@ -67,6 +67,8 @@ export class Directory {
   async devices(user: UserAddress, maxAgeMs: number, wanted?: AgentAddress): Promise<Found> {
     const stored = await this.#values.get<DeviceList>(listKey(user));
     const found = (list: DeviceList, isFresh: boolean) => ({ devices: devicesOf(list, user, this.asks), isFresh });
+    // Retiring is final, so no answer can change it.
+    if (stored?.devices.some(({ agent, state }) => agent === wanted && state === "retired")) return found(stored, true);
     // A fresh answer must not be older than this call, so it cannot be shared.
     if (maxAgeMs === 0) return found(await this.#refresh(user, wanted), true);
     const isComplete = stored !== undefined && (!wanted || stored.devices.some(({ agent }) => agent === wanted));
@@ -122,6 +124,14 @@ export class Directory {
   /** A user's stored devices, without a lookup. */
   async stored(user: UserAddress): Promise<DeviceList["devices"] | undefined> {
     return (await this.#values.get<DeviceList>(listKey(user)))?.devices;
+  }
+
+  /** Searches all stored lists for a retired device, without a lookup. */
+  async findRetired(agent: AgentAddress): Promise<Device | undefined> {
+    const lists = await this.#values.list<DeviceList>(LIST);
+    return lists
+      .flatMap(([key, list]) => devicesOf(list, userOfKey(key) as UserAddress, this.asks))
+      .find((device) => device.agent === agent && device.state === "retired");
   }
 
   /** The users that have a stored list. */

@@ -1,5 +1,5 @@
 /** The Registry's calls about users. Their answers are not signed, so `directory.ts` compares them with the devices' cards. */
-import { idOf, isUser } from "../../rules/users/principal.js";
+import { idOf, isUser, looksLikeDevice } from "../../rules/users/principal.js";
 import { callOnce, type Connection, credentialCodeOf, explain, type Rpc, unexpectedEnd } from "../../endpoint/index.js";
 import { ConclaveError } from "../../rules/errors.js";
 import type { AgentAddress, UserAddress } from "../../rules/types.js";
@@ -50,9 +50,6 @@ export interface Answer {
 }
 
 const nameOf = (agent: string): string => agent.slice("agent:".length);
-
-/** Whether an address has the form of a device's. Only its card shows that it is one. */
-export const looksLikeDevice = (agent: string): boolean => /^agent:u-[a-z2-7]{26}$/.test(agent);
 
 /**
  * Asks for the devices of a user, or of the user of an agent.

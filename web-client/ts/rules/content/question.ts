@@ -32,7 +32,7 @@ export interface Question {
 export type QuestionResponse =
   | { readonly kind: "answer"; readonly value: JsonValue }
   | { readonly kind: "refusal"; readonly reason: string }
-  /** The agent answered, but not in the required form. */
+  /** The agent answered, but not in the required form, or from a device that does not count. */
   | { readonly kind: "invalid"; readonly reason: string };
 
 /**

@@ -10,7 +10,8 @@ import { type ContentReading, readContent } from "../content/read.js";
 import { shownParts } from "../content/text.js";
 import type { PostEvent } from "../events.js";
 import type { Address, AgentAddress, Content, HistoryEntry, UserAddress } from "../types.js";
-import type { AuthorCheck, Device } from "../users/device_list.js";
+import type { Device } from "../users/device_list.js";
+import { type DeviceCheck, kindOf } from "../users/judgement.js";
 import type { Outgoing } from "./outgoing.js";
 import type { Party, Row, RowStatus, ThreadAddress } from "./types.js";
 
@@ -45,7 +46,7 @@ export interface Facts {
   /** The devices of the thread's user, and of the own user. */
   readonly devices: readonly Device[];
   partyOf(agent: AgentAddress): Party;
-  verdictOf(post: HistoryEntry | PostEvent): AuthorCheck;
+  verdictOf(post: HistoryEntry | PostEvent): DeviceCheck;
   isUnread(hash: string): boolean;
 }
 
@@ -71,10 +72,7 @@ export function readingOf(content: Content): Reading {
 }
 
 /** Whether a post is only a signal between programs. */
-export function isSilent(content: Content): boolean {
-  const kind = readingOf(content).signal?.kind;
-  return kind === "hello" || kind === "received";
-}
+export const isSilent = (content: Content): boolean => kindOf(readingOf(content), false) === "signal";
 
 /** The key of the row that this agent's message has before and after it is posted. */
 export const ownKey = (id: string): string => `own ${id}`;
@@ -142,10 +140,10 @@ function postRow(post: HistoryEntry | PostEvent, conversation: Address, isCopy: 
 
 function isShown(post: HistoryEntry | PostEvent, { isOwnDevice }: Strand, isCopy: boolean, facts: Facts): boolean {
   const verdict = facts.verdictOf(post);
-  if (verdict === "unaccepted" || isSilent(post.content)) return false;
-  // From anybody else, a post that calls itself a copy is an ordinary post.
-  const copyOf = isOwnDevice ? readingOf(post.content).context?.copyOf : undefined;
-  return isCopy ? copyOf === facts.thread && post.author !== facts.own && verdict === "ok" : copyOf === undefined;
+  const reading = readingOf(post.content);
+  const kind = kindOf(reading, isOwnDevice);
+  if (verdict === "unaccepted" || kind === "signal" || isCopy !== (kind === "copy")) return false;
+  return !isCopy || (reading.context?.copyOf === facts.thread && post.author !== facts.own && verdict === "ok");
 }
 
 /** No row's time is before that of the row above it, so sorting by time keeps the conversation's order. */

@@ -35,6 +35,12 @@ export interface DeviceList {
   readonly devices: readonly (Listed & { readonly standing: "first" | "new" | "accepted" })[];
 }
 
+/**
+ * How many retired devices a list keeps although the Registry no longer lists them: those that were retired last. With the 201 devices
+ * of an answer, they fit into one stored value.
+ */
+const UNLISTED_MAX = 400;
+
 /** Returns the list after an answer to a question that was sent at `askedAt`. */
 export function withAnswer(
   before: DeviceList | undefined,
@@ -45,14 +51,18 @@ export function withAnswer(
   // A slow answer must not replace a later one. A time in the future means that the clock was set back.
   const isOutdated = before !== undefined && askedAt < before.askedAt && before.askedAt <= now;
   const known = new Map(before?.devices.map((device) => [device.agent, device]));
-  const devices = new Map(isOutdated ? known : []);
+  const devices = new Map(isOutdated ? [...known].filter(([, { state }]) => state !== "retired") : []);
   for (const listed of answer) {
     const old = known.get(listed.agent);
-    // Retiring is final, even if the Registry is restored from an older backup.
+    // Retiring is final, even if the Registry is restored from an older backup, and lists the device as active or not at all.
     const keepsOld = old !== undefined && (old.state === "retired" || (isOutdated && listed.state !== "retired"));
     const standing = old?.standing ?? (before?.hasBegun ? "new" : "first");
     devices.set(listed.agent, keepsOld ? old : { ...listed, standing });
   }
+  const unlisted = [...known.values()].filter(({ agent }) => !devices.has(agent));
+  const retired = unlisted.filter(({ state }) => state === "retired");
+  for (const device of retired.sort((a, b) => (b.retiredAt ?? 0) - (a.retiredAt ?? 0)).slice(0, UNLISTED_MAX))
+    devices.set(device.agent, device);
   return {
     askedAt: isOutdated ? before.askedAt : askedAt,
     hasBegun: before?.hasBegun === true || answer.length > 0,
@@ -77,10 +87,3 @@ export function devicesOf(list: DeviceList, user: UserAddress, asks: boolean): D
     isAccepted: !asks || standing !== "new",
   }));
 }
-
-/**
- * - `ok`: the post counts.
- * - `retired`: its device was retired before this store first checked the post.
- * - `unaccepted`: its device is new, and waits for {@link acceptDevice}.
- */
-export type AuthorCheck = "ok" | "retired" | "unaccepted";

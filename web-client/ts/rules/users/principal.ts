@@ -19,6 +19,9 @@ export function isUserId(text: unknown): text is string {
 export const isAgent = (address: unknown): address is AgentAddress =>
   typeof address === "string" && /^agent:[a-z0-9-]+$/.test(address);
 
+/** Whether an address has the form of a device's. Only its card shows that it is one. */
+export const looksLikeDevice = (agent: string): boolean => /^agent:u-[a-z2-7]{26}$/.test(agent);
+
 /** Whether an address names a user, and not an agent or a group. {@link userIdOf} also checks the id. */
 export const isUser = (address: string): address is UserAddress => address.startsWith("user:");
 

@@ -1,0 +1,49 @@
+// What a post is, and whether its device counts.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { withContext } from "../../target/client-package/dist/rules/content/context.js";
+import { judge } from "../../target/client-package/dist/rules/users/judgement.js";
+
+const [AUTHOR, DANA, HASH] = ["agent:laptop", "user:dana", `pit_${"A".repeat(43)}`];
+const TEXT = { type: "text", text: "Ship it?" };
+const part = (conclave, fields) => ({ type: "data", value: { conclave, ...fields } });
+const device = (state, isAccepted = true) => ({ kind: "device", user: DANA, device: { state, isAccepted } });
+const judged = (content, author, ownUser, conversation = AUTHOR) =>
+  judge(conversation, { author: AUTHOR, content }, author, ownUser);
+
+test("a post is a question, a response or a signal only in the exact form, and otherwise a message", () => {
+  const answer = part("answer", { question: HASH, value: true });
+  for (const [kind, ...content] of [
+    ["message", TEXT],
+    ["question", TEXT, part("question", { answers: {}, deadline: 1 })],
+    ["response", answer],
+    ["message", TEXT, answer],
+    ["signal", part("hello")],
+    ["message", TEXT, part("hello")],
+  ])
+    assert.deepEqual(judged(content, { kind: "program" }), { kind, from: AUTHOR, device: "ok" });
+});
+
+test("only another device of the reader's user can send a copy, and only directly", () => {
+  const copy = withContext([TEXT], { at: 1, after: null, copyOf: "agent:shop" });
+  assert.equal(judged(copy, device("active"), DANA).kind, "copy");
+  assert.equal(judged(copy, device("active"), "user:erin").kind, "message");
+  assert.equal(judged(copy, device("active"), DANA, "group:laptop,phone,shop").kind, "message");
+  assert.equal(judged(copy, { kind: "program" }, undefined).kind, "message");
+});
+
+test("a device counts unless it is retired or waits to be accepted", () => {
+  for (const [author, from, check] of [
+    [device("active"), DANA, "ok"],
+    [device("idle"), DANA, "ok"],
+    [device("retired"), DANA, "retired"],
+    [device("retired", false), DANA, "retired"],
+    [device("active", false), DANA, "unaccepted"],
+    [{ kind: "device", user: DANA, device: undefined }, DANA, "unaccepted"],
+    [{ kind: "cleared", user: DANA }, DANA, "ok"],
+    [{ kind: "unknown", asks: false }, AUTHOR, "ok"],
+    [{ kind: "unknown", asks: true }, AUTHOR, "unaccepted"],
+  ])
+    assert.deepEqual(judged([TEXT], author), { kind: "message", from, device: check });
+});

@@ -1,0 +1,74 @@
+/** Looks up what `rules/users/judgement.ts` needs to judge a post. Everything that shows a post, or acts on one, comes through here. */
+import type { Endpoint } from "../../endpoint/index.js";
+import type { Address, AgentAddress } from "../../rules/types.js";
+import { type Author, checkOf, judge, type JudgedPost, type Judgement } from "../../rules/users/judgement.js";
+import { looksLikeDevice } from "../../rules/users/principal.js";
+import { abortable } from "../../rules/util/abort.js";
+import { toBase64url } from "../../rules/util/base64url.js";
+import { checkAgent, type LookupOptions, maxAgeOf } from "./devices.js";
+import { Directory, isLookupFailure } from "./directory.js";
+
+/**
+ * Tells what a post is, who it is from, and whether its device counts. `serve`, threads, approvals, `ask` and notifications call it
+ * for you. Call it yourself before you act on a post from `messages()`, `inbox()` or `history()`. `conversation` is the address that
+ * the endpoint reports.
+ *
+ * A post with a `position` that was once `ok` after a lookup stays so, as do its author's earlier posts. If the Registry does not
+ * answer, the result follows what is stored, and may change later.
+ *
+ * @example
+ * ```ts
+ * const { kind, from, device } = await judgePost(endpoint, message.address, message);
+ * if (kind === "message" && device === "ok") console.log(from, contentText(message.content));
+ * ```
+ *
+ * @throws {@link client!ConclaveError ConclaveError} if the store fails, and with `maxAgeMs: 0` if the Registry does not answer. Or the
+ * signal's reason.
+ */
+export async function judgePost(
+  endpoint: Endpoint,
+  conversation: Address,
+  post: JudgedPost,
+  options: LookupOptions = {},
+): Promise<Judgement> {
+  const maxAgeMs = maxAgeOf(options);
+  checkAgent(post?.author);
+  const author = await abortable(authorOf(endpoint, conversation, post, maxAgeMs), options.signal);
+  return judge(conversation, post, author, endpoint.user);
+}
+
+/** Goes by the order of the history. A post's time is its author's word, and a thief would date it back. */
+async function authorOf(
+  endpoint: Endpoint,
+  conversation: Address,
+  { author: agent, position }: JudgedPost,
+  maxAgeMs: number,
+): Promise<Author> {
+  if (agent === endpoint.address) return { kind: "cleared", user: endpoint.user };
+  if (!looksLikeDevice(agent)) return { kind: "program" };
+  const [directory, { values }] = [Directory.of(endpoint), endpoint];
+  const key = await countedKey(conversation, agent);
+  try {
+    const user = await directory.userOf(agent);
+    if (user === undefined) return { kind: "program" };
+    if (position !== undefined && position <= ((await values.get<number>(key)) ?? -1)) return { kind: "cleared", user };
+    const { devices, isFresh } = await directory.devices(user, maxAgeMs, agent);
+    const author: Author = { kind: "device", user, device: devices.find((device) => device.agent === agent) };
+    if (isFresh && position !== undefined && checkOf(author) === "ok")
+      await values.update<number>(key, (last = -1) => Math.max(last, position));
+    return author;
+  } catch (thrown) {
+    if (!isLookupFailure(thrown)) throw thrown;
+    // After a restore, the Registry may no longer know a device that it has listed as retired.
+    const device = await directory.findRetired(agent);
+    if (device !== undefined) return { kind: "device", user: device.user, device };
+    if (maxAgeMs === 0) throw thrown;
+    return { kind: "unknown", asks: directory.asks };
+  }
+}
+
+/** The value that has the position of an author's last post that was seen to count. A group's address is too long for a key. */
+async function countedKey(conversation: Address, author: AgentAddress): Promise<string> {
+  const hash = await crypto.subtle.digest("SHA-256", new TextEncoder().encode(conversation));
+  return `users/counted/${author}/${toBase64url(new Uint8Array(hash, 0, 16))}`;
+}

@@ -1,0 +1,85 @@
+/**
+ * Decides what a post is, and whether its device counts. Does no I/O. Start at `judge`.
+ *
+ * The deployment refuses a retired device's proof, but a modified client can leave its proof out. So every reader of posts must enforce
+ * retirement itself (decision 0073).
+ */
+import { type ContentReading, readContent } from "../content/read.js";
+import type { Address, AgentAddress, Content, UserAddress } from "../types.js";
+import type { Device } from "./device_list.js";
+
+/**
+ * - `message`: anything that is none of the others.
+ * - `question`: it asks for an answer of a certain form. Read it with `readQuestion`.
+ * - `response`: an answer to a question, or a refusal.
+ * - `copy`: what this user has written to somebody else, from another device. Show it, and do not reply.
+ * - `approval`: a step of an approval. Never act on it: only `requestApproval` says which decision counts.
+ * - `signal`: a post between programs, such as the hello of a new device. Nobody needs to see it.
+ */
+export type PostKind = "message" | "question" | "response" | "copy" | "approval" | "signal";
+
+/**
+ * - `ok`: the post counts. So does every post of an agent that is no device.
+ * - `retired`: its device was retired before this store first judged the post. Whoever holds it no longer speaks for its user.
+ * - `unaccepted`: its device is new, and waits for {@link app!acceptDevice acceptDevice}.
+ */
+export type DeviceCheck = "ok" | "retired" | "unaccepted";
+
+/** What a post is, and whether it counts. */
+export interface Judgement {
+  readonly kind: PostKind;
+  /** The author's user. It is the author itself if that is no device, or if the Registry has never answered about it. */
+  readonly from: AgentAddress | UserAddress;
+  /** Act on the post only if this is `ok`. */
+  readonly device: DeviceCheck;
+}
+
+/** A message, a history entry or a `PostEvent`. */
+export interface JudgedPost {
+  readonly author: AgentAddress;
+  readonly content: Content;
+  /** Its index in the conversation. Without it, the post counts only if its device counts now. */
+  readonly position?: number | undefined;
+}
+
+/** What a store knows about the author of a post. */
+export type Author =
+  /** An agent that is no device. */
+  | { readonly kind: "program" }
+  /** Its name is that of a device, and the Registry gave no answer. `asks` stands for `newDevices: "ask"`. */
+  | { readonly kind: "unknown"; readonly asks: boolean }
+  /** The local agent, or a device that was seen to count at this post or at a later one. */
+  | { readonly kind: "cleared"; readonly user: UserAddress | undefined }
+  | { readonly kind: "device"; readonly user: UserAddress; readonly device: Device | undefined };
+
+/** A post that calls itself a copy is one only between two devices of one user. From anybody else it is a message. */
+export function kindOf({ context, question, response, signal }: ContentReading, isFromOwnUser: boolean): PostKind {
+  if (isFromOwnUser && context?.copyOf !== undefined) return "copy";
+  if (signal !== undefined) return signal.kind === "outcome" ? "approval" : "signal";
+  if (question !== undefined) return "question";
+  return response === undefined ? "message" : "response";
+}
+
+/** Whether a device's word counts now. `undefined` stands for a device that its user's list lacks. */
+export function checkDevice(device: Device | undefined): DeviceCheck {
+  if (device?.state === "retired") return "retired";
+  return device?.isAccepted ? "ok" : "unaccepted";
+}
+
+/** Whether an author's post counts. */
+export function checkOf(author: Author): DeviceCheck {
+  if (author.kind === "device") return checkDevice(author.device);
+  return author.kind === "unknown" && author.asks ? "unaccepted" : "ok";
+}
+
+/** `ownUser` is the user of the agent that reads the post. */
+export function judge(
+  conversation: Address,
+  post: JudgedPost,
+  author: Author,
+  ownUser: UserAddress | undefined,
+): Judgement {
+  const from = ("user" in author ? author.user : undefined) ?? post.author;
+  const kind = kindOf(readContent(post.content), from === ownUser && conversation.startsWith("agent:"));
+  return { kind, from, device: checkOf(author) };
+}
