@@ -424,9 +424,9 @@ describe("a subscription over several owners", () => {
   test("an iteration that is ended while it begins is not in the way of the next", async () => {
     const client = clientOver(() => delivery("a"));
     const controller = new AbortController();
-    const first = new Messages(client, controller).next();
+    const first = new Messages(client, new HandedOut(), controller).next();
     controller.abort();
-    const { value } = await new Messages(client).next();
+    const { value } = await new Messages(client, new HandedOut()).next();
     assert.equal(value.message.postId, "a");
     assert.deepEqual(await first, { done: true, value: undefined });
   });
@@ -436,14 +436,14 @@ describe("a subscription over several owners", () => {
       if (subscription === 1) throw new ConclaveError("decode-failed", "a stored message does not decode");
       return delivery("a");
     });
-    await assert.rejects(new Messages(client).next(), { code: "decode-failed" });
-    assert.equal((await new Messages(client).next()).value.message.postId, "a");
+    await assert.rejects(new Messages(client, new HandedOut()).next(), { code: "decode-failed" });
+    assert.equal((await new Messages(client, new HandedOut()).next()).value.message.postId, "a");
   });
 
   test("what has ended listens to its signal no longer", async () => {
     const { signal } = new AbortController();
     await new Broadcast().subscribe([], signal).return();
-    await new Messages(clientOver(), { signal }).return();
+    await new Messages(clientOver(), new HandedOut(), { signal }).return();
     assert.deepEqual(getEventListeners(signal, "abort"), []);
   });
 });

@@ -24,6 +24,8 @@ export class Relay {
   /** @type {Set<{ isSocket: boolean, close: () => void }>} */
   #connections = new Set();
   #lastNumber = 0;
+  /** Settles when bytes may pass. */
+  #open = Promise.resolve();
   #busyUntilMs = 0;
   #server = net.createServer({ noDelay: true });
   url = "";
@@ -46,6 +48,14 @@ export class Relay {
 
   idle() {
     return until("the link to be idle", () => performance.now() > this.#busyUntilMs + IDLE_MS);
+  }
+
+  /** Lets no byte pass, in either direction, until the returned function is called. Connections stay open. */
+  hold() {
+    /** @type {PromiseWithResolvers<void>} */
+    const { promise, resolve } = Promise.withResolvers();
+    this.#open = promise;
+    return resolve;
   }
 
   /** Closes every connection that is not a WebSocket, as browsers and servers do after a few quiet minutes. */
@@ -110,7 +120,10 @@ export class Relay {
       const dueMs = Math.max(performance.now(), readyMs) + this.tripMs / 2;
       this.#busyUntilMs = Math.max(this.#busyUntilMs, dueMs);
       const due = new Promise((resolve) => setTimeout(resolve, Math.max(0, dueMs - performance.now())));
-      last = last.then(() => due).then(action);
+      last = last
+        .then(() => due)
+        .then(() => this.#open)
+        .then(action);
     };
   }
 }

@@ -14,19 +14,14 @@ import {
   readContent,
   readQuestion,
   ConclaveError,
-  type SentPost,
   withContext,
 } from "@conclave/client";
 import { ask as askAgents, type AskOptions, judgePost } from "@conclave/client/app";
 import { toAddress, toAgent } from "./addresses.js";
 import { Circle } from "./circle.js";
 import { AgentError, report } from "./errors.js";
-import { parseJson } from "./exact.js";
 import type { Shown } from "./shown.js";
 import { contentView } from "./views.js";
-
-/** How often a late send looks whether its post has been recorded. */
-const RECORDED_POLL_MS = 100;
 
 /** How long a report waits for the first connection. */
 const CONNECT_WAIT_MS = 3_000;
@@ -101,7 +96,7 @@ export async function status(endpoint: Endpoint) {
 
 type Sent = {
   readonly status: "certified" | "pending";
-  readonly postId?: string;
+  readonly postId: string;
   /** Why the post is pending, if the deployment refuses this agent's calls. */
   readonly problem?: string;
 };
@@ -111,16 +106,7 @@ type Sent = {
  * enough members have signed it.
  */
 export function send(endpoint: Endpoint, to: Address, content: Content, waitMs: number): Promise<Sent> {
-  const earlier = new Set(endpoint.state.posts.map(({ postId }) => postId));
-  const asSent = parseJson(JSON.stringify(content))?.value;
-  const names = (address: string): Set<string> => new Set([endpoint.name, ...address.replace(/^\w+:/, "").split(",")]);
-  const recorded = () =>
-    endpoint.state.posts.find(
-      (post) =>
-        !earlier.has(post.postId) &&
-        isDeepStrictEqual([post.author, names(post.address), post.content], [endpoint.address, names(to), asSent]),
-    );
-  return awaitPost(endpoint, (signal) => endpoint.send(to, content, { signal }), recorded, waitMs);
+  return sendUnder(endpoint, to, crypto.randomUUID(), content, waitMs);
 }
 
 /** The reply that this agent has already recorded for a message. */
@@ -128,39 +114,26 @@ export const findReply = (endpoint: Endpoint, { address, hash }: Message) => end
 
 /** Like {@link send}, but a message gets only one reply, also after a crash. Another content fails with `idempotency-conflict`. */
 export function replyOnce(endpoint: Endpoint, message: Message, content: Content, waitMs: number): Promise<Sent> {
-  const start = (signal: AbortSignal) => endpoint.sendOnce(message.address, message.hash, content, { signal });
-  return awaitPost(endpoint, start, () => findReply(endpoint, message), waitMs);
+  return sendUnder(endpoint, message.address, message.hash, content, waitMs);
 }
 
-/** Starts a post. Resolves when it is certified, or when `waitMs` is over and `recorded` finds it. */
-async function awaitPost(
+/** Stores a post under a key. A second call with that key then waits for the post's certificate. */
+async function sendUnder(
   endpoint: Endpoint,
-  start: (signal: AbortSignal) => Promise<SentPost>,
-  recorded: () => SentPost | undefined | Promise<SentPost | undefined>,
+  to: Address,
+  key: string,
+  content: Content,
   waitMs: number,
 ): Promise<Sent> {
-  const pending = (): Sent => {
-    const [limit] = endpoint.state.limits;
-    return { status: "pending", ...(limit && { problem: limitAdvice(limit) }) };
-  };
-  const done = new AbortController();
-  const { signal } = done;
-  const late = async () => {
-    await setTimeout(waitMs, undefined, { signal });
-    // A post that cannot be recorded fails by itself.
-    for (;;) {
-      const post = await recorded();
-      if (post !== undefined) return { ...pending(), postId: post.postId };
-      await setTimeout(RECORDED_POLL_MS, undefined, { signal });
-    }
-  };
+  const signal = AbortSignal.timeout(Math.ceil(waitMs));
+  const { postId } = await endpoint.sendOnce(to, key, content, { until: "stored" });
   try {
-    return await Promise.race([start(signal).then(({ postId }) => ({ status: "certified", postId }) as const), late()]);
+    await endpoint.sendOnce(to, key, content, { signal });
+    return { status: "certified", postId };
   } catch (error) {
-    if (error instanceof ConclaveError && error.code === "delivery-pending") return pending();
-    throw error;
-  } finally {
-    done.abort();
+    if (error !== signal.reason && !(error instanceof ConclaveError && error.code === "delivery-pending")) throw error;
+    const [limit] = endpoint.state.limits;
+    return { status: "pending", postId, ...(limit && { problem: limitAdvice(limit) }) };
   }
 }
 

@@ -82,11 +82,7 @@ export class Agent extends AgentObject {
 
   /** Resolves when the post is in the store. */
   say(to, text) {
-    return this.use(async (endpoint) => {
-      const sent = endpoint.sendOnce(to, text, text);
-      sent.catch(() => {});
-      while ((await endpoint.findSent(to, text)) === undefined) await Promise.race([sent, scheduler.wait(10)]);
-    });
+    return this.use(async (endpoint) => void (await endpoint.sendOnce(to, text, text, { until: "stored" })));
   }
 
   accept(address) {

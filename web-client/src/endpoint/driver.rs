@@ -10,11 +10,11 @@ use std::rc::Rc;
 
 use conclave_conversation::binding::Attendance;
 use conclave_conversation::engine::{
-    Batch, Choice, Context, Effect, Engine, Feed, Input, ReadId, SendOutcome, SendRequest, Step, TimerId,
-    Transmit,
+    Batch, Choice, Context, Effect, Engine, Feed, Input, ReadId, RequestId, SendError, SendOutcome,
+    SendRequest, Step, TimerId, Transmit,
 };
 use conclave_conversation::store::Read;
-use conclave_conversation::values::{ConversationId, DeliveryToken};
+use conclave_conversation::values::{ConversationId, DeliveryToken, PostId};
 use conclave_crypto::AgentId;
 use futures_channel::{mpsc, oneshot};
 use futures_util::StreamExt as _;
@@ -22,14 +22,14 @@ use gloo_timers::callback::Timeout;
 
 use super::deployment_check::DeploymentCheck;
 use super::handle::Shared;
-use super::pending::{Pending, PendingSend, SendResult, fatal, send_failure};
+use super::pending::{Pending, PendingSend, fatal, send_failure};
 use super::progress::ProgressTracker;
 use super::registry::Registry;
 use super::requests::{Request, changes_requests};
 use super::settled::Traffic;
 use super::timers::{Timers, has_slept};
 use crate::codes::{AcknowledgeCode, Code, ListenCode};
-use crate::failure::Failure;
+use crate::failure::{Failure, corrupt};
 use crate::observer::Observer;
 use crate::platform::{BrowserRandomness, Scope, now_ms};
 use crate::store::HostStore;
@@ -59,7 +59,7 @@ pub(super) enum Message {
     /// The host decides about an agent or a request. It is answered when that is stored.
     Choose(Box<Choice>, oneshot::Sender<Result<(), Failure>>),
     /// The host sends a post.
-    Send(SendRequest, oneshot::Sender<SendResult>),
+    Send(SendRequest, PendingSend),
     /// The host accepted a delivery.
     Acknowledge(DeliveryToken, oneshot::Sender<Result<(), Failure>>),
     /// The host reads from the engine.
@@ -243,11 +243,7 @@ impl Driver {
                 self.batch.hurry();
                 self.handle(Input::Choice(choice));
             }
-            Message::Send(request, answer) => {
-                let send = PendingSend {
-                    answer,
-                    is_bound: false,
-                };
+            Message::Send(request, send) => {
                 self.pending.sends.insert(request.request_id, send);
                 self.handle(Input::Send(Box::new(request)));
             }
@@ -307,19 +303,25 @@ impl Driver {
             Effect::Unwatch { feed } => self.feeds.unwatch(feed),
             Effect::SetTimer { id, at_ms } => self.timers.set(id, at_ms),
             Effect::CancelTimer { id } => self.timers.cancel(&id),
-            Effect::Bound { request_id, .. } => {
-                if let Some(send) = self.pending.sends.get_mut(&request_id) {
-                    send.is_bound = true;
+            Effect::Bound {
+                request_id,
+                conversation_id,
+                post_id,
+            } => {
+                if self
+                    .pending
+                    .sends
+                    .get_mut(&request_id)
+                    .is_some_and(PendingSend::on_bound)
+                {
+                    self.answer_send(request_id, Ok((conversation_id, post_id)));
                 }
             }
             Effect::Sent { request_id, result } => {
-                if let Some(send) = self.pending.sends.remove(&request_id) {
-                    let _ = send.answer.send(
-                        result
-                            .map(|post| post.post_id)
-                            .map_err(|error| send_failure(&error)),
-                    );
-                }
+                self.answer_send(
+                    request_id,
+                    result.map(|post| (post.conversation_id, post.post_id)),
+                );
             }
             Effect::Deliver(delivery) => {
                 self.shared.deliveries.borrow_mut().add(delivery);
@@ -382,6 +384,20 @@ impl Driver {
             Effect::Fatal { reason } => return Err(fatal(&reason)),
         }
         Ok(())
+    }
+
+    /// Answers a send with its post or its error, unless it was answered when the post was stored.
+    fn answer_send(&mut self, request_id: RequestId, result: Result<(ConversationId, PostId), SendError>) {
+        let Some(send) = self.pending.sends.remove(&request_id) else {
+            return;
+        };
+        let answer = result
+            .map_err(|error| send_failure(&error))
+            .and_then(|(id, post_id)| {
+                let hash = self.engine.own_post_hash(&id, post_id);
+                Ok((post_id, hash.ok_or_else(|| corrupt("a stored post is missing"))?))
+            });
+        let _ = send.answer.send(answer);
     }
 
     /// Reads the rows that the engine requested. A failed read ends the endpoint.

@@ -16,7 +16,7 @@ use web_sys::AbortSignal;
 
 use super::deliveries::{Deliveries, SubscriptionId};
 use super::driver::{Driver, Inbox, Message};
-use super::pending::{Operation, SendResult, interrupted, send_failure};
+use super::pending::{Operation, PendingSend, Until, interrupted, send_failure};
 use super::registry::{Registry, RegistryError};
 use super::requests::standing_name;
 use super::send_keys::parse_key;
@@ -60,7 +60,7 @@ struct QueuedSend {
     post_id: PostId,
     key: Option<SendKey>,
     signal: Option<AbortSignal>,
-    answer: oneshot::Sender<SendResult>,
+    caller: PendingSend,
 }
 
 /// An open endpoint. Its async methods start in the order of their calls.
@@ -77,26 +77,33 @@ pub struct Handle {
 
 #[wasm_bindgen]
 impl Handle {
-    /// Sends a post and returns its id when it is certified. `content` is JSON. A repeated call with the same `post_id` or
-    /// `key` means the same post. `signal` is checked once, before anything is stored.
+    /// Sends a post, and returns its id and hash when it is certified, or with `until_stored` when it is stored. `content` is JSON.
+    /// A repeated call with the same `post_id` or `key` means the same post. `signal` is checked once, before anything is stored.
+    #[wasm_bindgen(unchecked_return_type = "import('./rules/types.js').SentPost")]
     pub async fn send(
         &self,
         to: String,
         content: String,
         post_id: String,
+        until_stored: bool,
         key: Option<String>,
         signal: Option<AbortSignal>,
-    ) -> Result<String, Failure> {
+    ) -> Result<JsValue, Failure> {
         let destination =
             Destination::parse(&to, self.card.agent_name()).map_err(|error| address_failure(&error))?;
         let malformed_id = |_| Failure::open(OpenCode::IncompatibleOwner, "a tab sent a malformed post id");
         let (answer, outcome) = oneshot::channel();
+        let until = if until_stored {
+            Until::Stored
+        } else {
+            Until::Certified
+        };
         let send = QueuedSend {
             content: parse_content(&content)?,
             post_id: post_id.parse().map_err(malformed_id)?,
             key: key.map(parse_key).transpose()?,
             signal,
-            answer,
+            caller: PendingSend::new(answer, until),
         };
         // Nothing may be awaited before this line: it fixes the post's place in its conversation.
         let position = self.sends.borrow_mut().push(&destination, send);
@@ -109,8 +116,10 @@ impl Handle {
                 }
             }
         }
-        let post_id = outcome.await.map_err(|_| self.ended(Operation::Send))??;
-        Ok(post_id.to_string())
+        let (post_id, hash) = outcome.await.map_err(|_| self.ended(Operation::Send))??;
+        Ok(to_js(
+            &serde_json::json!({ "postId": post_id.to_string(), "hash": hash.to_string() }),
+        ))
     }
 
     /// Starts the endpoint's only subscription to deliveries and returns its id.
@@ -278,10 +287,10 @@ impl Handle {
                     post_id: Some(send.post_id),
                     key: send.key,
                 };
-                return self.inbox.send(Message::Send(request, send.answer));
+                return self.inbox.send(Message::Send(request, send.caller));
             }
         };
-        let _ = send.answer.send(Err(failure));
+        let _ = send.caller.answer.send(Err(failure));
     }
 
     /// The error for an operation that the driver did not answer, because the endpoint has ended.

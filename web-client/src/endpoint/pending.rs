@@ -3,20 +3,44 @@
 use std::collections::BTreeMap;
 
 use conclave_conversation::engine::{Fatal, RequestId, SendError};
-use conclave_conversation::values::{DeliveryToken, PostId};
+use conclave_conversation::values::{DeliveryToken, PostId, PostIntentHash};
 use futures_channel::oneshot;
 
 use crate::codes::{AcknowledgeCode, Code, HistoryCode, ListenCode, SendCode};
 use crate::failure::{Failure, corrupt};
 use crate::store::StoreFault;
 
-pub(super) type SendResult = Result<PostId, Failure>;
+pub(super) type SendResult = Result<(PostId, PostIntentHash), Failure>;
+
+/// When a send is answered. `SendOptions.until` in `ts/rules/types.ts`.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Until {
+    Stored,
+    Certified,
+}
 
 /// A send that was not answered yet.
 pub(super) struct PendingSend {
     pub(super) answer: oneshot::Sender<SendResult>,
+    until: Until,
     /// Its post is durable.
-    pub(super) is_bound: bool,
+    is_bound: bool,
+}
+
+impl PendingSend {
+    pub(super) fn new(answer: oneshot::Sender<SendResult>, until: Until) -> Self {
+        PendingSend {
+            answer,
+            until,
+            is_bound: false,
+        }
+    }
+
+    /// Notes that the post is durable. Returns whether the caller waits for no more than that.
+    pub(super) fn on_bound(&mut self) -> bool {
+        self.is_bound = true;
+        self.until == Until::Stored
+    }
 }
 
 /// The calls that wait for the engine's answer.

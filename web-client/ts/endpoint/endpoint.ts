@@ -3,6 +3,8 @@ import { type ArriveOptions, checkOpenOptions, type OpenOptions } from "./deploy
 import { deploymentClock } from "./posts/clock.js";
 import { exportConversation, type ExportedHistory, type ExportOptions, timestampOf } from "./history/ending.js";
 import { History, type HistoryOptions, Snapshots } from "./history/history.js";
+import { Parts } from "./parts.js";
+import { HandedOut } from "./posts/handed_out.js";
 import { type InboxOptions, readInbox } from "./posts/inbox.js";
 import { Messages, type MessagesOptions } from "./posts/messages.js";
 import { moveAgent, unpackAgent } from "./opening/moving.js";
@@ -44,6 +46,7 @@ import type { EndpointClient } from "./tabs/endpoint_client.js";
 import { LiveState } from "./owner/live_state.js";
 import type { Connection } from "./transport/connection.js";
 import { type Statistics, summary } from "./transport/statistics.js";
+import { abortable } from "../rules/util/abort.js";
 import type { AsyncReader } from "../rules/util/async_reader.js";
 import { Broadcast } from "../rules/util/broadcast.js";
 import { bindMembers } from "../rules/util/proxy.js";
@@ -91,6 +94,7 @@ export class Endpoint {
   readonly #events = new Broadcast<EndpointEvent>();
   readonly #listeners = new Set<(change: StoreChange) => void>();
   readonly #snapshots = new Snapshots();
+  readonly #parts = new Parts<Endpoint>(this);
 
   private constructor(host: Host, settings: EndpointSettings, client: EndpointClient, connection: Connection) {
     bindMembers(this);
@@ -195,7 +199,7 @@ export class Endpoint {
 
   /**
    * Sends a post to an agent or a group. Resolves when the post is certified: signed and stored by a quorum of the
-   * members, including this agent. A string is sent as one text part.
+   * members, including this agent. A string is sent as one text part. With `{ until: "stored" }`, it waits only for the store.
    *
    * Posts to one conversation are certified in the order of the calls, even if the caller does not wait in between. The members can
    * read a post before that, from its stage `sent` on. To leave without waiting for them, see {@link Endpoint.settled}.
@@ -276,7 +280,7 @@ export class Endpoint {
    */
   messages(options: MessagesOptions = {}): AsyncReader<Delivery> {
     checkOptions.messages(options);
-    return new Messages(this.#client, options);
+    return new Messages(this.#client, this.part(HandedOut), options);
   }
 
   /**
@@ -522,6 +526,16 @@ export class Endpoint {
     for (const listener of this.#listeners) queueMicrotask(() => this.#listeners.has(listener) && listener(change));
   }
 
+  /**
+   * Returns this endpoint's one instance of a class, and constructs it at the first call. If the instance has a method `flush`,
+   * `settled` waits for it, and so does `close` outside a browser.
+   *
+   * @internal
+   */
+  part<T extends object>(Part: new (endpoint: Endpoint) => T): T {
+    return this.#parts.get(Part);
+  }
+
   /** The current state: the events that {@link Endpoint.events} starts with, as one object. */
   get state(): EndpointState {
     return this.#live.state();
@@ -545,6 +559,7 @@ export class Endpoint {
    */
   async settled(options: SettledOptions = {}): Promise<void> {
     checkOptions.settled(options);
+    await abortable(this.#parts.flush(), options.signal);
     return settled(this.#client, options);
   }
 
@@ -598,10 +613,13 @@ export class Endpoint {
    */
   async close(): Promise<void> {
     // A script closes as soon as its post is certified here. The other members may still lack its vote.
-    if (this.#host !== browser && this.state.role === "owner") {
-      await this.#client.call("drain", [], AbortSignal.timeout(DRAIN_MS)).catch(() => undefined);
-    }
+    if (this.#host !== browser) await this.#drain(AbortSignal.timeout(DRAIN_MS)).catch(() => undefined);
     await this.#client.close();
+  }
+
+  async #drain(signal: AbortSignal): Promise<void> {
+    await abortable(this.#parts.flush(), signal);
+    if (this.state.role === "owner") await this.#client.call("drain", [], signal);
   }
 
   /** Closes the endpoint at the end of an `await using` block. */

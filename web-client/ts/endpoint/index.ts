@@ -31,9 +31,7 @@ export { HOST } from "./host/select.js";
 /** @internal */
 export { type Internals, internals } from "./opening/internals.js";
 /** @internal */
-export { handedOut } from "./posts/handed_out.js";
-/** @internal */
-export { record } from "./record.js";
+export { HandedOut } from "./posts/handed_out.js";
 /** @internal */
 export { Connection } from "./transport/connection.js";
 /** @internal */

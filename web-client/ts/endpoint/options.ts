@@ -28,7 +28,7 @@ const ofHistory = (message: string) => new ConclaveError("invalid-options", mess
 
 /** @internal */
 export const checkOptions = {
-  send: optionCheck<SendOptions>({ signal: true }, ofSend),
+  send: optionCheck<SendOptions>({ until: true, signal: true }, ofSend),
   attach: optionCheck<AttachOptions>({ name: true, signal: true, onProgress: true }, ofFile),
   download: optionCheck<DownloadOptions>({ signal: true, onProgress: true }, ofFile),
   agents: optionCheck<OptionsOf<Endpoint["agents"], 0>>({ signal: true }, ofSend),

@@ -89,6 +89,8 @@ export interface Delivery {
 export interface SentPost {
   /** The post's id, unique to its author; the same id appears in history and in events. */
   readonly postId: string;
+  /** The post's name in contexts, history and events. It is final once the post is stored. */
+  readonly hash: string;
 }
 
 /** A conversation this agent is a member of. */
@@ -161,6 +163,13 @@ export type OpeningProgress =
 
 /** How to send. */
 export interface SendOptions {
+  /**
+   * When the call resolves. The default is `"certified"`.
+   *
+   * With `"stored"`, it resolves when the post is in this agent's store. The post is then sent, also after a crash. That needs no
+   * network if the store has the conversation. A first post needs the deployment, and fails with `network-unavailable` without it.
+   */
+  readonly until?: "stored" | "certified";
   /** Stops waiting for the result. A post that is already recorded is still sent, now or after a reload. */
   readonly signal?: AbortSignal;
 }

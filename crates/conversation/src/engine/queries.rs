@@ -12,7 +12,7 @@ use super::topics::{Verdict, Watched, first_post, has_unknown_signer};
 use crate::binding::{Invitation, TopicContent, TopicKeys, open_invitation};
 use crate::membership::Membership;
 use crate::store::Snapshot;
-use crate::values::{ConversationId, PostId, PostIntent};
+use crate::values::{ConversationId, PostId, PostIntent, PostIntentHash};
 
 impl Engine {
     /// Returns the stored conversations, sorted by id.
@@ -43,6 +43,13 @@ impl Engine {
     /// The local post that was sent to a conversation under this key, certified or not.
     pub fn post_with_key(&self, conversation_id: &ConversationId, key: &SendKey) -> Option<PostId> {
         Some(self.conversations.get(conversation_id)?.keyed_post(key)?.post_id)
+    }
+
+    /// The hash of a local post, certified or not.
+    pub fn own_post_hash(&self, conversation_id: &ConversationId, post_id: PostId) -> Option<PostIntentHash> {
+        let conversation = self.conversations.get(conversation_id)?;
+        let certified = conversation.hash_of(self.shared.local_id(), post_id);
+        certified.or_else(|| conversation.unfinished_post(post_id).map(PostIntent::hash))
     }
 
     /// Returns the post that is locked at a conversation's head, if any.

@@ -1,6 +1,9 @@
-//! Handles the host's sends: lets them wait for the Router, checks the owner's blocks, and binds their posts.
+//! Handles the host's sends: checks the owner's blocks, and binds their posts.
+//!
+//! A post to a stored conversation is bound at once, also before the Router is reached. A first post waits for the
+//! Router, because a new conversation is anchored at the Router's instance.
 
-use conclave_crypto::{AgentId, RouterInstanceId, WireVersion};
+use conclave_crypto::{AgentId, WireVersion};
 
 use super::Engine;
 use super::io::limits::UNFINISHED_SENDS_MAX;
@@ -12,12 +15,9 @@ use crate::values::{Content, ConversationId, GROUP_MEMBERS_MIN, PostId, PostInte
 
 impl Engine {
     pub(super) fn send(&mut self, request: SendRequest, builder: &mut StepBuilder<'_>) {
-        if let Some(instance) = self.shared.instance() {
-            return self.bind(request, instance, builder);
-        }
-        // A stored post needs no Router.
-        if self.join_by_key(&request, builder) {
-            return;
+        let id = request.membership.conversation_id();
+        if self.shared.instance().is_some() || self.conversations.contains_key(id) {
+            return self.bind(request, builder);
         }
         if self.waiting.len() >= UNFINISHED_SENDS_MAX {
             let result = Err(SendError::TooManyUnfinished);
@@ -29,10 +29,10 @@ impl Engine {
     }
 
     /// Binds the sends that waited for the Router.
-    pub(super) fn bind_waiting(&mut self, instance: RouterInstanceId, builder: &mut StepBuilder<'_>) {
+    pub(super) fn bind_waiting(&mut self, builder: &mut StepBuilder<'_>) {
         for request in std::mem::take(&mut self.waiting) {
             builder.cancel_timer(TimerId::Attach(request.request_id));
-            self.bind(request, instance, builder);
+            self.bind(request, builder);
         }
     }
 
@@ -59,10 +59,10 @@ impl Engine {
         let Some(conversation) = awaited.filter(|held| held.is_awaited_by(request_id)) else {
             return;
         };
-        let outbox = self.shared.outbox();
-        if self.shared.instance().is_none() && outbox.is_draining(&id) {
+        if self.shared.instance().is_none() {
             return conversation.stop_waiting(builder);
         }
+        let outbox = self.shared.outbox();
         let publishes = [
             outbox.unconfirmed_since_ms(&id),
             self.announcer.unconfirmed_since_ms(&id),
@@ -78,10 +78,10 @@ impl Engine {
         }
     }
 
-    fn bind(&mut self, request: SendRequest, instance: RouterInstanceId, builder: &mut StepBuilder<'_>) {
+    fn bind(&mut self, request: SendRequest, builder: &mut StepBuilder<'_>) {
         let request_id = request.request_id;
         if !self.join_by_key(&request, builder)
-            && let Err(error) = self.try_bind(request, instance, builder)
+            && let Err(error) = self.try_bind(request, builder)
         {
             builder.sent(request_id, Err(error));
         }
@@ -111,12 +111,7 @@ impl Engine {
     }
 
     /// Stores a post's intent, creates its conversation if it is new, and proposes the post.
-    fn try_bind(
-        &mut self,
-        request: SendRequest,
-        instance: RouterInstanceId,
-        builder: &mut StepBuilder<'_>,
-    ) -> Result<(), SendError> {
+    fn try_bind(&mut self, request: SendRequest, builder: &mut StepBuilder<'_>) -> Result<(), SendError> {
         let SendRequest {
             request_id,
             membership,
@@ -144,6 +139,7 @@ impl Engine {
             conversation.bind(intent, key, request_id, false, &mut self.shared, builder)?;
             self.accept(&membership, builder);
         } else {
+            let instance = self.shared.instance().ok_or(SendError::NetworkUnavailable)?;
             let mut conversation = Conversation::for_first_post(&membership, instance, &mut self.shared)?;
             conversation.bind(intent, key, request_id, true, &mut self.shared, builder)?;
             self.conversations.insert(id, conversation);

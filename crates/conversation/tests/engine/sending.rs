@@ -265,7 +265,7 @@ fn a_reattached_transport_does_not_wait_for_the_next_drain() {
 
 // CONV-H14
 #[test]
-fn a_send_before_attachment_waits_for_it_or_for_its_bound() {
+fn a_first_post_before_attachment_waits_for_it_or_for_its_bound() {
     let mut world = World::detached(2);
     let pair = world.everyone();
     let request = world.send(0, &pair, "early");
@@ -289,6 +289,47 @@ fn a_send_before_attachment_waits_for_it_or_for_its_bound() {
         "what was given up is not sent"
     );
     assert!(world.members[0].bound.is_empty());
+}
+
+#[test]
+fn a_post_to_a_stored_conversation_is_bound_before_the_router_is_reached() {
+    for has_router_restarted in [false, true] {
+        let mut world = World::new(2);
+        let pair = world.everyone();
+        world.send(0, &pair, "first");
+        world.settle();
+        world.crash(0);
+        if has_router_restarted {
+            world.restart_router(1);
+        }
+        world.open(0);
+        let (request, begun_ms) = (world.send(0, &pair, "offline"), world.now_ms);
+        let post_id = world.members[0].bound[&request];
+        let hash_in = |world: &World| world.engine(0).own_post_hash(pair.conversation_id(), post_id);
+        let hash = hash_in(&world).unwrap();
+        while !world.members[0].sent.contains_key(&request) {
+            assert!(world.next_timer());
+        }
+        assert_eq!(world.now_ms, begun_ms + DELIVERY_WAIT_MS);
+        assert_eq!(
+            world.members[0].sent[&request],
+            Err(SendError::DeliveryPending { post_id })
+        );
+        assert!(world.members[0].transmits.is_empty());
+
+        world.crash(0);
+        world.open(0);
+        let later = world.send(0, &pair, "just before the connection");
+        world.attach(0);
+        world.run_out();
+        assert!(world.members[0].sent[&later].is_ok());
+        assert_eq!(
+            world.members[1].texts(),
+            ["first", "offline", "just before the connection"]
+        );
+        assert_eq!(hash_in(&world), Some(hash));
+        world.check(&pair);
+    }
 }
 
 // CONV-H17

@@ -1,5 +1,5 @@
 /** One request as a person's app shows it, with its functions. */
-import { type DownloadOptions, type Endpoint, record } from "../../endpoint/index.js";
+import { type DownloadOptions, type Endpoint } from "../../endpoint/index.js";
 import { markHidden } from "../../rules/content/hidden.js";
 import type { FilePart } from "../../rules/content/read.js";
 import { ConclaveError } from "../../rules/errors.js";
@@ -8,6 +8,7 @@ import type { AgentAddress, JsonValue } from "../../rules/types.js";
 import { decisionContent, readDecision, type Verdict } from "../../rules/approvals/format.js";
 import type { ApprovalState, RequestView } from "../../rules/approvals/requests.js";
 import { usersOf } from "./result.js";
+import { storeOnce } from "./store_once.js";
 
 /** How long `receipt` waits for the asker. One that sleeps has to wake first. */
 const RECEIPT_WAIT_MS = 30_000;
@@ -78,7 +79,7 @@ export function approvalOf(
   const decide = async (outcome: Verdict, reason: string | undefined): Promise<void> => {
     const content = decisionContent({ request: id, outcome, reason, at: endpoint.now() });
     // The request's hash is the key, so a device decides once, whatever its tabs do.
-    const recorded = await record(endpoint, asker, id, content, new AbortController().signal);
+    const recorded = await storeOnce(endpoint, asker, id, content, new AbortController().signal);
     if (readDecision(recorded.content)?.outcome !== outcome)
       throw new ConclaveError(
         "idempotency-conflict",

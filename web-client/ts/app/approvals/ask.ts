@@ -4,7 +4,7 @@
  */
 import { checkResponse, type QuestionResponse } from "../../rules/content/question.js";
 import { type AnswerSchema, type Check, compile, isEqual, isObject } from "../../rules/content/schema.js";
-import { type Endpoint, handedOut, type KeyedPost, startTimer } from "../../endpoint/index.js";
+import { type Endpoint, HandedOut, type KeyedPost, startTimer } from "../../endpoint/index.js";
 import { type FilePart, isTime, readContent } from "../../rules/content/read.js";
 import { ConclaveError } from "../../rules/errors.js";
 import type { AgentAddress, Content } from "../../rules/types.js";
@@ -85,7 +85,7 @@ export async function ask(
 ): Promise<AskOutcome[]> {
   checkOptions(options);
   const { answers = { type: "string" }, within = WITHIN_DEFAULT_MS, signal } = options;
-  const { after = (agent: AgentAddress) => handedOut(endpoint).get(agent) ?? null } = options;
+  const { after = (agent: AgentAddress) => endpoint.part(HandedOut).lastIn(agent) } = options;
   if (typeof after !== "function")
     throw new ConclaveError("invalid-options", "`after` is a function of the agent, such as `() => message.hash`");
   requireAgents(agents);
@@ -151,7 +151,7 @@ export async function ask(
     const { device } = await judgePost(endpoint, agent, post, { maxAgeMs: FRESH_MS, signal: asking.signal });
     if (device !== "ok")
       return { agent, kind: "invalid", reason: `the device is ${device}`, postId: post.postId, hash: post.hash };
-    handedOut(endpoint).set(agent, response.hash);
+    endpoint.part(HandedOut).add(agent, response.hash);
     return { agent, ...response };
   });
   return abortable(Promise.all(outcomes), signal).finally(() => asking.abort());

@@ -2,10 +2,11 @@
  * One question in one direct conversation. It is posted under a key, and found again by that key after a restart. Responses are read
  * from the history, so they do not compete with `messages()`.
  */
-import { type Endpoint, type KeyedPost, record } from "../../endpoint/index.js";
+import { type Endpoint, type KeyedPost } from "../../endpoint/index.js";
 import { readContent } from "../../rules/content/read.js";
 import { ConclaveError } from "../../rules/errors.js";
 import type { AgentAddress, Content, HistoryEntry, Post } from "../../rules/types.js";
+import { storeOnce } from "./store_once.js";
 
 /** What has come of a question so far. */
 export interface Progress<Response> {
@@ -46,7 +47,7 @@ export class Exchange<Response extends object> {
 
   /** Records the question. Returns the one that the key has then, which another process may have recorded. */
   async ask(content: Content, signal: AbortSignal): Promise<KeyedPost> {
-    return (this.#sent = await record(this.#endpoint, this.#agent, this.#key, content, signal));
+    return (this.#sent = await storeOnce(this.#endpoint, this.#agent, this.#key, content, signal));
   }
 
   async read(): Promise<Progress<Response>> {

@@ -1,5 +1,5 @@
 /** Follows one approval for its asker: gives an `Inquiry` its facts, and takes its steps. Start at `Follower.run`. */
-import { type Endpoint, handedOut, record, startTimer } from "../../endpoint/index.js";
+import { type Endpoint, HandedOut, startTimer } from "../../endpoint/index.js";
 import { isUser } from "../../rules/users/principal.js";
 import { withContext } from "../../rules/content/context.js";
 import { ConclaveError } from "../../rules/errors.js";
@@ -19,6 +19,7 @@ import {
 } from "../../rules/approvals/format.js";
 import { Inquiry, type Step, type StoredApproval } from "../../rules/approvals/inquiry.js";
 import type { LedgerEntry } from "./ledger.js";
+import { storeOnce } from "./store_once.js";
 
 /** The longest time between two looks for new devices, while the endpoint is open. */
 const LOOK_MS_MAX = 60_000;
@@ -125,7 +126,7 @@ export class Follower {
   async reply(content: string | Content, signal: AbortSignal): Promise<unknown[]> {
     const posts = this.#inquiry.asked().map(async (device) => {
       const id = this.entry.postKey("reply");
-      return record(this.#endpoint, device, id, withContext(content, await this.#contextOf(device, id)), signal);
+      return storeOnce(this.#endpoint, device, id, withContext(content, await this.#contextOf(device, id)), signal);
     });
     return (await Promise.allSettled(posts)).flatMap((post) => (post.status === "rejected" ? [post.reason] : []));
   }
@@ -202,13 +203,13 @@ export class Follower {
       const form = { answers: APPROVAL_ANSWERS, deadline: step.deadline, key, input };
       const context = {
         at: step.at,
-        after: handedOut(endpoint).get(device) ?? null,
+        after: endpoint.part(HandedOut).lastIn(device),
         id: this.entry.postKey("request"),
       };
       await this.#exchange(device).ask(questionContent(text, files, form, context), signal);
     } else {
       const id = this.entry.postKey(step.signal.kind);
-      await record(endpoint, device, id, signalContent(step.signal, await this.#contextOf(device, id)), signal);
+      await storeOnce(endpoint, device, id, signalContent(step.signal, await this.#contextOf(device, id)), signal);
       this.#inquiry.noted(device, step.signal);
     }
   }

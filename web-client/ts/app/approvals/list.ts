@@ -1,6 +1,6 @@
 /** A person's side: the requests in all direct conversations, as a value that follows the store. Start at `approvals`. */
 import { isAgent } from "../../rules/users/principal.js";
-import { type Endpoint, record, startTimer } from "../../endpoint/index.js";
+import { type Endpoint, startTimer } from "../../endpoint/index.js";
 import { ConclaveError } from "../../rules/errors.js";
 import { type Live, LiveValue } from "../threads/live.js";
 import type { Address, AgentAddress } from "../../rules/types.js";
@@ -12,6 +12,7 @@ import { type Approval, approvalOf } from "./approval.js";
 import { closingOf } from "./exchange.js";
 import { signalContent } from "../../rules/approvals/format.js";
 import { Requests, type RequestView } from "../../rules/approvals/requests.js";
+import { storeOnce } from "./store_once.js";
 
 const HELLO_KEY = "approvals hello";
 
@@ -198,7 +199,7 @@ class ApprovalList {
     const greet = async (asker: AgentAddress): Promise<void> => {
       if ((await endpoint.conversations()).some(({ address }) => address === asker)) return;
       const hello = signalContent({ kind: "hello" }, { at: endpoint.now(), after: null });
-      await record(endpoint, asker, HELLO_KEY, hello, signal);
+      await storeOnce(endpoint, asker, HELLO_KEY, hello, signal);
     };
     if (endpoint.user !== undefined) for (const asker of this.#from ?? []) greet(asker).catch(() => undefined);
   }

@@ -1,5 +1,5 @@
-/** Hands each unacknowledged message to the app, records the reply, and only then acknowledges the message. */
-import { delay, type Endpoint, record } from "../../endpoint/index.js";
+/** Hands each unacknowledged message to the app, stores the reply, and only then acknowledges the message. */
+import { delay, type Endpoint } from "../../endpoint/index.js";
 import type { Address, Content, Delivery, Message, Standing } from "../../rules/types.js";
 import { withContext } from "../../rules/content/context.js";
 import { readContext } from "../../rules/content/read.js";
@@ -88,7 +88,7 @@ export class Responder {
       if (reply === undefined) return;
       const hasContext = Array.isArray(reply) && readContext(reply) !== undefined;
       const content = hasContext ? reply : withContext(reply, { at: this.#endpoint.now(), after: message.hash });
-      await record(this.#endpoint, message.address, message.hash, content, signal);
+      await this.#endpoint.sendOnce(message.address, message.hash, content, { until: "stored", signal });
     });
     await acknowledge();
     this.#onAcknowledged();

@@ -5,8 +5,8 @@
  */
 import type { StoreChange } from "../../rules/events.js";
 import { isUser } from "../../rules/users/principal.js";
-import { type Endpoint, record, startTimer } from "../../endpoint/index.js";
-import { ConclaveError, type ErrorCode } from "../../rules/errors.js";
+import { type Endpoint, startTimer } from "../../endpoint/index.js";
+import { ConclaveError, type ErrorCode, hasCode } from "../../rules/errors.js";
 import type { Address, AgentAddress, Content } from "../../rules/types.js";
 import { Rerun } from "../../rules/util/rerun.js";
 import { isGroup } from "../../rules/threads/address.js";
@@ -36,7 +36,6 @@ const REFUSALS: readonly ErrorCode[] = [
   "blocked",
   "device-retired",
   "content-invalid",
-  "idempotency-conflict",
   "certification-unavailable",
 ];
 
@@ -246,9 +245,11 @@ export class Outbox {
 
   async #record(to: Address, id: string, content: Content): Promise<Outcome> {
     try {
-      await record(this.#endpoint, to, postKey(id), content, this.#closed);
+      await this.#endpoint.sendOnce(to, postKey(id), content, { until: "stored" });
       return "recorded";
     } catch (thrown) {
+      // Another release of this package has made the post, in another form.
+      if (hasCode(thrown, "idempotency-conflict")) return "recorded";
       if (!(thrown instanceof ConclaveError && REFUSALS.includes(thrown.code))) throw thrown;
       return thrown.retryable ? "full" : thrown;
     }

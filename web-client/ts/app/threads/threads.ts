@@ -3,7 +3,6 @@
  * devices of a user. It is right in every tab, and needs no framework.
  */
 import type { Endpoint } from "../../endpoint/index.js";
-import { unwrap } from "../../rules/util/proxy.js";
 import { parseAddress } from "../../rules/threads/address.js";
 import { threadList } from "./list.js";
 import type { Live } from "./live.js";
@@ -16,23 +15,26 @@ import type { ThreadAddress, ThreadSummary } from "../../rules/threads/types.js"
 /** How many threads without a subscriber keep their rows in memory. */
 const IDLE_THREADS_MAX = 32;
 
-interface Views {
-  readonly source: Source;
+/** One endpoint's threads. */
+class Threads {
   readonly list: Live<readonly ThreadSummary[] | undefined>;
+  readonly #source: Source;
   /** The least recently used first. */
-  readonly open: Map<ThreadAddress, OpenThread>;
-}
+  readonly #open = new Map<ThreadAddress, OpenThread>();
 
-const byEndpoint = new WeakMap<Endpoint, Views>();
-
-function viewsOf(given: Endpoint): Views {
-  const endpoint = unwrap(given);
-  let views = byEndpoint.get(endpoint);
-  if (views === undefined) {
-    const source = new Source(endpoint, (onChange) => peopleOf(endpoint, onChange));
-    byEndpoint.set(endpoint, (views = { source, list: threadList(source), open: new Map() }));
+  constructor(endpoint: Endpoint) {
+    this.#source = new Source(endpoint, (onChange) => peopleOf(endpoint, onChange));
+    this.list = threadList(this.#source);
   }
-  return views;
+
+  open(address: ThreadAddress): Thread {
+    const found = this.#open.get(address) ?? new OpenThread(this.#source, address);
+    this.#open.delete(address);
+    for (const idle of [...this.#open.values()].filter(({ isWatched }) => !isWatched).slice(0, -IDLE_THREADS_MAX))
+      this.#open.delete(idle.address);
+    this.#open.set(address, found);
+    return found;
+  }
 }
 
 /**
@@ -47,7 +49,7 @@ function viewsOf(given: Endpoint): Views {
  * ```
  */
 export function threads(endpoint: Endpoint): Live<readonly ThreadSummary[] | undefined> {
-  return viewsOf(endpoint).list;
+  return endpoint.part(Threads).list;
 }
 
 /**
@@ -63,12 +65,5 @@ export function threads(endpoint: Endpoint): Live<readonly ThreadSummary[] | und
  * @throws {@link client!ConclaveError ConclaveError} `invalid-address`
  */
 export function thread(endpoint: Endpoint, address: ThreadAddress): Thread {
-  const { source, open } = viewsOf(endpoint);
-  const parsed = parseAddress(address, endpoint.address);
-  const found = open.get(parsed) ?? new OpenThread(source, parsed);
-  open.delete(parsed);
-  for (const idle of [...open.values()].filter(({ isWatched }) => !isWatched).slice(0, -IDLE_THREADS_MAX))
-    open.delete(idle.address);
-  open.set(parsed, found);
-  return found;
+  return endpoint.part(Threads).open(parseAddress(address, endpoint.address));
 }

@@ -7,6 +7,7 @@ import type { OpenOptions, Policy } from "../deployment/open_options.js";
 import type { Handle } from "../../conclave_web_client.js";
 import { fromCore } from "../module/core_errors.js";
 import { ConclaveError } from "../../rules/errors.js";
+import type { SentPost } from "../../rules/types.js";
 import type { Host } from "../host/host.js";
 import type { SeedVault } from "../host/keys/seed_vault.js";
 import { loadStoreCore } from "../host/store_core.js";
@@ -85,10 +86,8 @@ const choice = String as (value: unknown) => "accept" | "admit" | "know" | "bloc
 
 /** Every call that a tab can make. A new method of `Endpoint` needs a line here, and usually a method of `Handle` in Rust. */
 const OPERATIONS = {
-  send: operation([String, String, String], (context, to, contentJson, postId) =>
-    send(context, to, contentJson, postId, undefined),
-  ),
-  sendOnce: operation([String, String, String, String], send),
+  send: operation([String, String, String, flag], (context, ...post) => send(context, ...post, undefined)),
+  sendOnce: operation([String, String, String, flag, String], send),
   findSent: operation([String, String], ({ handle }, to, key) => handle.find_sent(to, key)),
   peek: operation([Number, flag], (context, from, waits) =>
     waits ? awaitDelivery(context, from) : context.handle.peek(from),
@@ -253,8 +252,8 @@ export class LocalEndpoint {
 /** Fails as soon as the agent is known to be retired, because no post can be certified after that. */
 async function send(
   { handle, retired, signal }: Context,
-  ...post: [string, string, string, string | undefined]
-): Promise<string> {
+  ...post: [to: string, contentJson: string, postId: string, untilStored: boolean, key: string | undefined]
+): Promise<SentPost> {
   try {
     retired.throwIfAborted();
     return await abortable(handle.send(...post, signal), retired);

@@ -3,7 +3,7 @@ import type { RawDelivery } from "../owner/messages.js";
 import type { Delivery, Message } from "../../rules/types.js";
 import type { AsyncReader } from "../../rules/util/async_reader.js";
 import { bindMembers } from "../../rules/util/proxy.js";
-import { handedOut } from "./handed_out.js";
+import type { HandedOut } from "./handed_out.js";
 
 /** How to read messages. */
 export interface MessagesOptions {
@@ -26,6 +26,7 @@ export interface MessagesOptions {
  */
 export class Messages implements AsyncReader<Delivery> {
   readonly #client: EndpointClient;
+  readonly #handedOut: HandedOut;
   readonly #takesOver: boolean;
   #subscription: Subscription | undefined;
   #ended = false;
@@ -33,9 +34,10 @@ export class Messages implements AsyncReader<Delivery> {
   #reading: Promise<unknown> | undefined;
   readonly #removeAbortListener: () => void;
 
-  constructor(client: EndpointClient, { takeOver, signal }: MessagesOptions = {}) {
+  constructor(client: EndpointClient, handedOut: HandedOut, { takeOver, signal }: MessagesOptions = {}) {
     bindMembers(this);
     this.#client = client;
+    this.#handedOut = handedOut;
     this.#takesOver = takeOver === true;
     // Ignore errors: a failed or closed endpoint has no subscription to cancel.
     const stop = (): void => void this.return().catch(() => undefined);
@@ -65,7 +67,7 @@ export class Messages implements AsyncReader<Delivery> {
         return { done: true, value: undefined };
       }
       const delivery = toDelivery(this.#client, raw);
-      handedOut(this.#client).set(delivery.message.address, delivery.message.hash);
+      this.#handedOut.add(delivery.message.address, delivery.message.hash);
       return { done: false, value: delivery };
     } catch (thrown) {
       this.#end();

@@ -21,7 +21,7 @@ export async function send(
   content: unknown,
   options: SendOptions,
 ): Promise<SentPost> {
-  return { postId: await client.call("send", postOf(to, content, options), options.signal) };
+  return client.call("send", postOf(to, content, options), options.signal);
 }
 
 /** @internal */
@@ -32,7 +32,7 @@ export async function sendOnce(
   content: unknown,
   options: SendOptions,
 ): Promise<SentPost> {
-  return { postId: await client.call("sendOnce", [...postOf(to, content, options), keyOf(key)], options.signal) };
+  return client.call("sendOnce", [...postOf(to, content, options), keyOf(key)], options.signal);
 }
 
 /** @internal */
@@ -40,11 +40,18 @@ export async function findSent(client: EndpointClient, to: unknown, key: unknown
   return client.call("findSent", [addressOf(to), keyOf(key)]);
 }
 
-function postOf(to: unknown, content: unknown, { signal }: SendOptions): [to: string, json: string, postId: string] {
+function postOf(
+  to: unknown,
+  content: unknown,
+  { until = "certified", signal }: SendOptions,
+): [to: string, json: string, postId: string, untilStored: boolean] {
+  if (until !== "stored" && until !== "certified")
+    throw new ConclaveError("invalid-options", '`until` is "stored" or "certified"');
   signal?.throwIfAborted();
   const parts = typeof content === "string" ? [{ type: "text", text: content }] : content;
   // Generate the id here, so that a call repeated to a new owner tab is still the same post.
-  return [addressOf(to), encodeContent(parts), `pst_${toBase64url(crypto.getRandomValues(new Uint8Array(32)))}`];
+  const postId = `pst_${toBase64url(crypto.getRandomValues(new Uint8Array(32)))}`;
+  return [addressOf(to), encodeContent(parts), postId, until === "stored"];
 }
 
 function addressOf(to: unknown): string {

@@ -71,7 +71,7 @@ pub const RECONNECT_BASE_MS: u64 = 100;
 /// The longest delay between two drains, before jitter.
 pub const RECONNECT_MAX_MS: u64 = 5_000;
 
-/// How long a send waits for a connection to the Router.
+/// How long the first post of a conversation waits for a connection to the Router.
 pub const ATTACH_WAIT_MS: u64 = 45_000;
 
 /// How long the Router may leave a publish unconfirmed before the sends behind it stop waiting. Their posts continue.

@@ -1,0 +1,101 @@
+// Tests what resolves as soon as it is stored, over a link that can be held or cut. Two endpoints of one name are two tabs of one store.
+
+import assert from "node:assert/strict";
+import { after, before, test } from "node:test";
+import { approvals, requestApproval } from "../../target/client-package/dist/app.js";
+import { Endpoint } from "../../target/client-package/dist/node.js";
+import { Deployment } from "../support/deployment.mjs";
+import { texts } from "../support/machine.mjs";
+import { Relay } from "../support/relay.mjs";
+import { until } from "../support/until.mjs";
+
+const STORED = { until: "stored" };
+
+let deployment;
+before(async () => (deployment = await Deployment.start({ shards: 1, variables: { CONCLAVE_FILES_ENABLED: "true" } })));
+after(() => deployment?.stop());
+
+async function open(context, name, { url } = deployment) {
+  const endpoint = await Endpoint.open({ url, name, store: ":memory:" });
+  context.after(endpoint.close);
+  return endpoint;
+}
+
+async function startLink(context) {
+  const link = await Relay.start(deployment.url);
+  link.tripMs = 50;
+  context.after(() => link.stop());
+  return link;
+}
+
+test("a post is stored without the network right after a start, and is sent after the next one", async (context) => {
+  const link = await startLink(context);
+  const [bob, first] = [await open(context, "bob"), await open(context, "alice", link)];
+  await bob.send(first.address, "hello");
+  await first.close();
+
+  const release = link.hold();
+  const offline = await open(context, "alice", link);
+  const posts = [
+    await offline.send(bob.address, "one", STORED),
+    await offline.sendOnce(bob.address, "key", "two", STORED),
+  ];
+  assert.deepEqual(await offline.sendOnce(bob.address, "key", "two", STORED), posts[1]);
+  await assert.rejects(offline.sendOnce(bob.address, "key", "other", STORED), { code: "idempotency-conflict" });
+  await assert.rejects(offline.send(bob.address, "three", { until: "sent" }), { code: "invalid-options" });
+  await offline.close();
+
+  release();
+  const online = await open(context, "alice", link);
+  assert.deepEqual(await online.sendOnce(bob.address, "key", "two"), posts[1]);
+  assert.deepEqual(await online.sendOnce(bob.address, "key", "two", STORED), posts[1]);
+  const { entries } = await online.history(bob.address, { after: 1 });
+  assert.deepEqual(
+    entries.map(({ postId, hash }) => ({ postId, hash })),
+    posts,
+  );
+});
+
+test("a tab stores its posts once and in order while the store's owner changes", async (context) => {
+  const link = await startLink(context);
+  const [dave, owner] = [await open(context, "dave"), await open(context, "carol", link)];
+  const tab = await open(context, "carol", link);
+  await dave.send(owner.address, "hello");
+  const release = link.hold();
+  await tab.send(dave.address, "one", STORED);
+  await owner.close();
+  // The tab has no owner yet, so these wait until it has opened the store itself.
+  await Promise.all(["two", "three"].map((text) => tab.send(dave.address, text, STORED)));
+  assert.equal(tab.state.role, "owner");
+  release();
+  await tab.send(dave.address, "four");
+  assert.deepEqual(await texts(tab, dave.address), ["hello", "one", "two", "three", "four"]);
+});
+
+test("a first post fails without the network, and stores nothing", async (context) => {
+  const link = await startLink(context);
+  const [frank, erin] = [await open(context, "frank"), await open(context, "erin", link)];
+  link.stop();
+  await assert.rejects(erin.sendOnce(frank.address, "key", "hello", STORED), {
+    code: "network-unavailable",
+    retryable: true,
+  });
+  assert.deepEqual([await erin.findSent(frank.address, "key"), await erin.conversations()], [undefined, []]);
+});
+
+test("a decision is stored without the network right after a start, and counts later", async (context) => {
+  const link = await startLink(context);
+  const [shop, first] = [await open(context, "shop"), await open(context, "grace", link)];
+  const result = requestApproval(shop, first.address, { key: "order 7", text: "Buy 3 chairs?" });
+  await approvals(first).next();
+  await first.close();
+
+  const release = link.hold();
+  const offline = await open(context, "grace", link);
+  await (await approvals(offline).next()).approve();
+  await offline.close();
+
+  release();
+  await open(context, "grace", link);
+  assert.equal((await result).outcome, "approved");
+});
