@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import path from "node:path";
 import { after, afterEach, before, test } from "node:test";
-import { Endpoint, readContent } from "../../target/client-package/dist/node.js";
+import { Endpoint, readContent, withContext } from "../../target/client-package/dist/node.js";
 import { listDevices, retireDevice, thread, threads } from "../../target/client-package/dist/app.js";
 import { Deployment, temporaryFolder } from "../support/deployment.mjs";
 import { until } from "../support/until.mjs";
@@ -97,14 +97,39 @@ test("a notice that was read stays read when it is certified", async () => {
   await until("the acknowledgment", async () => (await Array.fromAsync(back.inbox())).length === 0);
 });
 
-test("a refused message leaves no row", async () => {
+test("the list is newest first, whatever is marked as read and whatever time a post claims", async () => {
+  const [nora, vera, tina, pete] = [await open("nora"), await open("vera"), await open("tina"), await open("pete")];
+  for (const { address } of [vera, tina, pete]) await nora.accept(address);
+  const order = async (endpoint) => (await threads(endpoint).load()).map(({ last }) => last.text);
+  /** Nobody watches the list meanwhile, as on a phone that shows one thread. */
+  const receive = async (from, content, count) => {
+    const reader = watched(thread(nora, from.address));
+    await from.send(nora.address, content);
+    await reader.when("the post", ({ rows }) => rows.filter(({ entry }) => entry).length === count);
+    return reader;
+  };
+  await receive(vera, withContext("from the future", { at: vera.now() + 240_000, after: null }), 1);
+  await receive(pete, "plain, unread", 1);
+  await (await receive(tina, "plain, read", 1)).markRead();
+  assert.deepEqual(await order(nora), ["plain, read", "plain, unread", "from the future"]);
+
+  await nora.send(vera.address, "own and plain");
+  await thread(nora, pete.address).markRead((await thread(nora, pete.address).load()).rows);
+  const expected = ["own and plain", "plain, read", "plain, unread"];
+  assert.deepEqual(await order(nora), expected);
+  await nora.close();
+  assert.deepEqual(await order(await open("nora")), expected);
+});
+
+test("an invalid message leaves no row, and one that the deployment refuses is a failed row", async () => {
   const erin = await open("erin");
-  const nobody = thread(erin, "agent:nobody");
-  await assert.rejects(nobody.send("hello"), { name: "ConclaveError", code: "unknown-agent" });
+  const nobody = watched(thread(erin, "agent:nobody"));
   for (const content of ["x".repeat(32_700), [], [{ type: "text" }]])
     await assert.rejects(nobody.send(content), { name: "ConclaveError", code: "content-invalid" });
   await assert.rejects(nobody.send("hello", { file: 1 }), { code: "invalid-options" });
   assert.deepEqual((await nobody.load()).rows, []);
+  await nobody.send("hello");
+  await nobody.discard((await nobody.shows("hello failed")).rows[0]);
   assert.deepEqual(await threads(erin).load(), []);
 });
 

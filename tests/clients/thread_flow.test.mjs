@@ -99,7 +99,10 @@ class Store {
       events.end();
     };
     context.after(close);
-    return Object.assign(new OpenThread(source, address), { close, list: threadList(source) });
+    const opened = new OpenThread(source, address);
+    /** Sends, and also waits for the first attempt to deliver the message. */
+    const attempt = (text) => opened.send(text).then(() => source.outbox.flush());
+    return Object.assign(opened, { attempt, close, list: threadList(source) });
   }
 }
 
@@ -111,7 +114,7 @@ test("after a crash, two tabs finish the messages in order: no device is left ou
   const store = new Store();
   store.refusals.set(PHONE, OFFLINE);
   const tab = store.open(context);
-  await Promise.all([tab.send("one"), tab.send("two")]);
+  await Promise.all([tab.attempt("one"), tab.attempt("two")]);
   assert.deepEqual([store.texts(LAPTOP), store.texts(PHONE)], [["one"], []]);
   tab.close();
 
@@ -128,7 +131,7 @@ test("after a crash, a message that a retired device has does not go to the devi
   const store = new Store();
   store.refusals.set(MY_PHONE, OFFLINE);
   const tab = store.open(context);
-  await tab.send("one");
+  await tab.attempt("one");
   tab.close();
 
   store.refusals.clear();
@@ -142,10 +145,10 @@ test("a full device is left out, and a message waits only while all are full", a
   const store = new Store();
   const tab = store.open(context);
   store.refusals.set(PHONE, FULL);
-  await tab.send("one");
+  await tab.attempt("one");
   assert.equal(store.values.size, 0);
   store.refusals.set(LAPTOP, FULL);
-  await tab.send("two");
+  await tab.attempt("two");
   assert.deepEqual(store.texts(MY_PHONE), ["one"], "no copy of a message that nobody has");
 
   store.devices["user:lee"].push("agent:lee-new");
@@ -157,7 +160,7 @@ test("a full device is left out, and a message waits only while all are full", a
 test("a thread names a device as left out while it has 1,024 unfinished posts", async (context) => {
   const store = new Store();
   const tab = store.open(context);
-  await tab.send("one");
+  await tab.attempt("one");
   store.unfinished = { [LAPTOP]: 1_023, [PHONE]: 1_024 };
   assert.deepEqual((await tab.load()).leftOut, [PHONE]);
   store.unfinished[PHONE] -= 1;
@@ -185,19 +188,19 @@ test("a retired device's copies make the list look nobody up", async (context) =
   assert.deepEqual([(await list.load())[0].address, store.lookedUp.has("user:kim")], ["user:kim", true]);
 });
 
-test("a message that is refused after it has waited is a failed row until it is discarded", async (context) => {
+test("a message that is refused, at once or after it has waited, is a failed row until it is discarded", async (context) => {
   const store = new Store();
   store.refusals.set("agent:shop", OFFLINE);
   const tab = store.open(context, "agent:shop");
-  await tab.send("one");
+  await tab.attempt("one");
   store.refusals.set("agent:shop", new ConclaveError("unknown-agent", "there is no shop"));
-  await assert.rejects(tab.send("two"), { code: "unknown-agent" });
+  await tab.attempt("two");
   const { rows } = await tab.load();
   assert.deepEqual(
     rows.map(({ text, status, error }) => [text, status, error]),
-    [["one", "failed", "there is no shop"]],
+    ["one", "two"].map((text) => [text, "failed", "there is no shop"]),
   );
-  await tab.discard(rows[0]);
+  for (const row of rows) await tab.discard(row);
   assert.deepEqual((await tab.load()).rows, []);
 });
 
@@ -207,7 +210,7 @@ test("one thread's waiting messages are limited, and hold up no other thread", a
   const absent = store.open(context, "user:kim");
   for (let count = 0; count < 256; count++) await absent.send("hello");
   await assert.rejects(absent.send("hello"), { code: "certification-unavailable", retryable: true });
-  await store.open(context).send("one");
+  await store.open(context).attempt("one");
   assert.deepEqual(store.texts(LAPTOP), ["one"]);
 });
 

@@ -1,17 +1,14 @@
 /** Reads the list of an endpoint's threads. */
 import type { Address } from "../../rules/types.js";
 import { type Live, LiveValue } from "./live.js";
+import { lastOfEach, type Listed, newestFirst } from "../../rules/threads/order.js";
 import type { Channel } from "../../rules/threads/overview.js";
 import type { Moment, Source } from "./source.js";
 import { Tail } from "./tail.js";
-import type { ThreadAddress, ThreadSummary } from "../../rules/threads/types.js";
+import type { Row, ThreadAddress, ThreadSummary } from "../../rules/threads/types.js";
 
 /** How many posts of each conversation are read to find the last message. Some posts have no row. */
 const LAST_POSTS = 4;
-
-/** A thread whose last message has no time comes first while it needs attention, and last after that. */
-const timeOf = ({ last, unread, isInvitation }: ThreadSummary): number =>
-  last?.at ?? (unread > 0 || isInvitation ? Number.MAX_SAFE_INTEGER : 0);
 
 export function threadList(source: Source): Live<readonly ThreadSummary[] | undefined> {
   const tails = new Map<Address, Tail>();
@@ -23,24 +20,41 @@ export function threadList(source: Source): Live<readonly ThreadSummary[] | unde
     return tail.read(posts - LAST_POSTS, posts).catch(() => []);
   };
 
-  const summarize = async (address: ThreadAddress, moment: Moment): Promise<ThreadSummary[]> => {
+  const timeOf = async ({ conversation, hash, at }: Row, channels: readonly Channel[]): Promise<number> =>
+    conversation !== undefined && hash !== undefined && channels.some(({ address }) => address === conversation)
+      ? source.arrivals.timeOf(conversation, { hash, at })
+      : // A waiting message or a copy, whose time is the own user's.
+        (at ?? 0);
+
+  /** A user's thread has several conversations, and the newest message can be the last of any. */
+  const newestOf = async (rows: readonly Row[], channels: readonly Channel[]) => {
+    let newest: { last?: Row; time?: number } = {};
+    const messages = rows.filter(({ kind }) => kind === "post");
+    for (const last of lastOfEach(messages, ({ conversation }) => conversation)) {
+      const time = await timeOf(last, channels);
+      if (time >= (newest.time ?? 0)) newest = { last, time };
+    }
+    return newest;
+  };
+
+  const summarize = async (address: ThreadAddress, moment: Moment): Promise<Listed[]> => {
     const { overview } = moment;
     if (overview.isBlocked(address)) return [];
     const channels = overview.channelsOf(address);
     const { rows, unread } = await source.read(address, moment, entriesOf);
-    const last = rows.findLast(({ kind }) => kind === "post");
+    const { last, time } = await newestOf(rows, channels);
     // Conversations that only carry copies, and copies that do not count, make no thread.
     if (last === undefined && channels.every(({ isOwnDevice }) => isOwnDevice)) return [];
     const isInvitation = channels.some(({ invitation }) => invitation !== undefined);
-    return [{ address, members: overview.membersOf(address), last, unread, isInvitation }];
+    return [{ summary: { address, members: overview.membersOf(address), last, unread, isInvitation }, time }];
   };
 
   const read = async (): Promise<ThreadSummary[]> => {
     const moment = await source.moment();
-    const summaries: ThreadSummary[] = [];
+    const listed: Listed[] = [];
     for (const address of new Set([...moment.overview.threads(), ...(await source.copiedThreads(moment))]))
-      summaries.push(...(await summarize(address, moment)));
-    return summaries.sort((one, other) => timeOf(other) - timeOf(one) || (one.address < other.address ? -1 : 1));
+      listed.push(...(await summarize(address, moment)));
+    return newestFirst(listed);
   };
 
   return new LiveValue<readonly ThreadSummary[] | undefined>(undefined, read, (refresh) => source.watch(refresh));

@@ -55,8 +55,8 @@ export class Outbox {
   readonly #closed: AbortSignal;
   readonly #reads = new Rerun(() => this.#read());
   readonly #lanes = new Map<ThreadAddress, Lane>();
-  /** The messages whose `send` is still waiting in this tab. It reports a refusal, which then needs no row. */
-  readonly #callers = new Map<string, (refusal: ConclaveError) => void>();
+  /** Settles when the latest `add` has. */
+  #adding: Promise<unknown> = Promise.resolve();
   #values = new Map<string, Outgoing>();
   #stale: Set<string> | "all" = "all";
   #lastTime = 0;
@@ -91,8 +91,25 @@ export class Outbox {
     return (await this.#reads.run()).map(([, outgoing]) => outgoing);
   }
 
-  /** Stores a message. `attempt` then tries to deliver it, and throws a refusal. Calls must not overlap. */
-  async add(outgoing: Outgoing): Promise<{ attempt(): Promise<void> }> {
+  /** Resolves when a message is stored, behind those of earlier calls. It is delivered in the background. */
+  async add(outgoing: Outgoing): Promise<void> {
+    const adding = this.#adding.then(async () => {
+      await this.#store(outgoing);
+      void this.#laneOf(outgoing.thread).attempts.run();
+    });
+    this.#adding = adding.catch(() => undefined);
+    return adding;
+  }
+
+  /** Resolves when every message that was added or resumed has had an attempt. */
+  async flush(): Promise<void> {
+    await this.#adding;
+    // `resume` begins its attempts after a read.
+    await this.read().catch(() => undefined);
+    await Promise.all([...this.#lanes.values()].map(({ attempts }) => attempts.idle()));
+  }
+
+  async #store(outgoing: Outgoing): Promise<void> {
     const { id, thread } = outgoing;
     const values = await this.#reads.run();
     const inThread = values.filter(([, other]) => other.thread === thread).length;
@@ -102,22 +119,11 @@ export class Outbox {
     const stored = Number.parseInt(values.at(-1)?.[0].slice(PREFIX.length) ?? "0");
     this.#lastTime = Math.max(Date.now(), this.#lastTime + 1, stored + 1);
     await this.#endpoint.values.put(`${PREFIX}${String(this.#lastTime).padStart(16, "0")}/${id}`, outgoing);
-    return { attempt: () => this.#attemptFirst(outgoing) };
   }
 
   async discard(isMeant: (outgoing: Outgoing) => boolean): Promise<void> {
     for (const [key, outgoing] of await this.#reads.run())
       if (isMeant(outgoing)) await this.#endpoint.values.delete(key);
-  }
-
-  async #attemptFirst({ id, thread }: Outgoing): Promise<void> {
-    let refusal: ConclaveError | undefined;
-    const attempt = this.#laneOf(thread).attempts.run();
-    if (this.#endpoint.state.connection.state === "offline") return;
-    this.#callers.set(id, (error) => (refusal = error));
-    await attempt;
-    this.#callers.delete(id);
-    if (refusal !== undefined) throw refusal;
   }
 
   async #read(): Promise<[string, Outgoing][]> {
@@ -187,12 +193,7 @@ export class Outbox {
   /** Returns `false` if the message must wait. */
   async #deliver(key: string, outgoing: Outgoing, maxAgeMs: number | undefined): Promise<boolean> {
     const { id, thread } = outgoing;
-    // Another tab's attempt may have overtaken the caller's.
-    if (outgoing.refusal !== undefined) {
-      if (this.#callers.has(id))
-        await this.#refuse(key, id, new ConclaveError(outgoing.refusal.code, outgoing.refusal.message));
-      return true;
-    }
+    if (outgoing.refusal !== undefined) return true;
     const { own } = this.#people;
     const devices = isUser(thread) ? await this.#people.recipientsOf(thread, maxAgeMs) : undefined;
     if (devices?.length === 0) return false;
@@ -212,7 +213,7 @@ export class Outbox {
     }
     const [refusal] = outcomes;
     if (typeof refusal === "object" && !outcomes.includes("full")) {
-      await this.#refuse(key, id, refusal);
+      await this.#refuse(key, refusal);
       return true;
     }
     // Nobody has the message, so the next attempt may choose other devices.
@@ -234,13 +235,8 @@ export class Outbox {
     return stored && (stored.devices ?? []);
   }
 
-  async #refuse(key: string, id: string, error: ConclaveError): Promise<void> {
-    const tell = this.#callers.get(id);
-    const refusal = { code: error.code, message: error.message };
-    await this.#endpoint.values.update<Outgoing>(key, (stored) =>
-      tell ? undefined : stored && { ...stored, refusal },
-    );
-    tell?.(error);
+  async #refuse(key: string, { code, message }: ConclaveError): Promise<void> {
+    await this.#endpoint.values.update<Outgoing>(key, (stored) => stored && { ...stored, refusal: { code, message } });
   }
 
   async #record(to: Address, id: string, content: Content): Promise<Outcome> {

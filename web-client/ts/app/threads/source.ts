@@ -12,10 +12,12 @@ import type { Device } from "../../rules/users/device_list.js";
 import type { DeviceCheck } from "../../rules/users/judgement.js";
 import { Rerun } from "../../rules/util/rerun.js";
 import { canonical, isGroup, othersIn } from "../../rules/threads/address.js";
+import { Arrivals } from "./arrivals.js";
 import { Outbox } from "./outbox.js";
 import { addressesIn, type Channel, Overview } from "../../rules/threads/overview.js";
+import { lastOfEach } from "../../rules/threads/order.js";
 import type { People } from "./people.js";
-import { arrange, isSilent, postsOf, readingOf, type Strand } from "../../rules/threads/rows.js";
+import { arrange, credibleTime, isSilent, postsOf, readingOf, type Strand } from "../../rules/threads/rows.js";
 import { Tail } from "./tail.js";
 import type { Party, Row, ThreadAddress } from "../../rules/threads/types.js";
 import { type Unacknowledged, Unread, type UnreadPosts } from "./unread.js";
@@ -51,6 +53,7 @@ export class Source {
   readonly people: People;
   readonly outbox: Outbox;
   readonly unread: Unread;
+  readonly arrivals: Arrivals;
   readonly #closed = new AbortController();
   readonly #listeners = new Set<() => void>();
   readonly #moments = new Rerun(() => this.#readMoment());
@@ -67,6 +70,7 @@ export class Source {
     });
     this.outbox = new Outbox(endpoint, this.people, this.#closed.signal);
     this.unread = new Unread(endpoint);
+    this.arrivals = new Arrivals(endpoint);
     endpoint.onChange((change) => {
       this.outbox.take(change);
       this.unread.take(change);
@@ -199,6 +203,7 @@ export class Source {
     const overview = new Overview(inventory, endpoint.address, this.people.own, parties);
     const copies = await this.#readCopies(overview);
     const unread = await this.unread.read();
+    await this.#noteArrivals(unread.deliveries, state.posts);
     const isCopy = ({ claimsCopy, address }: Unacknowledged) =>
       claimsCopy && copies.some((own) => own.address === address);
     // If this fails, the next moment tries again.
@@ -206,6 +211,18 @@ export class Source {
       .acknowledge(unread.deliveries.filter((delivery) => unread.seen.has(delivery.hash) || isCopy(delivery)))
       .catch(() => undefined);
     return { overview, unread, countedSequence, copies };
+  }
+
+  /** Notes the arrival of each conversation's newest post. The list cannot do that alone, because it may not be shown now. */
+  async #noteArrivals(deliveries: readonly Unacknowledged[], pending: readonly PostEvent[]): Promise<void> {
+    const now = this.endpoint.now();
+    const uncertified = pending.map(({ address, hash, content }) => ({
+      address,
+      hash,
+      at: credibleTime(content, now),
+    }));
+    for (const post of lastOfEach([...deliveries, ...uncertified], ({ address }) => address))
+      await this.arrivals.timeOf(post.address, post);
   }
 
   async #partiesIn(addresses: readonly Address[]): Promise<Map<AgentAddress, Party>> {

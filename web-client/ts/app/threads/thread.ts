@@ -44,8 +44,6 @@ export class OpenThread implements Thread {
   #reading: Reading | undefined;
   /** The rows that the app has taken last. */
   #shown: readonly Row[] = [];
-  /** Settles when the latest message is stored. A message waits for the upload of the one before it. */
-  #stored: Promise<unknown> = Promise.resolve();
 
   constructor(source: Source, address: ThreadAddress) {
     bindMembers(this);
@@ -90,15 +88,13 @@ export class OpenThread implements Thread {
     const files = Array.from(options.files ?? []);
     const parts = content === "" && files.length > 0 ? [] : parseContent(content);
     const id = toBase64url(crypto.getRandomValues(new Uint8Array(16)));
-    const draft = { id, thread: this.address, at: endpoint.now(), shown, replyTo };
     const hasCopies = people.own !== undefined && !isGroup(this.address);
-    const storing = this.#stored.then(async () => {
-      const attached = await Promise.all(files.map((file) => endpoint.attach(file, { signal, onProgress })));
-      signal?.throwIfAborted();
-      return outbox.add(outgoingOf({ ...draft, content: [...parts, ...attached] }, endpoint.address, hasCopies));
-    });
-    this.#stored = storing.catch(() => undefined);
-    await (await storing).attempt();
+    // Only this message waits for its files. Without files nothing is awaited, so messages keep the order of their calls.
+    const upload = (file: Blob) => endpoint.attach(file, { signal, onProgress });
+    const attached = files.length > 0 ? await Promise.all(files.map(upload)) : [];
+    signal?.throwIfAborted();
+    const draft = { id, thread: this.address, at: endpoint.now(), shown, replyTo, content: [...parts, ...attached] };
+    await outbox.add(outgoingOf(draft, endpoint.address, hasCopies));
   }
 
   async markRead(shown: readonly Row[] = this.#shown): Promise<void> {

@@ -27,6 +27,11 @@ class Threads {
     this.list = threadList(this.#source);
   }
 
+  /** Lets `Endpoint.settled` and `close` wait for the messages that are on their way into conversations. */
+  flush(): Promise<void> {
+    return this.#source.outbox.flush();
+  }
+
   open(address: ThreadAddress): Thread {
     const found = this.#open.get(address) ?? new OpenThread(this.#source, address);
     this.#open.delete(address);

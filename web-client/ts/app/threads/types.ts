@@ -17,10 +17,13 @@ export interface ThreadSendOptions extends Omit<AttachOptions, "name"> {
 /** What a person can do in a thread. The functions need no `this`. */
 export interface ThreadActions {
   /**
-   * Sends a message, with its time and the last post that its author was shown. Resolves when the message is stored, without waiting
-   * for the other side. From then on it is sent once, also after a crash.
+   * Sends a message, with its time and the last post that its author was shown. Resolves when the message is stored, which needs
+   * no network. From then on it is sent once, also after a crash. If it is refused, for example for an unknown agent, its row is `failed`.
    *
-   * @throws {@link client!ConclaveError ConclaveError} if the message is refused at once. It then has no row.
+   * A message with files is stored when they are uploaded. Later messages do not wait for it.
+   *
+   * @throws {@link client!ConclaveError ConclaveError} if the message is invalid, an upload fails, too many messages wait, or this
+   * device is retired. The message then has no row.
    */
   send(content: string | Content, options?: ThreadSendOptions): Promise<void>;
   /**

@@ -9,7 +9,7 @@ import type { Endpoint } from "../../endpoint/index.js";
 import { ConclaveError } from "../../rules/errors.js";
 import type { Address, AgentAddress } from "../../rules/types.js";
 import { Rerun } from "../../rules/util/rerun.js";
-import { isSilent, readingOf } from "../../rules/threads/rows.js";
+import { credibleTime, isSilent, readingOf } from "../../rules/threads/rows.js";
 
 const SEEN = "threads/seen";
 const SEEN_MAX = 2_048;
@@ -23,6 +23,8 @@ export interface Unacknowledged {
   readonly address: Address;
   readonly author: AgentAddress;
   readonly hash: string;
+  /** The author's time, if it was credible when the delivery was first read. */
+  readonly at: number | undefined;
   readonly isSilent: boolean;
   readonly claimsCopy: boolean;
   acknowledge(): Promise<void>;
@@ -95,7 +97,8 @@ export class Unread {
     for await (const { id, sequence, message, acknowledge } of this.#endpoint.inbox({ from: this.#nextSequence })) {
       const { address, author, hash, content } = message;
       const kind = { isSilent: isSilent(content), claimsCopy: readingOf(content).context?.copyOf !== undefined };
-      this.#deliveries.set(id, { id, sequence, address, author, hash, acknowledge, ...kind });
+      const at = credibleTime(content, this.#endpoint.now());
+      this.#deliveries.set(id, { id, sequence, address, author, hash, at, acknowledge, ...kind });
       this.#nextSequence = sequence + 1;
     }
     return { deliveries: [...this.#deliveries.values()], seen: this.#seen };

@@ -85,7 +85,8 @@ export function postsOf({ entries, pending }: Strand): (HistoryEntry | PostEvent
 
 const hasOlder = ({ entries }: Strand): boolean => (entries[0]?.position ?? 0) > 0;
 
-function credibleTime(content: Content, now: number): number | undefined {
+/** The time that a post's author gives, unless no honest author can give it. */
+export function credibleTime(content: Content, now: number): number | undefined {
   const at = readingOf(content).context?.at ?? 0;
   return at >= TIME_MS_MIN && at <= now + AHEAD_MS_MAX ? at : undefined;
 }

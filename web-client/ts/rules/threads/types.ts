@@ -17,7 +17,7 @@ export type RowStatus =
   | "sent"
   /** Signed and stored by a quorum. In a thread with a user, one of that user's devices is enough. */
   | "certified"
-  /** Refused after it had waited. {@link Thread.discard} removes it. */
+  /** Refused, for example because the receiver is unknown or blocked. {@link Thread.discard} removes it. */
   | "failed";
 
 /** One line of a thread: a message, or the news that somebody has a new device. */

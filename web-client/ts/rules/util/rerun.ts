@@ -8,6 +8,11 @@ export class Rerun<T> {
     this.#work = work;
   }
 
+  /** Resolves when the runs that were asked for so far have ended. */
+  idle(): Promise<unknown> {
+    return this.#running;
+  }
+
   /** Settles with a run that began after this call. */
   run(): Promise<T> {
     if (this.#next !== undefined) return this.#next;

@@ -9,8 +9,12 @@ export function Messages({ address }: { address: ThreadAddress }) {
   const messages = rows.filter((row) => !row.isApproval);
   const [text, setText] = useState("");
   const sending = useAction(async () => {
-    await send(text);
+    // Cleared first, because the user may type again before the message is stored.
     setText("");
+    await send(text).catch((error: unknown) => {
+      setText((typed) => typed || text);
+      throw error;
+    });
   });
 
   return (
