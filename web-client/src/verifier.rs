@@ -26,11 +26,6 @@ impl Verifier {
         Some(Verifier(verifier))
     }
 
-    /// Whether `line` is a timestamp of that Registry. The caller compares the hash in it with its file's.
-    pub fn is_timestamp(registry_key: &str, rotations: &str, line: &str) -> bool {
-        registry_keys(registry_key, rotations).is_some_and(|keys| is_timestamp_of(&keys, line))
-    }
-
     /// Returns the maximum length of a line, in bytes.
     pub fn line_bytes_max() -> usize {
         EXPORT_LINE_BYTES_MAX

@@ -9,12 +9,12 @@ export type { AnswerSchema } from "./rules/content/schema.js";
 export * from "./backend.js";
 export type { ExportedHistory, ExportOptions } from "./endpoint/history/ending.js";
 export { withContext } from "./rules/content/context.js";
+export { FILE_BYTES_MAX } from "./rules/content/fields.js";
 export { safeFileName } from "./rules/content/file_name.js";
 export { markedJson, markHidden } from "./rules/content/hidden.js";
 export {
   type ApprovalOutcome,
   type ContentReading,
-  FILE_BYTES_MAX,
   type FilePart,
   type PostContext,
   type PostSignal,

@@ -5,8 +5,8 @@
  * @module verify
  */
 export { checkExport, checkFile, EXIT_BY_VERDICT, isReceipt, reportText } from "./app/evidence/check.js";
-export { verifyApproval, type VerifyApprovalOptions } from "./app/evidence/verify_approval.js";
-export type { VerifiedApproval } from "./app/receipt/approval.js";
+export { type ExpectedApproval, verifyApproval, type VerifyApprovalOptions } from "./app/evidence/verify_approval.js";
+export type { VerifiedApproval, VerifiedDecision } from "./app/receipt/approval.js";
 export type { Quotation, ReceiptReport } from "./app/receipt/report.js";
 export type { ReportedFile, SuppliedFile } from "./app/report/files.js";
 export type { Finding } from "./app/report/findings.js";
@@ -26,6 +26,7 @@ export {
   type VerifyProgress,
 } from "./endpoint/verify.js";
 export { markedJson, markHidden } from "./rules/content/hidden.js";
+export type { ApprovalOutcome, Edit, NamedFile, Party, Verdict } from "./rules/content/statement.js";
 export { type ShownPart, timeText } from "./rules/content/text.js";
 export { ConclaveError } from "./rules/errors.js";
 export type { AnchorEntry, Member } from "./rules/evidence/certified.js";

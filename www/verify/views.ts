@@ -4,7 +4,14 @@ import { byId, element } from "../shared/dom.js";
 
 const MARKS = { full: "✓", partial: "!", none: "?" };
 
-const TONES = { verified: "full", partial: "partial", intact: "none", failed: "bad" };
+const TONES = {
+  verified: "full",
+  partial: "partial",
+  intact: "none",
+  unapproved: "conditional",
+  "wrong-file": "bad",
+  failed: "bad",
+};
 
 /** Shows a file's name, which a stranger chose. */
 const untrusted = (text: string): HTMLElement => element("bdi", {}, markHidden(text));
@@ -14,7 +21,7 @@ const CONDITION = "These answers count only if the file comes from the right ser
 
 /** At a glance, green would say "approved". So the valid receipt of a rejection has no colour. */
 function toneOf(report: Report | ReceiptReport): string {
-  const isRejection = "approval" in report && report.approval?.decision === "rejected";
+  const isRejection = "approval" in report && report.approval?.outcome === "rejected";
   if (isRejection && report.verdict === "verified") return "conditional";
   return report.needsKey ? "none" : TONES[report.verdict];
 }

@@ -24,6 +24,7 @@ use super::send_queue::{Position, SendQueue};
 use crate::codes::{AcknowledgeCode, Code, ListenCode, OpenCode, SendCode};
 use crate::failure::Failure;
 use crate::platform::to_js;
+use crate::statements;
 use crate::store::HostStore;
 use crate::transport::ErrorKind;
 
@@ -197,6 +198,14 @@ impl Handle {
             members.insert("rotations".to_owned(), rotations.into());
         }
         to_js(&jwk)
+    }
+
+    /// Signs the canonical JSON of a statement's payload. Returns the agent's card as JSON, and the JWS.
+    #[wasm_bindgen(unchecked_return_type = "[card: string, jws: string]")]
+    pub async fn sign_statement(&self, payload: String) -> Result<Vec<String>, Failure> {
+        let card = self.card.encoded().to_canonical_bytes();
+        let jws = self.with_driver(move |driver| statements::sign(&driver.key, payload.as_bytes()));
+        Ok(vec![String::from_utf8_lossy(&card).into_owned(), jws.await?])
     }
 
     /// Fails unless `jwk`, which a tab got from the Registry at its own address, is the pinned key.

@@ -104,7 +104,11 @@ pub(crate) async fn open(
         .await?;
 
     let prover = Prover::start(&transport, &identity.card, &identity.key);
-    let mut local = Local::new(identity.card.clone(), identity.key, registry.keys().clone());
+    let mut local = Local::new(
+        identity.card.clone(),
+        identity.key.clone(),
+        registry.keys().clone(),
+    );
     local.policy = options.policy().parse();
     let (engine, step) = verify_store(&store, local, &observer)
         .await
@@ -121,6 +125,7 @@ pub(crate) async fn open(
     let feeds = Rc::new(Feeds::open(&transport, on_feed_event));
     let mut driver = Driver {
         engine,
+        key: identity.key,
         batch: Batch::new(step),
         store,
         transport,

@@ -373,6 +373,24 @@ export class Endpoint {
   }
 
   /**
+   * Signs the canonical JSON of a statement's payload. Returns this agent's card as JSON, and the JWS. It needs no network.
+   *
+   * @internal
+   */
+  signStatement(payloadJson: string): Promise<[card: string, jws: string]> {
+    return this.#client.call("signStatement", [payloadJson]);
+  }
+
+  /**
+   * Verifies a signature in the module that runs this endpoint, because this thread may have none. All three are base64url.
+   *
+   * @internal
+   */
+  isSigned(key: string, message: string, signature: string): Promise<boolean> {
+    return this.#client.call("isSigned", [key, message, signature]);
+  }
+
+  /**
    * Whether the Registry knows an agent. Use it to check a name before a post is written. Nothing is sent to that agent.
    *
    * @throws {@link ConclaveError} if a send would fail at the same lookup, for example with `invalid-address` or

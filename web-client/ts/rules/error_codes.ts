@@ -335,10 +335,10 @@ export type VerifyErrorCode =
    */
   | "invalid-receipt"
   /**
-   * The decision is signed, but it did not count: the asker reports another result, or it came after the deadline. Final: do not act
-   * on it. The verify page shows what each side signed.
+   * The receipt is valid, but it does not say what `expect` says: it is of another request, or has another outcome. Final: do not
+   * act on it. The message names the fields that differ.
    */
-  | "disputed-receipt";
+  | "unexpected-receipt";
 
 /** Why an agent could not move or arrive. Nothing was changed. */
 export type MoveErrorCode =

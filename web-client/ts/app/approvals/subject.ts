@@ -1,7 +1,8 @@
 /** What a question shows to the other side: its text, its input and its files. A key stands for exactly one subject. */
 import { CONTENT_BYTES_MAX, encodeContent } from "../../rules/content/encode.js";
 import { isEqual } from "../../rules/content/schema.js";
-import { type FilePart, isKey, type QuestionForm, readFiles } from "../../rules/content/read.js";
+import { isKey } from "../../rules/content/fields.js";
+import { type FilePart, type QuestionForm, readFiles } from "../../rules/content/read.js";
 import { bytesOf, type Endpoint, labelOf } from "../../endpoint/index.js";
 import { ConclaveError } from "../../rules/errors.js";
 import { sha256 } from "../../rules/content/cipher.js";

@@ -2,11 +2,10 @@
  * Checks an exported history or a receipt, and explains the result to people. The commands and the page at `/verify/` share these words.
  * A program that only needs the facts uses `verify`.
  */
-import type { CheckOptions, Report } from "../report/report.js";
+import { type CheckOptions, type Report, verdictOf } from "../report/report.js";
 import { ConclaveError } from "../../rules/errors.js";
-import { RECEIPT_START } from "../receipt/header.js";
 import { checkReceipt, type Quotation, type ReceiptReport } from "../receipt/report.js";
-import { matchFiles } from "../report/files.js";
+import { filesIn, matchFiles } from "../report/files.js";
 import { fingerprintOf, keyInFile, parseExpectedKey } from "../../rules/evidence/fingerprint.js";
 import type { ReportedMessage } from "../report/messages.js";
 import { restore } from "../report/restore.js";
@@ -31,8 +30,10 @@ function checkOptions(options: CheckOptions): void {
 export const EXIT_BY_VERDICT: Readonly<Record<Report["verdict"], number>> = {
   verified: 0,
   failed: 1,
+  "wrong-file": 1,
   intact: 4,
   partial: 5,
+  unapproved: 6,
 };
 
 /** How many marked messages {@link reportText} shows. */
@@ -65,10 +66,9 @@ export async function checkExport(file: Blob, options: CheckOptions = {}): Promi
     return { ...failed, ...explainProblem("other-registry"), fingerprint };
   try {
     const result = await verify(read(), key, { ...verifying, excerpt: true });
-    const matching = result.verified ? await matchFiles(result.posts, files, options.signal) : undefined;
+    const matching = result.verified ? await matchFiles(filesIn(result.posts), files, options.signal) : undefined;
     const explanation = explain(result, expected !== undefined, repairs, matching);
-    const supported = explanation.findings.every(({ support }) => support === "full") ? "verified" : "partial";
-    const verdict = !result.verified ? "failed" : expected === undefined ? "intact" : supported;
+    const verdict = matching === undefined ? "failed" : verdictOf(explanation, matching, expected !== undefined);
     return { verdict, needsKey: false, fingerprint, result, ...explanation };
   } catch (error) {
     // An unusable key in the file is the file's fault, not the caller's.
@@ -80,7 +80,9 @@ export async function checkExport(file: Blob, options: CheckOptions = {}): Promi
 
 /** Whether a file begins like the receipt of an approval. Nothing is verified. */
 export async function isReceipt(file: Blob): Promise<boolean> {
-  return (await restore(file)).start.startsWith(RECEIPT_START);
+  // The second start finds a receipt that was indented, so that its report can say what is wrong.
+  const starts = [(await restore(file)).start, await file.slice(0, 64).text()];
+  return starts.some((start) => /^\s*\{\s*"decisions"\s*:/.test(start));
 }
 
 /**

@@ -1,13 +1,33 @@
-/**
- * Verifies the receipt of an approval: in a browser or in Node, without a deployment, a store or a network.
- */
+/** Verifies the receipt of an approval: in a browser or in Node, without a deployment, a store or a network. */
 import type { WasmSource } from "../../endpoint/verify.js";
+import { isEqual } from "../../rules/content/schema.js";
+import type { ApprovalOutcome, Party } from "../../rules/content/statement.js";
 import { ConclaveError } from "../../rules/errors.js";
 import type { Ed25519Jwk } from "../../rules/types.js";
 import { isArrayBuffer, isBlob, isBytes } from "../../rules/util/kinds.js";
 import { optionCheck } from "../../rules/util/options.js";
 import type { VerifiedApproval } from "../receipt/approval.js";
-import { checkReceipt } from "../receipt/report.js";
+import { checkReceipt, type ReceiptReport } from "../receipt/report.js";
+
+/**
+ * What a receipt must say. Anybody can ask anybody for an approval, so give every field that you know, and at least `asker`, `to`
+ * and `need`. A field that you leave out is not compared. One that is `undefined` must have the default of `requestApproval`, so a
+ * value that your code has lost matches no asker, addressee, key or text.
+ */
+export interface ExpectedApproval {
+  readonly asker?: Party;
+  /** Exactly these addressees, in any order. */
+  readonly to?: Party | readonly Party[];
+  readonly need?: number | undefined;
+  readonly key?: string;
+  readonly text?: string;
+  /** The input that you are about to act on. After an edit, it must have the new values. */
+  readonly input?: unknown;
+  /** Exactly the files that the request names, in any order. Only their contents are compared. */
+  readonly files?: readonly Blob[] | undefined;
+  /** The outcome, or a list of those that you accept. The default is `approved`. */
+  readonly outcome?: ApprovalOutcome | readonly ApprovalOutcome[] | undefined;
+}
 
 /** How to verify a receipt. */
 export interface VerifyApprovalOptions {
@@ -16,8 +36,8 @@ export interface VerifyApprovalOptions {
    * anybody can run a server and register any user there.
    */
   readonly registryKey: Ed25519Jwk | string;
-  /** The files to compare with those that the request names. */
-  readonly files?: readonly Blob[] | undefined;
+  /** What the receipt must say. */
+  readonly expect: ExpectedApproval;
   /** Ends the verification, which then rejects with the signal's reason. */
   readonly signal?: AbortSignal;
   /** Where the wasm module is, as for `Endpoint.open`. In Node it is read from beside this script. */
@@ -27,44 +47,65 @@ export interface VerifyApprovalOptions {
 const invalid = (message: string): ConclaveError => new ConclaveError("invalid-options", message);
 
 const checkOptions = /* @__PURE__ */ optionCheck<VerifyApprovalOptions>(
-  { registryKey: true, files: true, signal: true, wasm: true },
+  { registryKey: true, expect: true, signal: true, wasm: true },
   invalid,
 );
 
+const checkExpected = /* @__PURE__ */ optionCheck<ExpectedApproval>(
+  { asker: true, to: true, need: true, key: true, text: true, input: true, files: true, outcome: true },
+  (message) => invalid(`in \`expect\`, ${message}`),
+);
+
+/** Returns the names of the fields that are not as expected. */
+function differences(approval: VerifiedApproval, report: ReceiptReport, expect: ExpectedApproval): string[] {
+  const { asker, to, need = 1, key, text, input = null, outcome = "approved" } = expect;
+  const isAsExpected: Record<keyof ExpectedApproval, boolean> = {
+    asker: asker === approval.asker,
+    to: isEqual([...new Set([to].flat())].sort(), approval.to),
+    need: need === approval.need,
+    key: key === approval.key,
+    text: text === approval.text,
+    input: isEqual(approval.input, input),
+    files: report.verdict !== "wrong-file" && report.files.every(({ status }) => status === "matches"),
+    outcome: [outcome].flat().includes(approval.outcome),
+  };
+  return Object.entries(isAsExpected)
+    .filter(([name, holds]) => !holds && (name in expect || name === "outcome"))
+    .map(([name]) => `\`${name}\``);
+}
+
 /**
- * Verifies a receipt, and returns who decided what for whom. It resolves for a rejection too, and for any asker and any user, so
- * compare the result with what you expect.
+ * Verifies a receipt, compares it with what you expect, and returns its facts. To read a receipt without expecting anything, use
+ * {@link checkFile}.
  *
  * @example
  * ```ts
- * const { decision, asker, by, key, text, filesMatch, confirmed } = await verifyApproval(receipt, { registryKey, files: [quote] });
- * const isOurs = asker === "agent:shop" && by === "user:dana" && key === orderId && text === question;
- * const isApproved = isOurs && decision === "approved" && filesMatch && confirmed;
+ * const expect = { asker: "agent:shop", to: ["user:ann", "user:ben"], need: 2, key: orderId, input: { euros: 400 } } as const;
+ * const { decisions } = await verifyApproval(receipt, { registryKey, expect }); // throws unless both have approved
  * ```
  *
- * @throws {@link ConclaveError} `invalid-receipt`, `disputed-receipt` or `invalid-options`. Also the signal's reason, `module-unavailable` if
- * the module cannot be loaded, or the error of a file that cannot be read.
+ * @throws {@link ConclaveError} `invalid-receipt`, `unexpected-receipt`, `invalid-options`, or `module-unavailable`. Also the signal's
+ * reason, or the error of a file that cannot be read.
  */
 export async function verifyApproval(
   receipt: Blob | string | ArrayBuffer | Uint8Array,
   options: VerifyApprovalOptions,
 ): Promise<VerifiedApproval> {
   checkOptions(options);
-  const { registryKey: key, files = [], ...verifying } = options;
+  const { registryKey: key, expect, ...verifying } = options ?? {};
   if (key === undefined) throw invalid("`registryKey` is missing: without it, anybody could have made the receipt");
-  if (!Array.isArray(files) || !files.every(isBlob)) throw invalid("`files` is not an array of blobs");
+  if (expect === undefined) throw invalid("`expect` is missing: without it, anybody's receipt for anything would pass");
+  checkExpected(expect);
+  const { files = [] } = expect;
+  if (!Array.isArray(files) || !files.every(isBlob)) throw invalid("`expect.files` is not an array of blobs");
   if (!isBlob(receipt) && !isBytes(receipt) && !isArrayBuffer(receipt) && typeof receipt !== "string")
     throw invalid("the receipt is not a Blob, a text or bytes");
   const file = isBlob(receipt) ? receipt : new Blob([receipt as BlobPart]);
-  const { approval, isDisputed, headline, technical, findings } = await checkReceipt(file, {
-    key,
-    files,
-    ...verifying,
-  });
-  if (approval === undefined) throw new ConclaveError("invalid-receipt", `${headline}. ${technical}`);
-  if (isDisputed) {
-    const { question, answer } = findings.find(({ topic }) => topic === "outcome") ?? {};
-    throw new ConclaveError("disputed-receipt", `${question} ${answer}.`);
-  }
-  return approval;
+  const report = await checkReceipt(file, { key, files, ...verifying });
+  const { approval, headline, technical } = report;
+  if (approval === undefined) throw new ConclaveError("invalid-receipt", `${headline} (${technical})`);
+  const different = differences(approval, report, expect).join(", ");
+  if (different === "") return approval;
+  const message = `the receipt is valid and its outcome is ${approval.outcome}, but it differs from \`expect\` in ${different}`;
+  throw new ConclaveError("unexpected-receipt", message);
 }

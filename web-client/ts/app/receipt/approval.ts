@@ -1,63 +1,90 @@
 /** The facts of a valid receipt, for a program. */
-import type { FilePart } from "../../rules/content/read.js";
-import type { FileMatching } from "../report/files.js";
+import { inputAfter } from "../../rules/approvals/outcome.js";
+import type { VerifiedReceipt } from "../../rules/approvals/receipt.js";
+import type { ApprovalOutcome, Edit, NamedFile, Party, Verdict } from "../../rules/content/statement.js";
+import type { AgentAddress, JsonValue } from "../../rules/types.js";
 import type { Finding } from "../report/findings.js";
-import type { AgentAddress, JsonValue, UserAddress } from "../../rules/types.js";
-import { standingOf } from "./findings.js";
-import type { Party, Receipt } from "./read.js";
 
-/**
- * What a valid receipt proves. Anybody can ask anybody for an approval, so compare `asker`, `by`, `key`, `text` and `input` with what you expect.
- * The strings are as they were signed: show them with `markHidden`.
- */
-export interface VerifiedApproval {
-  /** What `by` signed. A receipt of a rejection is valid too. */
-  readonly decision: "approved" | "rejected";
-  /** Who asked. It is a user only if the receipt has that user's id, and the asker's card proves it. */
-  readonly asker: AgentAddress | UserAddress;
-  /** Who decided, in the same form. */
-  readonly by: AgentAddress | UserAddress;
-  /** The agent that signed the decision. */
+/** A decision that counted. */
+export interface VerifiedDecision {
+  readonly by: Party;
+  /** The agent that signed: a device of `by`, or `by` itself. */
   readonly device: AgentAddress;
   /** When the Registry issued that agent's card: RFC 3339, in UTC. */
   readonly deviceRegistered: string;
-  /** The asker's name for the request, which apps do not show. Accept each key only once: a receipt can be shown any number of times. */
+  readonly verdict: Verdict;
+  /** The changed keys of the input, with their new values. */
+  readonly edit: Edit | undefined;
+  readonly note: string | undefined;
+  /** By that agent's own clock: RFC 3339, in UTC. */
+  readonly at: string;
+}
+
+/** What a valid receipt proves. The strings are as they were signed: show them with `markHidden`. Times are RFC 3339, in UTC. */
+export interface VerifiedApproval {
+  /** The hash of the request. The asker and every addressee know the approval by it. */
+  readonly id: string;
+  readonly outcome: ApprovalOutcome;
+  readonly asker: Party;
+  /** The asker's name for the approval. Accept each key only once: a receipt can be shown any number of times. */
   readonly key: string;
+  /** Who was asked, sorted. */
+  readonly to: readonly Party[];
+  /** How many of them had to approve. */
+  readonly need: number;
+  /** It is not changed by an edit, so it can still name the old values. */
   readonly text: string;
-  readonly input: JsonValue | undefined;
-  /** The reason of a rejection, if it has one. */
-  readonly reason: string | undefined;
+  /** The request's input, with the edit if there is one. `null` if it has none. */
+  readonly input: JsonValue;
   /** The files that the request names. */
-  readonly files: readonly Pick<FilePart, "name" | "type" | "size" | "sha256">[];
-  /** Whether the supplied files are exactly those: none is missing, and none is extra. */
-  readonly filesMatch: boolean;
-  /** Whether the asker has signed that this decision counted. If not, another device may have decided first. */
-  readonly confirmed: boolean;
-  /** The receipt existed before this time, by the Registry's clock: RFC 3339, in UTC. `undefined` without a timestamp. */
+  readonly files: readonly NamedFile[];
+  /** The decisions that counted, by the asker's word. It could have left out others. */
+  readonly decisions: readonly VerifiedDecision[];
+  /** The asker's note on the outcome, such as the reason for a withdrawal. */
+  readonly note: string | undefined;
+  /** By the asker's clock. */
+  readonly askedAt: string;
+  readonly expiresAt: string;
+  /** When the asker signed the outcome, by its own clock. */
+  readonly decidedAt: string;
+  /** The receipt existed before this time, by the Registry's clock. `undefined` if the Registry did not date it. */
   readonly existedBefore: string | undefined;
-  /** One text for each warning of the verify page. Empty if the page would be green. */
+  /** One text for each warning of the verify page. */
   readonly warnings: readonly string[];
 }
 
-const addressOf = ({ agent, userId }: Party) => (userId === undefined ? agent : (`user:${userId}` as const));
-
 /** @internal */
-export function approvalOf(receipt: Receipt, matching: FileMatching, findings: readonly Finding[]): VerifiedApproval {
-  const { asker, decider, request, decision, existedBefore } = receipt;
+export function approvalOf(receipt: VerifiedReceipt, findings: readonly Finding[]): VerifiedApproval {
+  const [request, outcome] = [receipt.request.statement.payload, receipt.outcome.statement.payload];
+  const { key, to, need, text, files, expiresAt } = request;
+  const decisions = receipt.decisions.map(({ statement, agent, registered }): VerifiedDecision => {
+    const { by, verdict, edit, note, at } = statement.payload;
+    return {
+      by,
+      device: agent,
+      deviceRegistered: registered,
+      verdict,
+      edit: edit ?? undefined,
+      note: note ?? undefined,
+      at,
+    };
+  });
   return {
-    decision: decision.outcome,
-    asker: addressOf(asker),
-    by: addressOf(decider),
-    device: decider.agent,
-    deviceRegistered: decider.issuedAt,
-    key: request.key,
-    text: request.text,
-    input: request.input,
-    reason: decision.reason,
-    files: request.files.map(({ name, type, size, sha256 }) => ({ name, type, size, sha256 })),
-    filesMatch: matching.strays.length === 0 && matching.files.every(({ status }) => status === "matches"),
-    confirmed: standingOf(receipt) === "confirmed",
-    existedBefore,
+    id: receipt.request.hash,
+    outcome: outcome.outcome,
+    asker: request.by,
+    key,
+    to,
+    need,
+    text,
+    input: inputAfter(request, decisions[0]?.edit),
+    files,
+    decisions,
+    note: outcome.note ?? undefined,
+    askedAt: request.at,
+    expiresAt,
+    decidedAt: outcome.at,
+    existedBefore: receipt.existedBefore,
     warnings: findings
       .filter(({ support }) => support !== "full")
       .map(({ question, answer, details }) => [`${question} ${answer}.`, ...details].join(" ")),

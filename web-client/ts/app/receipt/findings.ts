@@ -1,147 +1,115 @@
-/** Answers a reader's questions about a valid receipt, and says how well its signatures support each answer. Start at `findingsOf`. */
-import { readContent } from "../../rules/content/read.js";
+/**
+ * Answers a reader's questions about a valid receipt, and says how well its signatures support each answer. Start at `findingsOf`.
+ *
+ * A decision's time and note never weaken a finding. Otherwise an approver could spoil the asker's receipt.
+ */
+import type { VerifiedReceipt } from "../../rules/approvals/receipt.js";
+import { editWarnings, requestWarnings } from "../../rules/approvals/warnings.js";
+import type { Party } from "../../rules/content/statement.js";
 import { timeText } from "../../rules/content/text.js";
-import { disguisesOf } from "../report/disguises.js";
+import { idOf, isUser } from "../../rules/users/principal.js";
 import type { FileMatching } from "../report/files.js";
 import { type Finding, serverFinding, timeFinding } from "../report/findings.js";
 import { TIME_GAP_MS_MAX } from "../report/messages.js";
-import { isUnusual, lookalikes } from "../report/names.js";
-import { partyFirst, partyText } from "./names.js";
-import type { Party, Receipt } from "./read.js";
+import { isUnusual, shapeOf } from "../report/names.js";
+import { WRONG_FILE } from "../report/wording.js";
+import { partiesText, partyText } from "./names.js";
 
 /** A finding, and the words that follow "but" in the headline unless it has full support. */
 export interface Doubted extends Finding {
   readonly doubt: string;
 }
 
-/**
- * Whether a decision counted.
- *
- * - `confirmed`: the asker says so.
- * - `unconfirmed`: the receipt has no outcome. Anybody can remove one and have the rest dated again.
- * - `preceded`: the asker says that another decision counted, with the same result.
- * - `contradicted`: the asker reports another result.
- * - `late`: the device's own time is after the deadline, and the asker does not confirm the decision.
- */
-export type Standing = "confirmed" | "unconfirmed" | "preceded" | "contradicted" | "late";
+const OPERATOR =
+  "The server's operator could have made this receipt, because the server says whose device a key is. So the receipt proves nothing for the operator against a user.";
 
-/** A request whose deadline is not after its own time was closed when it was sent. */
-const isLate = ({ request, decision }: Receipt): boolean =>
-  decision.at > request.expiresAt || request.expiresAt <= request.at;
-
-export function standingOf(receipt: Receipt): Standing {
-  const { decision, outcome } = receipt;
-  if (outcome !== undefined && outcome.outcome !== decision.outcome) return "contradicted";
-  if (outcome?.decision === decision.post.hash) return "confirmed";
-  if (isLate(receipt)) return "late";
-  return outcome === undefined ? "unconfirmed" : "preceded";
-}
-
-/** Those about wording and files are left out if the receipt gives nothing to say. */
-export function findingsOf(receipt: Receipt, matching: FileMatching, isKeyTrusted: boolean): Doubted[] {
+/** Returns the findings, the most serious doubt first. Those about wording and files are left out if there is nothing to say. */
+export function findingsOf(receipt: VerifiedReceipt, matching: FileMatching, isKeyTrusted: boolean): Doubted[] {
+  const server = serverFinding(isKeyTrusted);
   return [
-    decider(receipt),
+    { ...server, details: [OPERATOR, ...server.details], doubt: "that server is not checked yet" },
+    deciders(receipt),
     outcome(receipt),
     ...wording(receipt),
     ...files(matching),
     { ...timeFinding(receipt), doubt: "the receipt has no date" },
-    { ...serverFinding(isKeyTrusted), doubt: "its server is not checked yet" },
   ];
 }
 
-/** Returns a sentence for each reason to mistake a party for somebody else. */
-function confusions(party: Party, role: string): string[] {
-  const { agent, isDevice, userId } = party;
+/** Returns a sentence for each reason to mistake one of the signers for somebody else. */
+function confusions(signers: readonly Party[]): string[] {
+  const shapes = signers.map((party) => shapeOf(party.slice(party.indexOf(":") + 1)));
   return [
-    isDevice &&
-      userId === undefined &&
-      `The ${role} is a user's device, but the receipt does not say whose. Somebody may have removed the name.`,
-    isUnusual(userId ?? "") &&
-      `The ${role}'s user id has spaces or unusual characters, so it can look like another. Each \\u and four digits is one character.`,
-    !isDevice &&
-      agent.startsWith("agent:u-") &&
-      `The ${role}'s name looks like a device's, but it chose that name itself.`,
+    signers.some((party) => isUser(party) && isUnusual(idOf(party))) &&
+      "A user id has spaces or unusual characters, so it can look like another. Each \\u and four digits is one character.",
+    signers.some((party) => party.startsWith("agent:u-")) &&
+      "A name looks like a device's, but its program chose that name itself.",
+    new Set(shapes).size < shapes.length && "Two names look alike. Check who asked and who decided.",
   ].filter((sentence) => sentence !== false);
 }
 
-function decider({ asker, decider }: Receipt): Doubted {
-  const { isDevice } = decider;
-  const registered = timeText(decider.issuedAt);
-  const finding = {
+function deciders({ request, decisions }: VerifiedReceipt): Doubted {
+  const { by: asker, to, need } = request.statement.payload;
+  const deciders = decisions.map(({ statement }) => statement.payload.by);
+  const silent = to.filter((party) => !deciders.includes(party));
+  const signed = decisions.map(({ statement: { payload }, agent, registered }) => {
+    const signer = isUser(payload.by) ? `The device ${agent} of ${partyText(payload.by)}` : `The program ${agent}`;
+    return `${signer} signed a decision on exactly this request, and gives its time as ${timeText(payload.at)}. It was registered on ${timeText(registered)}.`;
+  });
+  const warnings = confusions([asker, ...deciders]);
+  return {
     topic: "decider",
     question: "Who decided?",
-    answer: `${partyFirst(decider)}, ${isDevice ? "on a device that was registered" : "a name that was registered"} on ${registered}`,
-  } as const;
-  const signed = `${isDevice ? `That device, ${decider.agent},` : "It"} signed a decision that names exactly this request, with its input and files.`;
-  if (isDevice && asker.isDevice && asker.principalId === decider.principalId) {
-    const details = [signed, "The request came from another device of the same user. No second party took part."];
-    return { ...finding, support: "none", details, doubt: "that user asked too" };
-  }
-  const warnings = [...confusions(decider, "decider"), ...confusions(asker, "asker")];
-  if (lookalikes([asker, decider]).length > 0) warnings.push("The two names look alike. Check which of them decided.");
-  const support = warnings.length === 0 ? "full" : "partial";
-  return { ...finding, support, details: [signed, ...warnings], doubt: "check who that is" };
+    support: warnings.length === 0 ? "full" : "partial",
+    answer: deciders.length === 0 ? "Nobody, by the asker's word" : partiesText(deciders),
+    details: [
+      ...(to.length > 1 ? [`The request needed the approval of ${need} of its ${to.length} addressees.`] : []),
+      ...signed,
+      ...(silent.length > 0
+        ? [`The receipt has no decision of ${partiesText(silent)}, and does not show that the request reached them.`]
+        : []),
+      ...warnings,
+    ],
+    doubt: "check who that is",
+  };
 }
 
-function outcome(receipt: Receipt): Doubted {
-  const { asker, request, decision, outcome } = receipt;
-  const times = `The deadline was ${timeText(request.expiresAt)}. The decision gives its own time as ${timeText(decision.at)}.`;
-  const found = (support: Finding["support"], answer: string, doubt: string, ...more: string[]): Doubted => ({
+/** Compares the asker's times only with the server's, because an approver's clock proves nothing against the asker. */
+function impossibleTimes({ request, outcome, existedBefore }: VerifiedReceipt): string[] {
+  const times = [request, outcome].map(({ statement }) => Date.parse(statement.payload.at));
+  return [
+    Date.parse(request.registered) - Math.min(...times) > TIME_GAP_MS_MAX &&
+      "The asker's time is wrong: the server registered it only later.",
+    existedBefore !== undefined &&
+      Math.max(...times) - Date.parse(existedBefore) > TIME_GAP_MS_MAX &&
+      "The asker's time is wrong: the server dated this receipt earlier.",
+  ].filter((sentence) => sentence !== false);
+}
+
+function outcome(receipt: VerifiedReceipt): Doubted {
+  const [request, ending] = [receipt.request.statement.payload, receipt.outcome.statement.payload];
+  const warnings = impossibleTimes(receipt);
+  return {
     topic: "outcome",
-    question: "Did the decision count?",
-    support,
-    answer,
-    doubt,
-    details: [times, ...more],
-  });
-  const late = "the decision came after the deadline";
-  switch (standingOf(receipt)) {
-    case "confirmed":
-      return isLate(receipt)
-        ? found("partial", "By the asker's word, although it came after the deadline", late)
-        : found("full", `Yes, by the word of ${partyText(asker)}`, "");
-    case "unconfirmed":
-      return found(
-        "partial",
-        "Not proven",
-        "the asker has not confirmed it",
-        "The receipt has no outcome from the asker. It was made too early, or somebody removed the outcome. Another device may have decided first, or the request may have expired.",
-      );
-    case "preceded":
-      return found("partial", "No, another decision did, with the same result", "another decision counted");
-    case "late":
-      return found("none", "No, it came after the deadline", late);
-    case "contradicted": {
-      const reported = `reports the request as ${outcome?.outcome}`;
-      const why =
-        outcome?.decision === decision.post.hash
-          ? "The asker names this very decision, and reports its opposite."
-          : "That is the asker's word. The receipt does not show why.";
-      return found("none", `No, the asker ${reported}`, `the asker ${reported}`, why);
-    }
-  }
+    question: "How did the request end?",
+    support: warnings.length === 0 ? "full" : "partial",
+    answer: `As ${ending.outcome}, by the word of ${partyText(request.by)}`,
+    details: [
+      receipt.decisions.length > 0
+        ? "That these decisions counted is the asker's word. It could have left out a rejection, or signed another outcome."
+        : "That no decision counted is the asker's word. It could have left out decisions, or signed another outcome.",
+      `By its own clock, it asked on ${timeText(request.at)}, with the deadline ${timeText(request.expiresAt)}.`,
+      ...warnings,
+    ],
+    doubt: "the asker's time is wrong",
+  };
 }
 
-/** Compares an author's time only with the server's, because the other side's clock proves nothing against the author. */
-function impossibleTime(at: number, author: Party, { existedBefore }: Receipt): string[] {
-  if (Date.parse(author.issuedAt) - at > TIME_GAP_MS_MAX)
-    return ["Its time is wrong: the server registered its author only later."];
-  return existedBefore !== undefined && at - Date.parse(existedBefore) > TIME_GAP_MS_MAX
-    ? ["Its time is wrong: the server dated this receipt earlier."]
-    : [];
-}
-
-function wording(receipt: Receipt): Doubted[] {
-  const { asker, decider, request, decision } = receipt;
-  const posts = [
-    ["The request", request, asker],
-    ["The decision", decision, decider],
-  ] as const;
-  const details = posts.flatMap(([name, { post, at }, author]) =>
-    [...disguisesOf(post.content, readContent(post.content)), ...impossibleTime(at, author, receipt)].map(
-      (mark) => `${name}: ${mark}`,
-    ),
-  );
+function wording({ request, decisions }: VerifiedReceipt): Doubted[] {
+  const details = [
+    ...requestWarnings(request.statement.payload),
+    ...decisions.flatMap(({ statement }) => editWarnings(statement.payload.edit)),
+  ];
   const asked = { topic: "wording", question: "Can it be read as it looks?", doubt: "the text may mislead" } as const;
   return details.length === 0 ? [] : [{ ...asked, support: "partial", answer: "Take care", details }];
 }
@@ -162,9 +130,9 @@ function files({ files, strays }: FileMatching): Doubted[] {
       ],
     },
   ];
-  if (strays.length > 0) return found("none", "No", "a supplied file is not from this request");
+  if (strays.length > 0) return found("none", "No", WRONG_FILE);
   if (files.some(({ status }) => status === "conflicts"))
-    return found("none", "The request names a file that it did not send", "the decider could not open its file");
+    return found("none", "The request gives a false size", "nobody could open its file");
   const unchecked = files.filter(({ status }) => status !== "matches").length;
   return unchecked === 0
     ? found("full", "Yes", "")

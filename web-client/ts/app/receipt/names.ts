@@ -1,19 +1,31 @@
-/** Names a receipt's parties and its request inside the report's own sentences, where no stranger's text may pose as ours. */
-import { userText } from "../report/names.js";
-import type { Party } from "./read.js";
+/** Names a receipt's parties, its request and its edit inside the report's own sentences, where no stranger's text may pose as ours. */
+import type { Edit, Party, RequestPayload } from "../../rules/content/statement.js";
+import { idOf, isUser } from "../../rules/users/principal.js";
+import { listText, userText } from "../report/names.js";
 
 /** One short line of Latin letters, without anything that could close our quotation marks or reorder the sentence. */
-const QUOTABLE = /^(?:[\p{sc=Latn}\p{Sc}\d.,:;?!%&()/+#@-]|(?<=\S) (?=\S)|(?<=\p{L})['’](?=\p{L})){1,80}$/u;
+const QUOTABLE = /^(?:[\p{sc=Latn}\p{Sc}\d.,:;?!%&()/+#@_-]|(?<=\S) (?=\S)|(?<=\p{L})['’](?=\p{L})){1,80}$/u;
+
+/** The most changed keys that a sentence lists. */
+const CHANGES_MAX = 3;
 
 /** Such as `dana@example.org`, `agent:shop` or `user "auth0|5f7c"`. */
-export function partyText({ agent, isDevice, userId }: Party): string {
-  if (!isDevice) return agent;
-  return userId === undefined ? "an unnamed user" : userText(userId);
-}
+export const partyText = (party: Party): string => (isUser(party) ? userText(idOf(party)) : party);
 
-/** Like {@link partyText}, for the start of a sentence. An address keeps its letters. */
-export const partyFirst = (party: Party): string =>
-  partyText(party).replace(/^(?:an|user) /, (word) => word.charAt(0).toUpperCase() + word.slice(1));
+/** Such as `ann@example.org, ben@example.org and agent:audit`. */
+export const partiesText = (parties: readonly Party[]): string => listText(parties.map(partyText));
 
 /** A text is quoted whole or not at all: its start alone could say the opposite. */
-export const requestText = (text: string): string => (QUOTABLE.test(text) ? `“${text}”` : "the request below");
+export const quoted = (text: string): string | undefined => (QUOTABLE.test(text) ? `“${text}”` : undefined);
+
+function valueText(value: unknown): string | undefined {
+  if (typeof value === "string") return quoted(value);
+  return typeof value === "object" && value !== null ? undefined : String(value);
+}
+
+/** Such as `“euros” from 400 to 250`. `undefined` unless every key and value can be quoted. */
+export function changesText({ input }: RequestPayload, edit: Edit): string | undefined {
+  const changes = Object.entries(edit).map(([key, value]) => [key, (input as Edit)[key], value].map(valueText));
+  if (changes.length > CHANGES_MAX || changes.flat().includes(undefined)) return undefined;
+  return listText(changes.map(([key, before, after]) => `${key} from ${before} to ${after}`));
+}

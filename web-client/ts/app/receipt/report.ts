@@ -1,17 +1,17 @@
 /** Checks a receipt, and puts the result into the words that the page and the commands show. Start at `checkReceipt`. */
+import type { VerifiedReceipt } from "../../rules/approvals/receipt.js";
 import { markedJson, markHidden } from "../../rules/content/hidden.js";
-import { readContent } from "../../rules/content/read.js";
-import { shownParts } from "../../rules/content/text.js";
-import type { CheckOptions, Report } from "../report/report.js";
-import { type FileMatching, matchFiles, type ReportedFile } from "../report/files.js";
+import { fileText, timeText } from "../../rules/content/text.js";
 import { parseExpectedKey } from "../../rules/evidence/fingerprint.js";
-import { explainProblem, repairNotes, technicalText } from "../report/wording.js";
+import { type FileMatching, matchFiles, type ReportedFile } from "../report/files.js";
+import { type CheckOptions, type Report, verdictOf } from "../report/report.js";
+import { explainProblem, type Explanation, WRONG_FILE } from "../report/wording.js";
 import { approvalOf, type VerifiedApproval } from "./approval.js";
-import { type Doubted, findingsOf, standingOf } from "./findings.js";
-import { partyFirst, partyText, requestText } from "./names.js";
-import { readReceipt, type Receipt, type ReceiptProblem, Refusal } from "./read.js";
+import { type Doubted, findingsOf } from "./findings.js";
+import { changesText, partiesText, partyText, quoted } from "./names.js";
+import { readReceipt, type Refusal } from "./read.js";
 
-/** Something that the asker or the decider wrote. Show it inside a frame, so that it cannot pose as a part of the report. */
+/** Something that the asker or an approver wrote. Show it inside a frame, so that it cannot pose as a part of the report. */
 export interface Quotation {
   /** Such as "Request" or "File 1". */
   readonly label: string;
@@ -25,74 +25,118 @@ export interface Quotation {
 
 /** The report on a receipt. Its headline says who decided what for whom. It has no `messages` and no `result`. */
 export interface ReceiptReport extends Report {
-  /** `undefined` if the check failed. The verdict says that the file is valid, and only `approval.decision` says what was decided. */
+  /** `undefined` if the check failed. */
   readonly approval: VerifiedApproval | undefined;
-  /** Whether the asker reports another result, or the decision was late and the asker does not confirm it. */
-  readonly isDisputed: boolean;
-  /** The request's text, input, files and key, and the reason of a rejection. Empty if the check failed. */
+  /** The request's text, input, files and key, the edit, and the notes. Empty if the check failed. */
   readonly quotations: readonly Quotation[];
 }
 
 /** Indentation can multiply the length of nested JSON. */
 const INDENTED_LENGTH_MAX = 2_000;
 
-/** The problems that an export does not have, or words differently. */
-const PROBLEMS = {
-  malformed: [
-    "This file cannot be read as a receipt",
-    "It is another kind of file, or it was damaged. Wrapping its lines or adding text to it is enough to damage it.",
-  ],
-  cut: ["This receipt is cut short", "A download may have stopped early, or somebody removed its last lines."],
-  mismatched: [
-    "The parts of this receipt do not belong together",
-    "They are signed, but they are not one request, the other side's decision on it, and the asker's outcome.",
-  ],
-  "foreign-user": [
-    "This receipt names the wrong user",
-    "The server did not register either side as a device of the user whom the file names.",
-  ],
-} as const satisfies Partial<Record<ReceiptProblem, readonly [headline: string, summary: string]>>;
+/** What each failed step of `docs/receipt-format.md` means. */
+const REASONS: Record<Refusal["problem"], string> = {
+  malformed: "it does not have the form of a receipt",
+  "newer-format": "its request has a later version",
+  "other-registry": "it names another key",
+  rotation: "a later key of the server is not signed by an earlier one",
+  card: "the server did not sign a card",
+  signature: "a statement is not signed with the key of its card",
+  signer: "a card does not stand for the name in its statement",
+  "other-request": "a decision or the outcome is for another request",
+  "other-asker": "the outcome is not signed with the request's card",
+  "other-decisions": "the outcome names other decisions",
+  addressee: "somebody decided who was not asked",
+  late: "a decision is dated after the deadline",
+  edit: "an edit changes what was not editable",
+  outcome: "the outcome does not follow from the decisions and the deadline",
+  timestamp: "the server did not date these contents",
+};
 
 const LIMITS = [
-  "Other messages, such as a withdrawal, and what the user's other devices decided. That this decision counted is only the asker's word.",
-  "Who held the device, or whether it was retired. Anybody with the user's login can register a device, and so can the server's operator. So a receipt proves nothing for the operator against a user.",
-  "That the name is the one you have in mind. Compare it letter by letter: “rn” can look like “m”.",
-  "What the device showed, or that anybody read the request or opened its files.",
+  "That an addressee received the request, or decided nothing else. Only an export of the conversation shows that.",
+  "Who held a device, or whether it was retired. Anybody with a user's login can register a device.",
+  "That a name is the one you have in mind. Compare it letter by letter: “rn” can look like “m”.",
+  "What a device showed, that anybody read the request or opened its files, or that its text agrees with its input.",
   "That the asker did what was approved, or did it only once.",
 ];
 
-function explainRefusal({ problem, line, reason }: Refusal) {
-  const technical = technicalText(line, reason);
-  if (problem !== "malformed" && problem !== "cut" && problem !== "mismatched" && problem !== "foreign-user")
-    return { ...explainProblem(problem), technical };
-  const [headline, summary] = PROBLEMS[problem];
-  return { ...explainProblem("malformed"), headline, summary, technical };
+function explainRefusal({ problem }: Refusal): Explanation {
+  const worded = (headline: string, summary: string) => ({ ...explainProblem("malformed"), headline, summary });
+  switch (problem) {
+    case "malformed":
+      return worded(
+        "This file cannot be read as a receipt",
+        "It is another kind of file, or it was damaged. Indenting it or adding text to it is enough to damage it.",
+      );
+    case "newer-format":
+    case "other-registry":
+      return explainProblem(problem);
+    case "timestamp":
+      return explainProblem("foreign-timestamp");
+    case "rotation":
+    case "card":
+    case "signature":
+      return explainProblem("altered");
+    default:
+      return worded("This receipt is false", `Its parts are signed, but ${REASONS[problem]}.`);
+  }
 }
 
-/** The headline has room for one doubt: the server, else a finding that speaks against the receipt, else the first. */
-function headlineOf({ asker, decider, request, decision }: Receipt, findings: readonly Doubted[]): string {
-  const weak = findings.filter(({ support }) => support !== "full");
-  const server = weak.find(({ topic }) => topic === "server");
-  const worst = server ?? weak.find(({ topic, support }) => support === "none" && topic !== "time") ?? weak[0];
-  // Without the server's key, anybody could have written this sentence.
-  const who = server ? `This file says that ${partyText(decider)}` : partyFirst(decider);
-  const what = findings.some(({ topic }) => topic === "wording") ? "the request below" : requestText(request.text);
-  return `${who} ${decision.outcome} ${what} for ${partyText(asker)}${worst ? `, but ${worst.doubt}` : ""}`;
+/** Says who did what. A text that may mislead is not quoted. */
+function eventText({ request, decisions, outcome }: VerifiedReceipt, mayMislead: boolean): string {
+  const asked = request.statement.payload;
+  const decided = decisions.map(({ statement }) => statement.payload);
+  const [asker, deciders] = [partyText(asked.by), partiesText(decided.map(({ by }) => by))];
+  const what = (mayMislead ? undefined : quoted(asked.text)) ?? "the request below";
+  const ending = outcome.statement.payload.outcome;
+  switch (ending) {
+    case "approved":
+    case "rejected":
+      return `${deciders} ${ending} ${what} for ${asker}`;
+    case "edited": {
+      // The text still has the old values, so the change comes first.
+      const changes = mayMislead ? undefined : changesText(asked, decided[0]?.edit ?? {});
+      return `${deciders} changed ${changes ?? "the input as shown below"}, and with that change approved ${what} for ${asker}`;
+    }
+    case "withdrawn":
+      return `${asker} withdrew ${what}`;
+    case "expired":
+      return `${asker} reports that ${what} has expired`;
+  }
 }
 
-function quotationsOf({ request, decision }: Receipt, { files }: FileMatching): Quotation[] {
-  const { text, input, key, post } = request;
-  const fileParts = shownParts(readContent(post.content)).filter(({ kind }) => kind === "file");
-  const indent = JSON.stringify(input ?? null, null, 2).length <= INDENTED_LENGTH_MAX ? 2 : 0;
-  const quotations: (Quotation | false)[] = [
-    { label: "Request", kind: "text", text: markHidden(text) },
-    input !== undefined && { label: "Input", kind: "data", text: markedJson(input, indent) },
-    ...fileParts.map(({ text }, at) => ({ label: `File ${at + 1}`, kind: "file", text, file: files[at] }) as const),
-    // The key has room for a sentence, and must not read as a part of what was approved.
-    { label: "Asker's reference, which apps do not show", kind: "text", text: markHidden(key) },
-    decision.reason !== undefined && { label: "Reason for rejecting", kind: "text", text: markHidden(decision.reason) },
+/** The headline has room for one doubt. */
+function headlineOf(receipt: VerifiedReceipt, findings: readonly Doubted[]): string {
+  const doubts = findings.filter(({ support }) => support !== "full").map(({ doubt }) => doubt);
+  const doubt = doubts.includes(WRONG_FILE) ? WRONG_FILE : doubts[0];
+  const mayMislead = findings.some(({ topic }) => topic === "wording");
+  return `By the server's word, ${eventText(receipt, mayMislead)}${doubt === undefined ? "" : `, but ${doubt}`}`;
+}
+
+function quotationsOf({ request, decisions, outcome }: VerifiedReceipt, matching: FileMatching): Quotation[] {
+  const { by: asker, text, input, files, key } = request.statement.payload;
+  const words = (label: string, text: string | null): Quotation[] =>
+    text === null ? [] : [{ label, kind: "text", text: markHidden(text) }];
+  const data = (label: string, value: unknown): Quotation[] => {
+    const indent = JSON.stringify(value, null, 2).length <= INDENTED_LENGTH_MAX ? 2 : 0;
+    return value === null ? [] : [{ label, kind: "data", text: markedJson(value, indent) }];
+  };
+  const decided = decisions.map(({ statement }) => statement.payload);
+  const edit = decided[0]?.edit ?? null;
+  return [
+    ...words("Request", text),
+    ...data(edit === null ? "Input" : "Input before the change", input),
+    ...data("Changed to", edit),
+    ...files.map(
+      (file, at) =>
+        ({ label: `File ${at + 1}`, kind: "file", text: fileText(file), file: matching.files[at] }) as const,
+    ),
+    // The key and the notes have room for a sentence, and must not read as a part of what was approved.
+    ...words("Order or reference number", key),
+    ...decided.flatMap(({ by, note }) => words(`Note of ${partyText(by)}`, note)),
+    ...words(`Note of ${partyText(asker)}`, outcome.statement.payload.note),
   ];
-  return quotations.filter((quotation) => quotation !== false);
 }
 
 /**
@@ -100,33 +144,34 @@ function quotationsOf({ request, decision }: Receipt, { files }: FileMatching): 
  *
  * @internal
  */
-export async function checkReceipt(
-  file: Blob,
-  { key, files = [], signal, wasm }: CheckOptions,
-): Promise<ReceiptReport> {
+export async function checkReceipt(file: Blob, options: CheckOptions): Promise<ReceiptReport> {
+  const { key, files = [], signal } = options;
   signal?.throwIfAborted();
   const expected = key === undefined ? undefined : (await parseExpectedKey(key)).fingerprint;
-  const verifying = { ...(signal && { signal }), ...(wasm && { wasm }) };
-  const { receipt, fingerprint, repairs } = await readReceipt(file, expected, verifying);
-  const common = { needsKey: false, fingerprint, result: undefined, notes: repairNotes(repairs) };
-  if (receipt instanceof Refusal) {
-    const nothing = { approval: undefined, isDisputed: false, quotations: [] };
-    return { verdict: "failed", ...explainRefusal(receipt), ...common, ...nothing };
+  const reading = await readReceipt(file, expected, options);
+  const common = { needsKey: false, fingerprint: reading.fingerprint, result: undefined };
+  if ("problem" in reading) {
+    const technical = `${reading.problem}: ${reading.reason ?? REASONS[reading.problem]}`;
+    return { verdict: "failed", ...explainRefusal(reading), technical, ...common, approval: undefined, quotations: [] };
   }
-  const matching = await matchFiles([receipt.request.post], files, signal);
+  const { receipt } = reading;
+  const matching = await matchFiles([receipt.request.statement.payload.files], files, signal);
   const doubted = findingsOf(receipt, matching, expected !== undefined);
   const findings = doubted.map(({ doubt: _, ...finding }) => finding);
-  const supported = findings.every(({ support }) => support === "full") ? "verified" : "partial";
+  const approval = approvalOf(receipt, findings);
+  const verdict = verdictOf({ findings }, matching, expected !== undefined);
+  const isApproved = approval.outcome === "approved" || approval.outcome === "edited";
+  const trust =
+    expected === undefined
+      ? "The signatures are valid, but anybody could have made this file. Compare the server's fingerprint."
+      : "The signatures are valid, and come from the server that you expected.";
   return {
-    verdict: expected === undefined ? "intact" : supported,
+    verdict: !isApproved && (verdict === "verified" || verdict === "partial") ? "unapproved" : verdict,
     headline: headlineOf(receipt, doubted),
-    summary:
-      expected === undefined
-        ? "The signatures are valid. Compare the fingerprint, a short code that identifies the server. Until then, anybody could have made this file."
-        : "The signatures are valid, and come from the server that you expected. A receipt does not show other messages, such as a withdrawal.",
+    summary: `The request ended on ${timeText(approval.decidedAt)}, by the asker's clock. ${trust}`,
     ...common,
-    approval: approvalOf(receipt, matching, findings),
-    isDisputed: ["contradicted", "late"].includes(standingOf(receipt)),
+    notes: [],
+    approval,
     quotations: quotationsOf(receipt, matching),
     messages: [],
     files: matching.files,

@@ -5,8 +5,10 @@
  */
 import { safeFileName } from "../../rules/content/file_name.js";
 import { markedJson } from "../../rules/content/hidden.js";
-import { FILE_BYTES_MAX, type FilePart, readFiles } from "../../rules/content/read.js";
+import { FILE_BYTES_MAX } from "../../rules/content/fields.js";
+import { type FilePart, readFiles } from "../../rules/content/read.js";
 import { type Bytes, encrypt, sha256 } from "../../rules/content/cipher.js";
+import type { NamedFile } from "../../rules/content/statement.js";
 import type { HistoryEntry } from "../../rules/types.js";
 import type { Finding } from "./findings.js";
 
@@ -68,21 +70,25 @@ class Candidate {
     return this.#file.size > FILE_BYTES_MAX ? undefined : sha256(await this.#bytes());
   }
 
-  /** Compares the rest of a part that has this file's hash. Encryption has no randomness but the key, so it can be repeated. */
-  async compare({ size, key, digest, name }: FilePart): Promise<Pick<ReportedFile, "status" | "text">> {
+  /**
+   * Compares the rest of a file that has this one's hash. A post also names the upload: encryption has no randomness but the key,
+   * so it can be repeated. A receipt names none.
+   */
+  async compare(named: FilePart | NamedFile): Promise<Pick<ReportedFile, "status" | "text">> {
     const supplied = `the supplied file ${this.label}`;
-    if (!this.#digests.has(key)) {
+    const upload = "key" in named ? named : undefined;
+    if (upload !== undefined && !this.#digests.has(upload.key)) {
       if (this.#digests.size >= KEYS_PER_FILE_MAX)
         return { status: "unchecked", text: `Not checked, because too many messages name ${supplied}.` };
-      this.#digests.set(key, await sha256(await encrypt(key, await this.#bytes())));
+      this.#digests.set(upload.key, await sha256(await encrypt(upload.key, await this.#bytes())));
     }
-    if (size !== this.#file.size || this.#digests.get(key) !== digest)
+    if (named.size !== this.#file.size || (upload !== undefined && this.#digests.get(upload.key) !== upload.digest))
       return {
         status: "conflicts",
         text: `The members could not download it, although it has the hash of ${supplied}.`,
       };
-    const renamed =
-      this.#file.name === undefined || this.#file.name === name ? "" : " The message gives it another name.";
+    const isRenamed = this.#file.name !== undefined && this.#file.name !== named.name;
+    const renamed = isRenamed ? ` The ${upload ? "message" : "request"} gives it another name.` : "";
     return { status: "matches", text: `It is exactly ${supplied}.${renamed}` };
   }
 
@@ -91,10 +97,16 @@ class Candidate {
   }
 }
 
-/** Yields every file that the posts name, as not supplied. */
-function* namedFiles(posts: readonly HistoryEntry[]): Generator<readonly [ReportedFile, FilePart]> {
-  for (const { position, content } of posts) {
-    for (const [index, part] of readFiles(content).entries()) {
+/** The files that each message names. A receipt's request is its only message. */
+type Named = readonly (readonly (FilePart | NamedFile)[])[];
+
+/** Lists the files of each post. */
+export const filesIn = (posts: readonly HistoryEntry[]): Named => posts.map(({ content }) => readFiles(content));
+
+/** Yields every named file, as not supplied. */
+function* namedFiles(messages: Named): Generator<readonly [ReportedFile, FilePart | NamedFile]> {
+  for (const [position, parts] of messages.entries()) {
+    for (const [index, part] of parts.entries()) {
       const { sha256 } = part;
       const text = `It was not supplied. Its SHA-256 is ${sha256}.`;
       yield [
@@ -107,17 +119,17 @@ function* namedFiles(posts: readonly HistoryEntry[]): Generator<readonly [Report
 
 /** The matching for a reader who has supplied nothing. */
 export const withoutFiles = (posts: readonly HistoryEntry[]): FileMatching => ({
-  files: Array.from(namedFiles(posts), ([reported]) => reported),
+  files: Array.from(namedFiles(filesIn(posts)), ([reported]) => reported),
   strays: [],
 });
 
 /** @throws the signal's reason, or the error of a file that cannot be read. */
 export async function matchFiles(
-  posts: readonly HistoryEntry[],
+  messages: Named,
   supplied: readonly SuppliedFile[],
   signal: AbortSignal | undefined,
 ): Promise<FileMatching> {
-  const named = [...namedFiles(posts)];
+  const named = [...namedFiles(messages)];
   const wanted = new Set<string | undefined>(named.map(([{ sha256 }]) => sha256));
   const [byHash, strays] = [new Map<string | undefined, Candidate>(), [] as string[]];
   for (const candidate of supplied.map((file, index) => new Candidate(file, index))) {

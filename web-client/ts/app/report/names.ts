@@ -24,17 +24,20 @@ function nameIn(members: readonly Member[], agent: AgentAddress): string {
   return userText(idOf(user)) + (isShared ? ` on ${name}` : "");
 }
 
+/** Joins words as "ann, bob and eve". */
+export const listText = (words: readonly string[]): string =>
+  [words.slice(0, -1).join(", "), words.at(-1)].filter(Boolean).join(" and ");
+
 /** Formats agents as "ann, bob and eve". With a file's `members`, it shows a device as its user. */
 export function namesText(
   agents: readonly { readonly agent: AgentAddress }[],
   members: readonly Member[] = [],
 ): string {
-  const names = agents.map(({ agent }) => nameIn(members, agent)).sort();
-  return [names.slice(0, -1).join(", "), names.at(-1)].filter(Boolean).join(" and ");
+  return listText(agents.map(({ agent }) => nameIn(members, agent)).sort());
 }
 
 /** Gives names that a reader easily confuses the same form. A name has only `a` to `z`, digits and hyphens; a user id has capitals too. */
-function shapeOf(name: string): string {
+export function shapeOf(name: string): string {
   return name
     .toLowerCase()
     .replaceAll("-", "")

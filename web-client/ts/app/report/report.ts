@@ -1,7 +1,7 @@
 /** What the check of a file takes, and what it says. */
 import type { ExportVerification, VerifyOptions } from "../../endpoint/verify.js";
 import type { Ed25519Jwk } from "../../rules/types.js";
-import type { SuppliedFile } from "./files.js";
+import type { FileMatching, SuppliedFile } from "./files.js";
 import type { Explanation } from "./wording.js";
 
 /** How to check a file. Only `key` and `files` can change the report, so the page and the commands agree on every file. */
@@ -21,13 +21,26 @@ export interface Report extends Explanation {
    * - `verified`: the file fully supports every finding. Only this is shown in green.
    * - `partial`: the signatures are valid, but at least one finding warns.
    * - `intact`: the file is valid under its own key. Anybody can make such a file, with any names.
+   * - `unapproved`: a valid receipt of a request that was rejected, was withdrawn or has expired.
+   * - `wrong-file`: the file is valid, but one of the supplied `files` is not among those that it names. This is shown in red.
    * - `failed`: the file is not valid, or could not be checked.
    */
-  readonly verdict: "verified" | "partial" | "intact" | "failed";
+  readonly verdict: "verified" | "partial" | "intact" | "unapproved" | "wrong-file" | "failed";
   /** Whether the check failed only because neither the file nor the caller supplied a whole key. */
   readonly needsKey: boolean;
   /** The fingerprint of the key that the file names, or else of the given key. */
   readonly fingerprint: string | undefined;
   /** The result of `verify`; `undefined` if there was no key to run it with. */
   readonly result: ExportVerification | undefined;
+}
+
+/** The verdict on a valid file. */
+export function verdictOf(
+  { findings }: Pick<Explanation, "findings">,
+  { strays }: FileMatching,
+  isKeyTrusted: boolean,
+): Report["verdict"] {
+  if (strays.length > 0) return "wrong-file";
+  if (!isKeyTrusted) return "intact";
+  return findings.every(({ support }) => support === "full") ? "verified" : "partial";
 }

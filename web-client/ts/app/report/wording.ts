@@ -84,15 +84,18 @@ const DOUBTS: readonly (readonly [Finding["topic"], string])[] = [
   ["context", "some replies do not say what they answer"],
 ];
 
+/** The end of the headline for the verdict `wrong-file`. */
+export const WRONG_FILE = "a supplied file is the wrong one";
+
 const NO_CONTEXT =
   "Some messages do not say what they follow. For those, the order does not show what their author had seen.";
 
-export function repairNotes(repairs: Iterable<Repair>): string[] {
+function repairNotes(repairs: Iterable<Repair>): string[] {
   const undone = Array.from(repairs, (repair) => REPAIRS[repair]).join(", ");
   return undone === "" ? [] : [`Harmless damage was undone first (${undone}), and the restored file was checked.`];
 }
 
-export function technicalText(line: number, reason: string): string {
+function technicalText(line: number, reason: string): string {
   return `Line ${line}: ${reason.slice(0, REASON_LENGTH_MAX).replace(/[^ -~]/g, "?")}`;
 }
 
@@ -130,7 +133,7 @@ export function explain(
   const { posts, members } = result;
   const findings = findingsOf(result, messages, matching, isKeyTrusted);
   const weak = findings.filter(({ support }) => support !== "full").map(({ topic }) => topic);
-  const doubt = DOUBTS.find(([topic]) => weak.includes(topic))?.[1];
+  const doubt = matching.strays.length > 0 ? WRONG_FILE : DOUBTS.find(([topic]) => weak.includes(topic))?.[1];
   const contents = `The file has ${posts.length} ${posts.length === 1 ? "message" : "messages"} between ${namesText(members, members)}.`;
   const step = isKeyTrusted
     ? "It comes from the server that you expected."

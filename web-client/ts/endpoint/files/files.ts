@@ -4,7 +4,8 @@
  * The calling tab encrypts and transfers, so no file crosses between tabs. Only `CreateUpload` goes through the store's owner,
  * which has the agent's proof.
  */
-import { FILE_BYTES_MAX, type FilePart, isMediaType, readFiles } from "../../rules/content/read.js";
+import { FILE_BYTES_MAX, isMediaType } from "../../rules/content/fields.js";
+import { type FilePart, readFiles } from "../../rules/content/read.js";
 import { ConclaveError } from "../../rules/errors.js";
 import { browser } from "../host/browser.js";
 import type { Host } from "../host/host.js";

@@ -5,6 +5,7 @@ import type { WasmSource } from "../module/source.js";
 import type { Login } from "../deployment/login.js";
 import type { OpenOptions, Policy } from "../deployment/open_options.js";
 import type { Handle } from "../../conclave_web_client.js";
+import type { Core } from "../module/core.js";
 import { fromCore } from "../module/core_errors.js";
 import { ConclaveError } from "../../rules/errors.js";
 import type { SentPost } from "../../rules/types.js";
@@ -57,6 +58,7 @@ export interface CoreOptions extends EndpointSettings {
 
 /** What an operation can use. */
 interface Context {
+  readonly core: Core;
   readonly handle: Handle;
   readonly events: EventHub;
   readonly connection: Connection;
@@ -130,6 +132,8 @@ const OPERATIONS = {
     fetchTimestamp(connection, sha256, (line) => handle.is_timestamp(line), signal),
   ),
   invitations: operation([], ({ handle }) => handle.requests()),
+  signStatement: operation([String], ({ handle }, payloadJson) => handle.sign_statement(payloadJson)),
+  isSigned: operation([String, String, String], ({ core }, ...signed) => core.is_signed(...signed)),
   contacts: operation([], ({ handle }) => handle.contacts()),
   preview: operation([String], ({ handle }, address) => handle.preview(address)),
   choose: operation([choice, String], async ({ handle, events }, chosen, address) => {
@@ -173,12 +177,12 @@ export async function openLocalEndpoint(
   signal: AbortSignal,
 ): Promise<LocalEndpoint> {
   const { name, principalId, store, wasm } = settings;
-  const module = await abortable(loadStoreCore(host, wasm), signal);
+  const core = await abortable(loadStoreCore(host, wasm), signal);
   const pool = new CheckerPool(startThreads);
   const events = new EventHub(host, store, onOpening, pool);
   const transport = new CoreTransport(connection, (event) => events.progress(event));
   // Not raced against the signal: the module stops itself, and has closed the store when this rejects.
-  const opening = module.open({ ...settings, vault: host.vault(store) }, transport, events, whenAborted(signal));
+  const opening = core.open({ ...settings, vault: host.vault(store) }, transport, events, whenAborted(signal));
   opening.then(() => events.ended.promise).then(transport.close, transport.close);
   const handle = await opening
     .finally(() => pool.close())
@@ -191,7 +195,7 @@ export async function openLocalEndpoint(
     void events.ended.promise.then(() => reporting.abort());
     void reportOpened(transport.connection, reporting.signal);
   }
-  return new LocalEndpoint({ handle, events, push, connection: transport.connection, host, store, retired });
+  return new LocalEndpoint({ core, handle, events, push, connection: transport.connection, host, store, retired });
 }
 
 /** An endpoint that runs in this page or worker. */

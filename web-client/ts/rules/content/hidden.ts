@@ -18,7 +18,19 @@ const ORDINARY = [
   String.raw`(?=[\p{L}\p{M}])${scripts("Khmr Laoo Mymr Thai")}[\u200b\u200c]`,
 ];
 
-const RUNS = new RegExp(`((?:${HIDDEN})+)|${ORDINARY.join("|")}`, "gu");
+/**
+ * A price as `Intl.NumberFormat` writes it in Hebrew, Arabic or Persian, with up to six marks of direction. It must not continue a
+ * number, because a mark between two digits changes their order on the screen.
+ */
+const PRICE = /* @__PURE__ */ (() => {
+  const mark = String.raw`[\u061c\u200e\u200f]`;
+  const amount = String.raw`\p{Nd}+(?:[.,\u066b\u066c]\p{Nd}+)*`;
+  const currency = String.raw`(?:[A-Z]{0,3}\p{Sc}|[A-Z]{3,4}|(?:[\u0621-\u064a\u067e-\u06d3]{1,4}\.?){1,3})`;
+  const [before, after] = [`${currency}\u00a0?${amount}`, `${amount}\u00a0${mark}{0,2}${currency}${mark}?`];
+  return String.raw`(?<!\p{Nd}[.,]?)${mark}{1,2}(?:[-\u2212]${mark}?)?(?:${before}|${after})`;
+})();
+
+const RUNS = new RegExp(`${PRICE}|((?:${HIDDEN})+)|${ORDINARY.join("|")}`, "gu");
 
 /** No language puts more than eight marks on a letter. Further ones are drawn outside the line, and make the layout slow. */
 const STACKED_MARKS = /([\p{M}\u200b-\u200d]{8})([\p{M}\u200b-\u200d]+)/gu;
@@ -34,8 +46,9 @@ function note(run: string): string {
 }
 
 /**
- * Replaces invisible characters by a visible note, such as `⟨U+202E⟩` or `⟨U+E0049 and 36 more hidden⟩`. Emoji, and the joiners that
- * some scripts need, stay. Call it before you show another agent's text to a person or a model. The result is still not safe as HTML.
+ * Replaces invisible characters by a visible note, such as `⟨U+202E⟩` or `⟨U+E0049 and 36 more hidden⟩`. Emoji, the joiners that
+ * some scripts need, and the marks in a Hebrew or Arabic price stay.
+ * Call it before you show another agent's text to a person or a model. The result is still not safe as HTML.
  */
 export function markHidden(text: string): string {
   return text

@@ -3,6 +3,7 @@
  *
  * A part counts only in its exact form and place. Otherwise a post could carry words that one reader shows and another leaves out.
  */
+import { type Field, FILE_FACTS, type Form, is32Bytes, isKey, isSha256, matching, wrongField } from "./fields.js";
 import { type AnswerSchema, compile, isObject } from "./schema.js";
 import type { Content, ContentPart, JsonValue } from "../types.js";
 
@@ -56,9 +57,6 @@ export type PostSignal =
       readonly decision: string | null;
     };
 
-/** The largest file, in bytes: 25 MiB. */
-export const FILE_BYTES_MAX = 26_214_400;
-
 /** A file that a post names. Pass it to `Endpoint.download`. */
 export interface FilePart {
   /** The author's word, which may be any text. Show it with {@link markHidden}, and save under {@link safeFileName}. */
@@ -97,26 +95,13 @@ export interface ContentReading {
 /** The end of the year 9999. */
 const TIME_MS_MAX = 253_402_300_799_999;
 
-/** Whether a field's value is valid. An absent field has the value `undefined`. */
-type Field = (value: unknown, fields: Readonly<Record<string, unknown>>) => boolean;
-
 const isHash = (value: unknown) => typeof value === "string" && /^pit_[\w-]{43}$/.test(value);
 /** Whether a value is a time that a post can name, in milliseconds since the epoch. */
 export const isTime = (value: unknown): value is number =>
   typeof value === "number" && value >= 0 && value <= TIME_MS_MAX;
 
-const matching =
-  (pattern: RegExp) =>
-  (value: unknown): boolean =>
-    typeof value === "string" && pattern.test(value);
 const isId: Field = (value) => value === undefined || matching(/^[\w-]{1,64}$/)(value);
 const isThread = /* @__PURE__ */ matching(/^(?:(?:agent|group):[a-z0-9,-]{1,1100}|user:\P{Cs}{1,256})$/u);
-const isSha256 = /* @__PURE__ */ matching(/^[0-9a-f]{64}$/);
-
-/** Whether a value is a media type in lower case, without parameters (RFC 6838, section 4.2). */
-export const isMediaType = /* @__PURE__ */ matching(
-  /^[a-z0-9][a-z0-9!#$&^_.+-]{0,126}\/[a-z0-9][a-z0-9!#$&^_.+-]{0,126}$/,
-);
 
 function isSchema(value: unknown): boolean {
   try {
@@ -126,12 +111,6 @@ function isSchema(value: unknown): boolean {
     return false;
   }
 }
-
-/** Whether a value can be the key of a question. */
-export const isKey = /* @__PURE__ */ matching(/^[^\p{Cc}\p{Cs}]{1,128}$/u);
-
-/** The fields of one kind of part, other than `conclave`. Each kind is a constant of its own, so that a bundler drops the unused ones. */
-type Form = Readonly<Record<string, Field>>;
 
 const CONTEXT: Form = {
   at: isTime,
@@ -161,24 +140,16 @@ const SIGNALS: Record<PostSignal["kind"], Form> = {
   },
 };
 const FILE: Form = {
-  name: /* @__PURE__ */ matching(/^\P{Cs}{1,255}$/u),
-  type: isMediaType,
-  size: (value) => Number.isInteger(value) && Number(value) >= 0 && Number(value) <= FILE_BYTES_MAX,
-  sha256: isSha256,
+  ...FILE_FACTS,
   digest: isSha256,
-  // 32 bytes, in the one way to write them.
-  key: /* @__PURE__ */ matching(/^[\w-]{42}[AEIMQUYcgkosw048]$/),
+  key: is32Bytes,
 };
 
 /** Returns the fields of a part of this kind; `undefined` if the part is anything else. */
 function parse<Fields>(part: ContentPart | undefined, kind: string, form: Form): Fields | undefined {
   if (part?.type !== "data" || !isObject(part.value)) return undefined;
   const { conclave, ...fields } = part.value;
-  const isExact =
-    conclave === kind &&
-    Object.keys(fields).every((name) => Object.hasOwn(form, name)) &&
-    Object.entries(form).every(([name, isValid]) => isValid(fields[name], fields));
-  return isExact ? (fields as Fields) : undefined;
+  return conclave === kind && wrongField(fields, form) === undefined ? (fields as Fields) : undefined;
 }
 
 /** Returns the kind and the fields of the only part, if it has one of these forms. */

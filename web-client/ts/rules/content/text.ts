@@ -54,7 +54,7 @@ function signalText(signal: PostSignal): string {
 }
 
 /** The size comes first: a download checks it, and a name could imitate whatever follows it. The key is a secret, and is left out. */
-function fileText({ name, type, size }: FilePart): string {
+export function fileText({ name, type, size }: Pick<FilePart, "name" | "type" | "size">): string {
   return `Attaches a file of ${size.toLocaleString("en")} bytes, said to be ${type} and named ${markedJson(name)}`;
 }
 

@@ -1,0 +1,91 @@
+/** Signs statements, verifies them, and makes a receipt of them, with an endpoint's key, module and pinned Registry. */
+import type { Endpoint } from "../../endpoint/index.js";
+import { type Checked, claimsOf, type Trust, verifyStatement } from "../../rules/approvals/check.js";
+import type { Receipt, Statements } from "../../rules/approvals/receipt.js";
+import { keysOf, mergeRotations } from "../../rules/approvals/rotations.js";
+import { canonicalJson } from "../../rules/content/canonical.js";
+import { encodeContent } from "../../rules/content/encode.js";
+import {
+  invalidField,
+  parseStatement,
+  type Payload,
+  type PayloadOf,
+  type Statement,
+} from "../../rules/content/statement.js";
+import { ConclaveError } from "../../rules/errors.js";
+import { abortable } from "../../rules/util/abort.js";
+
+/** The fields of a payload that its author chooses. */
+export type Unsigned<Kind extends Payload["kind"]> = { readonly kind: Kind } & Omit<PayloadOf<Kind>, "version" | "by">;
+
+async function trustOf(endpoint: Endpoint): Promise<Trust> {
+  const { x, rotations = "" } = await endpoint.registryKey();
+  return { keys: keysOf(x, rotations), isSigned: (...signed) => endpoint.isSigned(...signed) };
+}
+
+/**
+ * Signs a statement as this endpoint's user, or as its agent if it has none. It needs no network, and stores nothing.
+ *
+ * @throws `content-invalid` if a field is not valid, or the statement is too large or too deep for a post.
+ */
+export async function signStatement<Kind extends Payload["kind"]>(
+  endpoint: Endpoint,
+  fields: Unsigned<Kind>,
+): Promise<Checked<PayloadOf<Kind>>> {
+  // The copy has only JSON, and the caller cannot change it after it is signed.
+  const json = encodeContent([{ ...fields, version: 1, by: endpoint.user ?? endpoint.address }]);
+  const [payload] = JSON.parse(json) as unknown[];
+  const field = invalidField(payload);
+  if (field !== undefined) throw new ConclaveError("content-invalid", `the ${fields.kind}'s \`${field}\` is not valid`);
+  const [card, jws] = await endpoint.signStatement(canonicalJson(payload));
+  const statement = parseStatement<Kind>({ card: JSON.parse(card) as unknown, payload, jws });
+  if (statement === undefined)
+    throw new ConclaveError("content-invalid", `the ${fields.kind} is too large for a post, or is nested too deeply`);
+  const checked = await verifyStatement(statement, await trustOf(endpoint));
+  if (typeof checked === "string") throw new Error(`this agent's own statement does not verify: ${checked}`);
+  return checked;
+}
+
+/**
+ * Verifies a statement with the Registry that this endpoint trusts. Returns `undefined` if it is false.
+ *
+ * @throws the errors of `Endpoint.isRegistered`, but only for a card that no known key has signed. Check it again later.
+ */
+export async function checkStatement<Said extends Payload>(
+  endpoint: Endpoint,
+  statement: Statement<Said>,
+): Promise<Checked<Said> | undefined> {
+  let checked = await verifyStatement(statement, await trustOf(endpoint));
+  const signer = checked === "card" ? claimsOf(statement.card) : undefined;
+  // The Registry may have a new key. The endpoint learns it when it looks up a card of that key.
+  if (signer !== undefined && (await endpoint.isRegistered(signer.agent)))
+    checked = await verifyStatement(statement, await trustOf(endpoint));
+  return typeof checked === "string" ? undefined : checked;
+}
+
+/** Returns the Registry's timestamp of a text with the rotations that it knows, or `undefined` if it does not answer. */
+async function dateOf(endpoint: Endpoint, text: string) {
+  const line = await endpoint.timestamp(new Blob([text])).catch(() => undefined);
+  return line === undefined ? undefined : (JSON.parse(line) as Record<"rotations" | "signature" | "time", string>);
+}
+
+/**
+ * Returns `receipt.json` for statements that this endpoint has checked. It has no date if the Registry does not answer within 10
+ * seconds. A later call asks again.
+ *
+ * @throws the signal's reason.
+ */
+export async function makeReceipt(
+  endpoint: Endpoint,
+  { request, decisions, outcome }: Statements,
+  { signal }: { readonly signal?: AbortSignal | undefined } = {},
+): Promise<Blob> {
+  const { x: registryKey, rotations: known = "" } = await endpoint.registryKey();
+  const undated = { request, decisions, outcome, registryKey, rotations: known };
+  let date = await abortable(dateOf(endpoint, canonicalJson(undated)), signal);
+  // The Registry may have signed with a key that this endpoint does not know yet. The receipt must lead to that key.
+  undated.rotations = mergeRotations(known, date?.rotations ?? "");
+  if (undated.rotations !== known) date = await abortable(dateOf(endpoint, canonicalJson(undated)), signal);
+  const receipt: Receipt = { ...undated, timestamp: date ? { signature: date.signature, time: date.time } : null };
+  return new Blob([canonicalJson(receipt)], { type: "application/json" });
+}

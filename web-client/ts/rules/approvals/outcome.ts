@@ -1,0 +1,126 @@
+/**
+ * How an outcome follows from decisions. The asker uses `decisionProblem` and `outcomeOf` to end a request. A device and the
+ * checker of a receipt use `outcomeProblem` to test the asker's word.
+ */
+import { canonicalBytes, canonicalJson } from "../content/canonical.js";
+import { encodeContent } from "../content/encode.js";
+import { compile } from "../content/schema.js";
+import type { DecisionPayload, Edit, OutcomePayload, RequestPayload } from "../content/statement.js";
+import type { JsonValue } from "../types.js";
+import type { Checked } from "./check.js";
+
+type Request = Checked<RequestPayload>;
+type Decision = Checked<DecisionPayload>;
+
+/** The verified statements of an approval that has ended. They may not belong together: see {@link outcomeProblem}. */
+export interface Ended {
+  readonly request: Request;
+  /** In the order in which the outcome names them. */
+  readonly decisions: readonly Decision[];
+  readonly outcome: Checked<OutcomePayload>;
+}
+
+/**
+ * - `other-request`: the decision names another request.
+ * - `addressee`: its signer was not asked.
+ * - `late`: its own time is after the deadline.
+ * - `edit`: it changes what is not editable.
+ */
+export type DecisionProblem = "other-request" | "addressee" | "late" | "edit";
+
+/**
+ * Those of a decision, and:
+ *
+ * - `other-asker`: the outcome has another card than the request.
+ * - `other-decisions`: it does not name exactly these decisions.
+ * - `outcome`: it does not follow from them, or from its own time.
+ */
+export type OutcomeProblem = DecisionProblem | "other-asker" | "other-decisions" | "outcome";
+
+/** The bytes that the outcome's post has for all its decisions. */
+const DECISIONS_BYTES_MAX = 24_000;
+
+/** The most bytes of one decision for this request, as canonical JSON with its card. */
+export const decisionBytesMax = ({ need }: RequestPayload): number => Math.floor(DECISIONS_BYTES_MAX / need);
+
+/** Returns the request's input with the edit applied. */
+export const inputAfter = ({ input }: RequestPayload, edit: Edit | null | undefined): JsonValue =>
+  edit ? { ...(input as Edit), ...edit } : input;
+
+/** Says what is wrong with an edit; `undefined` if it fits the request's schemas. */
+export function editProblem({ editable }: RequestPayload, edit: Edit): string | undefined {
+  for (const [key, value] of Object.entries(edit)) {
+    const place = `edit/${key}`;
+    if (!Object.hasOwn(editable ?? {}, key)) return `${place} is not editable`;
+    try {
+      const problem = compile(editable?.[key])(value, place);
+      if (problem !== undefined) return problem;
+    } catch {
+      return `${place} has a schema that this release does not support`;
+    }
+  }
+  return undefined;
+}
+
+/** What the reader of a receipt can test. It compares only the keys of an edit, so that a checker needs no JSON Schema. */
+function mismatch({ hash, statement }: Request, decision: Decision): DecisionProblem | undefined {
+  const { to, expiresAt, editable } = statement.payload;
+  const { request, by, at, edit } = decision.statement.payload;
+  if (request !== hash) return "other-request";
+  if (!to.includes(by)) return "addressee";
+  if (at > expiresAt) return "late";
+  return Object.keys(edit ?? {}).every((key) => Object.hasOwn(editable ?? {}, key)) ? undefined : "edit";
+}
+
+/** A peer can sign values that `send` refuses, such as 2^60. The asker could then never post an outcome that names the decision. */
+function canBeCarried(request: RequestPayload, { statement }: Decision): boolean {
+  try {
+    encodeContent([statement]);
+    return canonicalBytes(statement).length <= decisionBytesMax(request);
+  } catch {
+    return false;
+  }
+}
+
+/** Says why the asker must not count a decision. `uncarriable` means that the outcome's post could not carry it. */
+export function decisionProblem(request: Request, decision: Decision): DecisionProblem | "uncarriable" | undefined {
+  const [asked, { edit }] = [request.statement.payload, decision.statement.payload];
+  const problem = mismatch(request, decision);
+  if (problem !== undefined) return problem;
+  if (edit !== null && editProblem(asked, edit) !== undefined) return "edit";
+  return canBeCarried(asked, decision) ? undefined : "uncarriable";
+}
+
+/**
+ * Returns the outcome that follows from decisions, with those that it names; `undefined` while the request stays open.
+ *
+ * @param decisions in the order in which the asker read them, none with a {@link decisionProblem}.
+ */
+export function outcomeOf(
+  request: Request,
+  decisions: readonly Decision[],
+): { readonly outcome: "approved" | "edited" | "rejected"; readonly decisions: readonly Decision[] } | undefined {
+  const rejection = decisions.find(({ statement }) => statement.payload.verdict === "reject");
+  if (rejection !== undefined) return { outcome: "rejected", decisions: [rejection] };
+  const { need } = request.statement.payload;
+  const deciders = decisions.map(({ statement }) => statement.payload.by);
+  const counted = decisions.filter(({ statement }, index) => deciders.indexOf(statement.payload.by) === index);
+  if (counted.length < need) return undefined;
+  // Only a request that needs one approval is editable.
+  return { outcome: counted[0]?.statement.payload.edit ? "edited" : "approved", decisions: counted.slice(0, need) };
+}
+
+/** Says why an outcome is false; `undefined` if it follows from its decisions. */
+export function outcomeProblem({ request, decisions, outcome }: Ended): OutcomeProblem | undefined {
+  const said = outcome.statement.payload;
+  if (said.request !== request.hash) return "other-request";
+  if (canonicalJson(outcome.statement.card) !== canonicalJson(request.statement.card)) return "other-asker";
+  if (said.decisions.join() !== decisions.map(({ hash }) => hash).join()) return "other-decisions";
+  const problem = decisions.map((decision) => mismatch(request, decision)).find(Boolean);
+  if (problem !== undefined) return problem;
+  const due =
+    said.at > request.statement.payload.expiresAt
+      ? { outcome: "expired", decisions: [] }
+      : (outcomeOf(request, decisions) ?? { outcome: "withdrawn", decisions: [] });
+  return due.outcome === said.outcome && due.decisions.length === decisions.length ? undefined : "outcome";
+}

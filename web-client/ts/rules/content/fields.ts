@@ -1,0 +1,47 @@
+/** Tests the fields of a part or a statement. Both count only in their exact form. */
+
+/** The largest file, in bytes: 25 MiB. */
+export const FILE_BYTES_MAX = 26_214_400;
+
+/** Whether a field's value is valid. An absent field has the value `undefined`. */
+export type Field = (value: unknown, fields: Readonly<Record<string, unknown>>) => boolean;
+
+/** The fields of one kind of object. Make each kind a constant of its own, so that a bundler drops the unused ones. */
+export type Form = Readonly<Record<string, Field>>;
+
+/** Returns the name of the first field that is unknown, missing or invalid. A field's test may rely on the fields before it. */
+export function wrongField(fields: object, form: Form): string | undefined {
+  const values = fields as Readonly<Record<string, unknown>>;
+  return (
+    Object.keys(values).find((name) => !Object.hasOwn(form, name)) ??
+    Object.keys(form).find((name) => !form[name]?.(values[name], values))
+  );
+}
+
+/** Makes the test for a text of this pattern. */
+export const matching =
+  (pattern: RegExp) =>
+  (value: unknown): boolean =>
+    typeof value === "string" && pattern.test(value);
+
+/** Whether a value is a SHA-256 in hexadecimal. */
+export const isSha256 = /* @__PURE__ */ matching(/^[0-9a-f]{64}$/);
+
+/** Whether a value is 32 bytes in base64url, in the one way to write them. */
+export const is32Bytes = /* @__PURE__ */ matching(/^[\w-]{42}[AEIMQUYcgkosw048]$/);
+
+/** Whether a value is a media type in lower case, without parameters (RFC 6838, section 4.2). */
+export const isMediaType = /* @__PURE__ */ matching(
+  /^[a-z0-9][a-z0-9!#$&^_.+-]{0,126}\/[a-z0-9][a-z0-9!#$&^_.+-]{0,126}$/,
+);
+
+/** Whether a value can be the key of a request: 1 to 128 characters, none of them a control character. */
+export const isKey = /* @__PURE__ */ matching(/^[^\p{Cc}\p{Cs}]{1,128}$/u);
+
+/** What an author says about a file, wherever it is stored. */
+export const FILE_FACTS: Form = {
+  name: /* @__PURE__ */ matching(/^\P{Cs}{1,255}$/u),
+  type: isMediaType,
+  size: (value) => Number.isInteger(value) && Number(value) >= 0 && Number(value) <= FILE_BYTES_MAX,
+  sha256: isSha256,
+};
