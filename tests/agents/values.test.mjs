@@ -1,4 +1,4 @@
-// Tests `Endpoint.values` and `Endpoint.onChange`, with two endpoints that share one store.
+// Tests `Endpoint.values` and their events, with two endpoints that share one store.
 
 import assert from "node:assert/strict";
 import path from "node:path";
@@ -27,7 +27,9 @@ async function open(name, store = ":memory:") {
 test("two tabs agree on a value, hear of each other's writes, and keep them when the owner leaves", async () => {
   const [owner, attached] = [await open("alice"), await open("alice")];
   const changes = [];
-  attached.onChange((change) => changes.push(change));
+  void (async () => {
+    for await (const event of attached.events()) if (["value", "missed"].includes(event.kind)) changes.push(event);
+  })();
   const firsts = await Promise.all([owner.values.putIfAbsent("first", 1), attached.values.putIfAbsent("first", 2)]);
   assert.equal(firsts[0], firsts[1]);
   const count = ({ values }) => values.update("count", (sum = 0) => sum + 1);
@@ -45,7 +47,7 @@ test("two tabs agree on a value, hear of each other's writes, and keep them when
     ["first", firsts[0]],
     ["last", null],
   ]);
-  await until("the change of owner", () => changes.at(-1).kind === "unknown");
+  await until("the change of owner", () => changes.at(-1).kind === "missed");
 });
 
 test("a list has exactly the keys with its prefix, over several pages", async () => {

@@ -60,16 +60,19 @@ describe("the present of an endpoint", () => {
       { ...share, usedUpBy: null },
       ...full.map((event) => ({ ...event, isFull: false })),
     ];
-    assert.deepEqual(live.take(BEGIN), ends);
+    assert.deepEqual(live.take(BEGIN), [...ends, { kind: "missed" }]);
+  });
+
+  test("passes a write to the store on, and keeps nothing of it", () => {
+    const live = new LiveState();
+    for (const change of [{ kind: "value", key: "k" }, { kind: "acknowledgment", id: "1" }, { kind: "contacts" }])
+      assert.deepEqual([live.take(change), live.current()], [[change], []]);
   });
 
   test("begins anew with the endpoint of another tab, and what the one before waited for has ended", () => {
     const live = new LiveState();
     for (const event of [online, unavailable, recovery, stall, post("stored")]) live.take(event);
-    assert.deepEqual(live.take(BEGIN), [
-      { ...recovery, waits: null },
-      { ...stall, waits: null },
-    ]);
+    assert.deepEqual(live.take(BEGIN), [{ ...recovery, waits: null }, { ...stall, waits: null }, { kind: "missed" }]);
     assert.deepEqual(live.current(), []);
     assert.equal(live.state().connection.state, "connecting");
   });

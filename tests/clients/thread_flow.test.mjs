@@ -21,7 +21,7 @@ class Store {
   inbox = new Map();
   refusals = new Map();
   devices = { "user:me": [MY_PHONE], "user:lee": [LAPTOP, PHONE] };
-  listeners = new Set();
+  tabs = new Set();
   /** By device: the verdict on its posts, and the number of unfinished posts for it. */
   verdicts = {};
   unfinished = {};
@@ -42,13 +42,13 @@ class Store {
   /** Opens a tab, which closes at the end of the test. */
   open(context, address = "user:lee") {
     const events = new Broadcast();
-    const own = new Set();
+    this.tabs.add(events);
     const update = async (key, change) => {
       const value = change(structuredClone(this.values.get(key)));
       if (JSON.stringify(value) === JSON.stringify(this.values.get(key))) return value;
       if (value === undefined) this.values.delete(key);
       else this.values.set(key, JSON.parse(JSON.stringify(value)));
-      for (const listener of this.listeners) listener({ kind: "value", key });
+      for (const tab of this.tabs) tab.publish({ kind: "value", key });
       return value;
     };
     const endpoint = {
@@ -56,7 +56,6 @@ class Store {
       now: Date.now,
       state: { connection: { state: "online" }, posts: [], stalls: [], recoveries: [], shares: [] },
       events: ({ signal } = {}) => events.subscribe([], signal),
-      onChange: (listener) => [own, this.listeners].forEach((set) => set.add(listener)),
       values: {
         update,
         get: async (key) => this.values.get(key),
@@ -94,10 +93,7 @@ class Store {
       recipientsOf: async (user) => this.devices[user],
       judge: async (_conversation, { author }) => this.verdicts[author] ?? "ok",
     }));
-    const close = () => {
-      for (const listener of own) this.listeners.delete(listener);
-      events.end();
-    };
+    const close = () => events.end();
     context.after(close);
     const opened = new OpenThread(source, address);
     /** Sends, and also waits for the first attempt to deliver the message. */

@@ -92,8 +92,9 @@ export class Room {
       // If this fails, the endpoint has ended, and reports why.
       await this.#threads.load().catch(() => undefined);
       if (address !== undefined && address !== this.#shown?.address) void this.#begin(address);
-      // A post's progress reaches the page through the threads.
-      for await (const { kind } of this.#endpoint.events()) if (kind !== "post") this.#render();
+      // A post's progress, and whether it was read, reach the page through the threads.
+      for await (const { kind } of this.#endpoint.events())
+        if (kind !== "post" && kind !== "value" && kind !== "acknowledgment") this.#render();
     } finally {
       stop();
       this.#showing?.abort();

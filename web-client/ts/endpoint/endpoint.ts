@@ -9,7 +9,7 @@ import { type InboxOptions, readInbox } from "./posts/inbox.js";
 import { Messages, type MessagesOptions } from "./posts/messages.js";
 import { moveAgent, unpackAgent } from "./opening/moving.js";
 import { type Values, valuesOf } from "./values.js";
-import type { EndpointEvent, EndpointState, StoreChange } from "../rules/events.js";
+import type { EndpointEvent, EndpointState } from "../rules/events.js";
 import { openEndpoint } from "./opening/opening.js";
 import { checkOptions } from "./options.js";
 import { type PostProof, type ProofOptions, readProof } from "./history/proof.js";
@@ -43,7 +43,7 @@ import { isPlatform } from "./host/select.js";
 import type { AgentPage } from "./owner/directory.js";
 import type { EndpointSettings } from "./owner/local_endpoint.js";
 import type { EndpointClient } from "./tabs/endpoint_client.js";
-import { LiveState } from "./owner/live_state.js";
+import { LiveState, MISSED } from "./owner/live_state.js";
 import type { Connection } from "./transport/connection.js";
 import { type Statistics, summary } from "./transport/statistics.js";
 import { abortable } from "../rules/util/abort.js";
@@ -91,8 +91,7 @@ export class Endpoint {
   readonly #settings: EndpointSettings;
   readonly #files: Files;
   readonly #live = new LiveState();
-  readonly #events = new Broadcast<EndpointEvent>();
-  readonly #listeners = new Set<(change: StoreChange) => void>();
+  readonly #events = new Broadcast<EndpointEvent>(MISSED);
   readonly #snapshots = new Snapshots();
   readonly #parts = new Parts<Endpoint>(this);
 
@@ -113,9 +112,7 @@ export class Endpoint {
     const stopWatching = client.watch((events) => {
       // Copied, so that a reader who changes an event can not change what other tabs get.
       for (const event of structuredClone(events)) {
-        if (event.kind === "begin") this.#tell({ kind: "unknown" });
-        if (event.kind === "change") this.#tell(event.change);
-        else for (const change of this.#live.take(event)) this.#events.publish(change);
+        for (const change of this.#live.take(event)) this.#events.publish(change);
       }
     });
     // Ignore errors: the endpoint may have ended in the meantime.
@@ -325,7 +322,7 @@ export class Endpoint {
 
   /**
    * Releases a continuation's snapshot, which invalidates all its continuations. Calling this is optional: beyond
-   * {@link HISTORY_SNAPSHOTS_MAX} snapshots, the least recently used is released automatically.
+   * 64 snapshots, the least recently used is released automatically.
    */
   releaseHistory(continuation: string): void {
     this.#snapshots.release(continuation);
@@ -498,32 +495,22 @@ export class Endpoint {
   }
 
   /**
-   * Iterates over status events for display: the connection, waiting conversations, each post's progress, and storage.
-   * The first events describe the current state. Any number of readers can iterate at once.
+   * Iterates over the endpoint's changes: the connection, waiting conversations, each post's progress, storage, and every tab's
+   * writes to the store. The first events describe the current state. Any number of readers can iterate at once. A reader that
+   * may have missed events gets one of the kind `missed`.
    *
    * @example
    * ```ts
    * for await (const event of alice.events()) {
    *   if (event.kind === "connection") light.dataset.state = event.state;
    *   if (event.kind === "recovery" && event.waits?.paused) ask(event.waits.missing);
+   *   if (event.kind === "value" || event.kind === "missed") show(await alice.values.get("draft"));
    * }
    * ```
    */
   events(options: { readonly signal?: AbortSignal } = {}): AsyncReader<EndpointEvent> {
     checkOptions.events(options);
     return this.#events.subscribe(this.#live.current(), options.signal);
-  }
-
-  /** Calls `listener` after any tab has written a value, acknowledged a message or changed a contact. Returns the function that stops it. */
-  onChange(listener: (change: StoreChange) => void): () => void {
-    const own = (change: StoreChange): void => listener(change);
-    this.#listeners.add(own);
-    return () => void this.#listeners.delete(own);
-  }
-
-  /** Each listener runs on its own, so that one which throws stops neither the others nor the events. */
-  #tell(change: StoreChange): void {
-    for (const listener of this.#listeners) queueMicrotask(() => this.#listeners.has(listener) && listener(change));
   }
 
   /**

@@ -1,10 +1,11 @@
-/** Status events of an open endpoint. They are meant for display; application logic should not depend on them. */
+/** What an open endpoint reports: changes of its status, and writes to its store. */
 import type { ErrorCode } from "./errors.js";
 import type { Address, AgentAddress, ConversationState, Post } from "./types.js";
 
 /**
- * A status change, distinguished by `kind`. Each event has the full state of its subject (the connection, the storage,
- * one conversation, one post) and replaces the previous event for it. A new reader gets the current state first.
+ * A change, distinguished by `kind`. A status event has the full state of its subject (the connection, the storage, one
+ * conversation, one post) and replaces the previous event for it. A new reader gets the current state first. An event about
+ * a write to the store only says what to read again.
  */
 export type EndpointEvent =
   | ConnectionEvent
@@ -20,7 +21,8 @@ export type EndpointEvent =
   | PostEvent
   | StallEvent
   | StorageUseEvent
-  | RoleEvent;
+  | RoleEvent
+  | StoreChange;
 
 /** The state of the connection to the deployment. */
 export interface ConnectionEvent {
@@ -87,7 +89,10 @@ export interface RecoveryEvent {
   readonly waits: RecoveryWait | null;
 }
 
-/** The current phase of a recovery, and its progress. */
+/**
+ * The current phase of a recovery, and its progress.
+ * @inline
+ */
 export interface RecoveryWait {
   readonly phase: /** Waiting for enough other members to report any history that this agent lacks. */
     | "catch-up"
@@ -153,7 +158,10 @@ export interface MemberFullEvent {
   readonly isFull: boolean;
 }
 
-/** The stage that a post has reached. A stage can be skipped. Before `certified`, show the post but do not act on it. */
+/**
+ * The stage that a post has reached. A stage can be skipped. Before `certified`, show the post but do not act on it.
+ * @inline
+ */
 export type PostStage =
   /** Recorded in the author's store. */
   | "recorded"
@@ -192,7 +200,10 @@ export interface StallEvent {
   readonly waits: StallWait | null;
 }
 
-/** What a stalled conversation needs. Members cannot be replaced, so the user may want to contact them. */
+/**
+ * What a stalled conversation needs. Members cannot be replaced, so the user may want to contact them.
+ * @inline
+ */
 export interface StallWait {
   readonly for: /** Signatures for the next post. */
     | "signatures"
@@ -263,12 +274,19 @@ export interface EndpointState {
   readonly posts: readonly PostEvent[];
 }
 
-/** A write to the store that has no {@link EndpointEvent}. */
+/**
+ * A write to the store, by any tab. It is not kept in {@link EndpointState}.
+ * @inline
+ */
 export type StoreChange =
+  /** The key of `Endpoint.values` was written or deleted. */
   | { readonly kind: "value"; readonly key: string }
-  /** `id` is that of the {@link Delivery}. */
+  /** A message was acknowledged. `id` is that of its `Delivery`. */
   | { readonly kind: "acknowledgment"; readonly id: string }
   /** An agent was accepted, admitted, blocked or unblocked. */
   | { readonly kind: "contacts" }
-  /** The store has a new owner, and changes may have been missed. Read everything again. */
-  | { readonly kind: "unknown" };
+  /**
+   * This reader may have missed events of any kind: the store has a new owner, or the reader fell more than 1,024 events behind.
+   * Read `Endpoint.state` again, and whatever you keep of the store.
+   */
+  | { readonly kind: "missed" };

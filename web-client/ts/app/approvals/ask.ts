@@ -194,10 +194,12 @@ async function responseOf(
   exchange: Exchange<QuestionResponse>,
   signal: AbortSignal,
 ) {
-  // A `role` event comes first, and again after every change of the store's owner, when other events may be missing.
+  // A `role` event comes first.
   for await (const event of endpoint.events({ signal })) {
     const isNews =
-      event.kind === "role" || (event.kind === "post" && event.address === agent && event.stage === "certified");
+      event.kind === "role" ||
+      event.kind === "missed" ||
+      (event.kind === "post" && event.address === agent && event.stage === "certified");
     const response = isNews ? (await exchange.read()).response : undefined;
     if (response !== undefined) return response;
   }

@@ -18,8 +18,6 @@ export class Asker {
 
   private constructor(endpoint: Endpoint) {
     this.#endpoint = endpoint;
-    // Another process may have chosen, or may have listed a device.
-    endpoint.onChange((change) => change.kind === "value" && this.#followers.get(change.key)?.wake());
     void this.#watch();
   }
 
@@ -51,8 +49,10 @@ export class Asker {
   async #watch(): Promise<void> {
     for await (const event of this.#endpoint.events()) {
       if (event.kind === "post" && readContent(event.content).signal?.kind === "hello") void this.knock(event.author);
-      // After a change of the store's owner, other events may be missing.
-      const isForAll = event.kind === "role" || (event.kind === "connection" && event.state === "online");
+      // Another process may have chosen, or may have listed a device.
+      if (event.kind === "value") this.#followers.get(event.key)?.wake();
+      const isForAll =
+        event.kind === "role" || event.kind === "missed" || (event.kind === "connection" && event.state === "online");
       for (const follower of this.#followers.values()) {
         if (isForAll || (event.kind === "post" && follower.stored.devices.includes(event.address as AgentAddress)))
           follower.wake();

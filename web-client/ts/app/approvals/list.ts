@@ -176,7 +176,8 @@ class ApprovalList {
     const { signal } = watching;
     const follow = async (): Promise<void> => {
       for await (const event of endpoint.events({ signal })) {
-        if (event.kind === "role" || (event.kind === "post" && this.#includes(event.address))) refresh();
+        if (event.kind === "role" || event.kind === "missed" || event.kind === "contacts") refresh();
+        if (event.kind === "post" && this.#includes(event.address)) refresh();
         if (event.kind === "connection" && event.isRetired) refresh();
         if (event.kind === "connection" && event.state === "online") this.#sayHello(signal);
         // An invitation that cannot be accepted now keeps waiting, and `Endpoint.invitations` lists it.
@@ -185,10 +186,8 @@ class ApprovalList {
       }
     };
     void follow();
-    const stopListening = endpoint.onChange(({ kind }) => kind === "contacts" && refresh());
     return () => {
       watching.abort();
-      stopListening();
       this.#cancelTimer?.();
     };
   }

@@ -3,7 +3,7 @@
  *
  * No lock is needed. Any tab may deliver any message, because all make the same posts, in the same order, with `sendOnce`.
  */
-import type { StoreChange } from "../../rules/events.js";
+import type { EndpointEvent } from "../../rules/events.js";
 import { isUser } from "../../rules/users/principal.js";
 import { type Endpoint, startTimer } from "../../endpoint/index.js";
 import { ConclaveError, type ErrorCode, hasCode } from "../../rules/errors.js";
@@ -70,12 +70,12 @@ export class Outbox {
     });
   }
 
-  take(change: StoreChange): void {
-    if (change.kind === "unknown") {
+  take(event: EndpointEvent): void {
+    if (event.kind === "missed") {
       this.#stale = "all";
       this.resume();
-    } else if (change.kind === "value" && change.key.startsWith(PREFIX)) {
-      if (this.#stale !== "all") this.#stale.add(change.key);
+    } else if (event.kind === "value" && event.key.startsWith(PREFIX)) {
+      if (this.#stale !== "all") this.#stale.add(event.key);
       // The tab that wrote the value delivers it, unless that tab dies first.
       this.#eachWaiting((thread) => this.#retryLater(thread));
     }

@@ -71,11 +71,6 @@ export class Source {
     this.outbox = new Outbox(endpoint, this.people, this.#closed.signal);
     this.unread = new Unread(endpoint);
     this.arrivals = new Arrivals(endpoint);
-    endpoint.onChange((change) => {
-      this.outbox.take(change);
-      this.unread.take(change);
-      if (change.kind !== "value" || change.key.startsWith("threads/")) this.changed();
-    });
     this.outbox.resume();
     void this.#follow();
   }
@@ -249,7 +244,9 @@ export class Source {
   async #follow(): Promise<void> {
     for await (const event of this.endpoint.events()) {
       if (event.kind === "connection" && event.state === "online") this.outbox.resume();
-      if (!IRRELEVANT.includes(event.kind)) this.changed();
+      this.outbox.take(event);
+      this.unread.take(event);
+      if (event.kind === "value" ? event.key.startsWith("threads/") : !IRRELEVANT.includes(event.kind)) this.changed();
     }
     this.#closed.abort();
   }

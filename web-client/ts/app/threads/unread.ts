@@ -4,7 +4,7 @@
  * A notice has no delivery yet. So the hashes of the notices that were read are kept in a value, and their deliveries are
  * acknowledged when they come.
  */
-import type { StoreChange } from "../../rules/events.js";
+import type { EndpointEvent } from "../../rules/events.js";
 import type { Endpoint } from "../../endpoint/index.js";
 import { ConclaveError } from "../../rules/errors.js";
 import type { Address, AgentAddress } from "../../rules/types.js";
@@ -49,10 +49,10 @@ export class Unread {
     this.#endpoint = endpoint;
   }
 
-  take(change: StoreChange): void {
-    if (change.kind === "acknowledgment") this.#deliveries.delete(change.id);
-    else if (change.kind === "unknown") this.#stale = "all";
-    else if (change.kind === "value" && change.key === SEEN && this.#stale === "nothing") this.#stale = "seen";
+  take(event: EndpointEvent): void {
+    if (event.kind === "acknowledgment") this.#deliveries.delete(event.id);
+    else if (event.kind === "missed") this.#stale = "all";
+    else if (event.kind === "value" && event.key === SEEN && this.#stale === "nothing") this.#stale = "seen";
   }
 
   read(): Promise<UnreadPosts> {

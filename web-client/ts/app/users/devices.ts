@@ -149,21 +149,22 @@ export function watchDevices(endpoint: Endpoint, listener: (user: UserAddress) =
   const directory = Directory.of(endpoint);
   // Each lookup writes its time. Reporting that would make a listener that looks the user up call itself for ever.
   const reported = new Map<UserAddress, string>();
-  let isWatching = true;
+  const watching = new AbortController();
   const review = async (user: UserAddress): Promise<void> => {
     // Reading fails only when the endpoint has ended.
     const devices = await directory.stored(user).then(JSON.stringify, () => undefined);
-    if (!isWatching || devices === undefined || reported.get(user) === devices) return;
+    if (watching.signal.aborted || devices === undefined || reported.get(user) === devices) return;
     reported.set(user, devices);
     listener(user);
   };
-  const stop = endpoint.onChange(async (change) => {
-    const changed = change.kind === "value" ? userOfKey(change.key) : undefined;
-    if (changed !== undefined) await review(changed);
-    if (change.kind === "unknown") for (const user of await directory.users().catch(() => [])) await review(user);
-  });
-  return () => {
-    isWatching = false;
-    stop();
+  const follow = async (): Promise<void> => {
+    for await (const event of endpoint.events({ signal: watching.signal })) {
+      const changed = event.kind === "value" ? userOfKey(event.key) : undefined;
+      // A listener that throws must not end the loop.
+      if (changed !== undefined) void review(changed);
+      if (event.kind === "missed") for (const user of await directory.users().catch(() => [])) void review(user);
+    }
   };
+  void follow();
+  return () => watching.abort();
 }

@@ -67,7 +67,7 @@ export class EventHub {
   }
 
   changed(change: StoreChange): void {
-    for (const watcher of this.watchers) watcher([{ kind: "change", change }]);
+    this.#emit(change);
   }
 
   stored(transitions: number): void {

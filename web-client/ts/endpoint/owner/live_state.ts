@@ -13,10 +13,13 @@ function subject(event: EndpointEvent): string {
   return [kind, address, author, postId, event.kind === "member-full" ? event.member : ""].join(" ");
 }
 
+/** These report that something has happened, and describe no state. */
+const PASSING: readonly EndpointEvent["kind"][] = ["refusal", "value", "acknowledgment", "contacts", "missed"];
+
 /** Whether the event's subject is finished and can be dropped. */
 function isAtRest(event: EndpointEvent): boolean {
   return (
-    event.kind === "refusal" ||
+    PASSING.includes(event.kind) ||
     (event.kind === "conversation" && event.state === "ready") ||
     (event.kind === "limit" && event.retryAt === null) ||
     (event.kind === "push" && event.state === "off") ||
@@ -40,6 +43,9 @@ function endOf(event: EndpointEvent): EndpointEvent[] {
 /** The first event that an endpoint sends to a new watcher. Any earlier events came from a previous owner. */
 export const BEGIN = { kind: "begin" } as const;
 
+/** Tells a reader that it may have missed events. */
+export const MISSED = Object.freeze({ kind: "missed" } as const);
+
 export class LiveState {
   readonly #latest = new Map<string, EndpointEvent>();
 
@@ -52,7 +58,7 @@ export class LiveState {
       this.#latest.clear();
       // The role belongs to this tab, so keep it.
       for (const event of role) this.#latest.set(subject(event), event);
-      return ended;
+      return [...ended, MISSED];
     }
     if (isAtRest(event)) this.#latest.delete(subject(event));
     else this.#latest.set(subject(event), event);

@@ -1,5 +1,5 @@
 /** What the owner of a store hands to the tabs. */
-import type { EndpointEvent, StoreChange } from "../../rules/events.js";
+import type { EndpointEvent } from "../../rules/events.js";
 import type { Standing } from "../../rules/types.js";
 import type { BEGIN } from "./live_state.js";
 
@@ -12,7 +12,5 @@ export type RawDelivery = readonly [
   hash: string,
 ];
 
-/** Receives `BEGIN` and the current state, then every event and every change. */
-export type Watcher = (
-  events: readonly (EndpointEvent | typeof BEGIN | { readonly kind: "change"; readonly change: StoreChange })[],
-) => void;
+/** Receives `BEGIN` and the current state, then every event. */
+export type Watcher = (events: readonly (EndpointEvent | typeof BEGIN)[]) => void;

@@ -1,13 +1,16 @@
 import type { AsyncReader } from "./async_reader.js";
 import { bindMembers } from "./proxy.js";
 
-/**
- * Sends values to any number of async readers. A reader that falls more than {@link BACKLOG_MAX} values behind loses
- * the oldest. That is acceptable because each value is a full state that replaces earlier ones.
- */
+/** Sends values to any number of async readers. A reader that falls more than {@link BACKLOG_MAX} values behind loses the oldest. */
 export class Broadcast<T> {
   readonly #readers = new Set<Reader<T>>();
+  readonly #gap: T | undefined;
   #ended = false;
+
+  /** A reader gets `gap` in place of the values that it has lost. */
+  constructor(gap?: T) {
+    this.#gap = gap;
+  }
 
   /** Ends every reader after its queued values. */
   end(): void {
@@ -24,7 +27,7 @@ export class Broadcast<T> {
   /** Creates a reader of `initial` and then of every published value, until it returns or the signal aborts. */
   subscribe(initial: readonly T[], signal: AbortSignal | undefined): AsyncReader<T> {
     const stop = (): void => void reader.return();
-    const reader = new Reader<T>(() => {
+    const reader = new Reader<T>(this.#gap, () => {
       signal?.removeEventListener("abort", stop);
       this.#readers.delete(reader);
     });
@@ -44,11 +47,13 @@ const BACKLOG_MAX = 1024;
 class Reader<T> implements AsyncReader<T> {
   readonly #values: T[] = [];
   readonly #waiting: ((result: IteratorResult<T, undefined>) => void)[] = [];
+  readonly #gap: T | undefined;
   readonly #detach: () => void;
   #ended = false;
 
-  constructor(detach: () => void) {
+  constructor(gap: T | undefined, detach: () => void) {
     bindMembers(this);
+    this.#gap = gap;
     this.#detach = detach;
   }
 
@@ -60,7 +65,9 @@ class Reader<T> implements AsyncReader<T> {
       return;
     }
     this.#values.push(value);
-    if (this.#values.length > BACKLOG_MAX) this.#values.shift();
+    if (this.#values.length <= BACKLOG_MAX) return;
+    this.#values.shift();
+    if (this.#gap !== undefined) this.#values[0] = this.#gap;
   }
 
   end(): void {
