@@ -3,8 +3,8 @@
 import assert from "node:assert/strict";
 import crypto from "node:crypto";
 import { after, before, test } from "node:test";
-import { Endpoint, verify, withContext } from "../../target/client-package/dist/node.js";
-import { checkExport, fingerprintOf, reportText } from "../../target/client-package/dist/verify.js";
+import { Endpoint, withContext } from "../../target/client-package/dist/node.js";
+import { checkExport, fingerprintOf, reportText, verify } from "../../target/client-package/dist/verify.js";
 import { Machine } from "../support/machine.mjs";
 import { OPERATOR, operate } from "../support/operator.mjs";
 import { SOON_MS } from "../support/until.mjs";

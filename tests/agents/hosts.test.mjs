@@ -60,8 +60,9 @@ test("everything works when the globals are those of another realm, as under Vit
     globalThis.Event = class {};
     globalThis.Blob = class extends NativeBlob { stream = undefined; };
     globalThis.URL = class extends NativeUrl {};
-    const { Backend, Endpoint, topics, verify } = await import("@conclave/client");
-    const { checkExport } = await import("@conclave/client/verify");
+    const { Endpoint } = await import("@conclave/client");
+    const { Backend, topics } = await import("@conclave/client/backend");
+    const { checkExport, verify } = await import("@conclave/client/verify");
     const url = process.env.CONCLAVE_URL;
     const open = (name) => Endpoint.open({ url, name, store: new NativeUrl(name + ".db", import.meta.url) });
     const [first, bob] = [await open("realm-a"), await open("realm-b")];

@@ -2,8 +2,8 @@
 
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { Endpoint, verify } from "../../target/client-package/dist/node.js";
-import { checkExport, reportText } from "../../target/client-package/dist/verify.js";
+import { Endpoint } from "../../target/client-package/dist/node.js";
+import { checkExport, reportText, verify } from "../../target/client-package/dist/verify.js";
 import {
   acceptDevice,
   deviceOf,

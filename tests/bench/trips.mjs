@@ -217,7 +217,7 @@ async function opening(neighbour) {
         const endpoint = await window.Endpoint.open({ ...options, accept: "none" });
         const openMs = performance.now() - start;
         for await (const { kind } of endpoint.events({ signal: AbortSignal.timeout(30_000) })) {
-          if (kind === "request") return { openMs, reachedMs: performance.now() - start };
+          if (kind === "invitation") return { openMs, reachedMs: performance.now() - start };
         }
         throw new Error("the invitation did not arrive");
       },

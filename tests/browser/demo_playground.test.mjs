@@ -146,7 +146,8 @@ describe("the demo's playground", () => {
       .filter((member) => member !== author)) {
       const { sequenceId, refusal } = await page.evaluate(
         async ([address, name, author]) => {
-          const [{ Backend, Endpoint }, { forge }] = await Promise.all([
+          const [{ Backend }, { Endpoint }, { forge }] = await Promise.all([
+            import("/client/backend.js"),
             import("/client/index.js"),
             import("/demo/forger/main.js"),
           ]);

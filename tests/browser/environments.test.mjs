@@ -47,7 +47,8 @@ describe("the package in unusual places", () => {
     return page;
   };
   const tourIn = (page, name) =>
-    page.evaluate(`import("/${DIST}/index.js").then((client) => ${tourSource(deployment.url, name)})`);
+    page.evaluate(`Promise.all(["backend", "index", "verify"].map((entry) => import("/${DIST}/" + entry + ".js")))
+      .then(([backend, client, verifier]) => ${tourSource(deployment.url, name)})`);
 
   test("on plain http an endpoint asks for https, and the rest works", async (t) => {
     const page = await open(t, { host: "plain.test" });
@@ -70,7 +71,9 @@ describe("the package in unusual places", () => {
     project.write(
       "service.js",
       `
+      import * as backend from "/${DIST}/backend.js";
       import * as client from "/${DIST}/index.js";
+      import * as verifier from "/${DIST}/verify.js";
       onmessage = (event) => event.waitUntil(${tourSource(deployment.url, "service")}.then((all) => event.source.postMessage(all)));
     `,
     );
@@ -124,6 +127,8 @@ describe("the package in unusual places", () => {
         "server.js",
         `
         import * as client from "@conclave/client";
+        import * as backend from "@conclave/client/backend";
+        import * as verifier from "@conclave/client/verify";
         import "@conclave/client/worker";
         console.log(JSON.stringify(await ${tourSource(deployment.url, age)}));
       `,

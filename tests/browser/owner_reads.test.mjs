@@ -138,7 +138,7 @@ describe("owner reads", () => {
 
   test("snapshots are bounded: of more, the one unused for longest is released", async () => {
     const codes = await pages[1].evaluate(async () => {
-      const { HISTORY_SNAPSHOTS_MAX } = await import("/client/index.js");
+      const { HISTORY_SNAPSHOTS_MAX } = await import("/client/endpoint/history/history.js");
       const read = (options) => window.endpoint.history("agent:reader", { limit: 1, ...options });
       const code = (continuation) =>
         read({ continuation }).then(

@@ -32,7 +32,8 @@ describe("values between an app and the package", () => {
     const given = JSON.stringify([{ type: "data", value }]);
     const { refusal, ...readers } = JSON.parse(
       await inPage(async (json) => {
-        const { Endpoint, verify } = await import("/client/index.js");
+        const { Endpoint } = await import("/client/index.js");
+        const { verify } = await import("/client/verify.js");
         const open = (name) => Endpoint.open({ url: location.origin, name });
         const [writer, owner] = await Promise.all(["writer", "reader"].map(open));
         // A second endpoint of one agent works through the first, as another tab does.
@@ -68,7 +69,9 @@ describe("values between an app and the package", () => {
     test(`every object of the package, and every argument, works behind a ${kind} proxy`, async () => {
       const seen = await inPage(
         async ([kind, bytes]) => {
-          const { Backend, Endpoint, topics, verify } = await import("/client/index.js");
+          const { Endpoint } = await import("/client/index.js");
+          const { Backend, topics } = await import("/client/backend.js");
+          const { verify } = await import("/client/verify.js");
           const { ref } = await import("/vue.js");
           const wrap = (value) => (kind === "vue" ? ref(value).value : new Proxy(value, {}));
           const first = async (values) => {

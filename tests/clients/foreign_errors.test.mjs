@@ -7,12 +7,11 @@ import http from "node:http";
 import https from "node:https";
 import { test } from "node:test";
 import { inspect } from "node:util";
-import * as client from "../../target/client-package/dist/index.js";
+import { Backend } from "../../target/client-package/dist/backend.js";
+import { describeError } from "../../target/client-package/dist/index.js";
 import { failure } from "../support/backend_client.mjs";
 import { listen } from "../support/listen.mjs";
 import { root } from "../support/project.mjs";
-
-const { Backend } = client;
 
 async function start(t, server) {
   t.after(() => server.close().closeAllConnections());
@@ -90,5 +89,5 @@ test("any thrown value gets a short description without secrets", () => {
     ["a\x1b[2J", "a [2J"],
     ["x".repeat(1e6), `${"x".repeat(400)}…`],
   ])
-    assert.equal(client.describeError(error), expected);
+    assert.equal(describeError(error), expected);
 });

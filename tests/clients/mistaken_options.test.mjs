@@ -6,7 +6,8 @@ import fs from "node:fs";
 import { test } from "node:test";
 import { inspect } from "node:util";
 import * as approvals from "../../target/client-package/dist/app.js";
-import { Backend, Endpoint } from "../../target/client-package/dist/index.js";
+import { Backend } from "../../target/client-package/dist/backend.js";
+import { Endpoint } from "../../target/client-package/dist/index.js";
 import { CredentialSource } from "../../target/client-package/dist/endpoint/transport/credential.js";
 
 const DIST = new URL("../../target/client-package/dist/", import.meta.url);

@@ -159,7 +159,7 @@ describe("the npm package", () => {
       cwd: project.path,
       encoding: "utf8",
     });
-    assert.match(stdout, /dist\/endpoint\.d\.ts/);
+    assert.match(stdout, /dist\/endpoint\/endpoint\.d\.ts/);
     assert.doesNotMatch(stdout, /conclave_web_client/);
   });
 
@@ -189,7 +189,7 @@ describe("the npm package", () => {
       "an endpoint needs the module's glue",
     );
     assert.deepEqual(
-      whole.filter((file) => /\/dist\/(approvals|threads|react)\//.test(file)),
+      whole.filter((file) => /\/dist\/app\//.test(file)),
       [],
     );
     const error = await kept(`import { ConclaveError } from "@conclave/client"; console.log(ConclaveError);`);
@@ -198,14 +198,12 @@ describe("the npm package", () => {
       ["errors.js"],
     );
     assert.deepEqual(await kept(`import "@conclave/client";`), []);
-    for (const entry of ["", "/backend"]) {
-      const backend = await kept(`import { Backend } from "@conclave/client${entry}"; console.log(Backend);`);
-      assert.ok(backend.length > 0);
-      const ofEngine = backend.filter((file) =>
-        /conclave_web_client|\/(core|endpoint|local_endpoint|history|messages)\.js$|\/tabs\//.test(file),
-      );
-      assert.deepEqual(ofEngine, [], `@conclave/client${entry}`);
-    }
+    const backend = await kept(`import { Backend } from "@conclave/client/backend"; console.log(Backend);`);
+    assert.ok(backend.length > 0);
+    const ofEngine = backend.filter((file) =>
+      /conclave_web_client|\/(core|endpoint|local_endpoint|history|messages)\.js$|\/tabs\//.test(file),
+    );
+    assert.deepEqual(ofEngine, []);
   });
 
   test("the table of its errors is that of what was built", () => {

@@ -1,7 +1,7 @@
 // Globals that TypeScript does not know: a new function of JSON, and what the helpers put into a page's window.
 
 import type Axe from "axe-core";
-import type { Endpoint, EndpointEvent, OpeningProgress, Standing } from "/client/index.js";
+import type { Endpoint, EndpointEvent, EndpointOptions, Standing } from "/client/index.js";
 import type { storesInPage } from "./stores.mjs";
 
 /** What an `EndpointPage` records about one agent. */
@@ -35,7 +35,7 @@ declare global {
     endpoint: Endpoint;
     texts: string[];
     outcomes: Promise<string[]>;
-    phases: OpeningProgress[];
+    phases: Parameters<NonNullable<EndpointOptions["onOpening"]>>[0][];
     stores: ReturnType<typeof storesInPage>;
   }
 }

@@ -1,19 +1,21 @@
 // A program that uses each part of the package once. Tests run it in unusual places.
 
+/** @import * as backend from "/client/backend.js" */
 /** @import * as client from "/client/index.js" */
+/** @import * as verifier from "/client/verify.js" */
 import fs from "node:fs";
 import { groupId, privateMessage } from "./envelopes.mjs";
 
 /**
  * Runs from its source text, so it may use only its arguments. Each result is "works" or describes the failure.
- * @param {typeof client} client
+ * @param {typeof backend & typeof client & typeof verifier} entries
  * @param {{ url: string, name: string, bytes: number[], file: string, key: client.Ed25519Jwk }} input
  */
 async function tour({ Backend, Endpoint, topics, verify }, { url, name, bytes, file, key }) {
   const parts = {
     async backend() {
       const backend = await Backend.connect({ url });
-      /** @type {client.Envelope} */
+      /** @type {backend.Envelope} */
       const envelope = { kind: "group-message", data: new Uint8Array(bytes) };
       await backend.publish([envelope]);
       const { value } = await backend.subscribe(topics.of(envelope)).next();
@@ -50,7 +52,8 @@ async function tour({ Backend, Endpoint, topics, verify }, { url, name, bytes, f
 }
 
 /**
- * An expression that runs the tour with the package in the variable `client`. Its agents' names begin with `name`.
+ * An expression that runs the tour with the package's entries in the variables `backend`, `client` and `verifier`.
+ * Its agents' names begin with `name`.
  * @param {string} url @param {string} name
  */
 export function tourSource(url, name) {
@@ -59,5 +62,5 @@ export function tourSource(url, name) {
     fs.readFileSync(new URL(`../../crates/conversation/tests/export/${file}`, import.meta.url), "utf8");
   const bytes = [...privateMessage(groupId(), new Uint8Array(8))];
   const input = { url, name, bytes, file: read("history.jsonl"), key: JSON.parse(read("registry.json")) };
-  return `(${tour})(client, ${JSON.stringify(input)})`;
+  return `(${tour})({ ...backend, ...client, ...verifier }, ${JSON.stringify(input)})`;
 }

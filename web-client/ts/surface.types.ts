@@ -2,7 +2,6 @@
 import {
   ConclaveError,
   type Address,
-  Backend,
   type Content,
   contentText,
   type Delivery,
@@ -11,11 +10,10 @@ import {
   type ErrorCode,
   type JsonValue,
   type Post,
-  PublishError,
   type Question,
-  topics,
-  verify,
 } from "./index.js";
+import { Backend, PublishError, topics } from "./backend.js";
+import { verify } from "./verify.js";
 
 type Same<A, B> = (<T>() => T extends A ? 1 : 2) extends <T>() => T extends B ? 1 : 2 ? true : false;
 function holds<T extends true>(): T | undefined {

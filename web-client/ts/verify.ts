@@ -11,9 +11,14 @@ export type { Quotation, ReceiptReport } from "./app/receipt/report.js";
 export type { ReportedFile, SuppliedFile } from "./app/report/files.js";
 export type { Finding } from "./app/report/findings.js";
 export type { Mark, ReportedMessage } from "./app/report/messages.js";
-export { namesText } from "./app/report/names.js";
 export type { CheckOptions, Report } from "./app/report/report.js";
 export type { Explanation } from "./app/report/wording.js";
+export type {
+  ActionSignatureStatement,
+  DurabilityVoteStatement,
+  PostProof,
+  SignedStatement,
+} from "./endpoint/history/proof.js";
 export {
   type Completeness,
   type ExportFile,
@@ -28,15 +33,6 @@ export {
 export { markedJson, markHidden } from "./rules/content/hidden.js";
 export { type ShownPart, timeText } from "./rules/content/text.js";
 export { ConclaveError } from "./rules/errors.js";
-export type { AnchorEntry, Member } from "./rules/evidence/certified.js";
+export type { AnchorEntry, GeneralJws, Member } from "./rules/evidence/certified.js";
 export { fingerprintOf, isKeyText } from "./rules/evidence/fingerprint.js";
-export type {
-  Content,
-  ContentPart,
-  Ed25519Jwk,
-  HistoryEntry,
-  JsonValue,
-  Post,
-  SignerEntry,
-  UserAddress,
-} from "./rules/types.js";
+export type { SignerEntry } from "./rules/types.js";

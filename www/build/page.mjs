@@ -21,7 +21,7 @@ export function bundle(site, folder, entries = ["main.ts", "style.css"]) {
     alias: {
       "@conclave/client": "/client/index.js",
       ...Object.fromEntries(
-        ["app", "verify", "worker"].map((entry) => [`@conclave/client/${entry}`, `/client/${entry}.js`]),
+        ["app", "backend", "verify", "worker"].map((entry) => [`@conclave/client/${entry}`, `/client/${entry}.js`]),
       ),
     },
     external: ["/client/*"],

@@ -1,4 +1,5 @@
-import { type Address, type Endpoint, type HistoryEntry, verify } from "@conclave/client";
+import type { Address, Endpoint, HistoryEntry } from "@conclave/client";
+import { verify } from "@conclave/client/verify";
 import { type Row, type Thread, thread } from "@conclave/client/app";
 
 import { element, setText } from "../shared/dom.js";

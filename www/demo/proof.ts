@@ -1,4 +1,5 @@
-import type { ExportVerification, HistoryEntry, SignerEntry } from "@conclave/client";
+import type { HistoryEntry } from "@conclave/client";
+import type { ExportVerification, SignerEntry } from "@conclave/client/verify";
 
 import { nameOf } from "./addresses.js";
 import { action } from "./controls.js";

@@ -2,16 +2,16 @@
 import {
   type Content,
   type ContentPart,
+  type ContentReading,
   type Delivery,
   type FilePart,
   type JsonValue,
   type PostContext,
-  type PostSignal,
-  type PostResponse,
-  type QuestionForm,
   readContent,
 } from "@conclave/client";
 import { AgentError } from "./errors.js";
+
+type QuestionForm = NonNullable<ContentReading["question"]>;
 
 /** A file without its key, which no model, log or webhook needs. Only a certified post's files have an `id`, and can be saved. */
 type FileView = Pick<FilePart, "name" | "type" | "size" | "sha256"> & { readonly id?: string };
@@ -27,9 +27,9 @@ export interface ContentView {
   readonly files?: readonly FileView[];
   readonly question?: QuestionForm;
   /** An answer or a refusal, with the `hash` of its question. */
-  readonly response?: PostResponse;
+  readonly response?: ContentReading["response"];
   /** What an asker reports about an approval. */
-  readonly signal?: PostSignal;
+  readonly signal?: ContentReading["signal"];
   readonly context?: PostContext;
 }
 

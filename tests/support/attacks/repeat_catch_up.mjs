@@ -1,6 +1,6 @@
 // An agent that once got a reply asks for the first post of its conversation again and again.
 
-/** @import { PostProof } from "@conclave/client" */
+/** @import { PostProof } from "/client/verify.js" */
 /** @import { Member } from "../private_topics.mjs" */
 import { randomBytes } from "node:crypto";
 import { ed25519, edwardsToMontgomeryPub } from "@noble/curves/ed25519";

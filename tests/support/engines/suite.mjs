@@ -142,7 +142,7 @@ export function inEngine(start) {
         return { isVerified: report.result?.verified, file: await exported.text() };
       });
       assert.equal(isVerified, true);
-      /** @type {typeof client} */
+      /** @type {typeof import("/client/verify.js")} */
       const { verify } = await import(path.join(project.path, DIST, "verify.js"));
       const { verified, posts } = await verify(file, await peer.registryKey());
       assert.deepEqual([verified, posts.length], [true, 4]);

@@ -108,7 +108,10 @@ export interface Conversation {
   readonly detail: string | null;
 }
 
-/** Whether a conversation can certify posts now. */
+/**
+ * Whether a conversation can certify posts now.
+ * @inline
+ */
 export type ConversationState = "ready" | "unavailable";
 
 /** A member and the 64-byte Ed25519 signature it gave, in base64url. */
@@ -148,7 +151,10 @@ export interface Ed25519Jwk {
   readonly rotations?: string;
 }
 
-/** The progress of `Endpoint.open`. The phases occur in this order; unneeded phases are skipped. */
+/**
+ * The progress of `Endpoint.open`. The phases occur in this order; unneeded phases are skipped.
+ * @inline
+ */
 export type OpeningProgress =
   /** Waiting for the store, which another page may still have open. */
   | { readonly phase: "waiting-for-store" }

@@ -2,7 +2,8 @@
  * Forges a post as a dishonest member would: with its own key, and without the client's engine, which cannot lie. The demo loads this
  * script at the first forgery. An app needs nothing in this folder.
  */
-import type { Address, AgentAddress, Backend, Endpoint } from "@conclave/client";
+import type { Address, AgentAddress, Endpoint } from "@conclave/client";
+import type { Backend } from "@conclave/client/backend";
 import { ed25519 } from "@noble/curves/ed25519";
 import { sha256 } from "@noble/hashes/sha2";
 import { randomBytes } from "@noble/hashes/utils";

@@ -1,5 +1,6 @@
 /** Lets Ben forge a post in the visitor's name, and shows what each member's endpoint reports about it. */
-import { Backend, type RefusalEvent } from "@conclave/client";
+import type { RefusalEvent } from "@conclave/client";
+import { Backend } from "@conclave/client/backend";
 
 import { element, setText } from "../../shared/dom.js";
 import { deployment } from "../access.js";

@@ -1,5 +1,6 @@
 /** Everything that Ada, Ben and Tally say. Ada and Ben have fixed lines. Tally computes its answers from its own copy of the history. */
-import { type Address, contentText, type Endpoint, type Message, verify } from "@conclave/client";
+import { type Address, contentText, type Endpoint, type Message } from "@conclave/client";
+import { verify } from "@conclave/client/verify";
 
 import { counted } from "../words.js";
 import { addressFor, type Role, roomAddress } from "./cast.js";

@@ -79,7 +79,7 @@ export class Backend {
   readonly url: string;
   /** The deployment's configuration, as read by `connect`. */
   readonly configuration: Configuration;
-  /** @hidden */
+  /** @internal */
   readonly [CONNECTION]: Connection;
 
   readonly #timeoutMs: number;

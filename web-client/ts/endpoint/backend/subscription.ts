@@ -59,7 +59,7 @@ export class Subscription implements AsyncReader<StoredEnvelope> {
   #onRoom: (() => void) | undefined;
   #caughtUp: (() => void)[] = [];
 
-  /** @hidden */
+  /** @internal */
   constructor(
     connection: Connection,
     limits: Limits,

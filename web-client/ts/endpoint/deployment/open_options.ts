@@ -2,15 +2,10 @@
 import { ConclaveError } from "../../rules/errors.js";
 import type { AgentAddress, Invitation, Ed25519Jwk, OpeningProgress, UserAddress } from "../../rules/types.js";
 import { type Names, optionCheck } from "../../rules/util/options.js";
+import type { Backend } from "../backend/backend.js";
 import type { WasmSource } from "../module/source.js";
-import type { CONNECTION, Connection } from "../transport/connection.js";
 import type { Credential } from "../transport/credential.js";
 import type { HttpOptions } from "../transport/http_options.js";
-
-/** An object with a shareable connection, as returned by `Backend.connect`. */
-export interface SharedConnection {
-  readonly [CONNECTION]: Connection;
-}
 
 /** Selects an endpoint's deployment, by `url` or by a connected `backend`. */
 export type DeploymentOptions =
@@ -26,7 +21,7 @@ export type DeploymentOptions =
     })
   | {
       /** A connected backend. The endpoint shares its address, credential and statistics. */
-      readonly backend: SharedConnection;
+      readonly backend: Backend;
       readonly url?: never;
       readonly credential?: never;
       readonly credentials?: never;
@@ -107,7 +102,10 @@ export interface EndpointOptions extends InvitationOptions {
   readonly wasm?: WasmSource;
 }
 
-/** The options of `Endpoint.open` that decide whose posts are read, and whom the agent wakes. */
+/**
+ * The options of `Endpoint.open` that decide whose posts are read, and whom the agent wakes.
+ * @inline
+ */
 export interface InvitationOptions {
   /**
    * Which invitations are admitted without a call of `Endpoint.accept`. An admitted agent remains a stranger, with a stranger's limits.

@@ -19,7 +19,10 @@ import { FileHttp, type Transfer } from "./http.js";
 import { KeptFiles } from "./kept.js";
 import { Turns } from "./turns.js";
 
-/** How far an upload or a download has come. After a retry, `bytes` begins again at 0. */
+/**
+ * How far an upload or a download has come. After a retry, `bytes` begins again at 0.
+ * @inline
+ */
 export interface FileProgress {
   readonly bytes: number;
   /** The size of the file, in bytes. The last report has as many `bytes`. */

@@ -11,7 +11,7 @@ import {
 } from "../../rules/evidence/certified.js";
 
 /** The default number of posts per page. */
-export const HISTORY_PAGE_DEFAULT = 50;
+const HISTORY_PAGE_DEFAULT = 50;
 
 /** The maximum number of posts per page. */
 export const HISTORY_PAGE_MAX = 1_000;
@@ -25,7 +25,7 @@ export interface HistoryOptions {
   readonly after?: string | number;
   /** The `next` value of the previous page, to continue in the same snapshot. Cannot be combined with `after`. */
   readonly continuation?: string;
-  /** Maximum posts per page: 1 to {@link HISTORY_PAGE_MAX}. The default is {@link HISTORY_PAGE_DEFAULT}. */
+  /** Maximum posts per page: 1 to 1,000. The default is 50. */
   readonly limit?: number;
   /** Cancels the read. */
   readonly signal?: AbortSignal;

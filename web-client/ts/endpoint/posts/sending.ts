@@ -5,7 +5,10 @@ import type { Content, SendOptions, SentPost } from "../../rules/types.js";
 import { toBase64url } from "../../rules/util/base64url.js";
 import { encodeContent, LONE_SURROGATE } from "../../rules/content/encode.js";
 
-/** A post that this agent sent under a key. */
+/**
+ * A post that this agent sent under a key.
+ * @inline
+ */
 export interface KeyedPost {
   readonly postId: string;
   /** Pass it to `sendOnce` again to wait for the post. */

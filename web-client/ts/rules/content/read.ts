@@ -20,7 +20,10 @@ export interface PostContext {
   readonly copyOf?: string;
 }
 
-/** What a question asks for. Its words are the post's text. */
+/**
+ * What a question asks for. Its words are the post's text.
+ * @inline
+ */
 export interface QuestionForm {
   /** The form that the answer must have. */
   readonly answers: AnswerSchema;
@@ -34,7 +37,10 @@ export interface QuestionForm {
   readonly input?: JsonValue;
 }
 
-/** An answer or a refusal. `question` is the `hash` of the post with the question. */
+/**
+ * An answer or a refusal. `question` is the `hash` of the post with the question.
+ * @inline
+ */
 export type PostResponse =
   | { readonly kind: "answer"; readonly question: string; readonly value: JsonValue }
   | { readonly kind: "refusal"; readonly question: string; readonly reason: string };
@@ -42,7 +48,10 @@ export type PostResponse =
 /** How a request for approval has ended. */
 export type ApprovalOutcome = "approved" | "rejected" | "expired";
 
-/** A post that only reports on an approval. `question` is the `hash` of the request in the same conversation. */
+/**
+ * A post that only reports on an approval. `question` is the `hash` of the request in the same conversation.
+ * @inline
+ */
 export type PostSignal =
   /** A new device asks for its user's requests. */
   | { readonly kind: "hello" }
