@@ -118,7 +118,10 @@ export class Outbox {
     // The clock may have been set back since the last one.
     const stored = Number.parseInt(values.at(-1)?.[0].slice(PREFIX.length) ?? "0");
     this.#lastTime = Math.max(Date.now(), this.#lastTime + 1, stored + 1);
-    await this.#endpoint.values.put(`${PREFIX}${String(this.#lastTime).padStart(16, "0")}/${id}`, outgoing);
+    const key = `${PREFIX}${String(this.#lastTime).padStart(16, "0")}/${id}`;
+    await this.#endpoint.values.put(key, outgoing);
+    // The event of this write may still be queued, and the next attempt must find the message.
+    if (this.#stale !== "all") this.#stale.add(key);
   }
 
   async discard(isMeant: (outgoing: Outgoing) => boolean): Promise<void> {
