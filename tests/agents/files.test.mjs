@@ -90,7 +90,7 @@ test("a server that changes a file, and an author who lies about one, cause type
     (bytes) => new Response(bytes.subarray(1)),
     () => new Response(endless),
   ])
-    await failsWith(reader.download(file), "changed");
+    await failsWith(reader.download(file), "invalid-file");
   change = () => new Response(null, { status: 502 });
   await failsWith(reader.download(file), "network-unavailable", true);
   change = undefined;
@@ -162,9 +162,9 @@ test("mistakes, a full budget and a deployment without files are typed errors, a
   await failsWith(small.attach(sized(1), { name: "" }), "invalid-options");
   for (const bytes of [3 * MIB, 25 * MIB + 1]) await failsWith(small.attach(sized(bytes)), "too-large");
   const [file] = readFiles([await small.attach(sized(2 * MIB))]);
-  await failsWith(small.attach(sized(1)), "budget-exceeded", true);
-  await failsWith(off.attach(sized(1)), "files-disabled");
-  await failsWith(off.download(file), "files-disabled");
+  await failsWith(small.attach(sized(1)), "resource-exhausted", true);
+  await failsWith(off.attach(sized(1)), "unimplemented");
+  await failsWith(off.download(file), "unimplemented");
 });
 
 test("the kept files are bounded, and the least recently used goes first", async (t) => {

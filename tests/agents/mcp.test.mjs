@@ -132,7 +132,7 @@ test("the model is told why its agent cannot open, and the next call tries again
     { ...server("blocked-path", "--store", machine.file("in-the-way/agent.db")), stderr: "ignore" },
     CURRENT,
   );
-  await assert.rejects(call("status"), { code: "store-unwritable" });
+  await assert.rejects(call("status"), { code: "store-unavailable" });
   fs.rmSync(machine.file("in-the-way"));
   assert.equal((await call("status")).agent, "agent:blocked-path");
 });

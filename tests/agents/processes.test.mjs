@@ -50,7 +50,7 @@ for (const [index, [title, runtime]] of Object.entries(RUNTIMES).entries()) {
 }
 
 test("a Node without node:sqlite is told which version it needs", async () => {
-  await assert.rejects(machine.member("early", {}, [OLDEST_NODE]), { code: "sqlite-unavailable", message: /22\.13/ });
+  await assert.rejects(machine.member("early", {}, [OLDEST_NODE]), { code: "store-unavailable", message: /22\.13/ });
 });
 
 test("posts that wait when the owner is killed are certified once, in order", async () => {
@@ -81,7 +81,7 @@ test("an open store is refused under another name, without sharing, and for rese
   const owner = await machine.member("erin", { store: "erin.db" });
   await owner.run(() => void process.getBuiltinModule("node:fs").readFileSync("erin.db"));
   fs.symlinkSync("erin.db", machine.file("link.db"));
-  await assert.rejects(machine.member("other", { store: "link.db" }), { code: "options-differ" });
+  await assert.rejects(machine.member("other", { store: "link.db" }), { code: "wrong-store" });
   await assert.rejects(machine.member("erin", { store: "erin.db", share: false }), { code: "store-locked" });
   await assert.rejects(
     owner.run((_, store, { Endpoint }) => Endpoint.reset({ store }), "erin.db"),
@@ -101,9 +101,7 @@ test("a process of another release is told to restart, and garbage does not dist
     transformSync(protocol, { loader: "ts" }).code,
   );
   const options = JSON.stringify({ url: machine.url, name: "frank", store: machine.file("frank.db") });
-  await machine
-    .spawn([process.execPath, "member.mjs", options], { cwd: later.path })
-    .line(/"incompatible-owner".*restart/);
+  await machine.spawn([process.execPath, "member.mjs", options], { cwd: later.path }).line(/"store-locked".*restart/);
 
   const socket = net.connect(JSON.parse(fs.readFileSync(machine.file("frank.db.owner"))).address).resume();
   socket.write('null\n{"message":7}\n["no type"]\n');

@@ -166,15 +166,15 @@ test("a wrong target is a typed error, in any tab", async () => {
     [{ url: receiver.origin, signingKey: new Uint8Array(15) }, "invalid-options"],
     [{ ...target, title: undefined }, "invalid-options"],
     [{ ...target, navigate: "https://app.example.org/" }, "invalid-options"],
-    [{ ...target, registration: { scope: "https://app.example/" } }, "push-unavailable"],
+    [{ ...target, registration: { scope: "https://app.example/" } }, "unimplemented"],
     [refusing("NotAllowedError"), "permission-denied"],
-    [refusing("AbortError"), "subscription-failed"],
-    [{ ...target, title: "x".repeat(257) }, "invalid-target"],
-    [{ url: "https://elsewhere.example/" }, "invalid-target"],
+    [refusing("AbortError"), "network-unavailable"],
+    [{ ...target, title: "x".repeat(257) }, "invalid-argument"],
+    [{ url: "https://elsewhere.example/" }, "invalid-argument"],
   ]) {
     await assert.rejects(tab.enablePush(wrong), { name: "ConclaveError", code });
   }
-  assert.deepEqual([owner.state.push.state, owner.state.push.code], ["failed", "invalid-target"]);
+  assert.deepEqual([owner.state.push.state, owner.state.push.code], ["failed", "invalid-argument"]);
   await tab.disablePush();
   assert.equal(owner.state.push, undefined);
 });
@@ -186,7 +186,7 @@ test("a deployment without push refuses both kinds with a typed error", async (t
   for (const target of [browser().target, { url: "https://bot.example/" }])
     await assert.rejects(endpoint.enablePush(target), {
       name: "ConclaveError",
-      code: "push-unavailable",
+      code: "unimplemented",
       retryable: false,
     });
   await endpoint.disablePush();

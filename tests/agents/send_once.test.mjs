@@ -35,8 +35,8 @@ test("calls with one key make one post, from two processes and after both are ki
     code: "idempotency-conflict",
   });
   for (const key of ["", "x".repeat(257), "\ud800", 7]) {
-    await assert.rejects(callers[1].run(sendOnce, [key, "text"]), { name: "ConclaveError", code: "invalid-key" });
-    await assert.rejects(callers[1].run(findSent, key), { name: "ConclaveError", code: "invalid-key" });
+    await assert.rejects(callers[1].run(sendOnce, [key, "text"]), { name: "ConclaveError", code: "invalid-options" });
+    await assert.rejects(callers[1].run(findSent, key), { name: "ConclaveError", code: "invalid-options" });
   }
   assert.deepEqual(await callers[0].run(texts, "agent:bob"), ["hello", "once"]);
 });

@@ -105,7 +105,7 @@ describe("an invented next release", () => {
     assert.deepEqual(await texts(endpoint, "agent:bob").finally(endpoint.close), ["one", "two", "three", "four"]);
     assert.equal(await Next.inspect({ store }), "reopen");
     assert.equal(await Endpoint.inspect({ store }), "newer-schema");
-    await assert.rejects(Next.restore({ store }), { code: "store-rolled-back" });
+    await assert.rejects(Next.restore({ store }), { code: "not-found" });
     await Next.reset({ store });
     assert.equal(await Next.inspect({ store }), "create");
     assert.deepEqual(
@@ -142,7 +142,7 @@ for (const [what, code, damage] of [
     (file) =>
       execute(file, "UPDATE schema_meta SET value = CAST(json_set(CAST(value AS TEXT), '$.version', 99) AS BLOB)"),
   ],
-  ["a key without its history", "store-evicted", (file) => execute(file, "DROP TABLE certified_records")],
+  ["a key without its history", "agent-lost", (file) => execute(file, "DROP TABLE certified_records")],
   ["half a file", "corrupt", (file) => fs.truncateSync(file, fs.statSync(file).size / 2)],
 ]) {
   test(`${what} is refused as ${code} and left unchanged`, async () => {
@@ -174,7 +174,7 @@ test("a read-only folder is named in the error", async () => {
     if (process.getuid() === 0) process.setuid(65_534);
     return Endpoint.open({ url, name: "reader", store: "shelf/reader.db" });
   }, machine.url);
-  await assert.rejects(opening, { code: "store-unwritable", message: /shelf.*permissions/ });
+  await assert.rejects(opening, { code: "store-unavailable", message: /shelf.*permissions/ });
 });
 
 // CONV-N03

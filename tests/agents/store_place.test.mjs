@@ -32,7 +32,10 @@ test("a file that is mounted alone is refused, and its mounted folder works", { 
     const script = `mount --bind '${from}' '${to}' && exec "$0" "$@"`;
     return machine.member("boxed", { store: "in side/a.db" }, ["unshare", "-rm", "sh", "-c", script, process.execPath]);
   };
-  await assert.rejects(mounted("host/a.db", "in side/a.db"), { code: "store-unwritable", message: /mount its folder/ });
+  await assert.rejects(mounted("host/a.db", "in side/a.db"), {
+    code: "store-unavailable",
+    message: /mount its folder/,
+  });
   await mounted("host", "in side");
 });
 

@@ -81,9 +81,9 @@ test("without a login, with a program's key or with another user's store, openin
   await assert.rejects(open("frank", { user: "user:erin" }), { code: "unauthenticated" });
   await assert.rejects(open("frank", { user: "frank" }), { code: "invalid-options" });
   await using franks = await device("frank", "laptop");
-  await assert.rejects(open("erin", { storageName: "frank laptop" }), { code: "options-differ" });
+  await assert.rejects(open("erin", { storageName: "frank laptop" }), { code: "wrong-store" });
   await franks.close();
-  await assert.rejects(open("erin", { storageName: "frank laptop" }), { code: "identity" });
+  await assert.rejects(open("erin", { storageName: "frank laptop" }), { code: "wrong-store" });
 });
 
 test("offline, a device opens only for an app that says whom it expects", async () => {
@@ -210,7 +210,7 @@ test("a retired device keeps its history and sends no more, and peers mark its l
   const check = (position, options) => checkOf(shop, stolen, position, options);
   await stolen.send(shop.address, "before");
   assert.equal(await check(0), "ok");
-  await assert.rejects(retireDevice(stranger, stolen.address), { code: "not-own-device" });
+  await assert.rejects(retireDevice(stranger, stolen.address), { code: "not-found" });
 
   await retireDevice(phone, stolen.address);
   assert.deepEqual(states(await listDevices(phone)), { [phone.address]: "active", [stolen.address]: "retired" });

@@ -52,7 +52,7 @@ describe("the package in unusual places", () => {
 
   test("on plain http an endpoint asks for https, and the rest works", async (t) => {
     const page = await open(t, { host: "plain.test" });
-    assertTour(await tourIn(page, "http"), withoutStore(/^ConclaveError locks-unavailable final: .*https/));
+    assertTour(await tourIn(page, "http"), withoutStore(/^ConclaveError store-unavailable final: .*https/));
   });
 
   test("on plain http a report says that it needs https", async (t) => {
@@ -64,7 +64,7 @@ describe("the package in unusual places", () => {
       const calls = [checkExport(file), checkExport(file, { key }), fingerprintOf(key)];
       return Promise.all(calls.map((call) => call.catch((error) => `${error.name} ${error.code}: ${error.message}`)));
     }, DIST);
-    for (const failure of failures) assert.match(failure, /^ConclaveError crypto-unavailable: .*https/);
+    for (const failure of failures) assert.match(failure, /^ConclaveError unimplemented: .*https/);
   });
 
   test("in a service worker everything works", async (t) => {
@@ -119,7 +119,7 @@ describe("the package in unusual places", () => {
       "oldest",
       OLDEST_NODE,
       "an endpoint asks for a newer one, and the rest works",
-      withoutStore(/^ConclaveError sqlite-unavailable final: .*22\.13/),
+      withoutStore(/^ConclaveError store-unavailable final: .*22\.13/),
     ],
   ]) {
     test(`in the ${age} Node ${outcome}`, async () => {

@@ -106,7 +106,7 @@ describe("the keys of agents", () => {
       return crypto.subtle.exportKey("raw", key).catch((error) => error.name);
     });
     assert.equal(refusal, "InvalidAccessError");
-    assert.equal(await open(page, "wrapped", { storageName: "copy" }), "ConclaveError key-lost");
+    assert.equal(await open(page, "wrapped", { storageName: "copy" }), "ConclaveError agent-lost");
   });
 
   test("a move ends every tab, and history, unread messages and unsent posts continue elsewhere; the agent can move back", async () => {
@@ -121,19 +121,19 @@ describe("the keys of agents", () => {
     for (const page of [first, second])
       assert.equal(await page.evaluate(async () => (await window.endpoint.closed).code), "moved");
     assert.equal(await open(first, "moves"), "ConclaveError moved");
-    assert.equal(await call(first, "arrive", file, PASSPHRASE), "ConclaveError store-exists");
+    assert.equal(await call(first, "arrive", file, PASSPHRASE), "ConclaveError wrong-store");
 
     const there = await emptyProfile();
     assert.equal(await open(there, "moves"), "ConclaveError name-taken", "this attempt must not block the arrival");
     assert.equal(await call(there, "arrive", file, PASSPHRASE), "open");
-    assert.equal(await call(there, "arrive", file, PASSPHRASE), "ConclaveError already-arrived");
+    assert.equal(await call(there, "arrive", file, PASSPHRASE), "ConclaveError already-exists");
     await listen(there);
     await holds(there, ["unread"]);
     assert.equal(await open(bob, "stays"), undefined);
     await send(there, "agent:stays", "there");
 
     const back = await call(there, "move", PASSPHRASE);
-    assert.equal(await call(there, "arrive", file, PASSPHRASE), "ConclaveError already-arrived");
+    assert.equal(await call(there, "arrive", file, PASSPHRASE), "ConclaveError already-exists");
     assert.equal(await call(first, "arrive", back, PASSPHRASE), "open");
     await send(first, "agent:stays", "back");
     assert.deepEqual(await history(first, "agent:stays"), ["unread", "unsent", "there", "back"]);
@@ -190,7 +190,7 @@ describe("the keys of agents", () => {
     const [page] = await tabs(1, "refused", store);
     assert.equal(await call(page, "move", "short"), "ConclaveError invalid-options");
     for (const options of [store, { storageName: "none" }])
-      assert.equal(await call(page, "moveFile", options, PASSPHRASE), "ConclaveError not-moved");
+      assert.equal(await call(page, "moveFile", options, PASSPHRASE), "ConclaveError not-found");
     assert.deepEqual(await call(page, "conversations"), []);
     const file = await call(page, "move", PASSPHRASE);
     const bytes = Buffer.from(file, "base64");
@@ -216,13 +216,13 @@ describe("the keys of agents", () => {
     for (const [damage, content] of Object.entries(damaged)) {
       assert.equal(
         await call(there, "arrive", content.toString("base64"), PASSPHRASE),
-        "ConclaveError damaged-file",
+        "ConclaveError invalid-file",
         damage,
       );
     }
     assert.deepEqual(await databases(there), []);
     assert.equal(await open(there, "resident", store), undefined);
-    assert.equal(await call(there, "arrive", file, PASSPHRASE, store), "ConclaveError store-exists");
+    assert.equal(await call(there, "arrive", file, PASSPHRASE, store), "ConclaveError wrong-store");
     assert.deepEqual(await call(there, "conversations"), []);
   });
 });

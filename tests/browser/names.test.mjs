@@ -14,11 +14,11 @@ describe("an open Registry", () => {
 
   test("a reserved name needs its token, and a suspended name must be resumed", async () => {
     const [page] = await tabs(1, "first");
-    assert.equal(await open(page, "support"), "ConclaveError name-reserved");
+    assert.equal(await open(page, "support"), "ConclaveError not-admitted");
     const { token } = await command("token", "support");
     assert.equal(await open(page, "support", { admissionToken: token }), undefined);
     await command("suspend-name", "spammer");
-    assert.equal(await open(page, "spammer"), "ConclaveError name-suspended");
+    assert.equal(await open(page, "spammer"), "ConclaveError not-admitted");
     await command("resume-name", "spammer");
     assert.equal(await open(page, "spammer"), undefined);
   });
@@ -88,7 +88,7 @@ describe("a Registry that takes names from tokens", () => {
     const credential = await sign(pair, { sub: "bob", username: "alice", exp: now() + 600 });
     const [page] = await tabs(1, "alice", { credential });
     const as = async (sub, username) => ({ credential: await sign(pair, { sub, username, exp: now() + 600 }) });
-    assert.equal(await open(page, "carol", await as("carol", "dave")), "ConclaveError name-not-claimed");
-    assert.equal(await open(page, "renamed", await as("bob", "renamed")), "ConclaveError rate-limited");
+    assert.equal(await open(page, "carol", await as("carol", "dave")), "ConclaveError not-admitted");
+    assert.equal(await open(page, "renamed", await as("bob", "renamed")), "ConclaveError resource-exhausted");
   });
 });

@@ -126,9 +126,9 @@ describe("owner reads", () => {
     assert.equal(rest.byHash.length, 3);
     assert.deepEqual(rest.byCount, rest.byHash);
     assert.deepEqual(rest.behind, []);
-    assert.equal(codes.released, "invalid-continuation");
-    assert.equal(codes.foreign, "invalid-continuation");
-    assert.match(codes.invented, /invalid-continuation$/);
+    assert.equal(codes.released, "invalid-options");
+    assert.equal(codes.foreign, "invalid-options");
+    assert.match(codes.invented, /invalid-options$/);
     assert.equal(codes.unknownRecord, "not-found");
     assert.equal(codes.nobody, "taken");
     assert.equal(codes.address, "invalid-address");
@@ -151,7 +151,7 @@ describe("owner reads", () => {
       nexts.push((await read({})).next);
       return [used, await code(nexts[0]), await code(nexts[1]), await code(nexts[2]), await code(nexts.at(-1))];
     });
-    assert.deepEqual(codes, ["read", "read", "invalid-continuation", "read", "read"]);
+    assert.deepEqual(codes, ["read", "read", "invalid-options", "read", "read"]);
   });
 
   test("a proof holds the exact bytes that were signed, each signature, and a file that verifies elsewhere", async () => {

@@ -72,9 +72,9 @@ describe("the package in a browser", () => {
     assert.equal(await refused(shared, "sender", "somebody", "hi"), "invalid-address");
     assert.equal(await refused(shared, "sender", "agent:sender", "hi"), "invalid-address");
     assert.equal(await refused(shared, "sender", "agent:nobody-here", "hi"), "unknown-agent");
-    assert.equal(await refused(shared, "sender", "group:one-one,one-one,two-two", "hi"), "membership-invalid");
+    assert.equal(await refused(shared, "sender", "group:one-one,one-one,two-two", "hi"), "invalid-address");
     const many = `group:${Array.from({ length: 33 }, (_, number) => `member-${number}`).join(",")}`;
-    assert.equal(await refused(shared, "sender", many, "hi"), "membership-invalid");
+    assert.equal(await refused(shared, "sender", many, "hi"), "invalid-address");
     await program("receiver");
     assert.equal(await refused(shared, "sender", "agent:receiver", []), "content-invalid");
     assert.equal(await refused(shared, "sender", "agent:receiver", "x".repeat(32_769)), "content-invalid");
@@ -204,15 +204,15 @@ describe("the package in a browser", () => {
     const withoutLocks = await page(() =>
       Object.defineProperty(Navigator.prototype, "locks", { get: () => undefined }),
     );
-    assert.deepEqual(await open(withoutLocks, "lockless"), { code: "locks-unavailable", isConclaveError: true });
+    assert.deepEqual(await open(withoutLocks, "lockless"), { code: "store-unavailable", isConclaveError: true });
     const withoutStore = await page(() => Object.defineProperty(window, "indexedDB", { get: () => undefined }));
-    assert.deepEqual(await open(withoutStore, "storeless"), { code: "indexeddb-unavailable", isConclaveError: true });
+    assert.deepEqual(await open(withoutStore, "storeless"), { code: "store-unavailable", isConclaveError: true });
     const refusing = await page(() => {
       IDBFactory.prototype.open = () => {
         throw new DOMException("denied", "SecurityError");
       };
     });
-    assert.deepEqual(await open(refusing, "denied"), { code: "indexeddb-unavailable", isConclaveError: true });
+    assert.deepEqual(await open(refusing, "denied"), { code: "store-unavailable", isConclaveError: true });
     const holder = await page();
     assert.equal(await open(holder, "held"), undefined);
     assert.deepEqual(await open(holder, "held", { share: false }), { code: "store-locked", isConclaveError: true });

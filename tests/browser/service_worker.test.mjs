@@ -275,6 +275,6 @@ test("without its options, or after a reset, a push shows the plain notification
     await Endpoint.reset(options);
   });
   await page.close();
-  assert.deepEqual([await push(), await push()], ["no-agent", "no-agent"]);
+  assert.deepEqual([await push(), await push()], ["not-found", "not-found"]);
   assert.deepEqual(shown, Array(3).fill("News for Bob"));
 });

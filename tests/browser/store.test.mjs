@@ -161,9 +161,9 @@ describe("the store in a browser", () => {
       const lost = await dump(opened);
       const requests = [];
       opened.on("request", (request) => requests.push(request.url()));
-      assert.equal(await inspect(opened), "store-evicted", what);
+      assert.equal(await inspect(opened), "agent-lost", what);
       const refused = await open(opened, { url: suite.deployment.url });
-      assert.equal(refused.code, "store-evicted", what);
+      assert.equal(refused.code, "agent-lost", what);
       assert.match(refused.message, /new name/);
       assert.deepEqual(
         requests.filter((url) => !url.includes("/client/")),

@@ -129,8 +129,7 @@ describe("the store of an open endpoint", () => {
       const found = await texts(opened, `agent:${other}`);
       const isRecorded = found.length > before.length;
       recorded += isRecorded ? 1 : 0;
-      // "quota-exceeded" means that a write for the previous post failed, and ended the endpoint before this send.
-      const outcomes = isRecorded ? ["delivery-pending", "sent"] : ["persistence-failed", "quota-exceeded"];
+      const outcomes = isRecorded ? ["delivery-pending", "sent"] : ["quota-exceeded"];
       assert.ok(outcomes.includes(seen.sent), `${isRecorded}: ${seen.sent}`);
       assert.deepEqual(found, isRecorded ? [...before, `post ${failAt}`] : before);
     }
@@ -217,7 +216,7 @@ describe("the store of an open endpoint", () => {
     assert.deepEqual(reported, [
       ["ConclaveError", "closed", true],
       ["ConclaveError", "delivery-pending"],
-      ["ConclaveError", "transport-failed"],
+      ["ConclaveError", "closed"],
     ]);
     const after = await opened.evaluate(
       (to) =>

@@ -63,7 +63,7 @@ describe("a store's migration in a browser", () => {
     assert.equal((await open(opened)).code, undefined);
     await close(opened);
 
-    assert.equal(await restore(opened), "store-rolled-back");
+    assert.equal(await restore(opened), "not-found");
     const backup = await dump(opened, `${STORE} backup`);
     assert.deepEqual(Object.values(backup.stores).flat(), [[["backup"], "superseded by layout 6"]]);
     // Restore the old rows manually.
@@ -78,9 +78,9 @@ describe("a store's migration in a browser", () => {
       },
       [STORE, before],
     );
-    assert.equal(await inspect(opened), "store-rolled-back");
+    assert.equal(await inspect(opened), "agent-lost");
     const refused = await open(opened);
-    assert.equal(refused.code, "store-rolled-back");
+    assert.equal(refused.code, "agent-lost");
     assert.match(refused.message, /new name/);
   });
 
@@ -112,7 +112,7 @@ describe("a store's migration in a browser", () => {
     assert.equal((await open(opened)).code, "migration-failed");
     assert.equal(await restore(opened), "restored");
     assert.deepEqual((await dump(opened)).stores, stores);
-    assert.equal(await restore(opened), "no-backup");
+    assert.equal(await restore(opened), "not-found");
     assert.equal(await inspect(opened), "migrate");
   });
 
@@ -155,7 +155,7 @@ describe("a store's migration in a browser", () => {
     assert.equal(broken.code, "migration-failed");
     assert.match(broken.message, /Nothing was changed/);
     assert.deepEqual(await dump(opened), before);
-    assert.equal(await restore(opened), "no-backup");
+    assert.equal(await restore(opened), "not-found");
     await fail(undefined);
     assert.equal((await open(opened)).code, undefined);
     await close(opened);
@@ -179,7 +179,7 @@ describe("a store's migration in a browser", () => {
       return Promise.race([opening, Promise.resolve(undefined)]);
     });
     const refused = await opening;
-    assert.deepEqual([refused.code, refused.retryable], ["upgrade-blocked", true]);
+    assert.deepEqual([refused.code, refused.retryable], ["store-locked", true]);
     await holder.evaluate(() => window.held.close());
     await opened.clock.resume();
     assert.deepEqual(await dump(holder), before);

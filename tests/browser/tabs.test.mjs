@@ -183,11 +183,11 @@ describe("many tabs", () => {
   test("a tab with other options, or one that will not share, is refused by a typed error", async () => {
     const [owner] = await tabs(1, "strict", { storageName: "one store" });
     const other = await tab(owner.context());
-    assert.equal(await open(other, "stricter", { storageName: "one store" }), "ConclaveError options-differ");
+    assert.equal(await open(other, "stricter", { storageName: "one store" }), "ConclaveError wrong-store");
     const key = "urn:ietf:params:oauth:jwk-thumbprint:sha-256:AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA";
     assert.equal(
       await open(other, "strict", { storageName: "one store", registryKey: key }),
-      "ConclaveError options-differ",
+      "ConclaveError wrong-store",
     );
     assert.equal(await open(other, "strict", { storageName: "one store", share: false }), "ConclaveError store-locked");
     assert.equal(await open(other, "strict", { storageName: "one store" }), undefined);
@@ -221,7 +221,7 @@ describe("many tabs", () => {
           await window.endpoint.closed,
         ];
       });
-    const expected = [true, true, "ConclaveError closed", "ConclaveError persistence-failed", true, undefined];
+    const expected = [true, true, "ConclaveError closed", "ConclaveError closed", true, undefined];
     assert.deepEqual(await left(other), expected);
     assert.deepEqual(await left(owner), expected);
     assert.equal(
@@ -284,7 +284,7 @@ describe("many tabs", () => {
       const closing = await client.close().catch((error) => error.message);
       return [asked, closing, await call, await client.closed];
     });
-    assert.deepEqual(seen, [1, "trapped", "persistence-failed", undefined]);
+    assert.deepEqual(seen, [1, "trapped", "closed", undefined]);
     assert.equal(
       await page.evaluate(async () => (await navigator.locks.query()).held.length),
       0,
@@ -312,6 +312,6 @@ describe("many tabs", () => {
     await newer.evaluate((store) => {
       new BroadcastChannel(store).postMessage({ protocol: 4, kind: "owner", epoch: "newer", state: "open" });
     }, `conclave/conclave ${suite.deployment.url} unmixed`);
-    assert.equal(await attached.evaluate(async () => (await window.endpoint.closed).code), "incompatible-owner");
+    assert.equal(await attached.evaluate(async () => (await window.endpoint.closed).code), "store-locked");
   });
 });

@@ -21,7 +21,7 @@ describe("in WebKit", () => {
         Endpoint.open({ url, name, worker }).catch((error) => `${error.code}: ${error.message}`);
       return [await attempt("old-hand"), await attempt("newcomer")];
     }, deployment().url);
-    for (const failure of failures) assert.match(failure, /^indexeddb-unavailable: .*shared worker/);
+    for (const failure of failures) assert.match(failure, /^store-unavailable: .*shared worker/);
     for (const name of ["old-hand", "newcomer"]) await open(tab, name);
   });
 

@@ -300,7 +300,7 @@ describe("workers and frames", () => {
     const strict = await launchOrdinary();
     t.after(() => strict.close());
     const denied = await framed(strict);
-    assert.equal(await open(denied, "third-party"), "ConclaveError locks-unavailable");
+    assert.equal(await open(denied, "third-party"), "ConclaveError store-unavailable");
     const lenient = await launch("--disable-features=TrackingProtection3pcd");
     try {
       const granted = await framed(lenient);
@@ -308,10 +308,7 @@ describe("workers and frames", () => {
       await send(granted, "agent:host-of-frames", "from a frame");
       const refused = await framed(lenient, "allow-scripts");
       // A sandbox has neither IndexedDB nor Web Locks.
-      assert.match(
-        await open(refused, "sandboxed", { url: elsewhere }),
-        /^ConclaveError (indexeddb|locks)-unavailable$/,
-      );
+      assert.match(await open(refused, "sandboxed", { url: elsewhere }), /^ConclaveError store-unavailable$/);
       await Promise.all([denied, granted, refused].map(leave));
     } finally {
       await lenient.close();

@@ -152,7 +152,7 @@ test("at the deployment's limit, a contact takes the place of a stranger", async
   [world.topicsMax, world.wanted] = [4, range(4)];
   assert.equal(await recipient.update(), undefined);
   world.wanted = [topic(7), ...range(4)];
-  assert.equal((await recipient.update()).code, "limit-reached");
+  assert.equal((await recipient.update()).code, "resource-exhausted");
   assert.deepEqual(world.topics, [topic(7), ...range(3)].sort());
 });
 
@@ -164,7 +164,7 @@ test("a refusal stops all calls, also in the next opening, until push is enabled
   };
   await world.open().enable(WEBHOOK);
   for (const recipient of [world.open(), undefined])
-    assert.equal((await (recipient ?? world.open()).update()).code, "push-unavailable");
+    assert.equal((await (recipient ?? world.open()).update()).code, "unimplemented");
   assert.deepEqual(world.calls, ["Register"]);
   world.fault = () => undefined;
   await world.enabled(WEBHOOK);

@@ -85,7 +85,11 @@ test("after an endpoint has ended, a double click on reset deletes that endpoint
   const { session, openings, steps, endpoint, pass } = scene(context);
   session.start();
   await pass(1);
-  openings[0].resolve({ ...endpoint("dana"), events: () => [], closed: new ConclaveError("identity", "another user") });
+  openings[0].resolve({
+    ...endpoint("dana"),
+    events: () => [],
+    closed: new ConclaveError("wrong-store", "another user"),
+  });
   await pass(1);
   assert.equal(session.get().status, "failed");
   await Promise.all([session.reset(), session.reset()]);
@@ -94,11 +98,11 @@ test("after an endpoint has ended, a double click on reset deletes that endpoint
 });
 
 test("a reset selects the store that was opened, whatever the props are by then", async (context) => {
-  context.mock.method(Endpoint, "open", () => Promise.reject(new ConclaveError("key-lost", "no key")));
+  context.mock.method(Endpoint, "open", () => Promise.reject(new ConclaveError("agent-lost", "no key")));
   const reset = context.mock.method(Endpoint, "reset", async () => undefined);
   let props = { url: "/conclave", name: "alice", children: [] };
   const opener = openerOf(props, () => props);
-  await assert.rejects(opener.open(new AbortController().signal), { code: "key-lost" });
+  await assert.rejects(opener.open(new AbortController().signal), { code: "agent-lost" });
   props = { ...props, name: "bob" };
   await opener.reset(undefined);
   assert.deepEqual(reset.mock.calls[0].arguments, [{ url: "/conclave", name: "alice" }]);

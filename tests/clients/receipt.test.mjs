@@ -22,7 +22,7 @@ const check = (receipt, files = [QUOTE]) => checkFile(new Blob([receipt]), { key
 
 /** Asserts that a program gets an error, and that a reader sees none of the file's claims. */
 async function assertInvalid(receipt, message) {
-  await assert.rejects(verified(receipt), { name: "ConclaveError", code: "invalid-receipt", message });
+  await assert.rejects(verified(receipt), { name: "ConclaveError", code: "invalid-file", message });
   const report = await check(receipt);
   assert.equal(report.verdict, "failed");
   assert.doesNotMatch(reportText(report), /approved|dana|chairs/);
@@ -84,7 +84,7 @@ describe("an honest receipt", () => {
   test("is no export, and an export is no receipt", async () => {
     assert.equal((await checkExport(new Blob([honest]), { key: registry.key })).verdict, "failed");
     const exported = fs.readFileSync(new URL("../../www/verify/sample.jsonl", import.meta.url));
-    await assert.rejects(verified(exported), { code: "invalid-receipt" });
+    await assert.rejects(verified(exported), { code: "invalid-file" });
   });
 });
 
@@ -290,6 +290,6 @@ test("any damage gives the typed error", async () => {
     Uint8Array.of(0xff, 0, 0xc0),
   ];
   for (const [index, receipt] of damaged.entries())
-    await assert.rejects(verified(receipt), { code: "invalid-receipt" }, `damage ${index}`);
+    await assert.rejects(verified(receipt), { code: "invalid-file" }, `damage ${index}`);
   await assert.rejects(verified(undefined), { code: "invalid-options" });
 });

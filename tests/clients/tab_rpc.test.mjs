@@ -433,10 +433,10 @@ describe("a subscription over several owners", () => {
 
   test("an iteration that failed is not in the way of the next", async () => {
     const client = clientOver((subscription) => {
-      if (subscription === 1) throw new ConclaveError("decode-failed", "a stored message does not decode");
+      if (subscription === 1) throw new ConclaveError("unknown", "a stored message does not decode");
       return delivery("a");
     });
-    await assert.rejects(new Messages(client, new HandedOut()).next(), { code: "decode-failed" });
+    await assert.rejects(new Messages(client, new HandedOut()).next(), { code: "unknown" });
     assert.equal((await new Messages(client, new HandedOut()).next()).value.message.postId, "a");
   });
 

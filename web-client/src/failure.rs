@@ -1,13 +1,13 @@
 //! The error type that is passed to JavaScript: a stable code, a message and a cause.
 //!
-//! `ts/rules/errors.ts` converts it to a typed error.
+//! `ts/endpoint/module/core_errors.ts` converts it to a typed error.
 
 use serde::ser::{Serialize, SerializeStruct as _, Serializer};
 use wasm_bindgen::JsValue;
 
-use crate::codes::{Code, HistoryCode, OpenCode, SendCode};
+use crate::codes::Code;
 use crate::platform::to_js;
-use crate::store::{StoreFailure, StoreFault};
+use crate::store::StoreFailure;
 
 /// An error of the package's public API.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -31,21 +31,6 @@ impl Failure {
         }
     }
 
-    /// A final failure of `Endpoint.open`.
-    pub(crate) fn open(code: OpenCode, message: impl ToString) -> Self {
-        Failure::new(Code::Open(code), message)
-    }
-
-    /// A final failure of `Endpoint.send`.
-    pub(crate) fn send(code: SendCode, message: impl ToString) -> Self {
-        Failure::new(Code::Send(code), message)
-    }
-
-    /// A final failure of `Endpoint.history`.
-    pub(crate) fn history(code: HistoryCode, message: impl ToString) -> Self {
-        Failure::new(Code::History(code), message)
-    }
-
     /// Marks the failure as retryable.
     pub(crate) fn retryable(mut self) -> Self {
         self.is_retryable = true;
@@ -59,13 +44,11 @@ impl Failure {
     }
 }
 
-/// Writes the `CoreFailure` of `ts/rules/errors.ts`.
+/// Writes the `CoreFailure` of `ts/endpoint/module/core_errors.ts`.
 impl Serialize for Failure {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        let (operation, code) = self.code.texts();
-        let mut fields = serializer.serialize_struct("Failure", 4 + usize::from(self.source.is_some()))?;
-        fields.serialize_field("operation", operation)?;
-        fields.serialize_field("code", code)?;
+        let mut fields = serializer.serialize_struct("Failure", 3 + usize::from(self.source.is_some()))?;
+        fields.serialize_field("code", self.code.text())?;
         fields.serialize_field("message", &self.message)?;
         fields.serialize_field("retryable", &self.is_retryable)?;
         if let Some(cause) = &self.source {
@@ -83,11 +66,10 @@ impl From<Failure> for JsValue {
 
 impl From<StoreFailure> for Failure {
     fn from(failure: StoreFailure) -> Self {
-        let fault = failure.fault();
         Failure {
-            code: Code::Store(fault),
+            code: failure.code(),
             message: failure.to_string(),
-            is_retryable: fault.is_retryable(),
+            is_retryable: failure.is_retryable(),
             source: None,
         }
     }
@@ -95,5 +77,5 @@ impl From<StoreFailure> for Failure {
 
 /// Creates the failure for stored data that does not verify.
 pub(crate) fn corrupt(message: impl ToString) -> Failure {
-    Failure::new(Code::Store(StoreFault::Corrupt), message)
+    Failure::new(Code::Corrupt, message)
 }

@@ -6,10 +6,9 @@ use std::collections::BTreeSet;
 
 use serde_json::{Map, Value, json};
 
-use crate::codes::{AcknowledgeCode, Code, HistoryCode, ListenCode, OpenCode, SendCode};
+use crate::codes::Code;
 use crate::events::Event;
 use crate::failure::Failure;
-use crate::store::StoreFault;
 
 const SOURCES: [&str; 3] = [
     include_str!("../ts/rules/error_codes.ts"),
@@ -109,30 +108,23 @@ fn read_with(event: &Value, pointer: &str, value: Value) -> Result<Event, serde_
 }
 
 #[test]
-fn every_code_of_the_module_is_a_public_code_of_its_class() {
-    for (class, texts) in [
-        ("SendErrorCode", SendCode::TEXTS),
-        ("ListenErrorCode", ListenCode::TEXTS),
-        ("AcknowledgeErrorCode", AcknowledgeCode::TEXTS),
-        ("OpenErrorCode", OpenCode::TEXTS),
-        ("StoreErrorCode", StoreFault::TEXTS),
-        ("HistoryErrorCode", HistoryCode::TEXTS),
-    ] {
-        let public = samples(class);
-        for text in texts {
-            assert!(public.contains(&json!(text)), "{class} lacks {text}");
-        }
+fn every_code_of_the_module_is_a_public_code() {
+    for text in Code::TEXTS {
+        assert!(
+            SOURCES[0].contains(&format!("| \"{text}\"")),
+            "ErrorCode lacks {text}"
+        );
     }
 }
 
 #[test]
-fn a_failure_names_its_class_its_code_and_its_cause() {
-    let cause = Failure::new(Code::Store(StoreFault::QuotaExceeded), "full").retryable();
+fn a_failure_names_its_code_and_its_cause() {
+    let cause = Failure::new(Code::QuotaExceeded, "full").retryable();
     assert_eq!(
-        json!(Failure::send(SendCode::PersistenceFailed, "not stored").because(cause)),
+        json!(Failure::new(Code::PersistenceFailed, "not stored").because(cause)),
         json!({
-            "operation": "send", "code": "persistence-failed", "message": "not stored", "retryable": false,
-            "cause": { "operation": "store", "code": "quota-exceeded", "message": "full", "retryable": true },
+            "code": "persistence-failed", "message": "not stored", "retryable": false,
+            "cause": { "code": "quota-exceeded", "message": "full", "retryable": true },
         })
     );
 }

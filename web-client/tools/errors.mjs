@@ -1,7 +1,7 @@
 // Generates the tables of error codes in docs/errors.md.
 //
 //     node web-client/tools/errors.mjs            writes the tables
-//     node web-client/tools/errors.mjs --check    fails when they are stale
+//     node web-client/tools/errors.mjs --check    fails when they are stale, or when there are too many codes
 //
 // The text comes from the comment above each code in ts/rules/error_codes.ts: when the error occurs, then `Retryable:` or
 // `Final:`, then what to do. Retryable means that the same call, with the same arguments, can succeed later.
@@ -12,9 +12,10 @@ import { fileURLToPath } from "node:url";
 import { put } from "./generated.mjs";
 
 const root = fileURLToPath(new URL("../../", import.meta.url));
-const source = ["errors.ts", "error_codes.ts"]
-  .map((name) => fs.readFileSync(path.join(root, "web-client/ts/rules", name), "utf8"))
-  .join("\n");
+const source = fs.readFileSync(path.join(root, "web-client/ts/rules/error_codes.ts"), "utf8");
+
+/** A caller should be able to read all codes on one page. */
+const CODES_MAX = 55;
 
 const COMMENT = String.raw`/\*\*((?:[^*]|\*(?!/))*)\*/`;
 /**
@@ -49,22 +50,19 @@ function row(code, comment) {
   return `| \`${code}\` | ${when} | ${kind === "Retryable" ? "yes" : "no"} | ${advice[0].toUpperCase()}${advice.slice(1)} |`;
 }
 
-/** Each error class, with the name of its code union and its description. */
-const classes = [
-  ...source.matchAll(new RegExp(String.raw`${COMMENT}\s*export class (\w+) extends ConclaveError<(\w+)>`, "g")),
-].map(([, comment, name, union]) => ({ name, union, about: prose(comment) }));
+const [union = ""] = /(?<=export type ErrorCode =).*?";\n/s.exec(source) ?? [];
+const sections = union
+  .split(/^ *\/\/ /m)
+  .slice(1)
+  .map((section) => {
+    const members = section.matchAll(new RegExp(String.raw`(?:${COMMENT}\s*)?\| "([a-z-]+)"`, "g"));
+    const rows = Array.from(members, ([, comment = "", code]) => row(code, comment));
+    const [title] = section.split("\n");
+    return `## ${title}\n\n| code | when | retryable | what to do |\n|---|---|---|---|\n${rows.join("\n")}`;
+  });
 
-const sections = classes.map(({ name, union, about }) => {
-  // Comments may contain semicolons, so read the union one member at a time.
-  const start = source.indexOf(`export type ${union} =`);
-  const codes = [];
-  const next = new RegExp(String.raw`\s*(?:${COMMENT}\s*)?\|?\s*"([a-z-]+)"`, "y");
-  next.lastIndex = start + `export type ${union} =`.length;
-  for (let match = next.exec(source); match; match = next.exec(source)) codes.push(row(match[2], match[1] ?? ""));
-  if (start < 0 || codes.length === 0) problems.push(`${union} has no codes`);
-  return `## ${name}\n\n${about}\n\n| code | when | retryable | what to do |\n|---|---|---|---|\n${codes.join("\n")}`;
-});
-if (classes.length === 0) problems.push("ts/rules/errors.ts has no classes of errors");
+const count = union.match(/^ *\| "/gm)?.length ?? 0;
+if (count === 0 || count > CODES_MAX) problems.push(`ErrorCode has ${count} codes, and may have 1 to ${CODES_MAX}`);
 
 for (const problem of problems) console.error(problem);
 if (problems.length > 0) process.exitCode = 1;

@@ -8,8 +8,8 @@ import { limitAdvice, shareAdvice } from "./operations.js";
 
 /** The client's advice for these errors is meant for the author of a page. */
 const ADVICE: Readonly<Record<string, string>> = {
-  "name-reserved":
-    "this name is reserved. Choose another --name, or set CONCLAVE_ADMISSION_TOKEN to a valid token for it from the operator",
+  "not-admitted":
+    "the operator does not allow this name: it is reserved, is suspended or needs a token. Choose another --name, or set CONCLAVE_ADMISSION_TOKEN to a valid token for it from the operator",
   "address-unconfirmed":
     "this agent was never opened at this --url. Any server can claim to be its deployment. If you know that the address is right, run once with --confirm-address",
   "registry-untrusted":

@@ -8,7 +8,7 @@ use conclave_conversation::store::Key;
 use wasm_bindgen::prelude::*;
 
 use super::handle::Handle;
-use crate::codes::OpenCode;
+use crate::codes::Code;
 use crate::failure::Failure;
 use crate::store::HostStore;
 
@@ -44,7 +44,7 @@ impl Addresses {
                 "this agent was opened at {last}, and never at {address}. Any server can claim to be its deployment. If you know \
                  that the new address is right, open once with `confirmAddress: true`"
             );
-            return Err(Failure::open(OpenCode::AddressUnconfirmed, message));
+            return Err(Failure::new(Code::AddressUnconfirmed, message));
         }
         known.push(address);
         Ok(Some(Self(

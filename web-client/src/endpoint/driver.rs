@@ -28,7 +28,7 @@ use super::registry::Registry;
 use super::requests::{Request, changes_requests};
 use super::settled::Traffic;
 use super::timers::{Timers, has_slept};
-use crate::codes::{AcknowledgeCode, Code, ListenCode};
+use crate::codes::Code;
 use crate::failure::{Failure, corrupt};
 use crate::observer::Observer;
 use crate::platform::{BrowserRandomness, Scope, now_ms};
@@ -271,7 +271,7 @@ impl Driver {
             }
             FeedEvent::Offline { detail, retry_in_ms } => self.observer.offline(&detail, retry_in_ms),
             FeedEvent::Refused { detail } => {
-                return Err(Failure::new(Code::Listen(ListenCode::TransportFailed), detail));
+                return Err(Failure::new(Code::Unknown, detail));
             }
             // It only wakes the loop, which then takes the envelopes.
             FeedEvent::Readable => {}
@@ -338,7 +338,7 @@ impl Driver {
                 if let Some(place) = waiting.iter().position(|(token, _)| *token == delivery_token) {
                     let (_, answer) = waiting.remove(place);
                     let failure = |error: conclave_conversation::engine::AcknowledgeError| {
-                        Failure::new(Code::Acknowledge(AcknowledgeCode::UnknownDelivery), error)
+                        Failure::new(Code::NotFound, error)
                     };
                     let _ = answer.send(result.map_err(failure));
                 }

@@ -9,7 +9,7 @@ use wasm_bindgen::prelude::*;
 
 use super::driver::Message;
 use super::handle::Handle;
-use crate::codes::HistoryCode;
+use crate::codes::Code;
 use crate::failure::Failure;
 use crate::platform::{now_ms, to_js};
 use crate::verifier::is_timestamp_of;
@@ -25,7 +25,7 @@ impl Handle {
         places: u32,
         since_ms: f64,
     ) -> Result<JsValue, Failure> {
-        let unknown = || Failure::history(HistoryCode::NotFound, "there is no such conversation");
+        let unknown = || Failure::new(Code::NotFound, "there is no such conversation");
         let conversation_id: ConversationId = conversation_id.parse().map_err(|_| unknown())?;
         if places != 0 {
             self.inbox.send(Message::Input(Input::AskForHeads {

@@ -16,12 +16,12 @@ use web_sys::AbortSignal;
 
 use super::deliveries::{Deliveries, SubscriptionId};
 use super::driver::{Driver, Inbox, Message};
-use super::pending::{Operation, PendingSend, Until, interrupted, send_failure};
+use super::pending::{PendingSend, Until, interrupted, send_failure};
 use super::registry::{Registry, RegistryError};
 use super::requests::standing_name;
 use super::send_keys::parse_key;
 use super::send_queue::{Position, SendQueue};
-use crate::codes::{AcknowledgeCode, Code, ListenCode, OpenCode, SendCode};
+use crate::codes::Code;
 use crate::failure::Failure;
 use crate::platform::to_js;
 use crate::store::HostStore;
@@ -91,7 +91,7 @@ impl Handle {
     ) -> Result<JsValue, Failure> {
         let destination =
             Destination::parse(&to, self.card.agent_name()).map_err(|error| address_failure(&error))?;
-        let malformed_id = |_| Failure::open(OpenCode::IncompatibleOwner, "a tab sent a malformed post id");
+        let malformed_id = |_| Failure::new(Code::StoreLocked, "a tab sent a malformed post id");
         let (answer, outcome) = oneshot::channel();
         let until = if until_stored {
             Until::Stored
@@ -116,7 +116,7 @@ impl Handle {
                 }
             }
         }
-        let (post_id, hash) = outcome.await.map_err(|_| self.ended(Operation::Send))??;
+        let (post_id, hash) = outcome.await.map_err(|_| self.ended())??;
         Ok(to_js(
             &serde_json::json!({ "postId": post_id.to_string(), "hash": hash.to_string() }),
         ))
@@ -126,7 +126,7 @@ impl Handle {
     pub fn subscribe(&self) -> Result<u32, Failure> {
         match self.shared.deliveries.borrow_mut().subscribe() {
             Ok(SubscriptionId(id)) => Ok(id),
-            Err(error) => Err(Failure::new(Code::Listen(ListenCode::AlreadyListening), error)),
+            Err(error) => Err(Failure::new(Code::AlreadyListening, error)),
         }
     }
 
@@ -158,16 +158,11 @@ impl Handle {
 
     /// Marks a delivery as accepted.
     pub async fn acknowledge(&self, token: String) -> Result<(), Failure> {
-        let malformed = |_| {
-            Failure::new(
-                Code::Acknowledge(AcknowledgeCode::UnknownDelivery),
-                "the token is malformed",
-            )
-        };
+        let malformed = |_| Failure::new(Code::NotFound, "the token is malformed");
         let token = token.parse().map_err(malformed)?;
         let (answer, outcome) = oneshot::channel();
         self.inbox.send(Message::Acknowledge(token, answer));
-        outcome.await.map_err(|_| self.ended(Operation::Acknowledge))?
+        outcome.await.map_err(|_| self.ended())?
     }
 
     /// The local agent's name.
@@ -180,9 +175,9 @@ impl Handle {
     pub async fn principal(&self, address: String) -> Result<Option<String>, Failure> {
         let name = address
             .strip_prefix("agent:")
-            .ok_or_else(|| Failure::send(SendCode::InvalidAddress, "an agent's address is `agent:NAME`"))?
+            .ok_or_else(|| Failure::new(Code::InvalidAddress, "an agent's address is `agent:NAME`"))?
             .parse::<AgentName>()
-            .map_err(|error| Failure::send(SendCode::InvalidAddress, error))?;
+            .map_err(|error| Failure::new(Code::InvalidAddress, error))?;
         let card = self.registry.card_named(&name).await;
         let card = card.map_err(|error| registry_failure(&error))?;
         Ok(card.map(|card| card.user().map(|user| user.to_string()).unwrap_or_default()))
@@ -242,7 +237,7 @@ impl Handle {
         let (answer, outcome) = oneshot::channel();
         let query = move |driver: &mut Driver| drop(answer.send(read(driver)));
         self.inbox.send(Message::Query(Box::new(query)));
-        outcome.await.map_err(|_| self.ended(Operation::History))
+        outcome.await.map_err(|_| self.ended())
     }
 
     /// Whether a send waits for its members' cards.
@@ -257,7 +252,7 @@ impl Handle {
         if names.clone().any(|name| self.registry.pinned(name).is_none()) {
             let address = destination.canonical();
             let found = self.with_driver(move |driver| driver.held_membership(&address).cloned());
-            held = found.await.map_err(|_| self.ended(Operation::Send))?;
+            held = found.await.map_err(|_| self.ended())?;
         }
         let held_card = |name| held.as_ref().and_then(|held| held.card_named(name));
         let mut cards: Vec<AgentCard> = Vec::new();
@@ -275,8 +270,8 @@ impl Handle {
     fn submit(&self, send: QueuedSend, membership: Result<Membership, Failure>) {
         let failure = match membership {
             Err(failure) => failure,
-            Ok(_) if send.signal.as_ref().is_some_and(AbortSignal::aborted) => Failure::send(
-                SendCode::Closed,
+            Ok(_) if send.signal.as_ref().is_some_and(AbortSignal::aborted) => Failure::new(
+                Code::Closed,
                 "the send was cancelled before anything was recorded",
             ),
             Ok(membership) => {
@@ -294,13 +289,13 @@ impl Handle {
     }
 
     /// The error for an operation that the driver did not answer, because the endpoint has ended.
-    pub(super) fn ended(&self, operation: Operation) -> Failure {
-        interrupted(operation, self.shared.failure.borrow().as_ref())
+    pub(super) fn ended(&self) -> Failure {
+        interrupted(self.shared.failure.borrow().as_ref())
     }
 }
 
 fn parse_content(json: &str) -> Result<Content, Failure> {
-    let invalid = |message: String| Failure::send(SendCode::ContentInvalid, message);
+    let invalid = |message: String| Failure::new(Code::ContentInvalid, message);
     let parts: Vec<ContentPart> = canonical_json::read(json.as_bytes())
         .map_err(|error| invalid(format!("the content is not a list of parts: {error}")))?;
     Content::new(parts).map_err(|error| invalid(error.to_string()))
@@ -308,24 +303,23 @@ fn parse_content(json: &str) -> Result<Content, Failure> {
 
 pub(super) fn address_failure(error: &AddressError) -> Failure {
     let code = match error.refusal() {
-        AddressRefusal::InvalidAddress => SendCode::InvalidAddress,
-        AddressRefusal::MembershipInvalid => SendCode::MembershipInvalid,
-        AddressRefusal::UnknownAgent => SendCode::UnknownAgent,
+        AddressRefusal::InvalidAddress | AddressRefusal::MembershipInvalid => Code::InvalidAddress,
+        AddressRefusal::UnknownAgent => Code::UnknownAgent,
     };
-    Failure::send(code, error)
+    Failure::new(code, error)
 }
 
 fn registry_failure(error: &RegistryError) -> Failure {
     match error {
         RegistryError::Call(call) => match call.kind {
-            ErrorKind::Retryable => Failure::send(SendCode::NetworkUnavailable, error).retryable(),
-            ErrorKind::CredentialFailed => Failure::send(SendCode::CredentialFailed, call).retryable(),
-            ErrorKind::CredentialRefused => Failure::send(SendCode::Unauthenticated, error),
-            _ => Failure::send(SendCode::CertificationUnavailable, error),
+            ErrorKind::Retryable => Failure::new(Code::NetworkUnavailable, error).retryable(),
+            ErrorKind::CredentialFailed => Failure::new(Code::CredentialFailed, call).retryable(),
+            ErrorKind::CredentialRefused => Failure::new(Code::Unauthenticated, error),
+            _ => Failure::new(Code::CertificationUnavailable, error),
         },
-        RegistryError::Untrusted(_) => Failure::send(SendCode::CertificationUnavailable, error),
+        RegistryError::Untrusted(_) => Failure::new(Code::CertificationUnavailable, error),
         RegistryError::Store(failure) => {
-            Failure::send(SendCode::PersistenceFailed, error).because(failure.clone().into())
+            Failure::new(Code::PersistenceFailed, error).because(failure.clone().into())
         }
     }
 }

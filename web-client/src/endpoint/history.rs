@@ -16,7 +16,7 @@ use wasm_bindgen::prelude::*;
 
 use super::driver::Driver;
 use super::handle::Handle;
-use crate::codes::HistoryCode;
+use crate::codes::Code;
 use crate::failure::{Failure, corrupt};
 
 /// `PageQuery` in `ts/endpoint/history/history.ts`. A place in a history is a count of records and a count of re-anchors.
@@ -48,16 +48,16 @@ impl Handle {
     /// Reads and verifies a page of the certified history at `address`. `query` is a `PageQuery` as JSON.
     pub async fn history(&self, address: String, query: String) -> Result<String, Failure> {
         let address = Destination::parse(&address, self.card.agent_name())
-            .map_err(|error| Failure::history(HistoryCode::InvalidAddress, error))?
+            .map_err(|error| Failure::new(Code::InvalidAddress, error))?
             .canonical();
-        let query: PageQuery = serde_json::from_str(&query)
-            .map_err(|error| Failure::history(HistoryCode::InvalidOptions, error))?;
+        let query: PageQuery =
+            serde_json::from_str(&query).map_err(|error| Failure::new(Code::InvalidOptions, error))?;
         let author = query.author.as_deref().map(parse_author).transpose()?;
         let plan = self.with_driver(move |driver| driver.plan(&address, query, author));
         let plan = plan.await?.map_err(|error| match error {
-            HistoryError::ForeignSnapshot => Failure::history(HistoryCode::InvalidContinuation, error),
+            HistoryError::ForeignSnapshot => Failure::new(Code::InvalidOptions, error),
             HistoryError::UnknownConversation | HistoryError::UnknownRecord | HistoryError::UnknownPost => {
-                Failure::history(HistoryCode::NotFound, error)
+                Failure::new(Code::NotFound, error)
             }
         })?;
         lines(&self.read_page(plan).await?)
@@ -69,13 +69,12 @@ impl Handle {
     pub(super) async fn read_page(&self, plan: HistoryPlan) -> Result<HistoryPage, Failure> {
         let rows = self.read_rows(plan.reads().to_vec()).await?;
         let page = self.with_driver(move |driver| driver.engine.read_history(plan, &rows));
-        page.await?
-            .map_err(|error| Failure::history(HistoryCode::Corrupt, error))
+        page.await?.map_err(|error| Failure::new(Code::Corrupt, error))
     }
 
     pub(super) async fn read_rows(&self, reads: Vec<Read>) -> Result<Snapshot, Failure> {
         let rows = self.store.read(reads).await;
-        rows.map_err(|cause| Failure::history(HistoryCode::PersistenceFailed, &cause).because(cause.into()))
+        rows.map_err(|cause| Failure::new(Code::PersistenceFailed, &cause).because(cause.into()))
     }
 }
 
@@ -110,7 +109,7 @@ impl Driver {
 fn parse_author(author: &str) -> Result<AgentName, Failure> {
     let name = author.strip_prefix("agent:").unwrap_or(author);
     name.parse()
-        .map_err(|error| Failure::history(HistoryCode::InvalidAddress, error))
+        .map_err(|error| Failure::new(Code::InvalidAddress, error))
 }
 
 fn lines(page: &HistoryPage) -> Result<String, Failure> {

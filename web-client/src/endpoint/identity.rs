@@ -16,7 +16,7 @@ use serde::{Deserialize, Serialize};
 
 use super::registry::{Registry, RegistryError, open_failure};
 use super::seed_vault::SeedVault;
-use crate::codes::OpenCode;
+use crate::codes::Code;
 use crate::failure::{Failure, corrupt};
 use crate::observer::{Observer, Phase};
 use crate::platform::BrowserRandomness;
@@ -80,7 +80,7 @@ impl Applicant {
         };
         if row.agent_name != *name {
             let message = format!("the store belongs to {}, not to {name}", row.agent_name);
-            return Err(Failure::open(OpenCode::Identity, message));
+            return Err(Failure::new(Code::WrongStore, message));
         }
         let key = key_of(&vault.unwrap_seed(&row.seed).await?)?;
         let mut received = None;
@@ -179,13 +179,13 @@ fn require_own(
     user: Option<PrincipalId>,
 ) -> Result<AgentCard, Failure> {
     if card.public_key() != key.public_key() {
-        return Err(Failure::open(OpenCode::Identity, "the card is of another key"));
+        return Err(Failure::new(Code::WrongStore, "the card is of another key"));
     }
     if card.user() != user {
-        return Err(Failure::open(OpenCode::Identity, "the card is of another user"));
+        return Err(Failure::new(Code::WrongStore, "the card is of another user"));
     }
     if user.is_none() && card.agent_name() != name {
-        return Err(Failure::open(OpenCode::Identity, "the card is of another name"));
+        return Err(Failure::new(Code::WrongStore, "the card is of another name"));
     }
     Ok(card)
 }
@@ -215,58 +215,53 @@ async fn register(
         .unary::<Register>(&request)
         .await
         .map_err(|error| match error.kind {
-            ErrorKind::CredentialRefused => Failure::open(OpenCode::NotAdmitted, error),
+            ErrorKind::CredentialRefused => Failure::new(Code::NotAdmitted, error),
             _ => open_failure(&error),
         })?;
     match answer.result {
         Some(Registered::AgentCard(card)) => Ok(card.to_vec()),
         Some(Registered::Refusal(refusal)) => Err(refusal_failure(refusal, &row.agent_name)),
-        None => Err(Failure::open(
-            OpenCode::DecodeFailed,
-            "the Registry's answer is empty",
-        )),
+        None => Err(Failure::new(Code::Unknown, "the Registry's answer is empty")),
     }
 }
 
 fn refusal_failure(refusal: i32, name: &AgentName) -> Failure {
     match Refusal::try_from(refusal) {
-        Ok(Refusal::NameTaken) => Failure::open(
-            OpenCode::NameTaken,
+        Ok(Refusal::NameTaken) => Failure::new(
+            Code::NameTaken,
             format!(
                 "the name {name} is registered to a key that this store does not have. The key is in another browser, under \
                  another page origin or `storageName`, or was deleted. Open the agent there, or choose another name"
             ),
         ),
-        Ok(Refusal::NameReserved) => Failure::open(
-            OpenCode::NameReserved,
+        Ok(Refusal::NameReserved) => Failure::new(
+            Code::NotAdmitted,
             format!("the operator has reserved the name {name}"),
         ),
-        Ok(Refusal::NameSuspended) => Failure::open(
-            OpenCode::NameSuspended,
+        Ok(Refusal::NameSuspended) => Failure::new(
+            Code::NotAdmitted,
             format!("the operator has suspended the name {name}"),
         ),
-        Ok(Refusal::TokenRequired) => Failure::open(
-            OpenCode::NotAdmitted,
+        Ok(Refusal::TokenRequired) => Failure::new(
+            Code::NotAdmitted,
             format!("the name {name} needs its own `admissionToken`, which is missing, wrong or expired"),
         ),
-        Ok(Refusal::NameNotClaimed) => Failure::open(
-            OpenCode::NameNotClaimed,
+        Ok(Refusal::NameNotClaimed) => Failure::new(
+            Code::NotAdmitted,
             format!("the credential was not issued for the name {name}"),
         ),
-        Ok(Refusal::LoginRequired | Refusal::PrincipalNotOwn) => Failure::open(
-            OpenCode::Unauthenticated,
-            "the caller is not logged in as this user",
-        ),
-        Ok(Refusal::KeyAlreadyRegistered) => Failure::open(
-            OpenCode::KeyAlreadyRegistered,
-            "the key is registered under another name",
-        ),
-        Ok(Refusal::IdempotencyConflict) => Failure::open(
-            OpenCode::IdempotencyConflict,
+        Ok(Refusal::LoginRequired | Refusal::PrincipalNotOwn) => {
+            Failure::new(Code::Unauthenticated, "the caller is not logged in as this user")
+        }
+        Ok(Refusal::KeyAlreadyRegistered) => {
+            Failure::new(Code::WrongStore, "the key is registered under another name")
+        }
+        Ok(Refusal::IdempotencyConflict) => Failure::new(
+            Code::IdempotencyConflict,
             "the Registry holds another request under the same operation",
         ),
-        _ => Failure::open(
-            OpenCode::DecodeFailed,
+        _ => Failure::new(
+            Code::Unknown,
             format!("the Registry refused for an unknown reason ({refusal})"),
         ),
     }

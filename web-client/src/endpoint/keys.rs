@@ -7,7 +7,7 @@ use wasm_bindgen::prelude::*;
 
 use super::driver::{Driver, Message};
 use super::handle::Handle;
-use crate::codes::SendCode;
+use crate::codes::Code;
 use crate::failure::Failure;
 use crate::store::StoreFailure;
 
@@ -55,11 +55,11 @@ impl Handle {
     pub async fn pin_key(&self, address: String) -> Result<(), Failure> {
         let name = address.strip_prefix("agent:").unwrap_or_default().to_owned();
         if name == self.card.agent_name().as_str() {
-            return Err(Failure::send(SendCode::InvalidAddress, "this is the local agent"));
+            return Err(Failure::new(Code::InvalidAddress, "this is the local agent"));
         }
         if self.principal(address).await?.is_none() {
-            return Err(Failure::send(
-                SendCode::UnknownAgent,
+            return Err(Failure::new(
+                Code::UnknownAgent,
                 format!("there is no agent called {name}"),
             ));
         }

@@ -26,11 +26,11 @@ use super::seed_vault::SeedVault;
 use super::settled::Traffic;
 use super::timers::Timers;
 use super::verification::{Unverified, verify_store};
-use crate::codes::OpenCode;
+use crate::codes::Code;
 use crate::failure::Failure;
 use crate::observer::{Observer, Phase};
 use crate::platform::Scope;
-use crate::store::{HostStore, StoreFailure, StoreFault};
+use crate::store::{HostStore, StoreFailure};
 use crate::transport::{Feeds, Transport};
 
 #[wasm_bindgen]
@@ -76,7 +76,7 @@ pub(crate) async fn open(
     let (name, registry_key) = (options.name(), options.registry_key());
     let name: AgentName = name
         .parse()
-        .map_err(|error| Failure::open(OpenCode::InvalidOptions, format!("the name \"{name}\": {error}")))?;
+        .map_err(|error| Failure::new(Code::InvalidOptions, format!("the name \"{name}\": {error}")))?;
     let user = options.principal_id().and_then(|text| text.parse().ok());
     let claim = Claim { name, user };
     let (store, mut store_lost) = HostStore::open(&options.store(), &observer).await?;
@@ -186,13 +186,13 @@ async fn admit_address(
 fn engine_failure(error: &OpenError, migrated_from: Option<u32>) -> Failure {
     let failure = match error {
         OpenError::KeyUsedElsewhere => return key_used_elsewhere(),
-        OpenError::Identity(_) => Failure::open(OpenCode::Identity, error),
+        OpenError::Identity(_) => Failure::new(Code::WrongStore, error),
         OpenError::Corrupt(_) | OpenError::OutboxTooOld { .. } => StoreFailure::from(error).into(),
     };
     match migrated_from {
         None => failure,
         Some(from) => Failure::from(StoreFailure::new(
-            StoreFault::MigrationFailed,
+            Code::MigrationFailed,
             format!(
                 "the store does not verify after its migration from layout {from}. `Endpoint.restore` puts it back as it \
                  was, for the release that wrote it"

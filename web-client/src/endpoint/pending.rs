@@ -6,9 +6,8 @@ use conclave_conversation::engine::{Fatal, RequestId, SendError};
 use conclave_conversation::values::{DeliveryToken, PostId, PostIntentHash};
 use futures_channel::oneshot;
 
-use crate::codes::{AcknowledgeCode, Code, HistoryCode, ListenCode, SendCode};
+use crate::codes::Code;
 use crate::failure::{Failure, corrupt};
-use crate::store::StoreFault;
 
 pub(super) type SendResult = Result<(PostId, PostIntentHash), Failure>;
 
@@ -59,45 +58,28 @@ impl Pending {
         for send in self.sends.into_values() {
             let answer = if send.is_bound {
                 let message = "the endpoint ended before the post was certified; it goes on when the endpoint is opened again";
-                with_reason(Failure::send(SendCode::DeliveryPending, message), failure)
+                with_reason(Failure::new(Code::DeliveryPending, message), failure)
             } else {
-                interrupted(Operation::Send, failure)
+                interrupted(failure)
             };
             let _ = send.answer.send(Err(answer));
         }
         for (_, answer) in self.acknowledgments {
-            let _ = answer.send(Err(interrupted(Operation::Acknowledge, failure)));
+            let _ = answer.send(Err(interrupted(failure)));
         }
     }
 }
 
-/// A call that waits for the driver. It selects the class of the error.
-#[derive(Clone, Copy)]
-pub(super) enum Operation {
-    Send,
-    Acknowledge,
-    History,
-}
-
-/// The error for an operation that stored nothing because the endpoint ended, with `failure` if there was one.
-pub(super) fn interrupted(operation: Operation, failure: Option<&Failure>) -> Failure {
-    let code = match (operation, failure) {
-        // `persistence-failed` would blame the store.
-        (_, Some(failure)) if !matches!(failure.code, Code::Store(_)) => {
-            return Failure {
-                is_retryable: false,
-                ..failure.clone()
-            };
-        }
-        (Operation::Send, None) => Code::Send(SendCode::Closed),
-        (Operation::Send, Some(_)) => Code::Send(SendCode::PersistenceFailed),
-        (Operation::Acknowledge, _) => Code::Acknowledge(AcknowledgeCode::PersistenceFailed),
-        (Operation::History, _) => Code::History(HistoryCode::PersistenceFailed),
-    };
-    with_reason(
-        Failure::new(code, "the endpoint ended before the call had any effect"),
-        failure,
-    )
+/// The error for a call that stored nothing because the endpoint ended, with `failure` if there was one.
+pub(super) fn interrupted(failure: Option<&Failure>) -> Failure {
+    match failure {
+        // Opening again may help, but repeating a call on this endpoint never does.
+        Some(failure) => Failure {
+            is_retryable: false,
+            ..failure.clone()
+        },
+        None => Failure::new(Code::Closed, "the endpoint ended before the call had any effect"),
+    }
 }
 
 /// Adds the reason to the message as well as the cause: most programs show only the message.
@@ -109,18 +91,18 @@ fn with_reason(mut answer: Failure, reason: Option<&Failure>) -> Failure {
 
 /// Converts the engine's send error to the failure that the host sees.
 pub(super) fn send_failure(error: &SendError) -> Failure {
-    let failure = |code| Failure::send(code, error);
+    let failure = |code| Failure::new(code, error);
     match error {
-        SendError::NetworkUnavailable => failure(SendCode::NetworkUnavailable).retryable(),
+        SendError::NetworkUnavailable => failure(Code::NetworkUnavailable).retryable(),
         // Not retryable: a retry would create a second post.
-        SendError::DeliveryPending { .. } => failure(SendCode::DeliveryPending),
-        SendError::TooManyUnfinished => failure(SendCode::CertificationUnavailable).retryable(),
-        SendError::PostDiffers { .. } | SendError::KeyTaken { .. } => failure(SendCode::IdempotencyConflict),
-        SendError::Blocked { .. } => failure(SendCode::Blocked),
+        SendError::DeliveryPending { .. } => failure(Code::DeliveryPending),
+        SendError::TooManyUnfinished => failure(Code::CertificationUnavailable).retryable(),
+        SendError::PostDiffers { .. } | SendError::KeyTaken { .. } => failure(Code::IdempotencyConflict),
+        SendError::Blocked { .. } => failure(Code::Blocked),
         SendError::NotAMember
         | SendError::MembershipDiffers
         | SendError::NotSealable
-        | SendError::Stopped(_) => failure(SendCode::CertificationUnavailable),
+        | SendError::Stopped(_) => failure(Code::CertificationUnavailable),
     }
 }
 
@@ -128,7 +110,7 @@ pub(super) fn send_failure(error: &SendError) -> Failure {
 pub(super) fn key_used_elsewhere() -> Failure {
     let message = "a copy of this store has signed with the agent's key somewhere else. Two copies could sign conflicting posts, \
                    so this one has stopped for good. Continue with the other copy. If you made none, the key was stolen";
-    Failure::new(Code::Store(StoreFault::KeyUsedElsewhere), message)
+    Failure::new(Code::KeyUsedElsewhere, message)
 }
 
 /// Converts a fatal engine error to the failure that ends the endpoint.
@@ -136,6 +118,6 @@ pub(super) fn fatal(reason: &Fatal) -> Failure {
     match reason {
         Fatal::OwnValue(_) => corrupt(reason.to_string()),
         Fatal::KeyUsedElsewhere => key_used_elsewhere(),
-        Fatal::RouterContract { .. } => Failure::new(Code::Listen(ListenCode::TransportFailed), reason),
+        Fatal::RouterContract { .. } => Failure::new(Code::Internal, reason),
     }
 }

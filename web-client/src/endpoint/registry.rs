@@ -13,7 +13,7 @@ use conclave_proto::conclave::registry::v1::{
     registry_service::Lookup,
 };
 
-use crate::codes::OpenCode;
+use crate::codes::Code;
 use crate::failure::{Failure, corrupt};
 use crate::platform::now_ms;
 use crate::store::HostStore;
@@ -44,7 +44,7 @@ impl RegistryError {
     pub(super) fn at_open(self) -> Failure {
         match self {
             Self::Call(error) => open_failure(&error),
-            Self::Untrusted(_) => Failure::open(OpenCode::RegistryUntrusted, self),
+            Self::Untrusted(_) => Failure::new(Code::RegistryUntrusted, self),
             Self::Store(failure) => failure.into(),
         }
     }
@@ -81,7 +81,7 @@ impl Registry {
         };
         let key = PublicJwk::from_canonical_bytes(&jwk)
             .map(PublicJwk::public_key)
-            .map_err(|_| Failure::open(OpenCode::DecodeFailed, "the Registry's key is malformed"))?;
+            .map_err(|_| Failure::new(Code::Unknown, "the Registry's key is malformed"))?;
         if expected.is_some_and(|expected| !names_key(expected, &key)) {
             return Err(untrusted("the Registry's key is not the given one"));
         }
@@ -257,18 +257,18 @@ async fn ask_for_signer(transport: &Transport) -> Result<GetSignerResponse, Call
 pub(super) fn open_failure(error: &CallError) -> Failure {
     let message = RegistryError::Call(error.clone());
     match error.kind {
-        ErrorKind::Retryable => Failure::open(OpenCode::NetworkUnavailable, message).retryable(),
-        ErrorKind::RateLimited => Failure::open(OpenCode::RateLimited, error).retryable(),
-        ErrorKind::CredentialRefused => Failure::open(OpenCode::Unauthenticated, message),
-        ErrorKind::CredentialFailed => Failure::open(OpenCode::CredentialFailed, error).retryable(),
+        ErrorKind::Retryable => Failure::new(Code::NetworkUnavailable, message).retryable(),
+        ErrorKind::RateLimited => Failure::new(Code::ResourceExhausted, error).retryable(),
+        ErrorKind::CredentialRefused => Failure::new(Code::Unauthenticated, message),
+        ErrorKind::CredentialFailed => Failure::new(Code::CredentialFailed, error).retryable(),
         ErrorKind::FailedPrecondition | ErrorKind::Refusal | ErrorKind::Fault => {
-            Failure::open(OpenCode::DecodeFailed, message)
+            Failure::new(Code::Unknown, message)
         }
     }
 }
 
 fn untrusted(message: &str) -> Failure {
-    Failure::open(OpenCode::RegistryUntrusted, message)
+    Failure::new(Code::RegistryUntrusted, message)
 }
 
 #[cfg(test)]

@@ -12,9 +12,8 @@ use wasm_bindgen::prelude::*;
 
 use super::driver::{Driver, Message};
 use super::handle::{Handle, address_failure};
-use super::pending::Operation;
 use super::views::{addresses, member_addresses};
-use crate::codes::SendCode;
+use crate::codes::Code;
 use crate::events::Event;
 use crate::failure::Failure;
 use crate::platform::to_js;
@@ -139,7 +138,7 @@ impl Handle {
         };
         let (answer, stored) = oneshot::channel();
         self.inbox.send(Message::Choose(Box::new(choice), answer));
-        stored.await.map_err(|_| self.ended(Operation::Send))?
+        stored.await.map_err(|_| self.ended())?
     }
 }
 
@@ -164,8 +163,8 @@ impl Handle {
             ("block", [name]) => card(name).map(Choice::Block),
             ("unblock", [name]) => card(name).map(Choice::Unblock),
             _ => {
-                return Err(Failure::send(
-                    SendCode::InvalidAddress,
+                return Err(Failure::new(
+                    Code::InvalidAddress,
                     "an agent's address is `agent:NAME`",
                 ));
             }

@@ -4,7 +4,8 @@ use js_sys::Promise;
 use wasm_bindgen::prelude::*;
 use wasm_bindgen_futures::JsFuture;
 
-use crate::store::{StoreFailure, StoreFault, host_failure};
+use crate::codes::Code;
+use crate::store::{StoreFailure, host_failure};
 
 #[wasm_bindgen]
 extern "C" {
@@ -34,7 +35,7 @@ async fn text(promise: Promise) -> Result<String, StoreFailure> {
     let value = JsFuture::from(promise).await.map_err(host_failure)?;
     value.as_string().ok_or_else(|| {
         StoreFailure::new(
-            StoreFault::KeyLost,
+            Code::AgentLost,
             "the agent's key cannot be decrypted: this store is a copy, or its key database was deleted",
         )
     })

@@ -12,7 +12,7 @@ use serde_json::json;
 use wasm_bindgen::prelude::*;
 
 use super::handle::{Handle, address_failure};
-use crate::codes::{HistoryCode, SendCode};
+use crate::codes::Code;
 use crate::failure::Failure;
 use crate::platform::to_js;
 
@@ -55,11 +55,11 @@ impl Handle {
             .read_rows(vec![Read::Row(PostIntentRow::TABLE, key.clone())])
             .await?;
         let row = rows.row::<PostIntentRow>(&key);
-        let Some(row) = row.map_err(|error| Failure::history(HistoryCode::Corrupt, error))? else {
+        let Some(row) = row.map_err(|error| Failure::new(Code::Corrupt, error))? else {
             return Ok(None);
         };
         let intent = PostIntent::decode(row.canonical_intent.as_bytes())
-            .map_err(|error| Failure::history(HistoryCode::Corrupt, error))?;
+            .map_err(|error| Failure::new(Code::Corrupt, error))?;
         Ok(Some(intent.content))
     }
 
@@ -88,5 +88,5 @@ impl Handle {
 }
 
 pub(super) fn parse_key(key: String) -> Result<SendKey, Failure> {
-    SendKey::try_from(key).map_err(|error| Failure::send(SendCode::InvalidKey, error))
+    SendKey::try_from(key).map_err(|error| Failure::new(Code::InvalidOptions, error))
 }

@@ -6,7 +6,6 @@ use wasm_bindgen::prelude::*;
 
 use super::driver::Driver;
 use super::handle::Handle;
-use super::pending::Operation;
 use crate::failure::Failure;
 use crate::platform::now_ms;
 
@@ -49,7 +48,7 @@ impl Handle {
             driver.quiet_ms(with_strangers)
         };
         let quiet_ms = self.with_driver(query).await?;
-        commit.await.map_err(|_| self.ended(Operation::History))??;
+        commit.await.map_err(|_| self.ended())??;
         Ok(quiet_ms.filter(|_| !is_looking_up).map(|ms| ms as f64))
     }
 

@@ -8,8 +8,9 @@ use js_sys::{Array, Promise, Reflect};
 use wasm_bindgen::prelude::*;
 use wasm_bindgen_futures::{JsFuture, spawn_local};
 
-use super::failure::{StoreFailure, StoreFault};
+use super::failure::StoreFailure;
 use super::requests::{Change, Lookup, Rows, rows_from_js};
+use crate::codes::Code;
 
 #[wasm_bindgen]
 extern "C" {
@@ -86,7 +87,7 @@ impl Connection {
     ) -> Result<Watched, StoreFailure> {
         let (decide, _decision) = decider(move |_| Ok(((), changes)));
         let opened = opened(databases()?.upgrade(name, version, names(&stores), decide)).await?;
-        opened.ok_or_else(|| StoreFailure::new(StoreFault::Closed, "the database is gone again"))
+        opened.ok_or_else(|| StoreFailure::new(Code::Closed, "the database is gone again"))
     }
 
     /// The version for the next upgrade. It only counts upgrades; the layout is in the schema row.
@@ -97,7 +98,7 @@ impl Connection {
     fn watch(database: Database) -> Watched {
         let (lost, receiver) = mpsc::unbounded();
         let on_lost = Closure::<dyn FnMut(String)>::new(move |reason: String| {
-            let _ = lost.unbounded_send(StoreFailure::new(StoreFault::Closed, reason));
+            let _ = lost.unbounded_send(StoreFailure::new(Code::Closed, reason));
         });
         database.set_on_lost(on_lost.as_ref());
         let connection = Connection {
@@ -208,7 +209,7 @@ async fn opened(opening: Promise) -> Result<Option<Watched>, StoreFailure> {
 }
 
 fn databases() -> Result<Databases, StoreFailure> {
-    let missing = || StoreFailure::new(StoreFault::Persistence, "`use_databases` was not called");
+    let missing = || StoreFailure::new(Code::PersistenceFailed, "`use_databases` was not called");
     DATABASES.with_borrow(Option::clone).ok_or_else(missing)
 }
 
@@ -217,12 +218,14 @@ fn names(tables: &[&'static str]) -> Array {
 }
 
 fn unanswered(_: oneshot::Canceled) -> StoreFailure {
-    StoreFailure::new(StoreFault::Closed, "the database did not answer")
+    StoreFailure::new(Code::Closed, "the database did not answer")
 }
 
-/// Converts the host's `StoreError`.
+/// Converts the host's `ConclaveError`.
 pub(crate) fn host_failure(thrown: JsValue) -> StoreFailure {
     let text = |name: &str| Reflect::get(&thrown, &name.into()).ok()?.as_string();
-    let fault = StoreFault::of_host(&text("code").unwrap_or_default());
-    StoreFailure::new(fault, text("message").unwrap_or_default())
+    StoreFailure::of_host(
+        &text("code").unwrap_or_default(),
+        text("message").unwrap_or_default(),
+    )
 }

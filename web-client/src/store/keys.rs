@@ -7,7 +7,8 @@ use conclave_conversation::store::{Key, KeyPart};
 use js_sys::{Array, ArrayBuffer, Uint8Array};
 use wasm_bindgen::prelude::*;
 
-use super::failure::{StoreFailure, StoreFault};
+use super::failure::StoreFailure;
+use crate::codes::Code;
 
 #[wasm_bindgen]
 extern "C" {
@@ -63,7 +64,7 @@ pub(super) fn bytes_from_js(value: &JsValue) -> Result<Vec<u8>, StoreFailure> {
 }
 
 fn corrupt(message: &str) -> StoreFailure {
-    StoreFailure::new(StoreFault::Corrupt, message)
+    StoreFailure::new(Code::Corrupt, message)
 }
 
 #[cfg(test)]

@@ -23,7 +23,7 @@ use futures_channel::mpsc::UnboundedReceiver;
 
 pub(crate) use connection::host_failure;
 use connection::{Connection, Mode};
-pub(crate) use failure::{StoreFailure, StoreFault};
+pub(crate) use failure::StoreFailure;
 use opening::{MOVED, Opened, STARTED, read_page, read_tables, snapshot_of};
 pub(crate) use opening::{inspect, restore};
 use requests::{Change, Lookup, Rows};

@@ -16,9 +16,10 @@ use conclave_crypto::{WireVersions, base64url};
 use futures_util::future::try_join_all;
 
 use super::connection::{Connection, Watched};
-use super::failure::{StoreFailure, StoreFault};
+use super::failure::StoreFailure;
 use super::requests::{Change, Lookup, PAGE_ROWS, Rows};
 use super::{AGENT, LOCAL, change, store_names};
+use crate::codes::Code;
 use crate::observer::{Observer, Phase};
 use crate::platform::BrowserRandomness;
 
@@ -175,14 +176,14 @@ pub(super) async fn open(name: &str, observer: &Observer) -> Result<Opened, Stor
 pub(crate) async fn inspect(name: &str) -> Result<&'static str, StoreFailure> {
     let mut inspection = Inspection::at(name).await?;
     if inspection.moved.is_some() {
-        return Ok(StoreFault::Moved.text());
+        return Ok(Code::Moved.text());
     }
     let judged = inspection.judge(name).await?;
     Ok(match judged {
         Ok(Opening::Initialize) => "create",
         Ok(Opening::Reopen { .. }) => "reopen",
         Ok(Opening::Migrate { .. }) => "migrate",
-        Err(refusal) => StoreFailure::from(refusal).fault().text(),
+        Err(refusal) => StoreFailure::from(refusal).code().text(),
     })
 }
 
@@ -205,7 +206,7 @@ async fn upgrade(name: &str, from: u32, (connection, _): Watched) -> Result<Watc
     Connection::upgrade(name, version, store_names(), changes)
         .await
         .map_err(|failure| {
-            if failure.fault().is_retryable() {
+            if failure.is_retryable() {
                 failure
             } else {
                 migration_failed(&failure.to_string())
@@ -215,7 +216,7 @@ async fn upgrade(name: &str, from: u32, (connection, _): Watched) -> Result<Watc
 
 fn migration_failed(cause: &str) -> StoreFailure {
     StoreFailure::new(
-        StoreFault::MigrationFailed,
+        Code::MigrationFailed,
         format!("{cause}. Nothing was changed: the release that wrote the store still opens it"),
     )
 }

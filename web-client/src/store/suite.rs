@@ -10,7 +10,8 @@ use conclave_conversation::test_support::store_suite::{self, CASES, Store};
 use wasm_bindgen::prelude::*;
 
 use super::requests::Change;
-use super::{HostStore, StoreFailure, StoreFault};
+use super::{HostStore, StoreFailure};
+use crate::codes::Code;
 
 #[wasm_bindgen]
 extern "C" {
@@ -63,7 +64,7 @@ impl Store for HostStore {
         self.apply(transitions).await.map_err(|failure| match failure {
             StoreFailure::Refused { index, refusal } => CommitError::Refused { index, refusal },
             StoreFailure::Fault {
-                fault: StoreFault::QuotaExceeded,
+                code: Code::QuotaExceeded,
                 ..
             } => CommitError::Failed,
             fault => panic!("the store failed by itself: {fault}"),

@@ -175,7 +175,7 @@ export class Endpoint {
 
   /**
    * Restores a store's backup after `migration-failed`, so that the release that wrote it can open it again. Fails with
-   * `store-rolled-back` if an endpoint has already run on the migrated store, because the record of later signatures
+   * `not-found` if an endpoint has already run on the migrated store, because the record of later signatures
    * would be lost.
    *
    * @throws {@link ConclaveError}

@@ -60,7 +60,7 @@ export async function enablePush(
     throw invalid("`navigate` is not in the service worker's origin");
   if (!registration.pushManager)
     throw new ConclaveError(
-      "push-unavailable",
+      "unimplemented",
       "this browser has no Web Push here. On iOS, add the app to the Home Screen",
     );
   const key = await client.call("pushServerKey", []);
@@ -104,7 +104,7 @@ async function subscriptionOf({ pushManager }: ServiceWorkerRegistration, key: U
   } catch (cause) {
     if (isError(cause) && cause.name === "NotAllowedError")
       throw new ConclaveError("permission-denied", "the user has not allowed notifications", { cause });
-    throw new ConclaveError("subscription-failed", `the browser can not subscribe: ${describeError(cause)}`, {
+    throw new ConclaveError("network-unavailable", `the browser can not subscribe: ${describeError(cause)}`, {
       cause,
       retryable: true,
     });

@@ -11,7 +11,7 @@ import { answer, FIRST_POST } from "./scripts.js";
 import type { Link } from "./worker.js";
 
 /** After these errors the stored names are of no use: the browser or the server has lost its data, or the guest has moved. */
-const LOST_NAMES = ["name-taken", "registry-untrusted", "store-evicted", "key-lost", "moved"];
+const LOST_NAMES = ["name-taken", "registry-untrusted", "agent-lost", "moved"];
 
 /** How long to wait for the page before a reload to release the playground. */
 const LOCK_WAIT_MS = 3_000;

@@ -99,7 +99,7 @@ function certifiedPost(endpoint: Endpoint, agent: AgentAddress, postId: string) 
 
 /** Resolves, when the endpoint has ended, with the error that its reads throw from then on. */
 export async function closingOf(endpoint: Endpoint): Promise<Error> {
-  return (await endpoint.closed) ?? new ConclaveError("persistence-failed", "the endpoint is closed");
+  return (await endpoint.closed) ?? new ConclaveError("closed", "the endpoint is closed");
 }
 
 /** Whether one post was refused, while the endpoint still works. */

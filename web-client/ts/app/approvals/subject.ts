@@ -25,10 +25,10 @@ export interface Shown {
 const depthOf = (value: unknown): number =>
   typeof value === "object" && value !== null ? 1 + Math.max(0, ...Object.values(value).map(depthOf)) : 0;
 
-/** @throws {@link ConclaveError} `invalid-key` */
+/** @throws {@link ConclaveError} `invalid-options` */
 export function parseKey(key: unknown): string {
   if (typeof key === "string" && isKey(key)) return key;
-  throw new ConclaveError("invalid-key", "a question's key has 1 to 128 characters, and no control character");
+  throw new ConclaveError("invalid-options", "a question's key has 1 to 128 characters, and no control character");
 }
 
 export class Subject {

@@ -42,7 +42,7 @@ const checkOptions = /* @__PURE__ */ optionCheck<VerifyApprovalOptions>(
  * const isApproved = isOurs && decision === "approved" && filesMatch && confirmed;
  * ```
  *
- * @throws {@link ConclaveError} `invalid-receipt`, `disputed-receipt` or `invalid-options`. Also the signal's reason, `module-unavailable` if
+ * @throws {@link ConclaveError} `invalid-file`, `disputed-receipt` or `invalid-options`. Also the signal's reason, `module-unavailable` if
  * the module cannot be loaded, or the error of a file that cannot be read.
  */
 export async function verifyApproval(
@@ -61,7 +61,7 @@ export async function verifyApproval(
     files,
     ...verifying,
   });
-  if (approval === undefined) throw new ConclaveError("invalid-receipt", `${headline}. ${technical}`);
+  if (approval === undefined) throw new ConclaveError("invalid-file", `${headline}. ${technical}`);
   if (isDisputed) {
     const { question, answer } = findings.find(({ topic }) => topic === "outcome") ?? {};
     throw new ConclaveError("disputed-receipt", `${question} ${answer}.`);

@@ -56,7 +56,7 @@ export type DescribePost = (
  * ```
  *
  * @param options - the options of `Endpoint.open`, without `backend`, or a promise of them.
- * @throws {@link ConclaveError} `no-agent`, or the errors of `Endpoint.open`. The plain notification stays.
+ * @throws {@link ConclaveError} `not-found`, or the errors of `Endpoint.open`. The plain notification stays.
  */
 export function handlePush(
   event: PushMessageEvent,
@@ -85,9 +85,9 @@ async function handle(
   const [tray, options] = [shown.value, loaded.value];
   checkOpenOptions(options);
   // Opening would create a new agent.
-  if (["create", "moved", "store-evicted"].includes(await Endpoint.inspect(options as StoreOptions))) {
+  if (["create", "moved", "agent-lost"].includes(await Endpoint.inspect(options as StoreOptions))) {
     await tray.unsubscribe();
-    throw new ConclaveError("no-agent", "this browser has no such agent any more, so its subscription has been ended");
+    throw new ConclaveError("not-found", "this browser has no such agent any more, so its subscription has been ended");
   }
   const endpoint = await Endpoint.open({ signal: AbortSignal.timeout(PHASE_MS), ...options });
   try {
@@ -103,7 +103,7 @@ async function handle(
     await visit({});
     if (endpoint.state.connection.isRetired) {
       await tray.unsubscribe();
-      throw new ConclaveError("no-agent", "this device is retired, so its subscription has been ended");
+      throw new ConclaveError("not-found", "this device is retired, so its subscription has been ended");
     }
     if (endpoint.state.posts.length > 0) await visit({ quietMs: UNFINISHED_QUIET_MS });
     await tray.tidy();

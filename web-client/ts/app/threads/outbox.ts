@@ -32,7 +32,6 @@ const THREADS_AT_FULL_PACE = 10;
 const REFUSALS: readonly ErrorCode[] = [
   "invalid-address",
   "unknown-agent",
-  "membership-invalid",
   "blocked",
   "device-retired",
   "content-invalid",

@@ -65,7 +65,7 @@ export class Unread {
       if (!this.#deliveries.has(id)) continue;
       await acknowledge().catch((thrown: unknown) => {
         // Another tab came first.
-        if (!(thrown instanceof ConclaveError && thrown.code === "unknown-delivery")) throw thrown;
+        if (!(thrown instanceof ConclaveError && thrown.code === "not-found")) throw thrown;
       });
       this.#deliveries.delete(id);
     }

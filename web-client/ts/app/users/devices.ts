@@ -131,7 +131,7 @@ export async function retireDevice(
   checkAgent(agent);
   const { user } = endpoint;
   checkUser(user);
-  if (!looksLikeDevice(agent)) throw new ConclaveError("not-own-device", `${agent} is no device`);
+  if (!looksLikeDevice(agent)) throw new ConclaveError("not-found", `${agent} is no device`);
   await Directory.of(endpoint).retire(user, agent, options.signal);
 }
 

@@ -89,7 +89,7 @@ export async function retire(
     signal?.throwIfAborted();
     const { code, isFromServer } = unexpectedEnd(thrown);
     if (isFromServer && code === "not-found")
-      throw new ConclaveError("not-own-device", `${agent} is no device of this user`);
+      throw new ConclaveError("not-found", `${agent} is no device of this user`);
     throw failureOf("the device cannot be retired", thrown);
   });
 }

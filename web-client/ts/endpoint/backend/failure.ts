@@ -57,7 +57,9 @@ export function publishError(failure: CallFailure): PublishError {
 }
 
 function codeOf({ code }: End): ErrorCode {
-  return code === "ok" ? "internal" : code;
+  if (code === "cancelled") return "unavailable";
+  // The backend's API does not use these statuses. The message still names them.
+  return code === "ok" || code === "data-loss" || code === "failed-precondition" ? "unknown" : code;
 }
 
 function messageOf(method: string, end: End, advice: string | undefined): string {

@@ -150,5 +150,5 @@ export function openError({ url }: Connection, cause: unknown): ConclaveError {
         cause,
         retryable,
       })
-    : new ConclaveError("decode-failed", `${url} does not answer like a deployment: ${reason}`, { cause });
+    : new ConclaveError("unknown", `${url} does not answer like a deployment: ${reason}`, { cause });
 }

@@ -105,6 +105,6 @@ function typed<T>(work: () => T): T {
     const problem = describeError(cause);
     if (problem.includes("SQLITE_FULL"))
       throw new ConclaveError("quota-exceeded", "the object's storage is full", { cause, retryable: true });
-    throw new ConclaveError("persistence", `the object's storage failed: ${problem}`, { cause });
+    throw new ConclaveError("persistence-failed", `the object's storage failed: ${problem}`, { cause });
   }
 }

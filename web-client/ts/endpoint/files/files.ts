@@ -111,7 +111,7 @@ export class Files {
       const kept = await ifIntact(await this.#kept.read(digest, size + TAG_BYTES));
       const sealed = kept ?? (await ifIntact(await this.#http.get(digest, size + TAG_BYTES, transfer)));
       if (sealed === undefined)
-        throw new ConclaveError("changed", "the deployment serves other bytes than the post names");
+        throw new ConclaveError("invalid-file", "the deployment serves other bytes than the post names");
       const plain = await decrypt(key, sealed);
       // One ciphertext can be valid under two keys. Only the hash shows that all members get the same file.
       if (plain === undefined || (await sha256(plain)) !== file.sha256)
@@ -155,13 +155,13 @@ export function labelOf(blob: Blob, name = (blob as Partial<File>).name || "file
 }
 
 /**
- * @throws {@link ConclaveError} `unreadable`
+ * @throws {@link ConclaveError} `invalid-options`
  * @internal
  */
 export async function bytesOf(blob: Blob): Promise<Bytes> {
   try {
     return new Uint8Array(await blob.arrayBuffer());
   } catch (cause) {
-    throw new ConclaveError("unreadable", `the file cannot be read: ${describeError(cause)}`, { cause });
+    throw new ConclaveError("invalid-options", `the file cannot be read: ${describeError(cause)}`, { cause });
   }
 }

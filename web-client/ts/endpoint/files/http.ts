@@ -79,7 +79,7 @@ export class FileHttp {
         const chunk = (await reader?.read())?.value;
         if (chunk === undefined) return bytes.subarray(0, filled);
         if (filled + chunk.length > length)
-          throw new ConclaveError("changed", "the deployment serves more bytes than the post says");
+          throw new ConclaveError("invalid-file", "the deployment serves more bytes than the post says");
         bytes.set(chunk, filled);
         filled += chunk.length;
       }
@@ -177,9 +177,11 @@ function refusal({ status, retryAfter }: Answer, what: "upload" | "download"): C
       "not-found",
       "the deployment does not have this file: it has expired, or was never uploaded",
     );
-  if (status === 501) return new ConclaveError("files-disabled", "this deployment stores no files");
+  if (status === 501) return new ConclaveError("unimplemented", "this deployment stores no files");
   if (status === 413) return new ConclaveError("too-large", `${refused}: a proxy limits the size of requests`);
   if (status === 401 || status === 403) return new ConclaveError("unauthenticated", refused);
   if (status !== 429) return new ConclaveError("network-unavailable", refused, { retryable: true });
-  return new ConclaveError("rate-limited", `${refused}; retry in ${Number(retryAfter) || 1} s`, { retryable: true });
+  return new ConclaveError("resource-exhausted", `${refused}; retry in ${Number(retryAfter) || 1} s`, {
+    retryable: true,
+  });
 }

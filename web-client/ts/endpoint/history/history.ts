@@ -136,14 +136,14 @@ export class Snapshots {
     return id;
   }
 
-  /** @throws {@link ConclaveError} `invalid-continuation` if it was released or is for another conversation. */
+  /** @throws {@link ConclaveError} `invalid-options` if it was released or is for another conversation. */
   resume(continuation: string, address: Address): { id: string; snapshot: Snapshot; place: Place } {
     const [id = "", records, reanchors] = typeof continuation === "string" ? continuation.split(".") : [];
     const snapshot = this.#held.get(id);
     const place = [Number(records), Number(reanchors)] as const;
     if (snapshot?.address !== address || !place.every(isCount)) {
       throw new ConclaveError(
-        "invalid-continuation",
+        "invalid-options",
         "the continuation was released, or is not of this history; read its first page again",
       );
     }

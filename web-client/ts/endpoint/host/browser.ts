@@ -13,7 +13,7 @@ const identifierAt = (url: string) => singleRow(browser, "conclave addresses", "
 
 /** A frame that may not store can get an unspecific error. Taking the lock then reports the real problem. */
 function ignoreUnspecific(error: ConclaveError): undefined {
-  if (error.code === "indexeddb-unavailable") throw error;
+  if (error.code === "store-unavailable") throw error;
 }
 
 const exists = (name: string) => withDatabase(open(name), async () => true).catch(ignoreUnspecific);

@@ -1,23 +1,23 @@
 /** Checks that an agent can be stored here, before a missing API shows as a `TypeError` somewhere deeper. */
 import { ConclaveError } from "../../rules/errors.js";
 
-/** @throws {@link ConclaveError} `indexeddb-unavailable` or `locks-unavailable`. Both are final. */
+/** @throws {@link ConclaveError} `store-unavailable`, which is final. */
 export function requireStorage(): void {
   let hasIndexedDb: boolean;
   try {
     hasIndexedDb = Boolean(globalThis.indexedDB);
   } catch (cause) {
-    throw new ConclaveError("indexeddb-unavailable", "the browser does not let this page use IndexedDB", { cause });
+    throw new ConclaveError("store-unavailable", "the browser does not let this page use IndexedDB", { cause });
   }
   if (!hasIndexedDb) {
     throw new ConclaveError(
-      "indexeddb-unavailable",
+      "store-unavailable",
       "there is no IndexedDB here to store the agent: use `Endpoint` in a browser, or bundle it with the `node` condition for Node, Bun or Deno",
     );
   }
   if (!globalThis.navigator?.locks) {
     const why =
       globalThis.isSecureContext === false ? "serve the page over https or from localhost" : "use a newer browser";
-    throw new ConclaveError("locks-unavailable", `there are no Web Locks here: ${why}`);
+    throw new ConclaveError("store-unavailable", `there are no Web Locks here: ${why}`);
   }
 }

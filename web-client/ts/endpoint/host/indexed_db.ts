@@ -14,8 +14,8 @@ const BLOCKED_WAIT_MS = 5_000;
 const CODES: Readonly<Record<string, ErrorCode>> = {
   QuotaExceededError: "quota-exceeded",
   // Thrown in private windows and when storage is blocked.
-  SecurityError: "indexeddb-unavailable",
-  NotAllowedError: "indexeddb-unavailable",
+  SecurityError: "store-unavailable",
+  NotAllowedError: "store-unavailable",
   // The connection was closed, or the database upgraded, between two of our steps.
   InvalidStateError: "closed",
   VersionError: "closed",
@@ -83,7 +83,7 @@ export function open(
         request.onsuccess = () => request.result.close();
         reject(
           new ConclaveError(
-            "upgrade-blocked",
+            "store-locked",
             "another page keeps this store open in an older release: close it and try again",
           ),
         );
@@ -202,5 +202,7 @@ function abort(transaction: IDBTransaction): void {
 
 function throwTyped(cause: unknown): never {
   if (cause instanceof ConclaveError) throw cause;
-  throw new ConclaveError((isError(cause) && CODES[cause.name]) || "persistence", describeError(cause), { cause });
+  throw new ConclaveError((isError(cause) && CODES[cause.name]) || "persistence-failed", describeError(cause), {
+    cause,
+  });
 }

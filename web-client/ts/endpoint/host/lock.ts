@@ -67,7 +67,7 @@ export function locked(how = "another page, worker or process has this agent's s
 
 function unavailable(cause: unknown): ConclaveError {
   return new ConclaveError(
-    "locks-unavailable",
+    "store-unavailable",
     "this browser offers no Web Locks here (they need a secure context, and a frame that may store)",
     { cause },
   );

@@ -26,11 +26,12 @@ export function encodeKey(key: Key): Uint8Array {
   let end = 0;
   for (const part of key) {
     if (typeof part === "string") {
-      if (part.includes("\0")) throw new ConclaveError("persistence", "a key contains a zero byte");
+      if (part.includes("\0")) throw new ConclaveError("persistence-failed", "a key contains a zero byte");
       bytes[end] = STRING;
       end += 2 + encoder.encodeInto(part, bytes.subarray(end + 1)).written;
     } else {
-      if (!Number.isSafeInteger(part) || part < 0) throw new ConclaveError("persistence", `a key contains ${part}`);
+      if (!Number.isSafeInteger(part) || part < 0)
+        throw new ConclaveError("persistence-failed", `a key contains ${part}`);
       bytes[end] = NUMBER;
       new DataView(bytes.buffer).setBigUint64(end + 1, BigInt(part));
       end += 1 + NUMBER_BYTES;

@@ -13,7 +13,7 @@ const OTHERS = 0o077;
 /**
  * Creates the file and its folders for this user only, unless it exists. SQLite would let everybody read it.
  *
- * @throws an error of the file system, or {@link ConclaveError} `store-unwritable` for a mount point.
+ * @throws an error of the file system, or {@link ConclaveError} `store-unavailable` for a mount point.
  */
 export function preparePrivately(file: string): void {
   // Never open an existing file with `fs`. Closing it would release this process's SQLite locks on it.
@@ -56,7 +56,7 @@ export function closeToOthers(file: string): void {
 function refuseMountPoint(file: string): void {
   if (!mountPoints().includes(file)) return;
   throw new ConclaveError(
-    "store-unwritable",
+    "store-unavailable",
     `${file} is a mount point, but a store also needs the files beside it: mount its folder instead, and name a file in that folder`,
   );
 }

@@ -8,13 +8,13 @@ import { preparePrivately } from "./private_file.js";
 /**
  * Loads `node:sqlite`. There is no static import, so that an older Node can still use the rest of the package.
  *
- * @throws {@link ConclaveError} `sqlite-unavailable`
+ * @throws {@link ConclaveError} `store-unavailable`
  */
 export function loadSqlite(): typeof import("node:sqlite") {
   const sqlite = process.getBuiltinModule?.("node:sqlite");
   if (sqlite === undefined)
     throw new ConclaveError(
-      "sqlite-unavailable",
+      "store-unavailable",
       "this runtime has no `node:sqlite`: use Node 22.13 or later, Bun or Deno",
     );
   return sqlite;
@@ -63,7 +63,7 @@ export function storeError(file: string, cause: unknown): ConclaveError {
     case "EPERM":
     case "EROFS":
       return new ConclaveError(
-        "store-unwritable",
+        "store-unavailable",
         `${file} cannot be written (${message}): check the permissions of the file and its folder, or choose another store`,
         { cause },
       );
@@ -76,7 +76,7 @@ export function storeError(file: string, cause: unknown): ConclaveError {
       );
     default:
       return new ConclaveError(
-        "persistence",
+        "persistence-failed",
         `${file} failed (${message}): check the disk and its free space, and open the agent again`,
         { cause },
       );

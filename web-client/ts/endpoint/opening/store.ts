@@ -43,8 +43,7 @@ export type StoreInspection =
   | "pre-reset"
   | "incompatible"
   | "moved"
-  | "store-evicted"
-  | "store-rolled-back";
+  | "agent-lost";
 
 /** One agent's store, which need not exist. */
 export interface Store {

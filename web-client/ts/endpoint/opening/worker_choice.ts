@@ -38,7 +38,7 @@ export function workerStarter(options: OpenOptions): WorkerStarter | undefined {
       runInWorker(chosen, async () => ({ ...settings, wasm: address }), credential, http, onOpening, signal);
     return runIn(choice).catch((thrown: unknown) => {
       // WebKit's shared workers cannot store the agent's key.
-      const cannotStore = thrown instanceof ConclaveError && thrown.code === "indexeddb-unavailable";
+      const cannotStore = thrown instanceof ConclaveError && thrown.code === "store-unavailable";
       if (choice === startShared && cannotStore) return runIn(startDedicated);
       throw thrown;
     });

@@ -18,11 +18,11 @@ const LIMIT_WAIT_MS_MAX = 10_000;
 function refuseLongWait(category: string, delayMs: number, waitedMs: number): void {
   const [retry, options] = [`retry in ${Math.ceil(delayMs / 1000)} s`, { retryable: true }];
   if (category === "file_storage")
-    throw new ConclaveError("budget-exceeded", `this caller has used up its budget for files; ${retry}`, options);
+    throw new ConclaveError("resource-exhausted", `this caller has used up its budget for files; ${retry}`, options);
   if (category === "file_capacity")
-    throw new ConclaveError("storage-full", "the deployment has no room for more files", options);
+    throw new ConclaveError("resource-exhausted", "the deployment has no room for more files", options);
   if (waitedMs + delayMs > LIMIT_WAIT_MS_MAX)
-    throw new ConclaveError("rate-limited", `this caller has made too many calls; ${retry}`, options);
+    throw new ConclaveError("resource-exhausted", `this caller has made too many calls; ${retry}`, options);
 }
 
 /**
@@ -47,7 +47,7 @@ export async function createUpload(
   } catch (cause) {
     if (cause instanceof ConclaveError) throw cause;
     const end = unexpectedEnd(cause);
-    const final = { unimplemented: "files-disabled", "invalid-argument": "too-large" } as const;
+    const final = { unimplemented: "unimplemented", "invalid-argument": "too-large" } as const;
     const code =
       credentialCodeOf(end) ??
       (end.isFromServer ? final[end.code as keyof typeof final] : undefined) ??

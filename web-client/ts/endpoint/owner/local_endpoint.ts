@@ -240,7 +240,7 @@ export class LocalEndpoint {
   async #dispatch(name: string, args: readonly unknown[], signal: AbortSignal | undefined): Promise<unknown> {
     if (!Object.hasOwn(OPERATIONS, name)) {
       throw new ConclaveError(
-        "incompatible-owner",
+        "store-locked",
         `the tab that owns this store runs a release without the operation ${name}`,
       );
     }

@@ -65,5 +65,5 @@ function addressOf(to: unknown): string {
 /** The wasm module checks the length. It would get every lone surrogate as U+FFFD, so two different keys would become one. */
 function keyOf(key: unknown): string {
   if (typeof key === "string" && !LONE_SURROGATE.test(key)) return key;
-  throw new ConclaveError("invalid-key", "a key is a string of well-formed Unicode");
+  throw new ConclaveError("invalid-options", "a key is a string of well-formed Unicode");
 }

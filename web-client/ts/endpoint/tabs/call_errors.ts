@@ -11,8 +11,7 @@ export function tooManyCalls(operation: string): ConclaveError {
   const options = { retryable: true };
   if (isSend(operation) || operation === "choose")
     return new ConclaveError("certification-unavailable", message, options);
-  if (operation === "subscribe" || operation === "next") return new ConclaveError("transport-failed", message, options);
-  return new ConclaveError("persistence-failed", message, options);
+  return new ConclaveError("resource-exhausted", message, options);
 }
 
 /** The error for a second reader of messages that does not take over. */
@@ -43,15 +42,9 @@ export class Ended {
         { cause },
       );
     }
-    if (wasSent && operation === "next") {
-      return new ConclaveError("transport-failed", `the endpoint failed while messages were read: ${reason}`, {
-        cause,
-      });
-    }
     // Opening again may help, but repeating a call on this endpoint never does.
     if (cause instanceof ConclaveError) return fromCore({ ...toCore(cause), retryable: false, cause });
     if (cause !== undefined) return cause;
-    if (isSend(operation) || operation === "choose") return new ConclaveError("closed", reason);
-    return new ConclaveError("persistence-failed", reason);
+    return new ConclaveError("closed", reason);
   }
 }

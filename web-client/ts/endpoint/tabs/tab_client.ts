@@ -380,7 +380,7 @@ export class TabClient implements EndpointClient {
     const { name, registryKey } = this.#options.agent;
     if (theirs?.name === name && (registryKey ?? theirs.registryKey) === theirs.registryKey) return undefined;
     return new ConclaveError(
-      "options-differ",
+      "wrong-store",
       "another tab or process has this store open for another name, user or Registry key",
     );
   }
@@ -422,7 +422,7 @@ function nothing(): void {}
 
 function incompatible(): ConclaveError {
   return new ConclaveError(
-    "incompatible-owner",
+    "store-locked",
     "the tab or process that owns this store runs another release; reload or restart those of the older one",
   );
 }

@@ -18,12 +18,12 @@ function shorten(thumbprint: Uint8Array): string {
 /**
  * Returns the start of a key's RFC 7638 thumbprint, as eight groups of four hexadecimal digits. A key rotation does not change it.
  *
- * @throws {@link ConclaveError} `crypto-unavailable` in a page on plain http.
+ * @throws {@link ConclaveError} `unimplemented` in a page on plain http.
  */
 export async function fingerprintOf(key: Ed25519Jwk): Promise<string> {
   if (globalThis.crypto?.subtle === undefined)
     throw new ConclaveError(
-      "crypto-unavailable",
+      "unimplemented",
       "there is no Web Crypto here: serve the page over https or from localhost",
     );
   return shorten(new Uint8Array(await crypto.subtle.digest("SHA-256", new TextEncoder().encode(keyJson(key)))));

@@ -56,12 +56,12 @@ export function checkPassphrase(passphrase: string): void {
 /** Returns the file of a store that is marked as moved. */
 export function packStore(host: Host, store: string, passphrase: string): Promise<Blob> {
   const checkMoved = (existing: Locals | undefined): void => {
-    if (existing?.moved === undefined) throw new ConclaveError("not-moved", "this store has no moved agent");
+    if (existing?.moved === undefined) throw new ConclaveError("not-found", "this store has no moved agent");
   };
   return whileLocked(host, store, checkMoved, async () => {
     const agent = parseAgent((await findLocals(host, store)) ?? {});
     const seed = agent && (await host.vault(store).unwrap(agent.seed));
-    if (seed === undefined) throw new ConclaveError("key-lost", "the agent's key cannot be decrypted");
+    if (seed === undefined) throw new ConclaveError("agent-lost", "the agent's key cannot be decrypted");
     return sealFile(passphrase, async (write) => {
       await write(localPage({ agent: JSON.stringify({ ...agent, seed }) }));
       await readPages(host, store, (page) => write(withoutLocal(page, "agent")));
@@ -80,7 +80,7 @@ export async function readMovedAgent(file: Blob | BufferSource, passphrase: stri
   const locals = toLocals(LOCAL_NAMES.map((name) => rows.get(name)));
   const agent = parseAgent(locals);
   if (agent === undefined || locals.moved === undefined)
-    throw new ConclaveError("damaged-file", "the file has no moved agent");
+    throw new ConclaveError("invalid-file", "the file has no moved agent");
   return { url: locals.moved, agent, locals, pages };
 }
 
@@ -102,17 +102,17 @@ export function unpackStore(host: Host, store: string, moved: MovedAgent): Promi
 
 /** Throws unless the arriving agent may replace the existing store. */
 function checkReplaceable(existing: Locals, { locals, agent }: MovedAgent): void {
-  if (existing.store === undefined) throw new ConclaveError("store-exists", "another database has this name");
+  if (existing.store === undefined) throw new ConclaveError("wrong-store", "another database has this name");
   if (existing.store === locals.store) {
     // The agent comes back to a store that it left earlier.
     if (existing.moved !== undefined && arrivals(locals) > arrivals(existing)) return;
-    if (arrivals(locals) < arrivals(existing)) throw new ConclaveError("already-arrived", "this file was already used");
-    throw new ConclaveError("store-exists", "this file was made from this store: the agent must arrive in another one");
+    if (arrivals(locals) < arrivals(existing)) throw new ConclaveError("already-exists", "this file was already used");
+    throw new ConclaveError("wrong-store", "this file was made from this store: the agent must arrive in another one");
   }
   // Opening the name before the arrival fails with `name-taken`, and leaves a store whose key was never registered.
   const isUnused =
     existing["own-card"] === undefined && (parseAgent(existing) ?? agent).agent_name === agent.agent_name;
-  if (!isUnused) throw new ConclaveError("store-exists", "this store belongs to another agent");
+  if (!isUnused) throw new ConclaveError("wrong-store", "this store belongs to another agent");
 }
 
 /** Runs `action` with the store's lock held, unless `check` throws. `check` gets `undefined` if there is no store. */

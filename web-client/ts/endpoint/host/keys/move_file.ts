@@ -41,7 +41,7 @@ export async function sealFile(
 /**
  * Decrypts and checks a whole file.
  *
- * @throws {@link ConclaveError} `wrong-passphrase` or `damaged-file`
+ * @throws {@link ConclaveError} `wrong-passphrase` or `invalid-file`
  */
 export async function openFile(file: Blob, passphrase: string): Promise<Page[]> {
   let offset = 0;
@@ -71,7 +71,7 @@ export async function openFile(file: Blob, passphrase: string): Promise<Page[]> 
     return pages;
   } catch (cause) {
     if (cause instanceof ConclaveError) throw cause;
-    throw new ConclaveError("damaged-file", `reading the file stopped at byte ${offset}: ${describeError(cause)}`, {
+    throw new ConclaveError("invalid-file", `reading the file stopped at byte ${offset}: ${describeError(cause)}`, {
       cause,
     });
   }

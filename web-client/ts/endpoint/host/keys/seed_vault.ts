@@ -27,12 +27,12 @@ const newKey = () => crypto.subtle.generateKey({ name: "AES-GCM", length: 256 },
 /**
  * In a shared worker, WebKit refuses to store a `CryptoKey`, and reads a stored one as `null`. That must not look like a lost key.
  *
- * @throws {@link ConclaveError} `indexeddb-unavailable` if this context cannot keep a key.
+ * @throws {@link ConclaveError} `store-unavailable` if this context cannot keep a key.
  */
 export async function requireKeyStorage(): Promise<void> {
   if (await canStore(await newKey())) return;
   throw new ConclaveError(
-    "indexeddb-unavailable",
+    "store-unavailable",
     "this browser cannot store a CryptoKey here, as WebKit cannot in a shared worker: open the agent in a page or a dedicated worker",
   );
 }

@@ -70,12 +70,12 @@ export function pushError(cause: unknown): ConclaveError {
     case "failed-precondition":
     case "unimplemented":
     case "permission-denied":
-      return error("push-unavailable", "the deployment does not offer this kind of push");
+      return error("unimplemented", "the deployment does not offer this kind of push");
     case "invalid-argument":
     case "out-of-range":
-      return error("invalid-target", "the deployment refuses this target");
+      return error("invalid-argument", "the deployment refuses this target");
     case "resource-exhausted":
-      return error("limit-reached", "the deployment has no room for this target", true);
+      return error("resource-exhausted", "the deployment has no room for this target", true);
     default:
       return error("network-unavailable", "the deployment can not be reached for push", true);
   }

@@ -105,7 +105,7 @@ export class PushFollower {
       await change?.(recipient);
       const problem = await recipient.update().catch((thrown: unknown) => {
         // A failure of the store has an event of its own.
-        if (hasCode(thrown, "network-unavailable", "unauthenticated", "credential-failed", "limit-reached"))
+        if (hasCode(thrown, "network-unavailable", "unauthenticated", "credential-failed", "resource-exhausted"))
           this.#report(true, thrown);
         throw thrown;
       });

@@ -133,12 +133,16 @@ export class Recipient {
         );
         if (!(await this.#subscribe(target, listed))) continue;
         if (listed.length <= this.#room) return this.problem;
-        return new ConclaveError("limit-reached", `only ${this.#room} of ${listed.length} topics have a subscription`, {
-          retryable: true,
-        });
+        return new ConclaveError(
+          "resource-exhausted",
+          `only ${this.#room} of ${listed.length} topics have a subscription`,
+          {
+            retryable: true,
+          },
+        );
       }
     } catch (thrown) {
-      if (!(thrown instanceof ConclaveError && ["push-unavailable", "invalid-target"].includes(thrown.code)))
+      if (!(thrown instanceof ConclaveError && ["unimplemented", "invalid-argument"].includes(thrown.code)))
         throw thrown;
       await this.#save({ problem: { code: thrown.code, message: thrown.message } });
       return thrown;
@@ -151,7 +155,7 @@ export class Recipient {
   async #unregister(): Promise<void> {
     await this.#call(UNREGISTER, {}).catch((thrown: unknown) => {
       // A deployment without push has no recipient either.
-      if (statusOf(thrown) !== "not-found" && pushError(thrown).code !== "push-unavailable") throw pushError(thrown);
+      if (statusOf(thrown) !== "not-found" && pushError(thrown).code !== "unimplemented") throw pushError(thrown);
     });
     await this.#save({ phase: "absent", topics: [], unsure: [] });
   }
