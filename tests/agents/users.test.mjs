@@ -260,7 +260,7 @@ test("an export names the user, and its report gives the device's date of regist
   }
   const undated = await (await shop.export(dana.address, { timestamp: false })).text();
   assert.equal((await verify(undated.replace("dana@", "erin@"), key)).problem, "altered");
-  const stripped = undated.replace('"users":["dana@example.org"],"version":4', '"version":3');
+  const stripped = undated.replace('"users":["dana@example.org"],', "");
   const { findings } = await checkExport(new Blob([stripped]), { key });
   assert.equal(findings.find(({ topic }) => topic === "devices").support, "none");
 });

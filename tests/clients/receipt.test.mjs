@@ -153,7 +153,7 @@ describe("a lying asker", () => {
 });
 
 describe("a lying device", () => {
-  test("is not Dana's because its card of release 0.2.0 has her principalId", async () => {
+  test("is not Dana's because a card under a chosen name has her principalId", async () => {
     const principal = principalOf(DANA);
     for (const name of ["dana", scene.decider.address.slice("agent:".length)]) {
       const old = new Scene({ decider: registry.program(name, principal) });

@@ -96,10 +96,9 @@ test("a confirmation of an earlier post, with an old or future date, or that may
       { posts: 1 },
       { time: "2999-01-01T00:00:00Z" },
       { time: "2000-01-01T00:00:00Z" },
-      { pending: undefined },
       { pending: { unfinished: 0, staged: true } },
     ].map(supportWith),
-    ["full", "partial", "partial", "partial", "partial", "none"],
+    ["full", "partial", "partial", "partial", "none"],
   );
 });
 

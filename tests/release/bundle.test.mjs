@@ -59,7 +59,7 @@ describe("conclave bundle", () => {
     assert.equal((await connect(origin).configuration.getConfiguration({})).identifier, identifier);
     assert.equal((await fetch(`${origin}/metrics`, { headers: { authorization: `Bearer ${token}` } })).status, 200);
     assert.equal(await (await fetch(`${origin}/app/`)).text(), "mine");
-    assert.ok(fs.readdirSync(path.join(state, "objects")).includes("conclave-Sequencer"));
+    assert.ok(fs.readdirSync(path.join(state, "objects")).includes("conclave-ConclaveSequencer"));
   });
 
   test("replaces an earlier bundle, but no other files", async () => {

@@ -114,23 +114,17 @@ describe("conclave deploy", () => {
     assert.equal(fs.readdirSync(user.file(".conclave/secrets")).length, 2);
   });
 
-  test("upgrades a Worker of release 0.2.0 only with its identifier and the guide's migrations, and leaves its secrets alone", async () => {
-    const old = ["Sequencer", "Shard", "Registry"].map((name) => objects(name.toUpperCase(), name));
-    cloudflare.worker = { migrationTag: "v1", bindings: [variable("CONCLAVE_IDENTIFIER", "first"), ...old] };
-    const { migrations } = JSON.parse(`{${/```jsonc\n("migrations"[^]*?)```/.exec(source("docs/deploy.md"))[1]}}`);
+  test("upgrades a running backend only if it can read the account, and leaves its secrets alone", async () => {
+    const bindings = [variable("CONCLAVE_IDENTIFIER", "first"), ...CLASSES.map((name) => objects(name))];
+    cloudflare.worker = { migrationTag: "v1", bindings };
     configure({ CONCLAVE_IDENTIFIER: "first" });
-    assert.match(await user.run(1, "deploy"), /keeps data in the class Registry; follow "From release 0\.2\.0"/);
-    configure({ CONCLAVE_IDENTIFIER: "first" }, { migrations });
     cloudflare.refused = /deployments/;
     assert.match(await user.run(1, "deploy"), /cannot read your Cloudflare account/);
     assert.deepEqual(cloudflare.uploads, []);
 
     cloudflare.refused = undefined;
     await user.run(0, "deploy");
-    const [upload] = cloudflare.uploads;
-    assert.deepEqual(valuesOf(upload, "secret_text"), {});
-    const renamed_classes = CLASSES.map((to) => ({ from: to.replace("Conclave", ""), to }));
-    assert.deepEqual(upload.migrations, { old_tag: "v1", new_tag: "v2", steps: [{ renamed_classes }] });
+    assert.deepEqual(valuesOf(cloudflare.uploads[0], "secret_text"), {});
   });
 
   test("replaces a Worker without Conclave only when told to, and never guesses the account", async () => {
@@ -182,8 +176,7 @@ describe("conclave deploy", () => {
 
   test("says what is wrong before it uploads", async () => {
     assert.match(await finished(user.start(["deploy"], [OLDEST_NODE]), 1), /needs Node 22/);
-    user.write("conclave.toml", 'name = "chat"');
-    assert.match(await user.run(1, "deploy"), /no wrangler\.jsonc; follow "From release 0\.2\.0"/);
+    assert.match(await user.run(1, "deploy"), /no wrangler\.jsonc; `conclave init` makes/);
     user.write("wrangler.jsonc", '{ "name": ');
     assert.match(await user.run(1, "deploy"), /error: wrangler cannot read .*wrangler\.jsonc:1/);
     configure({});
@@ -209,13 +202,16 @@ test("a deploy may not change the identifier, leave a jurisdiction, or drop a cl
   ]) {
     assert.throws(() => checkSameDeployment(settings, running), refusal);
   }
-  for (const running of [
-    [identifier, shards, bucket("ConclaveArchive")],
-    [identifier, bucket("ARCHIVE")],
-  ]) {
-    assert.throws(() => checkSameDeployment(settings, running), /bucket old/);
-    checkSameDeployment(withBucket, running);
-  }
+  const archived = [identifier, shards, bucket("ConclaveArchive")];
+  assert.throws(() => checkSameDeployment(settings, archived), /bucket old/);
+  checkSameDeployment(withBucket, archived);
+  checkSameDeployment(
+    {
+      ...settings,
+      migrations: [{ tag: "v2", renamed_classes: [{ from: "Mine", to: "ConclaveShard" }] }],
+    },
+    [identifier, objects("ConclaveShard", "Mine")],
+  );
   // These are the app's own.
   checkSameDeployment(settings, [identifier, shards, bucket("ARCHIVE"), objects("SHARD", "Mine")]);
 });

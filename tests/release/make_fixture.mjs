@@ -1,5 +1,5 @@
 // Saves a deployment and three agents' stores as this checkout's build writes them, for the upgrade test of later releases.
-// Run it on the commit of a release, after `cargo xtask build`. See docs/releases.md.
+// Run it on the commit of a release, after `cargo xtask build`. See docs/releases.md. An argument names another file to write.
 
 import { execFileSync } from "node:child_process";
 import fs from "node:fs";
@@ -41,7 +41,8 @@ try {
     cwd: folder.path,
     maxBuffer: Infinity,
   });
-  const file = path.join(FIXTURES, `${version}.tar.br`);
+  const file = process.argv[2] ?? path.join(FIXTURES, `${version}.tar.br`);
+  fs.mkdirSync(path.dirname(file), { recursive: true });
   fs.writeFileSync(file, brotliCompressSync(archive), { flag: "wx" });
   console.log(`wrote ${file}`);
 } finally {

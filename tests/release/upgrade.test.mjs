@@ -1,4 +1,4 @@
-// Runs the packed release, with its default settings, on data that this and earlier releases wrote. `make_fixture.mjs` saved that data.
+// Runs the packed release, with its default settings, on data that this build and the published releases wrote. `make_fixture.mjs` saves that data.
 
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
@@ -12,8 +12,10 @@ import { Member, send, take, texts } from "../support/machine.mjs";
 import { UserMachine, ready } from "../support/release.mjs";
 import { FIXTURES, NAMES, exported, hashes, observe } from "./fixture.mjs";
 
-for (const fixture of fs.readdirSync(FIXTURES)) {
-  describe(`an upgrade from ${path.basename(fixture, ".tar.br")}`, () => {
+const published = fs.globSync("*.tar.br", { cwd: FIXTURES });
+
+for (const fixture of [undefined, ...published]) {
+  describe(`an upgrade from ${fixture === undefined ? "this build" : path.basename(fixture, ".tar.br")}`, () => {
     const user = new UserMachine();
     let url;
     let expected;
@@ -21,9 +23,12 @@ for (const fixture of fs.readdirSync(FIXTURES)) {
     before(async () => {
       user.unpack("conclave").unpack("@conclave/client");
       user.write("member.mjs", fs.readFileSync(new URL("../support/member.mjs", import.meta.url)));
+      const file = fixture === undefined ? user.file("fixture.tar.br") : path.join(FIXTURES, fixture);
+      if (fixture === undefined)
+        execFileSync(process.execPath, [path.join(import.meta.dirname, "make_fixture.mjs"), file]);
       execFileSync("tar", ["-xf", "-"], {
         cwd: user.folder,
-        input: brotliDecompressSync(fs.readFileSync(path.join(FIXTURES, fixture))),
+        input: brotliDecompressSync(fs.readFileSync(file)),
       });
       expected = JSON.parse(user.read("expected.json"));
       user.write("key.json", JSON.stringify(expected.registryKey));

@@ -9,7 +9,7 @@ import { DatabaseSync } from "node:sqlite";
  * @param {string} state
  */
 function shardFiles(state) {
-  const folder = path.join(state, "objects/conclave-Shard");
+  const folder = path.join(state, "objects/conclave-ConclaveShard");
   return fs
     .readdirSync(folder)
     .filter((name) => name.endsWith(".sqlite") && name !== "metadata.sqlite")

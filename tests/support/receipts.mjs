@@ -55,7 +55,7 @@ function signedBy({ id, keys, card }, statement) {
 export const principalOf = (user) =>
   `prn_${base64url(sha256("org.social-harness/edge/v2/user\0", user).subarray(0, 16))}`;
 
-/** Signs whatever it is asked to, as release 0.2.0 did. */
+/** Signs whatever it is asked to. */
 export class FakeRegistry {
   #keys = agent();
   key = this.#keys.jwk;

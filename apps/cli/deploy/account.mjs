@@ -3,7 +3,6 @@
 /** @import { Settings } from "./settings.mjs" */
 /** @import { Wrangler } from "./wrangler.mjs" */
 import { Failure } from "../shared/failure.mjs";
-import { SEE_UPGRADING } from "./settings.mjs";
 
 /** @typedef {{ name: string, type: string, text?: string, json?: unknown, bucket_name?: string, class_name?: string }} Binding */
 
@@ -13,8 +12,8 @@ const NO_SUCH_WORKER = 10007;
 /** If one of these changes, the objects refuse every call. */
 const PERMANENT = ["CONCLAVE_IDENTIFIER", "CONCLAVE_JURISDICTION"];
 
-/** The bindings of release 0.2.0 for the objects, and their names now. */
-const RENAMED = { REGISTRY: "ConclaveRegistry", SEQUENCER: "ConclaveSequencer", SHARD: "ConclaveShard" };
+/** The bindings of the objects that have the data. */
+const OBJECTS = ["ConclaveRegistry", "ConclaveSequencer", "ConclaveShard"];
 
 /**
  * Logs in if necessary, and returns the id of the account.
@@ -63,16 +62,12 @@ export function checkSameDeployment(/** @type {Settings} */ settings, /** @type 
       );
     }
   }
-  // An app may have bindings of its own with the old names.
-  const isOld = running("ConclaveShard") === undefined;
-  for (const [old, binding] of Object.entries(RENAMED)) {
-    const className = running(isOld ? old : binding)?.class_name;
-    if (className !== undefined && !keepsClass(settings, binding, className)) {
-      const advice = isOld ? SEE_UPGRADING : `bind it as ${binding} in ${file}`;
-      throw new Failure(`"${name}" keeps data in the class ${className}; ${advice}`);
-    }
+  for (const binding of OBJECTS) {
+    const className = running(binding)?.class_name;
+    if (className !== undefined && !keepsClass(settings, binding, className))
+      throw new Failure(`"${name}" keeps data in the class ${className}; bind it as ${binding} in ${file}`);
   }
-  const bucket = running(isOld ? "ARCHIVE" : "ConclaveArchive")?.bucket_name;
+  const bucket = running("ConclaveArchive")?.bucket_name;
   if (bucket !== undefined && r2_buckets.find(({ binding }) => binding === "ConclaveArchive")?.bucket_name !== bucket) {
     throw new Failure(
       `"${name}" keeps data in the bucket ${bucket}; bind it as ConclaveArchive under \`r2_buckets\` in ${file}`,

@@ -1,7 +1,6 @@
 // Reads the user's wrangler.jsonc as `wrangler deploy` will, and checks what Conclave needs in it.
 
 /** @import { Unstable_Config as Config } from "wrangler" */
-import fs from "node:fs";
 import path from "node:path";
 import { Failure } from "../shared/failure.mjs";
 import { workerConfig } from "../shared/package.mjs";
@@ -13,19 +12,14 @@ import { SECRET_NAME } from "../shared/variables.mjs";
  *   `file` is the one that the user edits. `vars` has only the backend's variables.
  */
 
-/** The advice for the files and the names of release 0.2.0. */
-export const SEE_UPGRADING = 'follow "From release 0.2.0" on the page "Deploy to Cloudflare" of the documentation';
-
 /**
  * Fails if the project has no configuration, or one that cannot run the backend.
  * @param {typeof import("wrangler")} wrangler @param {{ config?: string, env?: string }} choice @returns {Settings}
  */
 export function readSettings(wrangler, choice) {
   const config = read(wrangler, choice);
-  if (config.userConfigPath === undefined) {
-    const advice = fs.existsSync("conclave.toml") ? SEE_UPGRADING : "`conclave init` makes a project that has one";
-    throw new Failure(`this folder has no wrangler.jsonc; ${advice}`);
-  }
+  if (config.userConfigPath === undefined)
+    throw new Failure("this folder has no wrangler.jsonc; `conclave init` makes a project that has one");
   const file = path.relative(".", config.userConfigPath);
   const vars = Object.fromEntries(Object.entries(config.vars).filter(([name]) => name.startsWith("CONCLAVE_")));
   const settings = { ...config, file, name: config.name ?? "", vars };

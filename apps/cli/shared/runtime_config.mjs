@@ -83,9 +83,8 @@ function render(config, modules, { variables = {}, secrets = [], site, state, v8
     (name) => `name = ${quoted(name)}, ${MODULE_KINDS.get(path.extname(name))} = embed ${quoted(`worker/${name}`)}`,
   );
   const namespaces = objects.map(({ class_name: name }) => {
-    // The key names the class's storage folder, and decides its objects' ids. It is still that of release 0.2.0, whose
-    // classes had no prefix.
-    const key = `${config.name}-${name.replace(/^Conclave/, "")}`;
+    // The key names the class's storage folder, and decides its objects' ids.
+    const key = `${config.name}-${name}`;
     return `className = ${quoted(name)}, uniqueKey = ${quoted(key)}, enableSql = ${withSql.includes(name)}`;
   });
   const bindings = [

@@ -19,7 +19,7 @@ const GROUP_SCHEME: &str = "group:";
 pub enum AddressRefusal {
     /// `invalid-address`: a syntax error, or an `agent:` address of the local agent.
     InvalidAddress,
-    /// `membership-invalid`: a repeated name, or too few or too many members.
+    /// A repeated name, or too few or too many members.
     MembershipInvalid,
     /// `unknown-agent`: the Registry has no card of that name.
     UnknownAgent,

@@ -67,10 +67,10 @@ export interface Completeness {
   /** The record hash of the last of them; `undefined` if there is none. */
   readonly head: string | undefined;
   /**
-   * What the member had beyond `head`; `undefined` in a file of format 2, which did not say. `unfinished` counts its own posts that
-   * were not certified. `staged` means that it had voted for a further record, which others may have certified.
+   * What the member had beyond `head`. `unfinished` counts its own posts that were not certified.
+   * `staged` means that it had voted for a further record, which others may have certified.
    */
-  readonly pending: { readonly unfinished: number; readonly staged: boolean } | undefined;
+  readonly pending: { readonly unfinished: number; readonly staged: boolean };
   /** When, by the member's own clock: RFC 3339, in UTC. */
   readonly time: string;
 }
@@ -280,14 +280,14 @@ class Collector {
       return;
     }
     if ("member" in item) {
-      const { kind, member, records: posts, recordHash, time, unfinished, staged = false } = item;
+      const { kind, member, records: posts, recordHash, time, unfinished, staged } = item;
       const agent = addressOf(this.#members, member);
       this.#complete.unshift({
         agent,
         isExporter: kind === "export_ending",
         posts,
         head: posts > 0 ? recordHash : undefined,
-        pending: unfinished === undefined ? undefined : { unfinished, staged },
+        pending: { unfinished, staged },
         time,
       });
       return;

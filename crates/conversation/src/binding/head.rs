@@ -63,8 +63,8 @@ pub struct HeadStatement {
     pub member: AgentId,
     /// The end of the signer's history.
     pub head: Head,
-    /// `None` in a statement of export format 2, which did not say.
-    pub pending: Option<Pending>,
+    /// The signer's posts beyond that end.
+    pub pending: Pending,
     /// The signer's clock, rounded down.
     pub time: IssuedAt,
     /// The signature over the role, the membership's hash, the head, the time and the pending posts.
@@ -85,9 +85,9 @@ impl HeadStatement {
         Some(Self {
             member: membership.card_with_key(&key.public_key())?.agent_id(),
             head,
-            pending: Some(pending),
+            pending,
             time,
-            signature: key.sign(&signed(role, membership, &claim(head, time, Some(pending)))),
+            signature: key.sign(&signed(role, membership, &claim(head, time, pending))),
         })
     }
 
@@ -107,18 +107,15 @@ fn signed(role: HeadRole, membership: &Membership, claim: &[u8]) -> Vec<u8> {
     separated(purpose, &[membership.hash().as_bytes(), claim])
 }
 
-fn claim(head: Head, time: IssuedAt, pending: Option<Pending>) -> Vec<u8> {
-    let mut claim = [
+fn claim(head: Head, time: IssuedAt, pending: Pending) -> Vec<u8> {
+    [
         &head.records.to_be_bytes()[..],
         head.record_hash.as_bytes(),
         &time.unix_seconds().to_be_bytes(),
+        &pending.unfinished.to_be_bytes(),
+        &[pending.is_staged.into()],
     ]
-    .concat();
-    if let Some(pending) = pending {
-        claim.extend_from_slice(&pending.unfinished.to_be_bytes());
-        claim.push(pending.is_staged.into());
-    }
-    claim
+    .concat()
 }
 
 /// One step of confirming a head. Only the answer is signed: any member may ask, and only members have the topic's key.
@@ -181,7 +178,7 @@ impl HeadMessage {
                     record_hash: RecordHash::from_bytes(take(rest)?),
                 },
                 time: IssuedAt::from_unix_seconds(u64::from_be_bytes(take(rest)?))?,
-                pending: Some(Pending::parse(rest)?),
+                pending: Pending::parse(rest)?,
                 signature: Signature::from_bytes(take(rest)?).ok()?,
             }),
             _ => return None,

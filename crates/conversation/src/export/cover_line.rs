@@ -2,8 +2,6 @@
 //!
 //! They are canonical JSON, but no values of the conversation protocol. `docs/evidence.md` shows them.
 
-use std::ops::RangeInclusive;
-
 use conclave_crypto::timestamp::Timestamp;
 use conclave_crypto::user::UserId;
 use conclave_crypto::{PublicKey, Signature, base64url, canonical_json};
@@ -15,9 +13,8 @@ use crate::binding::{Head, HeadRole, HeadStatement, Pending};
 /// Every cover line starts like this, and no value of the protocol does.
 pub(super) const PREFIX: &str = r#"{"kind":"export_"#;
 
-/// The formats that are read. Format 3 added the pending posts to each signed head, and format 4 the header's users.
-const VERSIONS: RangeInclusive<u64> = 2..=WITH_USERS;
-const WITH_USERS: u64 = 4;
+/// The format that is written and read.
+const VERSION: u64 = 3;
 
 /// A line before or after the history, well formed but not verified.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -30,10 +27,8 @@ pub enum CoverLine {
         rotations: Vec<u8>,
         /// Whether a timestamp follows the ending.
         is_timestamped: bool,
-        /// The users whose devices are members. A card has only the hash of such an id. Not written before format 4.
+        /// The users whose devices are members. A card has only the hash of such an id.
         users: Vec<UserId>,
-        /// The file's format.
-        version: u64,
     },
     /// A member's confirmation, or the exporter's ending.
     Head(HeadRole, HeadStatement),
@@ -50,19 +45,14 @@ impl CoverLine {
                 rotations,
                 is_timestamped,
                 users,
-                version,
             } => format!(
-                r#"{PREFIX}header","registryKey":"{}","rotations":"{}","timestamped":{is_timestamped},{}"version":{version}}}"#,
+                r#"{PREFIX}header","registryKey":"{}","rotations":"{}","timestamped":{is_timestamped},{}"version":{VERSION}}}"#,
                 base64url::encode(registry_key.as_bytes()),
                 base64url::encode(rotations),
-                if *version < WITH_USERS {
-                    String::new()
-                } else {
-                    users_member(users)
-                },
+                users_member(users),
             ),
             Self::Head(role, statement) => format!(
-                r#"{PREFIX}{}","member":"{}","recordHash":"{}","records":{},"signature":"{}",{}"time":"{}"{}}}"#,
+                r#"{PREFIX}{}","member":"{}","recordHash":"{}","records":{},"signature":"{}","staged":{},"time":"{}","unfinished":{}}}"#,
                 match role {
                     HeadRole::Exporter => "ending",
                     HeadRole::Confirmer => "confirmation",
@@ -71,15 +61,9 @@ impl CoverLine {
                 statement.head.record_hash,
                 statement.head.records,
                 base64url::encode(statement.signature.as_bytes()),
-                statement.pending.map_or_else(String::new, |pending| format!(
-                    r#""staged":{},"#,
-                    pending.is_staged
-                )),
+                statement.pending.is_staged,
                 statement.time,
-                statement.pending.map_or_else(String::new, |pending| format!(
-                    r#","unfinished":{}"#,
-                    pending.unfinished
-                )),
+                statement.pending.unfinished,
             ),
             Self::Timestamp(timestamp, rotations) => format!(
                 r#"{PREFIX}timestamp","rotations":"{}","sha256":"{}","signature":"{}","time":"{}"}}"#,
@@ -97,7 +81,7 @@ impl CoverLine {
     /// [`ExportProblem::NewerFormat`], or [`ExportProblem::MalformedCover`] unless [`encode`](Self::encode) gives these bytes.
     pub fn parse(bytes: &[u8]) -> Result<Self, ExportProblem> {
         let value: Value = canonical_json::read(bytes).map_err(|_| ExportProblem::MalformedCover)?;
-        if value["version"].as_u64() > Some(*VERSIONS.end()) {
+        if value["version"].as_u64() > Some(VERSION) {
             return Err(ExportProblem::NewerFormat);
         }
         Self::from_json(&value)
@@ -130,7 +114,7 @@ impl CoverLine {
                     records: value["records"].as_u64()?,
                     record_hash: text("recordHash")?.parse().ok()?,
                 },
-                pending: pending(),
+                pending: pending()?,
                 time: time()?,
                 signature: signature()?,
             })
@@ -142,9 +126,6 @@ impl CoverLine {
                 rotations: rotations()?,
                 is_timestamped: value["timestamped"].as_bool()?,
                 users: users()?,
-                version: value["version"]
-                    .as_u64()
-                    .filter(|version| VERSIONS.contains(version))?,
             },
             "export_confirmation" => Self::Head(HeadRole::Confirmer, statement()?),
             "export_ending" => Self::Head(HeadRole::Exporter, statement()?),
@@ -164,8 +145,11 @@ impl CoverLine {
     }
 }
 
-/// Encodes `"users":[…],`.
+/// Encodes `"users":[…],`, or nothing if there are none.
 fn users_member(users: &[UserId]) -> String {
+    if users.is_empty() {
+        return String::new();
+    }
     let list: Value = users.iter().map(UserId::as_str).collect();
     format!(
         r#""users":{},"#,

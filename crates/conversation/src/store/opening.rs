@@ -104,12 +104,12 @@ pub enum OpeningRefusal {
     /// `incompatible`.
     #[error("this is not a store of this package: {0}")]
     Incompatible(&'static str),
-    /// `store-evicted`: the key exists, but the history of what it signed is lost.
+    /// The key exists, but the history of what it signed is lost.
     #[error(
         "the key of this agent is here and what it signed is gone ({0}): it must not sign again. Reset the store and take a new name"
     )]
     Evicted(&'static str),
-    /// `store-rolled-back`: the store was restored to a state from before its last use.
+    /// The store was restored to a state from before its last use.
     #[error(
         "this store was put back to a state from before it last signed: it must not sign again. Reset the store and take a new name"
     )]

@@ -81,8 +81,8 @@ fn a_member_whose_post_the_others_do_not_sign_says_so() {
         unfinished: 1,
         is_staged: false,
     };
-    assert_eq!(confirmations[0].pending, Some(unfinished));
-    assert_eq!(own.pending, Some(Pending::default()));
+    assert_eq!(confirmations[0].pending, unfinished);
+    assert_eq!(own.pending, Pending::default());
 }
 
 #[test]
@@ -99,10 +99,10 @@ fn a_member_that_voted_for_a_record_and_got_too_few_votes_says_so() {
     let SignedHeads {
         own, confirmations, ..
     } = signed(&world, 0);
-    let staged = Some(Pending {
+    let staged = Pending {
         unfinished: 0,
         is_staged: true,
-    });
+    };
     assert_eq!([own.pending, confirmations[0].pending], [staged; 2]);
 }
 

@@ -1,4 +1,4 @@
-//! Opens a store that release 0.2 recorded. Do not record it again: a change that breaks it needs a migration.
+//! Opens a recorded store of layout 5. Once that layout is published, a change that breaks it needs a migration.
 
 use conclave_conversation::engine::{Context, Engine, Local, OpenError, Startup, admit_outbox, history};
 use conclave_conversation::store::migration::Layouts;

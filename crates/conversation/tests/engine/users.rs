@@ -174,7 +174,7 @@ fn the_own_user_is_known_cannot_be_blocked_and_wakes_nobody() {
 
 #[test]
 fn another_users_principal_counts_for_nothing_in_a_card_with_a_chosen_name() {
-    // Release 0.2.0 signed any name and any principal.
+    // A Registry without users signs any principal that a caller asks for.
     let mut world = World::of(3, |member, number| match member {
         0 => device(number, "dana"),
         1 => Agent::new(number).reissued("mallory".parse().unwrap(), principal("dana")),

@@ -58,7 +58,6 @@ fn signed_lines() -> Vec<Vec<u8>> {
         rotations: Vec::new(),
         is_timestamped: true,
         users: Vec::new(),
-        version: 3,
     };
     let mut lines = vec![header.encode().into_bytes()];
     lines.extend(LINES.iter().cloned());
@@ -91,25 +90,25 @@ fn a_signed_export_verifies_and_keeps_its_canonical_bytes() {
 }
 
 #[test]
-fn an_export_of_format_2_still_verifies() {
-    let kept = include_bytes!("../../../../tests/fuzz/corpus/exported_history/signed");
-    assert_eq!(verify(kept), Ok((3, 1)));
+fn a_header_of_an_earlier_format_is_refused() {
+    let problem = problem_after(|lines| replace(&mut lines[0], r#""version":3"#, r#""version":2"#));
+    assert_eq!(problem, ExportProblem::MalformedCover);
 }
 
 #[test]
 fn nobody_can_hide_the_pending_posts_that_a_member_signed() {
-    for changes in [
-        &[(r#""unfinished":1"#, r#""unfinished":0"#)][..],
-        &[(r#""staged":true"#, r#""staged":false"#)],
-        &[(r#""staged":true,"#, ""), (r#","unfinished":1"#, "")],
+    for (from, to) in [
+        (r#""unfinished":1"#, r#""unfinished":0"#),
+        (r#""staged":true"#, r#""staged":false"#),
     ] {
-        let problem = problem_after(|lines| {
-            for (from, to) in changes {
-                replace(&mut lines[CONFIRMATION], from, to);
-            }
-        });
+        let problem = problem_after(|lines| replace(&mut lines[CONFIRMATION], from, to));
         assert_eq!(problem, ExportProblem::ForeignEnding);
     }
+    let problem = problem_after(|lines| {
+        replace(&mut lines[CONFIRMATION], r#""staged":true,"#, "");
+        replace(&mut lines[CONFIRMATION], r#","unfinished":1"#, "");
+    });
+    assert_eq!(problem, ExportProblem::MalformedCover);
 }
 
 #[test]

@@ -12,13 +12,12 @@ fn id(text: &str) -> UserId {
     text.parse().unwrap()
 }
 
-fn header(users: &[&str], version: u64) -> String {
+fn header(users: &[&str]) -> String {
     let header = CoverLine::Header {
         registry_key: registry(),
         rotations: Vec::new(),
         is_timestamped: false,
         users: users.iter().copied().map(id).collect(),
-        version,
     };
     header.encode()
 }
@@ -40,18 +39,17 @@ fn verify(header: &str) -> Result<(), ExportProblem> {
 
 #[test]
 fn a_header_can_name_only_users_whose_devices_are_members() {
-    assert_eq!(verify(&header(&[DANA], 4)), Ok(()));
+    assert_eq!(verify(&header(&[DANA])), Ok(()));
     for users in [&["dana@example.org"][..], &["carol"], &[DANA, "carol"]] {
-        assert_eq!(verify(&header(users, 4)), Err(ExportProblem::ForeignUser));
+        assert_eq!(verify(&header(users)), Err(ExportProblem::ForeignUser));
     }
 }
 
 #[test]
-fn users_have_one_form_and_need_format_4() {
-    let valid = header(&["dana"], 4);
+fn users_have_one_form() {
+    let valid = header(&["dana"]);
     for (from, to) in [
-        (":4}", ":3}"),
-        (r#""users":["dana"],"#, ""),
+        (r#"["dana"]"#, "[]"),
         (r#"["dana"]"#, r#""dana""#),
         (r#""dana""#, r#""""#),
         (r#""dana""#, r#""\u0064ana""#),

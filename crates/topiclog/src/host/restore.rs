@@ -117,7 +117,6 @@ impl<P: ObjectPlatform> Host<P> {
     pub(super) fn check_restored(&self, id: &str) -> Result<(), Status> {
         let job = self.restore_of(id)?;
         match job.phase {
-            _ if self.is_absent_from_backup(&job) => {}
             Phase::Restoring => return Err(Status::failed_precondition("pages of the backup are missing")),
             Phase::Restored => self.open_program()?.gate.stop(),
             _ => {}
@@ -128,15 +127,6 @@ impl<P: ObjectPlatform> Host<P> {
     /// Lets the program serve again.
     pub(super) fn start(&self, id: &str) -> Result<(), Status> {
         let job = self.restore_of(id)?;
-        if self.is_absent_from_backup(&job) {
-            let over = Job {
-                phase: Phase::Over,
-                ..job
-            };
-            return self.advance(over, &|| {
-                pages::write(self.platform.sql(), &BackupPage::default())
-            });
-        }
         if job.phase == Phase::Restored {
             self.advance(
                 Job {
@@ -152,11 +142,6 @@ impl<P: ObjectPlatform> Host<P> {
             self.platform.set_alarm(self.now_ms());
         }
         Ok(())
-    }
-
-    /// The backups of release 0.2.0 have no Dispatcher. It then starts empty, as its shards watch no topics.
-    fn is_absent_from_backup(&self, job: &Job) -> bool {
-        self.name == ObjectName::Dispatcher && job.phase == Phase::Restoring && job.pages == 0
     }
 
     fn restore_of(&self, id: &str) -> Result<Job, Status> {

@@ -391,16 +391,3 @@ fn a_backup_has_the_key_the_subscriptions_and_the_waiting_pushes_but_no_callers(
             .is_empty()
     );
 }
-
-#[test]
-fn a_backup_from_before_push_restores_with_no_recipients() {
-    let world = World::with(with_webhooks(1));
-    let mut backup = world.back_up();
-    backup.pages.retain(|page| page.fields["object"] != "dispatcher");
-    let webhook = world.webhook(1, &group_topic(&GROUP));
-    world.restore(&backup).expect("restored");
-    assert!(!webhook.exists());
-    let webhook = webhook.subscribed(&group_topic(&GROUP));
-    let id = world.say(&GROUP, "one");
-    assert_eq!(webhook.pushed(), [id]);
-}

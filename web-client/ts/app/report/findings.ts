@@ -94,15 +94,12 @@ function content(result: VerifiedExport): Finding {
   };
 }
 
-const hasMore = ({ pending }: Completeness): boolean =>
-  pending !== undefined && (pending.unfinished > 0 || pending.staged);
+const hasMore = ({ pending }: Completeness): boolean => pending.unfinished > 0 || pending.staged;
 
 function wordText(word: Completeness, members: VerifiedExport["members"]): string {
   const { pending, posts } = word;
   const who = `${namesText([word], members)}${word.isExporter ? ", who made the file," : ""}`;
   const when = `on ${timeText(word.time)}`;
-  if (pending === undefined)
-    return `${who} says its history ended at message ${posts} ${when}. Its older software did not say whether messages were still waiting.`;
   if (!hasMore(word)) return `${who} says it had nothing after message ${posts} ${when}.`;
   const { unfinished, staged } = pending;
   const more = [
@@ -155,15 +152,9 @@ function completeness({ complete, members, posts, fromFirstPost, existedBefore }
     return { ...asked, support: "none", answer, details };
   }
   const isEveryone = current.length === members.length;
-  const isOld = complete.some(({ pending }) => pending === undefined);
   const [earliest = exporter.time] = current.map((word) => word.time).sort();
   const whose = isEveryone ? "all members" : `${namesText(current, members)} only`;
-  const doubt =
-    postdated.length + stale.length > 0
-      ? ", but the dates do not fit"
-      : isOld
-        ? ", but unfinished messages are not counted"
-        : "";
+  const doubt = postdated.length + stale.length > 0 ? ", but the dates do not fit" : "";
   return {
     ...asked,
     support: isEveryone && doubt === "" ? "full" : "partial",

@@ -103,7 +103,7 @@ export function explainProblem(problem: ExportProblem, advice = ""): Explanation
 
 export function explainMissingKey(): Explanation {
   const summary =
-    "It does not name its server: it is an older export or an excerpt, or its first line was removed. Ask for a new export, or get the server's whole key from a member that you trust. A fingerprint is not enough.";
+    "It does not name its server: it is a bare history or an excerpt, or its first line was removed. Ask for a new export, or get the server's whole key from a member that you trust. A fingerprint is not enough.";
   return {
     headline: "This file cannot be checked without a key",
     summary,

@@ -2,7 +2,6 @@
 import { callOnce } from "../backend/calls.js";
 import { ConclaveError } from "../../rules/errors.js";
 import type { Connection } from "../transport/connection.js";
-import { CallFailure } from "../transport/status.js";
 import type { UserAddress } from "../../rules/types.js";
 import { following } from "../../rules/util/abort.js";
 import { startTimer } from "../time/timer.js";
@@ -58,8 +57,6 @@ export async function findLogin(connection: Connection, user: unknown, signal?: 
 async function askForLogin(connection: Connection, signal: AbortSignal | undefined): Promise<Login> {
   const { userId, hasUsers } = (await callOnce(connection, GET_CALLER, {}, { signal }).catch((thrown: unknown) => {
     signal?.throwIfAborted();
-    // A deployment of an earlier release.
-    if (thrown instanceof CallFailure && thrown.end.isFromServer && thrown.end.code === "unimplemented") return {};
     throw openError(connection, thrown);
   })) as { userId?: string; hasUsers?: boolean };
   if (userId !== undefined) return loginOf(`user:${userId}`);

@@ -107,8 +107,7 @@ export async function exportConversation(
   const history = await exportHistory(client, address, signal, heads);
   const { x: registryKey, rotations = "" } = await client.call("registryKey", [], signal);
   const fileOf = (timestamped: boolean, ...more: string[]): Blob => {
-    // Without users, the checkers of earlier releases can read the file.
-    const format = users.length > 0 ? { users, version: 4 } : { version: 3 };
+    const format = { ...(users.length > 0 && { users }), version: 3 };
     const header = JSON.stringify({ kind: "export_header", registryKey, rotations, timestamped, ...format });
     return new Blob([`${header}\n`, history, [...heads.confirmations, heads.ending, ...more, ""].join("\n")], {
       type: history.type,

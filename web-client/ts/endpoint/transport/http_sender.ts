@@ -42,7 +42,7 @@ export class HttpSender {
       send(this.#url + path, { method: "POST", headers, body: bytes, credentials, redirect, signal });
     const isFramed = Date.now() >= this.#framesFrom && body.length <= FRAMED_BYTES_MAX;
     if (isFramed) {
-      // An older deployment answers 415 or 401. A proxy's refusal may lack CORS headers, and then looks like a lost connection.
+      // A proxy may answer 415 or 401. Its refusal may also lack CORS headers, and then looks like a lost connection.
       const response = await post({ "content-type": WITH_HEAD_FRAME }, withHead(fields, body)).catch(
         (thrown: unknown) => {
           if (this.#hasWorked) throw thrown;

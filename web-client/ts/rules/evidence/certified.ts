@@ -106,9 +106,8 @@ export interface HeadLine {
   readonly member: string;
   readonly recordHash: string;
   readonly records: number;
-  /** Both are absent in format 2. */
-  readonly unfinished?: number;
-  readonly staged?: boolean;
+  readonly unfinished: number;
+  readonly staged: boolean;
   readonly time: string;
 }
 

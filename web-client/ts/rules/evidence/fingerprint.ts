@@ -29,7 +29,7 @@ export async function fingerprintOf(key: Ed25519Jwk): Promise<string> {
   return shorten(new Uint8Array(await crypto.subtle.digest("SHA-256", new TextEncoder().encode(keyJson(key)))));
 }
 
-/** Returns the unverified key in the start of a file; `undefined` for an export without a header. */
+/** Returns the unverified key in the start of a file; `undefined` for an excerpt or a bare history, which have no header. */
 export function keyInFile(start: string): Ed25519Jwk | undefined | "not-an-export" {
   const x = /^\{"kind":"export_header","registryKey":"([\w-]{43})"/.exec(start)?.[1];
   if (x !== undefined) return { crv: "Ed25519", kty: "OKP", x };

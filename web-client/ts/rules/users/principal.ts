@@ -45,7 +45,7 @@ export async function principalOf(userId: string): Promise<string> {
 
 /**
  * Whether a verified card is that of a device: its name is made from its own AgentId. In any other card `principalId` means
- * nothing, because release 0.2.0 signed whatever a caller sent.
+ * nothing, because a Registry without users signs whatever a caller sends.
  */
 export function isDevice({ agent, agentId }: Pick<Member, "agent" | "agentId">): boolean {
   const bits = Array.from(fromBase64url(agentId.slice("agt_".length)), (byte) => byte.toString(2).padStart(8, "0"));
