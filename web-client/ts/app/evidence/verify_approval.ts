@@ -84,7 +84,7 @@ function differences(approval: VerifiedApproval, report: ReceiptReport, expect: 
  * const { decisions } = await verifyApproval(receipt, { registryKey, expect }); // throws unless both have approved
  * ```
  *
- * @throws {@link ConclaveError} `invalid-receipt`, `unexpected-receipt`, `invalid-options`, or `module-unavailable`. Also the signal's
+ * @throws {@link ConclaveError} `invalid-file`, `unexpected-receipt`, `invalid-options`, or `module-unavailable`. Also the signal's
  * reason, or the error of a file that cannot be read.
  */
 export async function verifyApproval(
@@ -103,7 +103,7 @@ export async function verifyApproval(
   const file = isBlob(receipt) ? receipt : new Blob([receipt as BlobPart]);
   const report = await checkReceipt(file, { key, files, ...verifying });
   const { approval, headline, technical } = report;
-  if (approval === undefined) throw new ConclaveError("invalid-receipt", `${headline} (${technical})`);
+  if (approval === undefined) throw new ConclaveError("invalid-file", `${headline} (${technical})`);
   const different = differences(approval, report, expect).join(", ");
   if (different === "") return approval;
   const message = `the receipt is valid and its outcome is ${approval.outcome}, but it differs from \`expect\` in ${different}`;

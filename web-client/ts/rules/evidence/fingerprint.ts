@@ -18,18 +18,18 @@ function shorten(thumbprint: Uint8Array): string {
 /**
  * Returns the start of a key's RFC 7638 thumbprint, as eight groups of four hexadecimal digits. A key rotation does not change it.
  *
- * @throws {@link ConclaveError} `crypto-unavailable` in a page on plain http.
+ * @throws {@link ConclaveError} `unimplemented` in a page on plain http.
  */
 export async function fingerprintOf(key: Ed25519Jwk): Promise<string> {
   if (globalThis.crypto?.subtle === undefined)
     throw new ConclaveError(
-      "crypto-unavailable",
+      "unimplemented",
       "there is no Web Crypto here: serve the page over https or from localhost",
     );
   return shorten(new Uint8Array(await crypto.subtle.digest("SHA-256", new TextEncoder().encode(keyJson(key)))));
 }
 
-/** Returns the unverified key in the start of a file; `undefined` for an export without a header. */
+/** Returns the unverified key in the start of a file; `undefined` for an excerpt or a bare history, which have no header. */
 export function keyInFile(start: string): Ed25519Jwk | undefined | "not-an-export" {
   const x = /^\{"kind":"export_header","registryKey":"([\w-]{43})"/.exec(start)?.[1];
   if (x !== undefined) return { crv: "Ed25519", kty: "OKP", x };
