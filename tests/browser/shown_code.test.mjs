@@ -162,9 +162,16 @@ describe("the code that we show", () => {
     await button(first, 1).waitFor();
     await button(second, 1).click();
     await button(first, 0).click();
-    await write(second, "hi");
+    // The user types again before the message is stored.
+    await second.getByLabel("Message").fill("hi");
+    await second.getByLabel("Message").evaluate((input) => {
+      input.form.requestSubmit();
+      input.select();
+      document.execCommand("insertText", false, "a draft");
+    });
     const posts = ["agent:bob: hello (certified)", "You: hi (certified)"];
     for (const page of [first, second]) await shows(page, ...posts);
+    assert.equal(await second.getByLabel("Message").inputValue(), "a draft");
 
     edit("App.jsx", component("new"));
     await first.locator('[data-version="new"]').waitFor();

@@ -9,6 +9,7 @@ const dist = fileURLToPath(new URL("../../target/client-package/dist/", import.m
 const { parse, withVersion, IN_FLIGHT_MAX } = await import(`${dist}endpoint/tabs/protocol.js`);
 const { RpcClient, DISCONNECTED } = await import(`${dist}endpoint/tabs/rpc_client.js`);
 const { RpcServer } = await import(`${dist}endpoint/tabs/rpc_server.js`);
+const { HandedOut } = await import(`${dist}endpoint/posts/handed_out.js`);
 const { Messages } = await import(`${dist}endpoint/posts/messages.js`);
 const { Broadcast } = await import(`${dist}rules/util/broadcast.js`);
 const { TabSubscription } = await import(`${dist}endpoint/tabs/subscription.js`);
