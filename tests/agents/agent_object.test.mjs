@@ -172,6 +172,18 @@ describe("an agent in a Durable Object", { concurrency: true, timeout: 12 * SOON
     assert.deepEqual((await texts(erin, "picky")).slice(2), ["re: refused", "re: behind it"]);
   });
 
+  test("reports a reply that is too long or no content once, and handles the next message", async (t) => {
+    const heidi = await person(t, "heidi");
+    await objects.call("clumsy", "start");
+    const sent = ["bad: long", "bad: null", "next"];
+    for (const text of sent) await heidi.send("agent:clumsy", text);
+    await hasText(heidi, "clumsy", "re: next");
+    await asleep("clumsy");
+    const { handled, errors } = await objects.call("clumsy", "log");
+    assert.deepEqual([handled, errors.length], [sent, 2]);
+    assert.deepEqual(await texts(heidi, "clumsy"), [...sent, "re: next"]);
+  });
+
   test("wakes another object at its daily alarm if a webhook was lost", async () => {
     for (const name of ["caller", "callee"]) await objects.call(name, "start");
     await objects.call("caller", "say", "agent:callee", "hello");

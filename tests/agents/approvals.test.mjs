@@ -7,10 +7,10 @@ import {
   approvals,
   ask,
   findApproval,
-  isApprovalMessage,
   listDevices,
   requestApproval,
   retireDevice,
+  serve,
   submitApproval,
   verifyApproval,
 } from "../../target/client-package/dist/app.js";
@@ -204,23 +204,14 @@ test("a key is refused for another amount, text or file, before and after the de
   assert.equal((await findApproval(clerk, boss.address, order.key)).outcome, "approved");
 });
 
-test("a decision on an own request is a message of an approval, and the same answer to another question is not", async (t) => {
-  const [buyer, chief] = [await program(t, "buyer"), await program(t, "chief")];
-  const questions = chief.messages();
-  for (const [isApproval, asks] of [
-    [true, () => requestApproval(buyer, chief.address, ORDER)],
-    [false, () => ask(buyer, [chief.address], "Which word?")],
-  ]) {
-    const asked = asks();
-    let message;
-    do ({ message } = (await questions.next()).value);
-    while (await isApprovalMessage(chief, message));
-    await chief.send(buyer.address, readQuestion(message).answer("approve"));
-    await asked;
-    const answer = await until("the answer", async () => (await buyer.inbox().next()).value);
-    assert.equal(await isApprovalMessage(buyer, answer.message), isApproval);
-    await answer.acknowledge();
-  }
+test("`serve` keeps a decision on an own request from its handler, but not the same answer to another question", async (t) => {
+  const [buyer, chief, handled] = [await program(t, "buyer"), await program(t, "chief"), []];
+  void serve(chief, (message) => readQuestion(message).answer("approve"));
+  void serve(buyer, ({ hash }) => void handled.push(hash));
+  assert.equal((await requestApproval(buyer, chief.address, ORDER)).outcome, "approved");
+  const [{ hash }] = await ask(buyer, [chief.address], "Which word?");
+  await until("the answer", () => handled.length > 0);
+  assert.deepEqual(handled, [hash]);
 });
 
 test("a decision that stays uncertified gets `received`, and counts when its device returns", async (t) => {

@@ -78,15 +78,4 @@ test("a known sender is served before the strangers who wrote earlier", async ()
   for (const [index, sender] of senders.entries()) await sender.run(send, ["agent:busy", names[index]]);
   await until("the inbox", () => open.run(async (endpoint) => (await Array.fromAsync(endpoint.inbox())).length === 3));
   assert.equal((await machine.command("busy", "wait")).text, "dear");
-
-  const { Turns } = await import("../../target/agent-package/dist/serve/turns.js");
-  const [turns, order] = [new Turns(1), []];
-  const ranks = { first: 2, stranger: 2, known: 1, listed: 0, "next known": 1 };
-  const release = Promise.withResolvers();
-  const running = turns.take(2, () => release.promise);
-  await new Promise(setImmediate);
-  const waiting = Object.entries(ranks).map(([name, rank]) => turns.take(rank, async () => order.push(name)));
-  release.resolve();
-  await Promise.all([running, ...waiting]);
-  assert.deepEqual(order, ["listed", "known", "next known", "first", "stranger"]);
 });

@@ -71,6 +71,30 @@ describe("approvals in a Durable Object", { concurrency: true, timeout: 8 * SOON
     assert.deepEqual((await log()).handled, ["quiet phone"]);
   });
 
+  test("the reply to one device's message reaches all devices of its user", async (t) => {
+    const device = async (name) => open(t, { credential: await loginOf("fay"), store: path.join(folder.path, name) });
+    const devices = [await device("fay's laptop"), await device("fay's phone")];
+    await objects.call("desk", "start");
+    await devices[0].send("agent:desk", "hello");
+    for (const one of devices) {
+      const texts = () => Array.fromAsync(one.history("agent:desk"), ({ content }) => contentText(content));
+      await eventually("the reply", async () => (await texts()).includes("re: hello"));
+    }
+  });
+
+  test("a result gets its turn between two messages of a flood", async (t) => {
+    const flooder = await open(t, { name: "flooder", credential: PROGRAM_KEY });
+    const gus = await open(t, { credential: await loginOf("gus") });
+    await objects.call("crowded", "order", gus.user, "urgent");
+    const request = await approvals(gus).next();
+    const handled = async () => (await objects.call("crowded", "log")).handled;
+    // Each takes a second, so the inbox is never empty before the last one.
+    await Promise.all(Array.from({ length: 40 }, () => flooder.send("agent:crowded", "slow")));
+    await request.approve();
+    await eventually("the result", async () => (await handled()).includes("urgent"));
+    assert.ok((await handled()).indexOf("urgent") < 40);
+  });
+
   test("an alarm ends a request that nobody decides, and a result comes again if the app throws", async (t) => {
     const boss = await open(t, { name: "boss", credential: PROGRAM_KEY });
     await objects.call("clerk", "start");

@@ -73,14 +73,14 @@ function takingOptions(file) {
 
 test("every public function that takes options refuses unknown ones, before it looks at anything else", async () => {
   const checked = [];
-  const list = approvals.approvals({ closed: new Promise(() => {}) });
+  const list = approvals.approvals({ closed: new Promise(() => {}), part: (Part) => new Part() });
   for (const [file, ...holders] of [
     ["endpoint/endpoint.d.ts", Endpoint, Endpoint.prototype],
     ["endpoint/backend/backend.d.ts", Backend, Backend.prototype],
     ["endpoint/verify.d.ts", await import(new URL("verify.js", DIST))],
     ...["ask", "list", "request"].map((name) => [`app/approvals/${name}.d.ts`, approvals, list]),
     ["app/evidence/verify_approval.d.ts", await import(new URL("verify.js", DIST))],
-    ...["users/devices", "users/judge"].map((name) => [`app/${name}.d.ts`, approvals]),
+    ...["users/devices", "users/judge", "serve/serve"].map((name) => [`app/${name}.d.ts`, approvals]),
     ["app/evidence/check.d.ts", await import(new URL("verify.js", DIST))],
   ]) {
     for (const [name, position] of takingOptions(file)) {

@@ -1,6 +1,7 @@
 /**
  * What apps build on an `Endpoint`:
  *
+ * - Agents: {@link serve} answers messages, and {@link judgePost} tells what a post is.
  * - Approvals: an agent calls {@link requestApproval}, and a person's page shows {@link approvals}.
  * - Threads: {@link threads} and {@link thread} arrange conversations as a person sees them.
  * - Users: {@link listDevices} and {@link retireDevice} manage the agents of a person, one for each browser.
@@ -16,10 +17,12 @@ export type { Approval, ApprovalFile } from "./app/approvals/approval.js";
 export { ask, type AskOptions, type AskOutcome } from "./app/approvals/ask.js";
 export type { Verdict } from "./rules/approvals/format.js";
 export { approvals, type Approvals, type ApprovalsOptions } from "./app/approvals/list.js";
-export { isApprovalMessage } from "./app/approvals/message.js";
 export { type ApprovalOptions, findApproval, requestApproval, submitApproval } from "./app/approvals/request.js";
 export type { ApprovalState, ApprovalStatus } from "./rules/approvals/requests.js";
 export type { ApprovalResult } from "./app/approvals/result.js";
+export type { Reply } from "./app/serve/reply.js";
+export { serve } from "./app/serve/serve.js";
+export type * from "./app/serve/types.js";
 export { thread, threads } from "./app/threads/threads.js";
 export type * from "./app/threads/types.js";
 export { judgePost } from "./app/users/judge.js";

@@ -6,6 +6,7 @@
  * @module cloudflare
  */
 export { AgentObject, type AgentOptions } from "./app/cloudflare/agent_object.js";
-export type { MessageContext, Reply } from "./app/cloudflare/responder.js";
+export type { Reply } from "./app/serve/reply.js";
+export type { MessageContext } from "./app/serve/types.js";
 export type { ApprovalOptions } from "./app/approvals/request.js";
 export type { ApprovalResult } from "./app/approvals/result.js";

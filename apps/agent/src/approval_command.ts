@@ -23,7 +23,7 @@ function statusText({ status, by, reason }: ApprovalView): string {
   return [by ? `${status} by ${by}` : status, JSON.stringify(reason)].filter(Boolean).join(": ");
 }
 
-export function addApprovalCommand(program: Command, { signal, options, print, withAgent }: Context): void {
+export function addApprovalCommand(program: Command, { signal, options, circle, print, withAgent }: Context): void {
   program
     .command("request-approval <to> <text>")
     .description("ask user:ID, on every device, or an agent to approve; the same command resumes the same request")
@@ -50,7 +50,7 @@ export function addApprovalCommand(program: Command, { signal, options, print, w
           waitMs: given.timeout === undefined ? undefined : given.timeout * 1000,
           savesReceipt: given.receipt,
         };
-        const view = await askForApproval(endpoint, Folder.forCommand(options().files), asking, signal);
+        const view = await askForApproval(endpoint, circle(), Folder.forCommand(options().files), asking, signal);
         process.exitCode = EXIT_BY_STATUS[view.status];
         await print(view, statusText(view), ...(view.receipt ? [`receipt: ${view.receipt}`] : []));
       }),

@@ -16,10 +16,10 @@ import {
   submitApproval,
 } from "@conclave/client/app";
 import { toParty } from "./addresses.js";
-import { Circle } from "./circle.js";
+import type { Circle } from "./circle.js";
 import { readNamedFiles } from "./files.js";
 import type { Folder } from "./folder.js";
-import { history } from "./operations.js";
+import { historyPage } from "./operations.js";
 
 /** How long a request stays open: a week by default, and at most a year. */
 export const EXPIRY_SECONDS = { initial: 604_800, max: 31_536_000 };
@@ -56,13 +56,14 @@ export type ApprovalView = {
 
 /** Without a `folder`, no file is read or written. `open` means that the request is stored. */
 export async function askForApproval(
-  guarded: Endpoint,
+  endpoint: Endpoint,
+  circle: Circle,
   folder: Folder | undefined,
   { to: named, key, text, input, files, expiresInMs, waitMs, savesReceipt }: Asking,
   signal: AbortSignal,
 ): Promise<ApprovalView> {
   const to = toParty(named);
-  const endpoint = await Circle.admit(guarded, to);
+  await circle.require(endpoint, [to]);
   const options: ApprovalOptions = {
     key,
     text,
@@ -107,7 +108,7 @@ async function acknowledgeDecisions(endpoint: Endpoint, device: AgentAddress, ke
     if (delivery.message.address === device && answered(delivery) !== undefined) responses.push(delivery);
   }
   if (responses.length === 0) return;
-  const request = (await history(endpoint, device, SEARCHED_POSTS)).entries.findLast(
+  const request = (await historyPage(endpoint, device, SEARCHED_POSTS)).entries.findLast(
     ({ author, content }) => author === endpoint.address && readContent(content).question?.key === key,
   );
   for (const delivery of responses) if (answered(delivery) === request?.hash) await delivery.acknowledge();

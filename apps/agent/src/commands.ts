@@ -17,16 +17,17 @@ import { Command, Option } from "commander";
 import { toAddress, toAgent } from "./addresses.js";
 import { addApprovalCommand } from "./approval_command.js";
 import { each, integer, once, parseJson } from "./arguments.js";
+import { Circle } from "./circle.js";
 import { type Context, EXIT, SECONDS_MAX } from "./context.js";
 import { AgentError } from "./errors.js";
 import { Input } from "./exact.js";
 import { attachFiles, saveFile } from "./files.js";
 import { Folder } from "./folder.js";
-import { listedAgents, openAgent } from "./open.js";
+import { openAgent } from "./open.js";
 import * as operations from "./operations.js";
-import { fileLines, historyLines, postText, printLine } from "./output.js";
+import { fileLines, historyLines, postText, printLine, RETIRED } from "./output.js";
 import { programHandler, webhookHandler } from "./serve/handlers.js";
-import { serve } from "./serve/serve.js";
+import { serveWith } from "./serve/serve.js";
 import { Shown } from "./shown.js";
 import { verifyFile } from "./verify.js";
 import { messageView, toContent } from "./views.js";
@@ -89,6 +90,7 @@ export function commands(signal: AbortSignal): Command {
   const context: Context = {
     signal,
     options: () => program.opts(),
+    circle: () => new Circle(program.opts()),
     shown: () => new Shown(),
     print: (value, ...lines) => printLine(program.opts()["json"] ? markedJson(value) : lines.join("\n")),
     withAgent:
@@ -107,7 +109,11 @@ export function commands(signal: AbortSignal): Command {
   return program.commandsGroup("Help:").helpCommand(true);
 }
 
-function addServers(program: Command, { signal, options, shown, print, withAgent }: Context, version: string): void {
+function addServers(
+  program: Command,
+  { signal, options, circle, shown, print, withAgent }: Context,
+  version: string,
+): void {
   program
     .command("mcp")
     .description("serve a model through MCP, on standard input and output")
@@ -155,19 +161,18 @@ function addServers(program: Command, { signal, options, shown, print, withAgent
           ? programHandler(exec, sameAgent, reply)
           : webhook && webhookHandler(webhook, reply, process.env["CONCLAVE_WEBHOOK_SECRET"]);
         if (!handler) throw new AgentError("usage", "serve needs --exec or --webhook");
-        const log = (event: string, { id, message: { sender } }: Delivery, detail?: string): void =>
+        const log = (event: string, id: string, sender: string, detail?: string): void =>
           void print(
             { event, id, sender, detail },
             `${event}: ${id} from ${sender}${detail ? `: ${detail}` : ""}`,
           ).catch(() => undefined);
         return withAgent(async (endpoint) => {
           await print({ event: "ready", agent: endpoint.address }, `${endpoint.address} is waiting for messages`);
-          const preferred = listedAgents(options()) ?? [];
-          await serve(endpoint, handler, {
+          await serveWith(endpoint, handler, {
             timeoutMs: timeout * 1000,
             reply,
             concurrency,
-            preferred,
+            circle: circle(),
             shown: shown(),
             signal,
             log,
@@ -177,7 +182,7 @@ function addServers(program: Command, { signal, options, shown, print, withAgent
     );
 }
 
-function addMessages(program: Command, { signal, options, shown, print, withAgent }: Context): void {
+function addMessages(program: Command, { signal, options, circle, shown, print, withAgent }: Context): void {
   const certificateTimeout = new Option("--timeout <seconds>", "how long to wait for the other members")
     .argParser(integer(0, SECONDS_MAX))
     .default(30);
@@ -209,7 +214,7 @@ function addMessages(program: Command, { signal, options, shown, print, withAgen
             await attachFiles(endpoint, Folder.forCommand(options().files), file, signal),
           );
           const post = await shown().withContext(endpoint, toAddress(to), content);
-          await printSent(await operations.send(endpoint, toAddress(to), post, timeout * 1000));
+          await printSent(await operations.send(endpoint, circle(), toAddress(to), post, timeout * 1000));
         },
       ),
     );
@@ -235,10 +240,8 @@ function addMessages(program: Command, { signal, options, shown, print, withAgen
         ) => {
           const until = timeout === undefined ? signal : AbortSignal.timeout(timeout * 1000);
           for await (const delivery of follow
-            ? endpoint.inbox({ follow, signal })
-            : await operations.receive(endpoint, filter, 1, until)) {
-            if (!operations.isWanted(delivery, filter)) continue;
-            if (follow && (await operations.dropIfRetired(endpoint, delivery))) continue;
+            ? operations.counted(endpoint, circle().inbox(endpoint, { follow, signal }), filter)
+            : await operations.receive(endpoint, circle(), filter, 1, until)) {
             const view = messageView(delivery);
             const heading = `${view.sender}${view.known ? "" : " (stranger)"}${view.address === view.sender ? "" : ` in ${view.address}`}`;
             await shown().note(endpoint, [view]);
@@ -261,7 +264,14 @@ function addMessages(program: Command, { signal, options, shown, print, withAgen
     .description("download a message's file into --files or this folder, under a name made from its hash")
     .action(
       withAgent(async (endpoint, address: string, id: string) => {
-        const saved = await saveFile(endpoint, Folder.forCommand(options().files), toAddress(address), id, signal);
+        const saved = await saveFile(
+          endpoint,
+          circle(),
+          Folder.forCommand(options().files),
+          toAddress(address),
+          id,
+          signal,
+        );
         await print(saved, saved.path);
       }),
     );
@@ -271,7 +281,7 @@ function addMessages(program: Command, { signal, options, shown, print, withAgen
     .description("mark a message as handled")
     .action(
       withAgent(async (endpoint, id: string) => {
-        await (await findDelivery(endpoint, id)).acknowledge();
+        await (await findDelivery(endpoint, circle(), id)).acknowledge();
         await print({ acknowledged: [id] }, `acknowledged ${id}`);
       }),
     );
@@ -285,7 +295,14 @@ function addMessages(program: Command, { signal, options, shown, print, withAgen
       withAgent(
         async (endpoint, names: string, question: string, { answers, within }: { answers: string; within: number }) => {
           const options = { answers: parseJson("--answers", answers) as AnswerSchema, within: within * 1000, signal };
-          const { outcomes, deliveries } = await operations.ask(endpoint, shown(), names.split(","), question, options);
+          const { outcomes, deliveries } = await operations.ask(
+            endpoint,
+            circle(),
+            shown(),
+            names.split(","),
+            question,
+            options,
+          );
           const lines = outcomes.map((outcome) => {
             const detail =
               "value" in outcome
@@ -316,9 +333,10 @@ function addMessages(program: Command, { signal, options, shown, print, withAgen
           json: string | undefined,
           { refuse, timeout }: { refuse?: string; timeout: number },
         ) => {
-          const delivery = await findDelivery(endpoint, id);
+          const delivery = await findDelivery(endpoint, circle(), id);
           const sent = await operations.respond(
             endpoint,
+            circle(),
             shown(),
             delivery,
             parseJson("the answer", json),
@@ -332,7 +350,7 @@ function addMessages(program: Command, { signal, options, shown, print, withAgen
     );
 }
 
-function addHistory(program: Command, { signal, options, shown, print, withAgent }: Context): void {
+function addHistory(program: Command, { signal, options, circle, shown, print, withAgent }: Context): void {
   program
     .command("history <address>")
     .description("print the latest certified posts of a conversation")
@@ -340,9 +358,15 @@ function addHistory(program: Command, { signal, options, shown, print, withAgent
     .option("--before <position>", "end before this post", integer(0, Number.MAX_SAFE_INTEGER))
     .action(
       withAgent(async (endpoint, address: string, { limit, before }: { limit: number; before?: number }) => {
-        const { entries, ...page } = await operations.history(endpoint, toAddress(address), limit, before);
+        const { entries, retired, ...page } = await operations.history(
+          endpoint,
+          circle(),
+          toAddress(address),
+          limit,
+          before,
+        );
         if (before === undefined) await operations.noteHistory(endpoint, shown(), toAddress(address), entries);
-        await print(page, ...historyLines(entries));
+        await print(page, ...historyLines(entries, retired));
       }),
     );
 
@@ -396,13 +420,13 @@ function addHistory(program: Command, { signal, options, shown, print, withAgent
     );
 }
 
-function addContacts(program: Command, { print, withAgent }: Context): void {
+function addContacts(program: Command, { circle, print, withAgent }: Context): void {
   program
     .command("status")
     .description("show this agent, its connection and its conversations")
     .action(
       withAgent(async (endpoint) => {
-        const status = await operations.status(endpoint);
+        const status = await operations.status(endpoint, circle());
         const lines = status.conversations.map(
           ({ address, posts, pending, problem }) => problem ?? `${address}: ${posts} certified, ${pending} pending`,
         );
@@ -432,8 +456,8 @@ function addContacts(program: Command, { print, withAgent }: Context): void {
     .action(
       withAgent(async (endpoint) => {
         const invitations = await operations.invitations(endpoint);
-        const lines = invitations.map(({ address, from, preview }) =>
-          postText(`${address}, begun by ${from} (not certified)`, preview),
+        const lines = invitations.map(({ address, from, retired, preview }) =>
+          postText(`${address}, begun by ${from}${retired ? RETIRED : ""} (not certified)`, preview),
         );
         await print({ invitations }, lines.join("\n") || "no invitations");
       }),
@@ -476,8 +500,8 @@ function addContacts(program: Command, { print, withAgent }: Context): void {
     );
 }
 
-async function findDelivery(endpoint: Endpoint, id: string): Promise<Delivery> {
-  for await (const delivery of endpoint.inbox()) {
+async function findDelivery(endpoint: Endpoint, circle: Circle, id: string): Promise<Delivery> {
+  for await (const delivery of circle.inbox(endpoint)) {
     if (delivery.id === id) return delivery;
   }
   throw new AgentError("not-received", `no unacknowledged message has the id ${id}: use the id that wait prints`);

@@ -1,8 +1,9 @@
 /** Sends and saves files, for the MCP tools and the commands. `folder.ts` decides which files on this machine those may be. */
 import { type Address, type ContentPart, type Endpoint, type FilePart, readFiles } from "@conclave/client";
+import type { Circle } from "./circle.js";
 import { AgentError } from "./errors.js";
 import type { Folder } from "./folder.js";
-import { history } from "./operations.js";
+import { historyPage } from "./operations.js";
 import { fileId } from "./views.js";
 
 /** The most files in one message. They are all in memory at once. */
@@ -30,7 +31,15 @@ export async function attachFiles(
 }
 
 /** Downloads the file with this `id` in a conversation, and writes it into the folder. */
-export async function saveFile(endpoint: Endpoint, folder: Folder, address: Address, id: string, signal: AbortSignal) {
+export async function saveFile(
+  endpoint: Endpoint,
+  circle: Circle,
+  folder: Folder,
+  address: Address,
+  id: string,
+  signal: AbortSignal,
+) {
+  await circle.require(endpoint, [address]);
   const file = await findFile(endpoint, address, id);
   const path = await folder.save(file, await endpoint.download(file, { signal }));
   return { path, size: file.size, sha256: file.sha256 };
@@ -39,7 +48,7 @@ export async function saveFile(endpoint: Endpoint, folder: Folder, address: Addr
 /** Searches from the newest post. The file comes from the certified history, so no caller can make up its key or address. */
 async function findFile(endpoint: Endpoint, address: Address, id: string): Promise<FilePart> {
   for (let before = Infinity; before > 0; ) {
-    const { entries } = await history(endpoint, address, PAGE_POSTS, before);
+    const { entries } = await historyPage(endpoint, address, PAGE_POSTS, before);
     for (const { hash, content } of entries) {
       const file = readFiles(content).find((_, index) => fileId(hash, index) === id);
       if (file !== undefined) return file;

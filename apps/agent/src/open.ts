@@ -1,7 +1,6 @@
 /** Opens the agent that the common options describe. */
 import process from "node:process";
-import { type AgentAddress, Endpoint, ConclaveError } from "@conclave/client";
-import { isUser, toAgent } from "./addresses.js";
+import { Endpoint, ConclaveError } from "@conclave/client";
 import { Circle } from "./circle.js";
 import { AgentError } from "./errors.js";
 import { limitAdvice, shareAdvice } from "./operations.js";
@@ -32,19 +31,10 @@ export interface AgentOptions {
   readonly known?: string;
 }
 
-/** The agents of `--known`. */
-export const listedAgents = ({ known }: AgentOptions): AgentAddress[] | undefined =>
-  known
-    ? known
-        .split(",")
-        .filter((name) => !isUser(name))
-        .map(toAgent)
-    : undefined;
-
-/** With `--accept none`, the endpoint is limited to its {@link Circle}. */
+/** With `--accept none`, the caller must also ask a {@link Circle} before it shows or sends anything. */
 export async function openAgent(options: AgentOptions, signal: AbortSignal): Promise<Endpoint> {
   const { url, name, store, registryKey, confirmAddress, accept, isListener } = options;
-  const known = listedAgents(options);
+  const known = new Circle(options).listed;
   if (!url)
     throw new AgentError("usage", "name the deployment with --url or CONCLAVE_URL, such as http://127.0.0.1:8787");
   if (!name) throw new AgentError("usage", "name this agent with --name or CONCLAVE_NAME");
@@ -68,8 +58,7 @@ export async function openAgent(options: AgentOptions, signal: AbortSignal): Pro
     .catch(withOwnAdvice)
     .finally(() => showProgress(""));
   void warn(endpoint);
-  const users = options.known?.split(",").filter(isUser) ?? [];
-  return accept === "none" ? Circle.guard(endpoint, known, users) : endpoint;
+  return endpoint;
 }
 
 function withOwnAdvice(error: unknown): never {

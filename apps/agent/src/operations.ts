@@ -9,7 +9,6 @@ import {
   type JsonValue,
   type LimitEvent,
   markHidden,
-  type Message,
   type Post,
   readContent,
   readQuestion,
@@ -18,7 +17,7 @@ import {
 } from "@conclave/client";
 import { ask as askAgents, type AskOptions, judgePost } from "@conclave/client/app";
 import { toAddress, toAgent } from "./addresses.js";
-import { Circle } from "./circle.js";
+import type { Circle } from "./circle.js";
 import { AgentError, report } from "./errors.js";
 import type { Shown } from "./shown.js";
 import { contentView } from "./views.js";
@@ -54,7 +53,10 @@ export async function invitations(endpoint: Endpoint) {
   if (endpoint.state.role === "owner") await setTimeout(CATCH_UP_MS);
   const listed = [];
   for (const { address, from, isWaiting, preview } of await endpoint.invitations()) {
-    if (isWaiting) listed.push({ address, from, preview: contentView((await preview().catch(() => null)) ?? []) });
+    if (!isWaiting) continue;
+    const content = (await preview().catch(() => null)) ?? [];
+    const { device } = await judgePost(endpoint, address, { author: from, content });
+    listed.push({ address, from, ...(device === "retired" && { retired: true }), preview: contentView(content) });
   }
   return listed;
 }
@@ -68,11 +70,11 @@ async function awaitRefusal(endpoint: Endpoint): Promise<void> {
   }
 }
 
-export async function status(endpoint: Endpoint) {
+export async function status(endpoint: Endpoint, circle: Circle) {
   await connected(endpoint);
   await awaitRefusal(endpoint);
   const { connection, limits, stalls, invitations, shares } = endpoint.state;
-  const conversations = (await endpoint.conversations()).map(({ address, posts, unfinished }) => {
+  const conversations = (await circle.conversations(endpoint)).map(({ address, posts, unfinished }) => {
     const waitingFor = stalls.find((stall) => stall.address === address)?.waits?.missing ?? [];
     return {
       address,
@@ -83,7 +85,7 @@ export async function status(endpoint: Endpoint) {
     };
   });
   let unacknowledged = 0;
-  for await (const { standing } of endpoint.inbox()) unacknowledged += Number(standing !== "blocked");
+  for await (const { standing } of circle.inbox(endpoint)) unacknowledged += Number(standing !== "blocked");
   return {
     agent: endpoint.address,
     connection: connection.state,
@@ -105,16 +107,15 @@ type Sent = {
  * Sends a post and waits `waitMs` for its certificate. `pending` means that the post is stored here, and is certified when
  * enough members have signed it.
  */
-export function send(endpoint: Endpoint, to: Address, content: Content, waitMs: number): Promise<Sent> {
+export async function send(
+  endpoint: Endpoint,
+  circle: Circle,
+  to: Address,
+  content: Content,
+  waitMs: number,
+): Promise<Sent> {
+  await circle.require(endpoint, [to]);
   return sendUnder(endpoint, to, crypto.randomUUID(), content, waitMs);
-}
-
-/** The reply that this agent has already recorded for a message. */
-export const findReply = (endpoint: Endpoint, { address, hash }: Message) => endpoint.findSent(address, hash);
-
-/** Like {@link send}, but a message gets only one reply, also after a crash. Another content fails with `idempotency-conflict`. */
-export function replyOnce(endpoint: Endpoint, message: Message, content: Content, waitMs: number): Promise<Sent> {
-  return sendUnder(endpoint, message.address, message.hash, content, waitMs);
 }
 
 /** Stores a post under a key. A second call with that key then waits for the post's certificate. */
@@ -144,17 +145,26 @@ export interface Filter {
   readonly knownOnly?: boolean | undefined;
 }
 
-export function isWanted({ standing, message }: Delivery, { from, knownOnly }: Filter): boolean {
+function isWanted({ standing, message }: Delivery, { from, knownOnly }: Filter): boolean {
   const isFrom = from === undefined || [message.sender, message.address].includes(toAddress(from));
   return isFrom && (knownOnly ? standing === "known" : standing !== "blocked");
 }
 
-/** Acknowledges a message if its device is retired, and says whether it did. Whoever holds that device no longer speaks for its user. */
-export async function dropIfRetired(endpoint: Endpoint, { message, acknowledge }: Delivery): Promise<boolean> {
-  if ((await judgePost(endpoint, message.address, message)).device !== "retired") return false;
-  await acknowledge();
-  console.error(`conclave-agent: dropped a message of ${message.author}, because that device is retired`);
-  return true;
+/** Yields the wanted messages whose device counts. Those of a retired device are acknowledged, so that no reader meets them again. */
+export async function* counted(
+  endpoint: Endpoint,
+  deliveries: Iterable<Delivery> | AsyncIterable<Delivery>,
+  filter: Filter,
+): AsyncGenerator<Delivery> {
+  for await (const delivery of deliveries) {
+    const { message, acknowledge } = delivery;
+    if (!isWanted(delivery, filter)) continue;
+    if ((await judgePost(endpoint, message.address, message)).device !== "retired") yield delivery;
+    else {
+      await acknowledge();
+      console.error(`conclave-agent: dropped a message of ${message.author}, because that device is retired`);
+    }
+  }
 }
 
 /**
@@ -163,28 +173,30 @@ export async function dropIfRetired(endpoint: Endpoint, { message, acknowledge }
  */
 export async function receive(
   endpoint: Endpoint,
+  circle: Circle,
   filter: Filter,
   limit: number,
   signal: AbortSignal,
 ): Promise<Delivery[]> {
   for (;;) {
     // Only these are checked, so that a stranger's message causes no lookup before a known sender's is returned.
-    const found = await oldestWanted(endpoint, filter, limit, signal);
+    const found = await oldestWanted(endpoint, circle, filter, limit, signal);
     const kept: Delivery[] = [];
-    for (const delivery of found) if (!(await dropIfRetired(endpoint, delivery))) kept.push(delivery);
+    for await (const delivery of counted(endpoint, found, filter)) kept.push(delivery);
     if (kept.length > 0 || found.length === 0) return kept;
   }
 }
 
 async function oldestWanted(
   endpoint: Endpoint,
+  circle: Circle,
   filter: Filter,
   limit: number,
   signal: AbortSignal,
 ): Promise<Delivery[]> {
   const [first, later]: [Delivery[], Delivery[]] = [[], []];
   const waitingBehindStranger = new Set<Address>();
-  for await (const delivery of endpoint.inbox()) {
+  for await (const delivery of circle.inbox(endpoint)) {
     if (!isWanted(delivery, filter)) continue;
     if (delivery.standing !== "known") waitingBehindStranger.add(delivery.message.address);
     const queue = waitingBehindStranger.has(delivery.message.address) ? later : first;
@@ -192,7 +204,7 @@ async function oldestWanted(
     if (first.length === limit) break;
   }
   if (first.length + later.length > 0) return [...first, ...later].slice(0, limit);
-  for await (const delivery of endpoint.inbox({ follow: true, signal })) {
+  for await (const delivery of circle.inbox(endpoint, { follow: true, signal })) {
     if (isWanted(delivery, filter)) return [delivery];
   }
   return [];
@@ -204,6 +216,7 @@ async function oldestWanted(
  */
 export async function respond(
   endpoint: Endpoint,
+  circle: Circle,
   shown: Shown,
   { message }: Delivery,
   given: JsonValue | undefined,
@@ -218,19 +231,45 @@ export async function respond(
   if ((value === undefined) === (refusal === undefined))
     throw new AgentError("usage", "give either a value or a reason to refuse");
   const response = value === undefined ? question.refuse(String(refusal)) : question.answer(value);
-  const earlier = (await findReply(endpoint, message))?.content;
+  await circle.require(endpoint, [message.address]);
+  // Like a reply of `serve`, the response has the message's hash as its key. So a message gets only one, also after a crash.
+  const earlier = (await endpoint.findSent(message.address, message.hash))?.content;
   if (earlier !== undefined && !isDeepStrictEqual(readContent(earlier).response, readContent(response).response))
     throw new ConclaveError("idempotency-conflict", "this question already has another response: acknowledge it");
   const after = (await shown.last(endpoint, message.address)) ?? message.hash;
-  return replyOnce(endpoint, message, earlier ?? withContext(response, { at: endpoint.now(), after }), waitMs);
+  return sendUnder(
+    endpoint,
+    message.address,
+    message.hash,
+    earlier ?? withContext(response, { at: endpoint.now(), after }),
+    waitMs,
+  );
 }
 
 /** The `limit` posts before a position, or the last ones. */
-export async function history(endpoint: Endpoint, address: Address, limit: number, before = Infinity) {
+export async function historyPage(endpoint: Endpoint, address: Address, limit: number, before = Infinity) {
   const { total } = await endpoint.history(address, { limit: 1 });
   const end = Math.min(before, total);
   const after = Math.max(0, end - limit);
-  const entries = end > after ? (await endpoint.history(address, { after, limit: end - after })).entries : [];
+  return {
+    total,
+    entries: end > after ? (await endpoint.history(address, { after, limit: end - after })).entries : [],
+  };
+}
+
+/** A {@link historyPage} to show. A retired device's post is marked, and is not `known`. */
+export async function history(endpoint: Endpoint, circle: Circle, address: Address, limit: number, before?: number) {
+  await circle.require(endpoint, [address]);
+  const { total, entries } = await historyPage(endpoint, address, limit, before);
+  // Every spelling of a group's address must find the same stored judgements.
+  const conversation = canonical(endpoint, address);
+  const [retired, cleared] = [new Set<string>(), new Set<Address>()];
+  // If one post of a device counts, then so do its earlier ones.
+  for (const entry of entries.toReversed()) {
+    if (cleared.has(entry.author)) continue;
+    if ((await judgePost(endpoint, conversation, entry)).device === "retired") retired.add(entry.hash);
+    else cleared.add(entry.author);
+  }
   const known = new Set([
     endpoint.address,
     ...(await endpoint.contacts()).flatMap(({ agent, standing }) => (standing === "known" ? [agent] : [])),
@@ -238,15 +277,23 @@ export async function history(endpoint: Endpoint, address: Address, limit: numbe
   return {
     total,
     entries,
+    retired,
     posts: entries.map(({ position, hash, postId, author, content }) => ({
       position,
       hash,
       postId,
       author,
-      known: known.has(author),
+      known: known.has(author) && !retired.has(hash),
+      ...(retired.has(hash) && { retired: true }),
       ...contentView(content, hash),
     })),
   };
+}
+
+/** An address as the endpoint reports it. */
+function canonical({ name }: Endpoint, address: Address): Address {
+  if (!address.startsWith("group:")) return address;
+  return `group:${[...new Set([name, ...address.slice("group:".length).split(",")])].sort().join()}`;
 }
 
 /** Notes the newest post of another member as shown. `posts` is the end of a history, and is handed out. */
@@ -277,20 +324,21 @@ export async function findAgents(endpoint: Endpoint, query: string, limit: numbe
 /** Asks a question. Also returns the deliveries of the responses, which the caller acknowledges once it has passed them on. */
 export async function ask(
   endpoint: Endpoint,
+  circle: Circle,
   shown: Shown,
   names: readonly string[],
   question: string,
   options: AskOptions,
 ) {
   const agents = names.map(toAgent);
-  await Circle.requireAll(endpoint, agents);
+  await circle.require(endpoint, agents);
   const last = await Promise.all(agents.map((agent) => shown.last(endpoint, agent)));
   const outcomes = await askAgents(endpoint, agents, question, {
     ...options,
     after: (agent) => last[agents.indexOf(agent)] ?? null,
   });
   const deliveries: Delivery[] = [];
-  for await (const delivery of endpoint.inbox()) {
+  for await (const delivery of circle.inbox(endpoint)) {
     if (outcomes.some((outcome) => "hash" in outcome && outcome.hash === delivery.message.hash))
       deliveries.push(delivery);
   }

@@ -3,6 +3,9 @@ import process from "node:process";
 import { contentText, type HistoryEntry, markHidden, readContent, readFiles } from "@conclave/client";
 import { type ContentView, fileId } from "./views.js";
 
+/** Follows the name of a device whose post does not count. */
+export const RETIRED = " (retired device)";
+
 /** Resolves when the line is written, so that nothing is acknowledged that the reader did not get. No text can rewrite the terminal. */
 export function printLine(text: string): Promise<void> {
   return new Promise((resolve, reject) =>
@@ -20,12 +23,15 @@ export const fileLines = ({ hash, content }: Pick<HistoryEntry, "hash" | "conten
   readFiles(content).map((_, index) => `file: ${fileId(hash, index)}`);
 
 /** An answer names its question, because it may stand below another one. */
-export function historyLines(entries: readonly HistoryEntry[]): string[] {
+export function historyLines(entries: readonly HistoryEntry[], retired: ReadonlySet<string>): string[] {
   return entries.flatMap(({ position, author, hash, content }) => {
     const { response } = readContent(content);
     const question = entries.find(({ hash }) => hash === response?.question);
     const to =
       response === undefined ? "" : `, to ${question ? `post ${question.position}` : "a post that is not shown"}`;
-    return [postText(`${position} ${author}${to}`, { text: contentText(content) }), ...fileLines({ hash, content })];
+    return [
+      postText(`${position} ${author}${retired.has(hash) ? RETIRED : ""}${to}`, { text: contentText(content) }),
+      ...fileLines({ hash, content }),
+    ];
   });
 }

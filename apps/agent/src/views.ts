@@ -72,7 +72,11 @@ export function toContent(
   ];
 }
 
-export function messageView({ id, standing, message: { address, sender, hash, postId, content } }: Delivery) {
+export function messageView({
+  id,
+  standing,
+  message: { address, sender, hash, postId, content },
+}: Pick<Delivery, "id" | "standing" | "message">) {
   return { id, address, sender, known: standing === "known", hash, postId, ...contentView(content, hash) };
 }
 

@@ -53,6 +53,8 @@ export class Agent extends AgentObject {
     this.#log.handled.push(text);
     if (text.startsWith("quiet") || text.startsWith("re: ")) return undefined;
     if (text === "refused" && !this.ctx.storage.kv.get("isMended")) throw new Error("refused by the app");
+    if (text === "slow") return scheduler.wait(1_000);
+    if (text.startsWith("bad")) return text === "bad: long" ? "x".repeat(40_000) : null;
     return `re: ${text}`;
   }
 
@@ -62,6 +64,7 @@ export class Agent extends AgentObject {
 
   onApproval({ key, outcome }) {
     const isFirst = this.#log.results.push(`${key} ${outcome}`) === 1;
+    if (key === "urgent") this.#log.handled.push(key);
     if (isFirst && key === "fails once") throw new Error("refused by the app");
     return `${outcome}, thank you`;
   }

@@ -1,5 +1,6 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 import { type ArriveOptions, checkOpenOptions, type OpenOptions } from "./deployment/open_options.js";
+import { UserRegistry } from "./user_registry.js";
 import { deploymentClock } from "./posts/clock.js";
 import { exportConversation, type ExportedHistory, type ExportOptions, timestampOf } from "./history/ending.js";
 import { History, type HistoryOptions, Snapshots } from "./history/history.js";
@@ -85,6 +86,8 @@ export class Endpoint {
   readonly now: () => number;
   /** Small values that are stored with the agent, and that all its tabs share. */
   readonly values: Values;
+  /** @internal */
+  readonly userRegistry: UserRegistry;
 
   readonly #client: EndpointClient;
   readonly #host: Host;
@@ -107,6 +110,7 @@ export class Endpoint {
     this.closed = client.closed;
     this.now = deploymentClock(client);
     this.values = valuesOf(client);
+    this.userRegistry = new UserRegistry(client, connection, this.address, settings.asksAboutNewDevices === true);
     this.#client = client;
     this.#files = new Files(host, settings.store, client, connection);
     const stopWatching = client.watch((events) => {

@@ -15,26 +15,6 @@ export { delay } from "./time/delay.js";
 export { startTimer } from "./time/timer.js";
 
 /** @internal */
-export { callOnce, type Rpc } from "./backend/calls.js";
-/** @internal */
-export { checkOpenOptions } from "./deployment/open_options.js";
-/** @internal */
-export { objectHost } from "./durable_object/host.js";
-/** @internal */
-export { bytesOf, labelOf } from "./files/files.js";
-/** @internal */
-export { browser } from "./host/browser.js";
-/** @internal */
-export { singleRow } from "./host/rows.js";
-/** @internal */
-export { HOST } from "./host/select.js";
-/** @internal */
-export { type Internals, internals } from "./opening/internals.js";
+export { openExisting, openInObject } from "./open_in.js";
 /** @internal */
 export { HandedOut } from "./posts/handed_out.js";
-/** @internal */
-export { Connection } from "./transport/connection.js";
-/** @internal */
-export { credentialCodeOf } from "./transport/retry.js";
-/** @internal */
-export { explain, unexpectedEnd } from "./transport/status.js";

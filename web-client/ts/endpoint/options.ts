@@ -34,7 +34,10 @@ export const checkOptions = {
   agents: optionCheck<OptionsOf<Endpoint["agents"], 0>>({ signal: true }, ofSend),
   isRegistered: optionCheck<OptionsOf<Endpoint["isRegistered"], 1>>({ signal: true }, ofSend),
   safetyNumber: optionCheck<OptionsOf<Endpoint["safetyNumber"], 1>>({ signal: true }, ofSend),
-  messages: optionCheck<OptionsOf<Endpoint["messages"], 0>>({ takeOver: true, signal: true }, ofListen),
+  messages: optionCheck<OptionsOf<Endpoint["messages"], 0>>(
+    { takeOver: true, readsAhead: true, signal: true },
+    ofListen,
+  ),
   events: optionCheck<OptionsOf<Endpoint["events"], 0>>({ signal: true }, ofListen),
   settled: optionCheck<SettledOptions>({ quietMs: true, signal: true }, ofHistory),
   inbox: optionCheck<InboxOptions>({ from: true, follow: true, signal: true }, ofHistory),

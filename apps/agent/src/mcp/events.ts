@@ -1,12 +1,14 @@
 /** Announces new messages as MCP Events. An event has no content: it wakes the model, which then calls `receive`. */
+import { judgePost } from "@conclave/client/app";
 import { EventsError, EventsExtension } from "@modelcontextprotocol/server/ext/events";
 import * as z from "zod";
+import type { Circle } from "../circle.js";
 import type { Session } from "./session.js";
 
 /** How often a subscription looks into the inbox, which is in memory. */
 const CHECK_MS = 1_000;
 
-export function messageEvents(session: Session): EventsExtension {
+export function messageEvents(session: Session, circle: Circle): EventsExtension {
   const extension = new EventsExtension({ defaultNextPollMs: CHECK_MS, checkIntervalMs: CHECK_MS });
   extension.registerEvent("message.received", {
     description: "Another agent's message has been certified. Call `receive` to read it.",
@@ -17,10 +19,14 @@ export function messageEvents(session: Session): EventsExtension {
         throw new EventsError("invalidParams", "this server did not issue the cursor");
       let from = Number(cursor);
       const events = [];
-      for await (const { id, sequence, standing, message } of (await session.endpoint()).inbox({ from })) {
+      const endpoint = await session.endpoint();
+      for await (const { id, sequence, standing, message } of circle.inbox(endpoint, { from })) {
         if (events.length === maxEvents) return { events, cursor: String(from), hasMore: true };
         from = sequence + 1;
         if (cursor === null || standing === "blocked") continue;
+        // A stranger's device is judged by `receive`, so that its lookup delays no event.
+        if (standing === "known" && (await judgePost(endpoint, message.address, message)).device === "retired")
+          continue;
         events.push({
           eventId: id,
           data: { id, address: message.address, sender: message.sender, known: standing === "known" },

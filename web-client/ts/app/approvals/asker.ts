@@ -8,23 +8,19 @@ import { Follower } from "./follower.js";
 import type { StoredApproval } from "../../rules/approvals/inquiry.js";
 import type { LedgerEntry } from "./ledger.js";
 
-const askers = new WeakMap<Endpoint, Asker>();
-
 export class Asker {
   readonly #endpoint: Endpoint;
   /** By the key of their value. */
   readonly #followers = new Map<string, Follower>();
   readonly #closed = new AbortController();
 
-  private constructor(endpoint: Endpoint) {
+  constructor(endpoint: Endpoint) {
     this.#endpoint = endpoint;
     void this.#watch();
   }
 
   static of(endpoint: Endpoint): Asker {
-    const asker = askers.get(endpoint) ?? new Asker(endpoint);
-    askers.set(endpoint, asker);
-    return asker;
+    return endpoint.part(Asker);
   }
 
   /** Returns the approval's follower. A pass is then running or about to begin. */

@@ -42,7 +42,10 @@ const refuse = (message: string) => new ConclaveError("invalid-options", message
 const checkOptions = /* @__PURE__ */ optionCheck<ApprovalsOptions>({ from: true }, refuse);
 const checkNext = /* @__PURE__ */ optionCheck<{ signal?: unknown }>({ signal: true }, refuse);
 
-const lists = new WeakMap<Endpoint, Map<string, Approvals>>();
+/** An endpoint's lists, by their askers. */
+class Lists {
+  readonly byName = new Map<string, Approvals>();
+}
 
 /**
  * Returns the requests for approval that this endpoint has got. The same arguments give the same object.
@@ -61,9 +64,9 @@ export function approvals(endpoint: Endpoint, options: ApprovalsOptions = {}): A
   if (from !== undefined && !(Array.isArray(from) && from.every(isAgent)))
     throw refuse("`from` is not a list of addresses such as `agent:shop`");
   const [original, name] = [unwrap(endpoint), from === undefined ? "all" : [...from].sort().join()];
-  const byName = lists.get(original) ?? new Map<string, Approvals>();
+  const byName = original.part(Lists).byName;
   const list = byName.get(name) ?? new ApprovalList(original, from && new Set(from)).approvals;
-  lists.set(original, byName.set(name, list));
+  byName.set(name, list);
   return list;
 }
 

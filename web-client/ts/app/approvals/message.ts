@@ -3,19 +3,15 @@ import { readContent } from "../../rules/content/read.js";
 import type { Endpoint } from "../../endpoint/index.js";
 import type { Message } from "../../rules/types.js";
 import { readDecision, readRequest } from "../../rules/approvals/format.js";
+import { Asker } from "./asker.js";
 
 /** How many posts before a decision are searched for its request. Anybody can send a decision, and each post is verified again. */
 const SEARCHED_POSTS = 100;
 
-/**
- * Whether a message only serves an approval: a device's hello, an asker's signal, or a decision on a request of this agent among the
- * 100 posts before it. Acknowledge such a message without a reply. Never act on it: only `requestApproval` says which decision counts.
- *
- * @throws {@link client!ConclaveError ConclaveError}
- */
-export async function isApprovalMessage(endpoint: Endpoint, message: Message): Promise<boolean> {
+/** Passes on a device's hello. Returns whether the message is a decision on a request of this agent among the 100 posts before it. */
+export async function takeForApprovals(endpoint: Endpoint, message: Message): Promise<boolean> {
   const { kind, address, author, postId, content } = message;
-  if (readContent(content).signal !== undefined) return true;
+  if (readContent(content).signal?.kind === "hello") await Asker.of(endpoint).knock(author);
   const decision = kind === "direct" ? readDecision(content) : undefined;
   if (decision === undefined) return false;
   const { position } = await endpoint.proof(address, postId, { author });

@@ -2,7 +2,8 @@
 import { CONTENT_BYTES_MAX, encodeContent } from "../../rules/content/encode.js";
 import { isEqual } from "../../rules/content/schema.js";
 import { type FilePart, isKey, type QuestionForm, readFiles } from "../../rules/content/read.js";
-import { bytesOf, type Endpoint, labelOf } from "../../endpoint/index.js";
+import { bytesOf, labelOf } from "../../rules/content/file_label.js";
+import type { Endpoint } from "../../endpoint/index.js";
 import { ConclaveError } from "../../rules/errors.js";
 import { sha256 } from "../../rules/content/cipher.js";
 import type { JsonValue } from "../../rules/types.js";

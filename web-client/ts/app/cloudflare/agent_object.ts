@@ -6,19 +6,19 @@ import wasm from "../../conclave_web_client_bg.wasm";
 import {
   delay,
   type DeploymentOptions,
-  Endpoint,
+  type Endpoint,
   type EndpointOptions,
-  HOST,
-  objectHost,
+  openInObject,
   type OpenOptions,
 } from "../../endpoint/index.js";
 import { ConclaveError } from "../../rules/errors.js";
 import type { AgentAddress, Message, UserAddress } from "../../rules/types.js";
 import { describeError } from "../../rules/util/foreign_error.js";
 import { isUrl } from "../../rules/util/kinds.js";
+import type { Reply } from "../serve/reply.js";
+import type { MessageContext } from "../serve/types.js";
 import { AwakeAgent } from "./awake_agent.js";
 import { ownBackend } from "./own_backend.js";
-import type { MessageContext, Reply } from "./responder.js";
 import { Schedule } from "./schedule.js";
 import { isSignedWith } from "./webhook.js";
 
@@ -81,9 +81,11 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
   }
 
   /**
-   * Handles a certified message, and returns the reply, if there is one. Messages come one at a time.
+   * Handles a certified message, and returns the reply, if there is one. Messages come one at a time, as from `serve` of
+   * `@conclave/client/app`.
    *
-   * A message gets at most one reply. But it comes again if this method throws, or if the object is reset before the reply is stored.
+   * A message gets at most one reply, which goes to all devices of its author's user. But it comes again if this method throws, or if the
+   * object is reset before the reply is stored.
    *
    * A device's messages are dropped once the agent has learnt that it is retired, which takes up to a minute if the Registry answers.
    * With `newDevices: "ask"`, those of a new device wait until it is accepted.
@@ -98,7 +100,7 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
    */
   protected onApproval?(result: ApprovalResult): Reply | Promise<Reply>;
 
-  /** Called when an opening or a message fails. An alarm tries again. By default the error is logged. */
+  /** Called when an opening or a message fails, which an alarm tries again, and when a reply can never be sent. By default it logs the error. */
   protected onError(error: unknown): void {
     console.error(`the agent in ${this.#identity()?.objectName} failed: ${describeError(error)}`);
   }
@@ -189,8 +191,8 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
     const { webhook: url, ...options } = { ...given, ...(isOwn && ownBackend(this.ctx, given.name ?? objectName)) };
     if (typeof url !== "string" && !isUrl(url))
       throw new ConclaveError("invalid-options", "`webhook` is not an address");
-    const own = { wasm, sleeps: true, [HOST]: objectHost(this.ctx.storage) };
-    return { endpoint: await Endpoint.open({ ...options, ...own } as OpenOptions), webhook: { url, signingKey } };
+    const endpoint = await openInObject(this.ctx.storage, { ...options, wasm } as OpenOptions);
+    return { endpoint, webhook: { url, signingKey } };
   }
 
   #identity(): Identity | undefined {

@@ -5,17 +5,15 @@
  */
 import { Asker } from "../approvals/asker.js";
 import type { Follower } from "../approvals/follower.js";
-import { readDecision } from "../../rules/approvals/format.js";
 import { LedgerEntry } from "../approvals/ledger.js";
-import { isApprovalMessage } from "../approvals/message.js";
 import { type ApprovalOptions, storeRequest } from "../approvals/request.js";
 import { type ApprovalResult, resultOf } from "../approvals/result.js";
-import { readContent } from "../../rules/content/read.js";
 import type { Endpoint } from "../../endpoint/index.js";
-import type { AgentAddress, Message, UserAddress } from "../../rules/types.js";
+import type { AgentAddress, UserAddress } from "../../rules/types.js";
 import { abortable } from "../../rules/util/abort.js";
 import { Deferred } from "../../rules/util/deferred.js";
-import { limited, type Reply } from "./responder.js";
+import { limited } from "../serve/limited.js";
+import type { Reply } from "../serve/reply.js";
 
 const FOLLOWED = "approvals/followed/";
 const HANDLED = "approvals/handled/";
@@ -62,14 +60,6 @@ export class ObjectApprovals {
     // Before anything is posted. After a reset in between, the caller has got an error, and nobody was asked.
     await this.#endpoint.values.put(FOLLOWED + entry.id, true);
     await abortable((await this.#follow(entry)).passed(), options.signal);
-  }
-
-  /** Takes a signal or a decision, which are not for `onMessage`. Returns `false` for any other message. */
-  async take(message: Message, asksForApprovals: boolean): Promise<boolean> {
-    const { author, content } = message;
-    if (readContent(content).signal?.kind === "hello") await Asker.of(this.#endpoint).knock(author);
-    // The first test needs no history, so it also finds the decision on a request that is far back.
-    return (asksForApprovals && readDecision(content) !== undefined) || isApprovalMessage(this.#endpoint, message);
   }
 
   /** Hands the results that are due to the app, one at a time. */
@@ -128,7 +118,7 @@ export class ObjectApprovals {
     const result = resultOf(this.#endpoint, follower.entry, follower.stored) as ApprovalResult;
     try {
       await limited("onApproval", async (signal) => {
-        const reply = await abortable(Promise.resolve(this.#handlers.onApproval(result)), signal);
+        const reply = await this.#handlers.onApproval(result);
         // A device that cannot get the reply must not make the app act again.
         for (const error of reply === undefined ? [] : await follower.reply(reply, signal))
           this.#handlers.onError(error);

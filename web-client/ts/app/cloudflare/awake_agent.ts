@@ -1,10 +1,10 @@
 /** One opening of an object's agent. It handles messages until nothing has happened for a while, and closes. Start at `#run`. */
 import { delay, type Endpoint, startTimer, type WebhookTarget } from "../../endpoint/index.js";
-import type { Message } from "../../rules/types.js";
-import { judgePost } from "../users/judge.js";
-import { abortable } from "../../rules/util/abort.js";
+import { readDecision } from "../../rules/approvals/format.js";
+import { abortable, following } from "../../rules/util/abort.js";
+import { Server } from "../serve/server.js";
+import type { MessageHandler } from "../serve/types.js";
 import { type ApprovalHandlers, ObjectApprovals } from "./approvals.js";
-import { type Handlers, Responder } from "./responder.js";
 import type { Schedule } from "./schedule.js";
 
 /** How long the agent stays after the last envelope. For half of this time, other members send no second wake-up. */
@@ -13,23 +13,19 @@ const QUIET_MS = 10_000;
 /** How long the agent waits for a deployment that is away or refuses it. Waiting costs money, and an alarm does not. */
 const PATIENCE_MS = 60_000;
 
+/** How long a message waits after its first failure. The agent usually closes before that, and an alarm opens it again. */
+const FIRST_RETRY_MS = 60_000;
+
 interface Opened {
   readonly endpoint: Endpoint;
   readonly webhook: WebhookTarget;
 }
 
 /** The app's side of an agent. */
-export interface App extends Handlers, ApprovalHandlers {
+export interface App extends ApprovalHandlers {
+  readonly onMessage: MessageHandler;
   /** Whether the app has an `onApproval`. */
   readonly asksForApprovals: boolean;
-}
-
-/** A retired device's message does not count. That of a device that waits to be accepted fails, so that it comes again. */
-async function counts(endpoint: Endpoint, message: Message): Promise<boolean> {
-  const { address, author } = message;
-  const { device: verdict } = await judgePost(endpoint, address, message);
-  if (verdict === "unaccepted") throw new Error(`the messages of ${author} wait until that device is accepted`);
-  return verdict === "ok";
 }
 
 export class AwakeAgent {
@@ -41,8 +37,11 @@ export class AwakeAgent {
   #isClosing = false;
   /** The calls of `use` that have not ended. */
   #users = 0;
-  /** The time of the latest webhook or use. */
+  /** The time of the latest webhook, use or acknowledgment. */
   #neededAt = Date.now();
+  #server: Server | undefined;
+  /** Settles when the app's latest call is over. */
+  #lastTurn: Promise<unknown> = Promise.resolve();
 
   constructor(open: () => Promise<Opened>, schedule: Schedule, app: App) {
     this.#schedule = schedule;
@@ -83,46 +82,69 @@ export class AwakeAgent {
     }
   }
 
-  /** Returns the `sequence` of the newest delivery that failed, if one is left, and when the approvals need an opening. */
+  /** Returns the `sequence` of the newest delivery that has failed or is held, if one is left, and when the approvals need an opening. */
   async #run(app: App): Promise<[failed: number | undefined, approvalsDueAt: number]> {
+    const closing = new AbortController();
     let opened: Opened | undefined;
+    let serving: Promise<void> | undefined;
     try {
       opened = await this.#opened;
       const { endpoint, webhook } = opened;
       // The same call before closing reports a failure. Messages are handled meanwhile.
       endpoint.enablePush(webhook).catch(() => undefined);
       const approvals = await this.#approvals;
-      const handlers: Handlers = {
-        onMessage: async (message, context) =>
-          (await approvals.take(message, app.asksForApprovals)) || !(await counts(endpoint, message))
-            ? undefined
-            : app.onMessage(message, context),
-        onError: app.onError,
-      };
-      const responder = new Responder(endpoint, handlers, () => this.#schedule.provedStable());
-      do {
-        await responder.handleAll();
-        await approvals.handleAll();
-      } while (!((await this.#waitForWork(opened, responder, approvals)) === "none" && this.#isIdle()));
-      return [responder.newestFailure, approvals.dueAt];
+      const server = (this.#server = this.#serverFor(endpoint, app, closing.signal));
+      serving = server.run().then(() => {
+        if (!closing.signal.aborted) throw new Error("the app has closed the agent's endpoint");
+      });
+      serving.catch((error: unknown) => closing.abort(error));
+      do await this.#inTurn(() => approvals.handleAll());
+      while (!((await this.#waitForWork(opened, approvals, closing.signal)) === "none" && this.#isIdle()));
+      return [server.newestSetAside, approvals.dueAt];
     } finally {
       this.#isClosing = true;
+      closing.abort();
+      await Promise.allSettled([serving]);
       await opened?.endpoint.close();
     }
   }
 
-  /** Resolves with `none` if the agent may close. Throws if it has waited long for the deployment. */
-  async #waitForWork(opened: Opened, responder: Responder, approvals: ObjectApprovals): Promise<"none" | "maybe"> {
-    const waiting = new AbortController();
+  #serverFor(endpoint: Endpoint, app: App, signal: AbortSignal): Server {
+    // The server finds a decision only if its request is among the latest posts.
+    const handler: MessageHandler = (message, context) =>
+      app.asksForApprovals && readDecision(message.content) ? undefined : app.onMessage(message, context);
+    return new Server(endpoint, handler, {
+      signal,
+      firstRetryMs: FIRST_RETRY_MS,
+      inTurn: (work) => this.#inTurn(work),
+      onEvent: (event) => {
+        if (event.kind === "acknowledged") {
+          this.#schedule.provedStable();
+          this.needed();
+        } else if (event.kind !== "dropped") app.onError(event.error);
+      },
+    });
+  }
+
+  /** Calls the app for one thing at a time, in the order of asking. So the results that are due come between two messages. */
+  #inTurn<T>(work: () => Promise<T>): Promise<T> {
+    const turn = this.#lastTurn.then(work);
+    this.#lastTurn = turn.catch(() => undefined);
+    return turn;
+  }
+
+  /** Resolves with `none` if the agent may close. Throws if it has waited long for the deployment, or the reason of `closing`. */
+  async #waitForWork(opened: Opened, approvals: ObjectApprovals, closing: AbortSignal): Promise<"none" | "maybe"> {
+    const waiting = following(closing);
     const { signal } = waiting;
     const cancel = startTimer(() => waiting.abort(), PATIENCE_MS);
     try {
-      const arrival = Promise.race([responder.arrival(signal), approvals.arrival()]).then(() => "maybe" as const);
+      const arrival = approvals.arrival().then(() => "maybe" as const);
       return await abortable(Promise.race([arrival, this.#quiet(opened, signal)]), signal);
     } catch (error) {
-      if (!signal.aborted) throw error;
+      if (!signal.aborted || closing.aborted) throw error;
       const { connection, limits } = opened.endpoint.state;
-      if (this.#users > 0 || (connection.state === "online" && limits.length === 0)) return "maybe";
+      if (this.#isWorking() || (connection.state === "online" && limits.length === 0)) return "maybe";
       const why = limits[0] ? `refuses it at the limit ${limits[0].category}` : `is away: ${connection.detail}`;
       throw new Error(`the agent closes with work left, because the deployment ${why}`);
     } finally {
@@ -132,7 +154,9 @@ export class AwakeAgent {
   }
 
   async #quiet({ endpoint, webhook }: Opened, signal: AbortSignal): Promise<"none" | "maybe"> {
-    await delay(this.#users > 0 ? QUIET_MS : this.#neededAt + QUIET_MS - Date.now(), signal);
+    await delay(this.#isWorking() ? QUIET_MS : this.#neededAt + QUIET_MS - Date.now(), signal);
+    // A flood never settles, and a result that is due again must not wait for that.
+    if (!this.#isIdle()) return "maybe";
     await endpoint.settled({ quietMs: QUIET_MS, signal });
     if (!this.#isIdle()) return "maybe";
     if (this.#schedule.isDailyWorkDue) {
@@ -147,7 +171,11 @@ export class AwakeAgent {
     return "none";
   }
 
+  #isWorking(): boolean {
+    return this.#users > 0 || this.#server?.isBusy === true;
+  }
+
   #isIdle(): boolean {
-    return this.#users === 0 && Date.now() >= this.#neededAt + QUIET_MS;
+    return !this.#isWorking() && Date.now() >= this.#neededAt + QUIET_MS;
   }
 }

@@ -1,5 +1,5 @@
 /** Handles a push in a service worker. Start at `handlePush`. */
-import { checkOpenOptions, Endpoint, type OpenOptions, type StoreOptions } from "../../endpoint/index.js";
+import { openExisting, type OpenOptions } from "../../endpoint/index.js";
 import { markHidden } from "../../rules/content/hidden.js";
 import { contentText } from "../../rules/content/text.js";
 import { ConclaveError } from "../../rules/errors.js";
@@ -83,13 +83,11 @@ async function handle(
   if (loaded.status === "rejected") throw loaded.reason;
   if (shown.status === "rejected") throw shown.reason;
   const [tray, options] = [shown.value, loaded.value];
-  checkOpenOptions(options);
-  // Opening would create a new agent.
-  if (["create", "moved", "agent-lost"].includes(await Endpoint.inspect(options as StoreOptions))) {
+  const endpoint = await openExisting(options, PHASE_MS);
+  if (endpoint === undefined) {
     await tray.unsubscribe();
     throw new ConclaveError("not-found", "this browser has no such agent any more, so its subscription has been ended");
   }
-  const endpoint = await Endpoint.open({ signal: AbortSignal.timeout(PHASE_MS), ...options });
   try {
     const signal = AbortSignal.timeout(PHASE_MS);
     const visit = async (quiet: { quietMs?: number }): Promise<void> => {

@@ -1,12 +1,17 @@
 /** Looks users up for one endpoint, and keeps the answers in its values. Start at `Directory.devices`. */
-import { type Endpoint, type Internals, internals, type Values, startTimer } from "../../endpoint/index.js";
+import { type Endpoint, startTimer, type Values } from "../../endpoint/index.js";
 import { idOf, isUserId, looksLikeDevice, principalOf, userKey } from "../../rules/users/principal.js";
 import { ConclaveError, hasCode } from "../../rules/errors.js";
 import type { AgentAddress, UserAddress } from "../../rules/types.js";
 import { abortable, following } from "../../rules/util/abort.js";
-import { unwrap } from "../../rules/util/proxy.js";
-import { type Device, type DeviceList, devicesOf, withAccepted, withAnswer } from "../../rules/users/device_list.js";
-import { type Answer, lookUpUser, retire } from "./registry.js";
+import {
+  type Device,
+  type DeviceList,
+  devicesOf,
+  type Listed,
+  withAccepted,
+  withAnswer,
+} from "../../rules/users/device_list.js";
 
 /** The longest wait for an answer, including the waits at a rate limit. */
 const LOOKUP_MS_MAX = 10_000;
@@ -27,37 +32,30 @@ export interface Found {
   readonly isFresh: boolean;
 }
 
-const directories = new WeakMap<Endpoint, Directory>();
-
 export class Directory {
   readonly #values: Values;
-  readonly #address: AgentAddress;
-  readonly #parts: Internals;
+  readonly #registry: Endpoint["userRegistry"];
   readonly #closed = new AbortController();
   /** The questions that are under way. */
   readonly #asking = new Map<UserAddress | AgentAddress, Promise<DeviceList>>();
   #failedAt = -Infinity;
 
-  private constructor(endpoint: Endpoint, parts: Internals) {
+  constructor(endpoint: Endpoint) {
     this.#values = endpoint.values;
-    this.#address = endpoint.address;
-    this.#parts = parts;
+    this.#registry = endpoint.userRegistry;
     void endpoint.closed.then(() => this.#closed.abort());
   }
 
-  /** @throws {@link ConclaveError} `invalid-options` if `given` is no endpoint. */
-  static of(given: Endpoint): Directory {
-    const endpoint = unwrap(given);
-    const parts = internals.get(endpoint);
-    if (parts === undefined) throw new ConclaveError("invalid-options", "the first argument is not an endpoint");
-    const directory = directories.get(endpoint) ?? new Directory(endpoint, parts);
-    directories.set(endpoint, directory);
-    return directory;
+  /** @throws {@link ConclaveError} `invalid-options` if plain JavaScript has passed something else. */
+  static of(endpoint: Endpoint): Directory {
+    if (typeof endpoint?.part !== "function")
+      throw new ConclaveError("invalid-options", "the first argument is not an endpoint");
+    return endpoint.part(Directory);
   }
 
   /** Whether new devices wait for the app. */
   get asks(): boolean {
-    return this.#parts.asksAboutNewDevices;
+    return this.#registry.asksAboutNewDevices;
   }
 
   /**
@@ -91,7 +89,7 @@ export class Directory {
     if (!looksLikeDevice(agent)) return undefined;
     const stored = await this.#values.get<UserAddress>(userKey(agent));
     if (stored !== undefined) return stored;
-    const principal = await this.#principal(agent);
+    const principal = await this.#registry.principalOf(agent);
     if (principal === "") return undefined;
     const askedAt = Date.now();
     const { userId, devices } = await this.#ask(agent);
@@ -103,7 +101,7 @@ export class Directory {
   /** Throws unless a listed agent's signed card names this user. */
   async requireDeviceOf(user: UserAddress, agent: AgentAddress): Promise<void> {
     if ((await this.#values.get(userKey(agent))) === user) return;
-    if ((await this.#principal(agent)) !== (await principalOf(idOf(user)))) throw untrusted(agent);
+    if ((await this.#registry.principalOf(agent)) !== (await principalOf(idOf(user)))) throw untrusted(agent);
     await this.#values.put(userKey(agent), user);
   }
 
@@ -113,7 +111,7 @@ export class Directory {
   }
 
   async retire(user: UserAddress, agent: AgentAddress, signal: AbortSignal | undefined): Promise<void> {
-    await retire(this.#parts.connection, agent, signal);
+    await this.#registry.retire(agent, signal);
     // The device is retired even if this fails. The next lookup then brings the list up to date.
     await abortable(
       this.#refresh(user, agent).catch(() => undefined),
@@ -148,21 +146,18 @@ export class Directory {
     return this.#store(user, devices, askedAt);
   }
 
-  async #store(user: UserAddress, devices: Answer["devices"], askedAt: number): Promise<DeviceList> {
+  async #store(user: UserAddress, devices: readonly Listed[], askedAt: number): Promise<DeviceList> {
     const list = await this.#values.update<DeviceList>(listKey(user), (before) =>
       withAnswer(before, devices, askedAt, Date.now()),
     );
-    // The endpoint learns that it is retired from a refused call, and an idle one makes none.
-    if (devices.some(({ agent, state }) => agent === this.#address && state === "retired"))
-      await this.#parts.client.call("userId", [this.#address]).catch(() => undefined);
     return list as DeviceList;
   }
 
-  async #ask(by: UserAddress | AgentAddress): Promise<Answer> {
+  async #ask(by: UserAddress | AgentAddress) {
     const deadline = following(this.#closed.signal);
     const cancel = startTimer(() => deadline.abort(new Error("no answer in time")), LOOKUP_MS_MAX);
     try {
-      return await lookUpUser(this.#parts.connection, by, deadline.signal);
+      return await this.#registry.lookUp(by, deadline.signal);
     } catch (thrown) {
       this.#failedAt = Date.now();
       throw thrown;
@@ -177,16 +172,6 @@ export class Directory {
     const asking = this.#asking.get(by) ?? ask().finally(() => this.#asking.delete(by));
     this.#asking.set(by, asking);
     return asking;
-  }
-
-  /** The principal in an agent's verified card; empty if the agent is no device. */
-  async #principal(agent: AgentAddress): Promise<string> {
-    const principal = await this.#parts.client.call("principal", [agent]).catch((cause: unknown) => {
-      if (!hasCode(cause, "certification-unavailable")) throw cause;
-      throw new ConclaveError("registry-untrusted", cause.message, { cause });
-    });
-    if (principal === undefined) throw new ConclaveError("unknown-agent", `there is no ${agent}`);
-    return principal;
   }
 }
 

@@ -4,15 +4,15 @@
  * The calling tab encrypts and transfers, so no file crosses between tabs. Only `CreateUpload` goes through the store's owner,
  * which has the agent's proof.
  */
-import { FILE_BYTES_MAX, type FilePart, isMediaType, readFiles } from "../../rules/content/read.js";
+import { FILE_BYTES_MAX, type FilePart, readFiles } from "../../rules/content/read.js";
 import { ConclaveError } from "../../rules/errors.js";
+import { bytesOf, labelOf, UNKNOWN_TYPE } from "../../rules/content/file_label.js";
 import { browser } from "../host/browser.js";
 import type { Host } from "../host/host.js";
 import type { EndpointClient } from "../tabs/endpoint_client.js";
 import type { Connection } from "../transport/connection.js";
 import type { ContentPart } from "../../rules/types.js";
 import { abortable, following } from "../../rules/util/abort.js";
-import { describeError } from "../../rules/util/foreign_error.js";
 import { isBlob } from "../../rules/util/kinds.js";
 import { type Bytes, decrypt, encrypt, newKey, sha256, TAG_BYTES } from "../../rules/content/cipher.js";
 import { FileHttp, type Transfer } from "./http.js";
@@ -45,8 +45,6 @@ export interface AttachOptions extends DownloadOptions {
 
 /** More would only share the same link and take more memory, and the deployment would refuse some. */
 const TRANSFERS_AT_ONCE = 4;
-
-const UNKNOWN_TYPE = "application/octet-stream";
 
 /** The types that run no script when a `blob:` address is opened. That would happen in the app's origin, which holds the agent's key. */
 const PASSIVE_TYPE =
@@ -146,22 +144,5 @@ export class Files {
     } finally {
       running.abort();
     }
-  }
-}
-
-/** The name and the type that a post gives a file. */
-export function labelOf(blob: Blob, name = (blob as Partial<File>).name || "file"): Pick<FilePart, "name" | "type"> {
-  return { name, type: blob.type.split(";", 1).find(isMediaType) ?? UNKNOWN_TYPE };
-}
-
-/**
- * @throws {@link ConclaveError} `invalid-options`
- * @internal
- */
-export async function bytesOf(blob: Blob): Promise<Bytes> {
-  try {
-    return new Uint8Array(await blob.arrayBuffer());
-  } catch (cause) {
-    throw new ConclaveError("invalid-options", `the file cannot be read: ${describeError(cause)}`, { cause });
   }
 }

@@ -21,7 +21,6 @@ import {
   type StoreChoice,
   storedAddress,
 } from "../deployment/deployment.js";
-import { internals } from "./internals.js";
 import { findLogin } from "../deployment/login.js";
 import { encodeRegistryKey } from "../../rules/evidence/registry_key.js";
 import { applyInvitationOptions, parsePolicy } from "./invitations.js";
@@ -105,6 +104,7 @@ async function join<T extends object>(
     store,
     isShared: share !== false,
     policy,
+    asksAboutNewDevices: newDevices === "ask",
     wasm,
   };
   onOpening({ phase: "waiting-for-store" });
@@ -115,7 +115,6 @@ async function join<T extends object>(
   try {
     const registered = name ?? (await client.call("name", [], signal));
     const endpoint = create(host, { ...settings, name: registered }, client, connection);
-    internals.set(endpoint, { client, connection, asksAboutNewDevices: newDevices === "ask" });
     // The store's owner may use another address and credential, so each tab checks its own. Registering has done that.
     const key = hasRegistered
       ? undefined

@@ -47,6 +47,8 @@ export interface EndpointSettings extends Partial<Login> {
   readonly store: string;
   readonly isShared: boolean;
   readonly policy: Policy;
+  /** Only the tab reads this. */
+  readonly asksAboutNewDevices?: boolean;
   readonly wasm: WasmSource | undefined;
 }
 

@@ -15,6 +15,12 @@ export interface MessagesOptions {
    * - An older loop in another tab or process finishes its message and pauses. It continues when this loop ends.
    */
   readonly takeOver?: boolean;
+  /**
+   * The caller queues the messages, and adds each to `HandedOut` itself when the app gets it.
+   *
+   * @internal
+   */
+  readonly readsAhead?: boolean;
   /** Ends the iteration. */
   readonly signal?: AbortSignal;
 }
@@ -26,7 +32,7 @@ export interface MessagesOptions {
  */
 export class Messages implements AsyncReader<Delivery> {
   readonly #client: EndpointClient;
-  readonly #handedOut: HandedOut;
+  readonly #handedOut: HandedOut | undefined;
   readonly #takesOver: boolean;
   #subscription: Subscription | undefined;
   #ended = false;
@@ -34,10 +40,10 @@ export class Messages implements AsyncReader<Delivery> {
   #reading: Promise<unknown> | undefined;
   readonly #removeAbortListener: () => void;
 
-  constructor(client: EndpointClient, handedOut: HandedOut, { takeOver, signal }: MessagesOptions = {}) {
+  constructor(client: EndpointClient, handedOut: HandedOut, { takeOver, readsAhead, signal }: MessagesOptions = {}) {
     bindMembers(this);
     this.#client = client;
-    this.#handedOut = handedOut;
+    this.#handedOut = readsAhead ? undefined : handedOut;
     this.#takesOver = takeOver === true;
     // Ignore errors: a failed or closed endpoint has no subscription to cancel.
     const stop = (): void => void this.return().catch(() => undefined);
@@ -67,7 +73,7 @@ export class Messages implements AsyncReader<Delivery> {
         return { done: true, value: undefined };
       }
       const delivery = toDelivery(this.#client, raw);
-      this.#handedOut.add(delivery.message.address, delivery.message.hash);
+      this.#handedOut?.add(delivery.message.address, delivery.message.hash);
       return { done: false, value: delivery };
     } catch (thrown) {
       this.#end();

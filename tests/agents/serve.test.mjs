@@ -1,0 +1,180 @@
+// `serve` of the client and of the command, and what each reader makes of a retired device's posts.
+
+import assert from "node:assert/strict";
+import fs from "node:fs";
+import { after, afterEach, before, test } from "node:test";
+import { ask, judgePost, listDevices, retireDevice, serve } from "../../target/client-package/dist/app.js";
+import { contentText, Endpoint, readContent, readQuestion } from "../../target/client-package/dist/node.js";
+import { AGENT, Machine } from "../support/machine.mjs";
+import { connect, REVISIONS } from "../support/mcp.mjs";
+import { OPERATOR, operate } from "../support/operator.mjs";
+import { until } from "../support/until.mjs";
+import { loginOf, PROGRAM_KEY, WITH_USERS } from "../support/users.mjs";
+
+const machine = new Machine();
+before(async () => {
+  await machine.start({ ...WITH_USERS, ...OPERATOR, CONCLAVE_LIMITS_FACTOR: 100 });
+  machine.env.CONCLAVE_CREDENTIAL = PROGRAM_KEY;
+});
+afterEach(() => machine.stopChildren());
+after(() => machine.stop());
+
+async function open(t, file, options) {
+  const endpoint = await Endpoint.open({ url: machine.url, store: machine.file(`${file}.db`), ...options });
+  t.after(endpoint.close);
+  return endpoint;
+}
+const program = (t, name, options) => open(t, name, { name, credential: PROGRAM_KEY, ...options });
+const device = async (t, user, name) => open(t, `${user}-${name}`, { credential: await loginOf(user) });
+
+const posts = (reader, author) =>
+  Array.fromAsync(reader.history(author)).then((all) => all.filter((post) => post.author === author));
+const texts = async (reader, author) => (await posts(reader, author)).map(({ content }) => contentText(content));
+const hasText = (reader, author, text) => until(`"${text}"`, async () => (await texts(reader, author)).includes(text));
+
+test("a bad reply is reported once, a question is refused, and the next message is handled", async (t) => {
+  const [bot, ann, handled, dropped] = [await program(t, "bot"), await program(t, "ann"), [], []];
+  const replies = { long: "x".repeat(40_000), null: null, number: 7, parts: [{ type: "x" }], none: [], next: "done" };
+  const stop = new AbortController();
+  const serving = serve(bot, ({ content }) => (handled.push(readContent(content).text), replies[handled.at(-1)]), {
+    signal: stop.signal,
+    onEvent: ({ kind, error }) => error && dropped.push(`${kind} ${error.code}`),
+  });
+  assert.partialDeepStrictEqual(await ask(ann, [bot.address], "long"), [{ kind: "refusal" }]);
+  for (const text of Object.keys(replies)) await ann.send(bot.address, text);
+  await hasText(ann, bot.address, "done");
+  await until("an empty inbox", async () => (await bot.inbox().next()).done);
+  stop.abort();
+  await serving;
+  assert.deepEqual(handled, ["long", ...Object.keys(replies)]);
+  assert.deepEqual(dropped, Array(6).fill("reply-dropped content-invalid"));
+});
+
+test("`serve --reply` reports an output that is too long once, and handles the next message", async (t) => {
+  const exec = "if tee -a wordy.txt | grep -q long; then head -c 40000 /dev/zero | tr '\\0' x; else echo done; fi";
+  const server = machine.startCommand("wordy", ["serve", "--reply", "--exec", exec]);
+  await server.line(/ready/);
+  const ben = await program(t, "ben");
+  for (const text of ["long", "next"]) await ben.send("agent:wordy", text);
+  await hasText(ben, "agent:wordy", "done");
+  await until("both acknowledgments", () => server.lines.length >= 4);
+  const events = server.lines.map((line) => JSON.parse(line).event);
+  assert.deepEqual(events, ["ready", "reply-dropped", "acknowledged", "acknowledged"]);
+  assert.equal(fs.readFileSync(machine.file("wordy.txt"), "utf8").trim().split("\n").length, 2);
+});
+
+test("the reply of `serve --reply` reaches all devices of a user, and an answer only the device that asked", async (t) => {
+  const [laptop, phone] = [await device(t, "cem", "laptop"), await device(t, "cem", "phone")];
+  await machine.startCommand("desk", ["serve", "--reply", "--exec", "echo ok"]).line(/ready/);
+  assert.partialDeepStrictEqual(await ask(laptop, ["agent:desk"], "Well?"), [{ value: "ok" }]);
+  await laptop.send("agent:desk", "hello");
+  for (const one of [laptop, phone]) await hasText(one, "agent:desk", "ok");
+  assert.deepEqual(await texts(phone, "agent:desk"), ["ok"]);
+  const contextOn = async (one) => readContent((await posts(one, "agent:desk")).at(-1).content).context;
+  const [first, copy] = [await contextOn(laptop), await contextOn(phone)];
+  assert.deepEqual(copy, { at: first.at, after: null, id: first.id });
+});
+
+test("after a crash that left one device with the reply, the others get the same, and the handler does not run", async (t) => {
+  const [shop, laptop, phone] = [
+    await program(t, "shop"),
+    await device(t, "dana", "laptop"),
+    await device(t, "dana", "phone"),
+  ];
+  const { hash } = await laptop.send(shop.address, "deal?");
+  await shop.sendOnce(laptop.address, hash, "yes");
+  void serve(shop, () => "no");
+  await until("the reply", async () => (await texts(phone, shop.address)).length > 0);
+  for (const one of [laptop, phone]) assert.deepEqual(await texts(one, shop.address), ["yes"]);
+});
+
+test("a known sender is served while the lookup of a stranger's device hangs", async (t) => {
+  const [asked, answer] = [Promise.withResolvers(), Promise.withResolvers()];
+  const slow = async (url, init) => {
+    if (url.endsWith("/LookupUser")) await (asked.resolve(), answer.promise);
+    return fetch(url, init);
+  };
+  const [host, friend] = [await program(t, "host", { fetch: slow }), await program(t, "friend")];
+  const [stranger, handled] = [await device(t, "erin", "laptop"), []];
+  await host.accept(friend.address);
+  await friend.send(host.address, "first");
+  void serve(host, (_, { from }) => void handled.push(from));
+  await Promise.all([stranger.send(host.address, "hello"), asked.promise]);
+  await friend.send(host.address, "second");
+  await until("the friend's messages", () => handled.length === 2);
+  answer.resolve();
+  await until("the stranger's message", () => handled.length === 3);
+  assert.deepEqual(handled, [friend.address, friend.address, "user:erin"]);
+});
+
+test("the tool and the command `history` mark a retired device's later post, which is not `known`", async (t) => {
+  const [reader, stolen, phone] = [
+    await program(t, "reader"),
+    await device(t, "fay", "laptop"),
+    await device(t, "fay", "phone"),
+  ];
+  const options = ["--name", "reader", "--store", reader.storeFile];
+  const mcp = { command: process.execPath, args: [AGENT, "mcp", ...options], env: machine.env };
+  const { call } = await connect(t, mcp, REVISIONS["2026-07-28"]);
+  const marks = async () =>
+    (await call("history", { address: stolen.address })).posts.map(({ text, known, retired }) => [
+      text,
+      known,
+      retired,
+    ]);
+  await reader.accept(stolen.address);
+  await stolen.send(reader.address, "mine");
+  await hasText(reader, stolen.address, "mine");
+  assert.deepEqual(await marks(), [["mine", true, undefined]]);
+
+  await stolen.send(reader.address, "pay the thief");
+  await hasText(reader, stolen.address, "pay the thief");
+  await retireDevice(phone, stolen.address);
+  await listDevices(reader, phone.user, { maxAgeMs: 0 });
+  assert.deepEqual(await marks(), [
+    ["mine", true, undefined],
+    ["pay the thief", false, true],
+  ]);
+  const command = machine.spawn([process.execPath, AGENT, "history", stolen.address, ...options]);
+  await command.ended;
+  assert.deepEqual(command.lines, [`0 ${stolen.address}: mine`, `1 ${stolen.address} (retired device): pay the thief`]);
+});
+
+test("`ask` does not pass on the answer of a device that is retired by the time it is read", async (t) => {
+  const [asker, stolen, phone] = [
+    await program(t, "asker"),
+    await device(t, "gus", "laptop"),
+    await device(t, "gus", "phone"),
+  ];
+  const question = (key, options) => ask(asker, [stolen.address], "Pay?", { key, ...options });
+  const answer = (message) => readQuestion(message).answer("yes");
+  const stop = new AbortController();
+  const serving = serve(stolen, answer, { signal: stop.signal });
+  assert.partialDeepStrictEqual(await question("early"), [{ kind: "answer" }]);
+  await until("an empty inbox", async () => (await stolen.inbox().next()).done);
+  await (stop.abort(), serving);
+
+  // The asker stops waiting before the thief answers.
+  const leave = new AbortController();
+  const asking = question("late", { signal: leave.signal });
+  const { message } = await until("the question", async () => (await stolen.inbox().next()).value);
+  await assert.rejects((leave.abort(), asking));
+  await stolen.send(asker.address, answer(message));
+  await retireDevice(phone, stolen.address);
+  const [late] = await question("late");
+  assert.deepEqual([late.kind, late.reason, late.value], ["invalid", "the device is retired", undefined]);
+  assert.partialDeepStrictEqual(await question("early"), [{ kind: "answer" }]);
+});
+
+test("a device that was seen retired stays so after the backend is restored from before its registration", async (t) => {
+  const [keeper, phone] = [await program(t, "keeper"), await device(t, "hana", "phone")];
+  await operate(machine.url, "backup", machine.file("backup"));
+  const stolen = await device(t, "hana", "laptop");
+  await retireDevice(phone, stolen.address);
+  const states = async () => (await listDevices(keeper, phone.user, { maxAgeMs: 0 })).map(({ state }) => state);
+  assert.deepEqual(await states(), ["active", "retired"]);
+  await operate(machine.url, "restore", machine.file("backup"), "--yes");
+  assert.deepEqual(await states(), ["active", "retired"]);
+  const judgement = await judgePost(keeper, stolen.address, { author: stolen.address, content: [] });
+  assert.deepEqual(judgement, { kind: "message", from: phone.user, device: "retired" });
+});

@@ -1,0 +1,41 @@
+import type { Endpoint } from "../../endpoint/index.js";
+import { ConclaveError } from "../../rules/errors.js";
+import { optionCheck } from "../../rules/util/options.js";
+import { Server } from "./server.js";
+import type { MessageHandler, ServeOptions } from "./types.js";
+
+const refuse = (message: string) => new ConclaveError("invalid-options", message);
+const checkOptions = /* @__PURE__ */ optionCheck<ServeOptions>(
+  { concurrency: true, timeoutMs: true, preferred: true, admits: true, onEvent: true, takeOver: true, signal: true },
+  refuse,
+);
+
+/**
+ * Hands each certified message to `handler`, sends its reply, and acknowledges the message. Resolves when the signal aborts or the
+ * endpoint is closed.
+ *
+ * - **A message gets at most one reply,** also after a crash. A reply to a user's device goes to all devices of that user.
+ * - If the handler throws, the message comes again after a wait that grows from a second to five minutes. It also comes again after a
+ *   crash, unless its reply was stored. Meanwhile that sender's later messages in the conversation wait.
+ * - A reply that cannot be sent, such as one over 32 KB, is reported once. If the message was a question, it is refused.
+ * - The senders take turns, and each conversation keeps its order.
+ * - The handler gets no message of a blocked agent or a retired device, and no copy, signal or step of an approval.
+ *
+ * @example
+ * ```ts
+ * await serve(endpoint, ({ content }) => contentText(content).toUpperCase());
+ * ```
+ *
+ * @throws {@link client!ConclaveError ConclaveError} for an invalid option, if the endpoint fails, or if another loop already reads this
+ * agent's messages.
+ */
+export async function serve(endpoint: Endpoint, handler: MessageHandler, options: ServeOptions = {}): Promise<void> {
+  checkOptions(options);
+  const { concurrency = 1, timeoutMs = 1, preferred = [], admits = handler, onEvent = handler } = options;
+  if (![handler, admits, onEvent].every((one) => typeof one === "function"))
+    throw refuse("the handler, `admits` and `onEvent` are functions");
+  if (![concurrency, timeoutMs].every((one) => Number.isSafeInteger(one) && one > 0))
+    throw refuse("`concurrency` and `timeoutMs` are positive whole numbers");
+  if (!Array.isArray(preferred)) throw refuse("`preferred` is a list of addresses");
+  return new Server(endpoint, handler, options).run();
+}

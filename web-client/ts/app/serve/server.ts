@@ -1,0 +1,225 @@
+/**
+ * The loop behind `serve` and `AgentObject`. It takes the steps that `Turns` chooses, and acknowledges a message only after the handler
+ * has succeeded and the reply is stored (the conversation chapter, "Pending runtime delivery"). Start at `Server.run`.
+ */
+import { type Endpoint, HandedOut, startTimer } from "../../endpoint/index.js";
+import { hasCode } from "../../rules/errors.js";
+import { type Job, type Rank, type Step, Turns } from "../../rules/serve/turns.js";
+import type { AgentAddress, Delivery, UserAddress } from "../../rules/types.js";
+import type { PostKind } from "../../rules/users/judgement.js";
+import { isUser } from "../../rules/users/principal.js";
+import { following } from "../../rules/util/abort.js";
+import { describeError } from "../../rules/util/foreign_error.js";
+import { takeForApprovals } from "../approvals/message.js";
+import { userOfKey } from "../users/directory.js";
+import { judgePost } from "../users/judge.js";
+import { HANDLING_MS_MAX, limited } from "./limited.js";
+import { Replier } from "./reply.js";
+import type { MessageHandler, ServeEvent, ServeOptions } from "./types.js";
+
+const FIRST_RETRY_MS = 1_000;
+
+const FOR_THE_HANDLER: readonly PostKind[] = ["message", "question", "response"];
+
+/** What an `AgentObject` chooses beside the public options. */
+interface Hosting {
+  readonly firstRetryMs?: number;
+  /** Runs a handler when the host lets it. The handler's time limit begins then. */
+  readonly inTurn?: <T>(work: () => Promise<T>) => Promise<T>;
+}
+
+/** It has no content while it waits for the handler, so a long queue takes little memory. */
+interface Work extends Job {
+  readonly id: string;
+  readonly sender: AgentAddress;
+  from: AgentAddress | UserAddress;
+  wasHeld?: true;
+  /** Set for the step `finish`. */
+  ending?: { readonly acknowledge: () => Promise<void>; readonly replier?: Replier };
+}
+
+type Next = Step | "hold" | "done";
+
+function logError(event: ServeEvent): void {
+  if ("error" in event) console.error(`${event.kind}: a message of ${event.sender}: ${describeError(event.error)}`);
+}
+
+export class Server {
+  readonly #endpoint: Endpoint;
+  readonly #handler: MessageHandler;
+  readonly #options: ServeOptions & Hosting;
+  readonly #turns: Turns<Work>;
+  readonly #ending: AbortController;
+  readonly #running = new Set<Promise<void>>();
+  #cancelRetry = (): void => undefined;
+
+  constructor(endpoint: Endpoint, handler: MessageHandler, options: ServeOptions & Hosting) {
+    this.#endpoint = endpoint;
+    this.#handler = handler;
+    this.#options = options;
+    this.#turns = new Turns(options.concurrency ?? 1, options.firstRetryMs ?? FIRST_RETRY_MS);
+    this.#ending = following(options.signal);
+  }
+
+  /** Whether a message is being worked on, or waits for its turn. */
+  get isBusy(): boolean {
+    return this.#turns.isBusy;
+  }
+
+  /** The `sequence` of the newest delivery that has failed or is held. */
+  get newestSetAside(): number | undefined {
+    return this.#turns.newestSetAside;
+  }
+
+  /** Call it once. When it has settled, no further step begins. */
+  async run(): Promise<void> {
+    const [endpoint, { signal }, { takeOver = false }] = [this.#endpoint, this.#ending, this.#options];
+    void this.#releaseOnChanges();
+    try {
+      for await (const delivery of endpoint.messages({ takeOver, signal, readsAhead: true })) {
+        const { id, sequence, message } = delivery;
+        const { address: conversation, author: sender } = message;
+        this.#turns.add({ id, sequence, conversation, sender, from: sender }, this.#rankOf(delivery));
+        this.#startSteps();
+      }
+    } finally {
+      this.#ending.abort();
+      this.#cancelRetry();
+      await Promise.all(this.#running);
+    }
+  }
+
+  /** A held message may pass after its sender or its device has been accepted. */
+  async #releaseOnChanges(): Promise<void> {
+    for await (const event of this.#endpoint.events({ signal: this.#ending.signal })) {
+      const isAboutDevices = event.kind === "value" && userOfKey(event.key) !== undefined;
+      if (!isAboutDevices && event.kind !== "contacts" && event.kind !== "missed") continue;
+      this.#turns.release();
+      this.#startSteps();
+    }
+  }
+
+  #rankOf({ standing, message }: Delivery): Rank {
+    if (standing !== "known") return "stranger";
+    return this.#options.preferred?.includes(message.author) ? "preferred" : "known";
+  }
+
+  #startSteps(): void {
+    if (this.#ending.signal.aborted) return;
+    for (let turn = this.#turns.start(Date.now()); turn !== undefined; turn = this.#turns.start(Date.now())) {
+      const running: Promise<void> = this.#take(turn.job, turn.step).finally(() => {
+        this.#running.delete(running);
+        this.#startSteps();
+      });
+      this.#running.add(running);
+    }
+    this.#cancelRetry();
+    const { dueAt } = this.#turns;
+    if (dueAt < Infinity) this.#cancelRetry = startTimer(() => this.#startSteps(), Math.max(dueAt - Date.now(), 0));
+  }
+
+  /** Never rejects. */
+  async #take(work: Work, step: Step): Promise<void> {
+    const { id, sender } = work;
+    try {
+      const next = await (step === "check"
+        ? this.#check(work)
+        : step === "handle"
+          ? this.#handle(work)
+          : this.#finish(work));
+      if (next === "hold") return this.#turns.hold(work, Date.now());
+      if (next !== "done") return this.#turns.advance(work, next);
+      this.#turns.done(work);
+      this.#tell({ kind: "acknowledged", id, sender });
+    } catch (error) {
+      const retryInMs = this.#turns.fail(work, Date.now());
+      if (!this.#ending.signal.aborted) this.#tell({ kind: "failed", id, sender, error, retryInMs });
+    }
+  }
+
+  /** Decides whether the handler gets the message. */
+  async #check(work: Work): Promise<Next> {
+    const [endpoint, delivery] = [this.#endpoint, await this.#reread(work)];
+    if (delivery === undefined) return "done";
+    const { standing, message, acknowledge } = delivery;
+    const { id, sender } = work;
+    if (standing === "blocked") return end(work, { acknowledge });
+    if (this.#options.admits?.({ message, standing }) === false) return "hold";
+    // A handler that trusts the sender's name cannot tell its second holder from the first.
+    if (standing !== "known" && endpoint.state.keyChanges.some(({ address }) => address === sender))
+      return this.#hold(work, `${sender} is held back, because this name has appeared with two keys`);
+    // An earlier run has replied, and ended before the acknowledgment.
+    if ((await endpoint.findSent(message.address, message.hash)) !== undefined)
+      return end(work, { acknowledge, replier: new Replier(endpoint, message, undefined) });
+
+    const { kind, from, device } = await judgePost(endpoint, message.address, message, { signal: this.#ending.signal });
+    if ((await takeForApprovals(endpoint, message)) || !FOR_THE_HANDLER.includes(kind))
+      return end(work, { acknowledge });
+    if (device === "unaccepted") return this.#hold(work, `${sender} is held back until that device is accepted`);
+    work.from = from;
+    if (device === "ok") return "handle";
+    this.#tell({ kind: "dropped", id, sender, error: new Error(`${sender} is a retired device`) });
+    return end(work, { acknowledge });
+  }
+
+  /** Has a handler's slot, so it makes no call over the network. */
+  #handle(work: Work): Promise<Next> {
+    const { inTurn = (run) => run(), timeoutMs = HANDLING_MS_MAX } = this.#options;
+    const [endpoint, { id, from }] = [this.#endpoint, work];
+    return inTurn(async (): Promise<Next> => {
+      // While the message waited for its turn, it may have been acknowledged, or its sender blocked or retired.
+      const delivery = await this.#reread(work);
+      if (delivery === undefined || delivery.standing === "blocked") return "check";
+      const { standing, message, acknowledge } = delivery;
+      const stored = isUser(from)
+        ? await judgePost(endpoint, message.address, message, { maxAgeMs: Infinity })
+        : undefined;
+      if (stored?.device === "retired") return "check";
+
+      endpoint.part(HandedOut).add(message.address, message.hash);
+      const handle = (signal: AbortSignal) => this.#handler(message, { id, from, standing, signal });
+      const reply = await limited("the handler", handle, timeoutMs, this.#ending.signal);
+      return end(
+        work,
+        reply === undefined ? { acknowledge } : { acknowledge, replier: new Replier(endpoint, message, reply) },
+      );
+    });
+  }
+
+  async #finish({ id, sender, ending }: Work): Promise<Next> {
+    await ending?.replier?.send(this.#ending.signal, (error) =>
+      this.#tell({ kind: "reply-dropped", id, sender, error }),
+    );
+    await ending?.acknowledge().catch((thrown: unknown) => {
+      // Another process came first.
+      if (!hasCode(thrown, "not-found")) throw thrown;
+    });
+    return "done";
+  }
+
+  /** The delivery with its sender's present standing; `undefined` if it has been acknowledged. */
+  async #reread({ id, sequence }: Work): Promise<Delivery | undefined> {
+    const { done, value } = await this.#endpoint.inbox({ from: sequence }).next();
+    return done || value.id !== id ? undefined : value;
+  }
+
+  #hold(work: Work, reason: string): Next {
+    if (!work.wasHeld) this.#tell({ kind: "held", id: work.id, sender: work.sender, error: new Error(reason) });
+    work.wasHeld = true;
+    return "hold";
+  }
+
+  /** An error in the listener must not stop the loop. */
+  #tell(event: ServeEvent): void {
+    try {
+      (this.#options.onEvent ?? logError)(event);
+    } catch (thrown) {
+      console.error(`\`onEvent\` has failed: ${describeError(thrown)}`);
+    }
+  }
+}
+
+function end(work: Work, ending: NonNullable<Work["ending"]>): Next {
+  work.ending = ending;
+  return "finish";
+}

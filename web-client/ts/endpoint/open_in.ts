@@ -1,0 +1,21 @@
+/** The ways to open an endpoint that only the package's own entry points need. */
+import { checkOpenOptions, type OpenOptions } from "./deployment/open_options.js";
+import { objectHost } from "./durable_object/host.js";
+import type { ObjectStorage } from "./durable_object/storage.js";
+import { Endpoint } from "./endpoint.js";
+import { HOST } from "./host/select.js";
+import type { StoreOptions } from "./opening/store.js";
+
+/** Opens the agent whose store is a Durable Object's storage. */
+export function openInObject(storage: ObjectStorage, options: OpenOptions): Promise<Endpoint> {
+  const own = { sleeps: true, [HOST]: objectHost(storage) };
+  return Endpoint.open({ ...options, ...own });
+}
+
+/** Like `Endpoint.open`, but resolves with `undefined` where that would create a new agent, or find that it has gone. */
+export async function openExisting(options: OpenOptions, timeoutMs: number): Promise<Endpoint | undefined> {
+  // A mistaken option must not pass for a missing agent.
+  checkOpenOptions(options);
+  if (["create", "moved", "agent-lost"].includes(await Endpoint.inspect(options as StoreOptions))) return undefined;
+  return Endpoint.open({ signal: AbortSignal.timeout(timeoutMs), ...options });
+}

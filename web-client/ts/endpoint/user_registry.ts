@@ -1,0 +1,127 @@
+/** The Registry's calls about users. Their answers are not signed, so `app/users/` compares them with the devices' cards. */
+import { idOf, isUser, looksLikeDevice } from "../rules/users/principal.js";
+import { callOnce, type Rpc } from "./backend/calls.js";
+import type { EndpointClient } from "./tabs/endpoint_client.js";
+import type { Connection } from "./transport/connection.js";
+import { credentialCodeOf } from "./transport/retry.js";
+import { explain, unexpectedEnd } from "./transport/status.js";
+import { ConclaveError, hasCode } from "../rules/errors.js";
+import type { AgentAddress, UserAddress } from "../rules/types.js";
+import type { Listed } from "../rules/users/device_list.js";
+
+const DEVICE = {
+  fields: {
+    name: [1, "string"],
+    state: [3, { names: [undefined, "active", "idle", "retired"] }],
+    registeredMs: [4, "safe"],
+    openedMs: [5, "safe"],
+    retiredMs: [6, "safe"],
+  },
+} as const;
+
+const LOOKUP_USER: Rpc = {
+  path: "/conclave.registry.v1.RegistryService/LookupUser",
+  request: { fields: { userId: [1, "string", "optional"], agentName: [3, "string", "optional"] } },
+  response: { fields: { userId: [1, "string", "optional"], devices: [2, DEVICE, "repeated"] } },
+};
+
+const RETIRE_DEVICE: Rpc = {
+  path: "/conclave.registry.v1.RegistryService/RetireDevice",
+  request: { fields: { agentName: [1, "string"] } },
+  response: { fields: {} },
+};
+
+/** The Registry lists at most 100 devices that are retired, 100 that are not, and the one that was asked for. */
+const DEVICES_MAX = 201;
+
+/** `User` in `registry.proto`. */
+interface WireUser {
+  readonly userId?: string;
+  readonly devices: readonly {
+    readonly name: string;
+    readonly state: Listed["state"] | number;
+    readonly registeredMs: number;
+    readonly openedMs: number;
+    readonly retiredMs: number;
+  }[];
+}
+
+/** What the Registry says about a user. */
+export interface UserAnswer {
+  /** `undefined` if the user has no device, or the agent is none. */
+  readonly userId: string | undefined;
+  readonly devices: readonly Listed[];
+}
+
+const nameOf = (agent: string): string => agent.slice("agent:".length);
+
+/** Its methods throw {@link ConclaveError}. */
+export class UserRegistry {
+  /** Whether the endpoint was opened with `newDevices: "ask"`. */
+  readonly asksAboutNewDevices: boolean;
+  readonly #client: EndpointClient;
+  /** This tab's connection. Its calls have the credential and no proof, so they also work for a retired device. */
+  readonly #connection: Connection;
+  readonly #own: AgentAddress;
+
+  constructor(client: EndpointClient, connection: Connection, own: AgentAddress, asksAboutNewDevices: boolean) {
+    this.asksAboutNewDevices = asksAboutNewDevices;
+    this.#client = client;
+    this.#connection = connection;
+    this.#own = own;
+  }
+
+  /** The principal in an agent's verified card; empty if the agent is no device. */
+  async principalOf(agent: AgentAddress): Promise<string> {
+    const principal = await this.#client.call("principal", [agent]).catch((cause: unknown) => {
+      if (!hasCode(cause, "certification-unavailable")) throw cause;
+      throw new ConclaveError("registry-untrusted", cause.message, { cause });
+    });
+    if (principal === undefined) throw new ConclaveError("unknown-agent", `there is no ${agent}`);
+    return principal;
+  }
+
+  /** Asks for the devices of a user, or of the user of an agent. */
+  async lookUp(by: UserAddress | AgentAddress, signal: AbortSignal): Promise<UserAnswer> {
+    const request = isUser(by) ? { userId: idOf(by) } : { agentName: nameOf(by) };
+    const { userId, devices } = (await callOnce(this.#connection, LOOKUP_USER, request, { signal }).catch(
+      (thrown: unknown) => {
+        throw failureOf("the user cannot be looked up", thrown);
+      },
+    )) as WireUser;
+    const listed = devices.map(({ name, state, registeredMs, openedMs, retiredMs }) => ({
+      agent: `agent:${name}` as const,
+      // A state of a later release must not make a device a receiver.
+      state: typeof state === "string" ? state : "idle",
+      registeredAt: registeredMs,
+      ...(openedMs > 0 && { openedAt: openedMs }),
+      ...(retiredMs > 0 && { retiredAt: retiredMs }),
+    }));
+    const agents = new Set(listed.map(({ agent }) => agent).filter(looksLikeDevice));
+    if (agents.size !== listed.length || listed.length > DEVICES_MAX)
+      throw new ConclaveError("registry-untrusted", "the Registry's answer is no list of devices");
+    // The endpoint learns that it is retired from a refused call, and an idle one makes none.
+    if (listed.some(({ agent, state }) => agent === this.#own && state === "retired"))
+      await this.#client.call("userId", [this.#own]).catch(() => undefined);
+    return { userId, devices: listed };
+  }
+
+  /** Ends a device of this endpoint's user. It can also throw the signal's reason. */
+  async retire(agent: AgentAddress, signal: AbortSignal | undefined): Promise<void> {
+    await callOnce(this.#connection, RETIRE_DEVICE, { agentName: nameOf(agent) }, { signal }).catch(
+      (thrown: unknown) => {
+        signal?.throwIfAborted();
+        const { code, isFromServer } = unexpectedEnd(thrown);
+        if (isFromServer && code === "not-found")
+          throw new ConclaveError("not-found", `${agent} is no device of this user`);
+        throw failureOf("the device cannot be retired", thrown);
+      },
+    );
+  }
+}
+
+function failureOf(what: string, cause: unknown): ConclaveError {
+  const end = unexpectedEnd(cause);
+  const code = credentialCodeOf(end) ?? "network-unavailable";
+  return new ConclaveError(code, `${what}: ${explain(end)}`, { cause, retryable: code !== "unauthenticated" });
+}

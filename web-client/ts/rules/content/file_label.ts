@@ -1,0 +1,20 @@
+/** Reads what a post says about a file out of a blob. */
+import { ConclaveError } from "../errors.js";
+import { describeError } from "../util/foreign_error.js";
+import { type FilePart, isMediaType } from "./read.js";
+
+export const UNKNOWN_TYPE = "application/octet-stream";
+
+/** The name and the type that a post gives a file. */
+export function labelOf(blob: Blob, name = (blob as Partial<File>).name || "file"): Pick<FilePart, "name" | "type"> {
+  return { name, type: blob.type.split(";", 1).find(isMediaType) ?? UNKNOWN_TYPE };
+}
+
+/** @throws {@link ConclaveError} `invalid-options` */
+export async function bytesOf(blob: Blob): Promise<Uint8Array<ArrayBuffer>> {
+  try {
+    return new Uint8Array(await blob.arrayBuffer());
+  } catch (cause) {
+    throw new ConclaveError("invalid-options", `the file cannot be read: ${describeError(cause)}`, { cause });
+  }
+}
