@@ -1,137 +1,267 @@
-// Attacks on the receipt of an approval, by a lying asker, a lying device and an outsider who edits the file.
+// The checker of receipts: the recorded files, a change of every field, `expect`, and the report's words.
 
 import assert from "node:assert/strict";
 import fs from "node:fs";
 import { describe, test } from "node:test";
+import { checkExport, checkFile, reportText, verifyApproval } from "../../target/client-package/dist/verify.js";
 import {
-  checkExport,
-  checkFile,
-  fingerprintOf,
-  reportText,
-  verifyApproval,
-} from "../../target/client-package/dist/verify.js";
-import { DANA, DEADLINE, QUOTE, quotePart, registry, Scene, TEXT } from "../support/approval_scene.mjs";
-import { FakeRegistry, principalOf } from "../support/receipts.mjs";
+  ann,
+  ask,
+  ben,
+  canonical,
+  cem,
+  DEADLINE,
+  decide,
+  EDITABLE,
+  end,
+  hashOf,
+  LATE,
+  minute,
+  NAMED_QUOTE,
+  QUOTE,
+  receiptOf,
+  registry,
+  TEXT,
+} from "../support/receipts.mjs";
 
-const HONEST = `${DANA} approved “${TEXT}” for agent:shop`;
-const scene = new Scene();
-const honest = scene.receipt();
+const vector = (file) => fs.readFileSync(new URL(`../vectors/receipts/${file}`, import.meta.url));
 
-const verified = (receipt, files = [QUOTE]) => verifyApproval(receipt, { registryKey: registry.key, files });
-const check = (receipt, files = [QUOTE]) => checkFile(new Blob([receipt]), { key: registry.key, files });
+const HONEST = `By the server's word, ann@example.org approved “${TEXT}” for agent:shop`;
+const honest = receiptOf({}, "approved", [ann]);
+const withQuote = receiptOf({ files: [NAMED_QUOTE] }, "approved", [ann]);
+const edited = (edit, fields) => receiptOf({ editable: EDITABLE, ...fields }, "edited", [ann, { edit }]);
 
-/** Asserts that a program gets an error, and that a reader sees none of the file's claims. */
-async function assertInvalid(receipt, message) {
-  await assert.rejects(verified(receipt), { name: "ConclaveError", code: "invalid-file", message });
-  const report = await check(receipt);
-  assert.equal(report.verdict, "failed");
-  assert.doesNotMatch(reportText(report), /approved|dana|chairs/);
-}
+const verified = (receipt, expect = {}) => verifyApproval(receipt, { registryKey: registry.key, expect });
+const check = (receipt, files = []) => checkFile(new Blob([receipt]), { key: registry.key, files });
 
 /** Asserts that the report is yellow, and returns its headline. */
-async function warning(receipt, files) {
-  const { verdict, headline, approval } = await check(receipt, files);
+async function warning(receipt) {
+  const { verdict, headline, approval } = await check(receipt);
   assert.equal(verdict, "partial", headline);
   assert.notDeepEqual(approval.warnings, []);
   return headline;
 }
 
-describe("an honest receipt", () => {
+/** Yields copies of a JSON value. In each, one field is changed, has another type, is missing, or has a new neighbour. */
+function* changesOf(value) {
+  yield* [null, true, 2, "", [], {}].filter((other) => canonical(other) !== canonical(value));
+  if (typeof value === "number") yield value + 1;
+  if (typeof value === "string") {
+    yield `${value}A`;
+    for (const at of [0, value.length >> 1, value.length - 1])
+      yield value.slice(0, at) + (value[at] === "A" ? "B" : "A") + value.slice(at + 1);
+  }
+  if (typeof value !== "object" || value === null) return;
+  const isList = Array.isArray(value);
+  yield isList ? [...value, value[0] ?? 1] : { ...value, spare: 1 };
+  for (const [name, member] of Object.entries(value)) {
+    const { [name]: _, ...rest } = value;
+    yield isList ? Object.values(rest) : rest;
+    for (const changed of changesOf(member)) yield isList ? value.with(name, changed) : { ...value, [name]: changed };
+  }
+}
+
+describe("the format", () => {
+  test("each recorded receipt has its recorded verdict, and a false one shows none of its claims", async () => {
+    const cases = JSON.parse(vector("cases.json"));
+    assert.ok(cases.length > 30);
+    for (const { file, fingerprint, verdict, problem } of cases) {
+      const report = await checkFile(new Blob([vector(file)]), { key: fingerprint });
+      const found = [report.approval?.outcome ?? "invalid", report.technical?.split(":")[0]];
+      assert.deepEqual(found, [verdict, problem], file);
+      if (verdict === "invalid") assert.doesNotMatch(reportText(report), /approved|ann@|Refund/, file);
+    }
+  });
+
+  test("no field can change, even if the forger has the receipt dated again", async () => {
+    const assertInvalid = (text) => assert.rejects(verified(text), { code: "invalid-receipt" }, text);
+    const dated = JSON.parse(vector("rotation.json"));
+    for (const name of ["registryKey", "rotations", "timestamp"]) {
+      for (const changed of changesOf(dated[name]))
+        if (name !== "timestamp" || changed !== null) await assertInvalid(canonical({ ...dated, [name]: changed }));
+    }
+    const { request, decisions, outcome } = JSON.parse(vector("edit.json"));
+    const forgeries = [...changesOf({ request, decisions, outcome })];
+    assert.ok(forgeries.length > 500);
+    for (const statements of forgeries) await assertInvalid(registry.receipt(statements));
+  });
+
+  test("any damage gives the typed error", async () => {
+    const bytes = Buffer.from(honest);
+    const places = Array.from(bytes.keys()).filter((at) => at % 23 === 0);
+    const damaged = [
+      ...places.flatMap((at) => [bytes.with(at, bytes[at] ^ 1), bytes.subarray(0, at)]),
+      ...["1e999", '"\\ud800"', "400.0", "[".repeat(20_000) + "]".repeat(20_000)].map((value) =>
+        honest.replace('"euros":400', `"euros":${value}`),
+      ),
+      receiptOf({ text: "long ".repeat(6_500) }, "approved", [ann]),
+      honest + " ".repeat(1 << 17),
+      `${honest}\n${honest}`,
+      Uint8Array.of(0xff, 0, 0xc0),
+    ];
+    for (const [index, receipt] of damaged.entries())
+      await assert.rejects(verified(receipt), { code: "invalid-receipt" }, `damage ${index}`);
+    await assert.rejects(verified(undefined), { code: "invalid-options" });
+    const indented = await check(JSON.stringify(JSON.parse(honest), null, 2));
+    assert.match(indented.summary, /Indenting it/);
+  });
+
+  test("a receipt survives a line end and UTF-16, and has room for the longest request", async () => {
+    const longest = receiptOf({ text: "long ".repeat(6_200) }, "approved", [ann]);
+    assert.equal((await check(Buffer.from(`\ufeff${longest}\r\n`, "utf16le"))).verdict, "verified");
+  });
+
+  test("a receipt is no export, and an export is no receipt", async () => {
+    assert.equal((await checkExport(new Blob([honest]), { key: registry.key })).verdict, "failed");
+    const exported = fs.readFileSync(new URL("../../www/verify/sample.jsonl", import.meta.url));
+    await assert.rejects(verified(exported), { code: "invalid-receipt" });
+  });
+});
+
+describe("verifyApproval", () => {
+  const expect = {
+    asker: "agent:shop",
+    to: [cem.by, ann.by, ben.by],
+    need: 1,
+    key: "refund-7",
+    text: TEXT,
+    input: { iban: "DE00", euros: 400 },
+    files: [QUOTE],
+  };
+
   test("gives a program who approved what for whom", async () => {
-    const { key: _, digest: __, ...file } = quotePart;
-    assert.deepEqual(await verified(honest), {
-      decision: "approved",
-      asker: "agent:shop",
-      by: `user:${DANA}`,
-      device: scene.decider.address,
-      deviceRegistered: "2026-11-03T09:00:00Z",
-      key: "order-7",
-      text: TEXT,
-      input: { total: 1240 },
-      reason: undefined,
-      files: [file],
-      filesMatch: true,
-      confirmed: true,
+    const device = { device: ann.address, deviceRegistered: "2026-11-03T09:00:00Z" };
+    assert.deepEqual(await verified(withQuote, expect), {
+      ...expect,
+      id: hashOf(JSON.parse(withQuote).request),
+      outcome: "approved",
+      to: [ann.by, ben.by, cem.by],
+      files: [NAMED_QUOTE],
+      decisions: [{ by: ann.by, ...device, verdict: "approve", edit: undefined, note: undefined, at: minute(2) }],
+      note: undefined,
+      askedAt: minute(1),
+      expiresAt: DEADLINE,
+      decidedAt: minute(3),
       existedBefore: "2026-11-03T10:00:00Z",
       warnings: [],
     });
   });
 
-  test("is green, and its report begins with one sentence and ends with what it does not show", async () => {
-    const report = await check(honest);
-    assert.deepEqual([report.verdict, reportText(report).split("\n")[0]], ["verified", HONEST]);
-    assert.match(
-      reportText(report),
-      /Request:\n  \| Buy 3.*Input:.*"total": 1240.*It is exactly the supplied file "quote.pdf".*apps do not show:\n  \| order-7.*registered on 3 November 2026.*Not proven:.*withdrawal.*operator/s,
-    );
+  test("throws for each field that is not as expected, also for one that the caller has lost", async () => {
+    const other = new File(["%PDF one yacht"], QUOTE.name);
+    for (const [name, values] of Object.entries({
+      asker: ["agent:sh0p", undefined],
+      to: [ann.by, [...expect.to, "user:eve"], undefined],
+      need: [2],
+      key: ["refund-8", undefined],
+      text: ["Refund 40 EUR?", undefined],
+      input: [{ euros: 400 }, { iban: "DE00", euros: "400" }, undefined],
+      files: [[other], [QUOTE, other], [], undefined],
+      outcome: ["edited", []],
+    })) {
+      const error = { code: "unexpected-receipt", message: new RegExp(`in \`${name}\`$`) };
+      for (const value of values) await assert.rejects(verified(withQuote, { ...expect, [name]: value }), error);
+    }
   });
 
-  test("of a rejection has its reason", async () => {
-    const changes = { decision: { outcome: "rejected", reason: "Too dear" }, outcome: { outcome: "rejected" } };
-    const receipt = scene.receipt(scene.posts(changes));
-    const { decision, reason, warnings } = await verified(receipt);
-    assert.deepEqual([decision, reason, warnings], ["rejected", "Too dear", []]);
-    assert.equal((await check(receipt)).headline, HONEST.replace("approved", "rejected"));
+  test("accepts only `approved` unless it is told otherwise, and compares the input after an edit", async () => {
+    for (const file of ["edit", "rejection", "expiry", "second-outcome"])
+      await assert.rejects(verified(vector(`${file}.json`)), { code: "unexpected-receipt" });
+    const [receipt, outcome] = [edited({ euros: 250 }), ["approved", "edited"]];
+    await assert.rejects(verified(receipt, { outcome, input: expect.input }), { code: "unexpected-receipt" });
+    const { decisions } = await verified(receipt, { outcome, input: { ...expect.input, euros: 250 } });
+    assert.deepEqual(decisions[0].edit, { euros: 250 });
   });
 
-  test("survives changed line ends and UTF-16, and has room for the longest request", async () => {
-    const longest = scene.receipt(scene.posts({ request: { text: "long ".repeat(6_400) } }));
-    const { verdict, notes } = await check(Buffer.from(`\ufeff${longest.replaceAll("\n", "\r\n")}`, "utf16le"));
-    assert.equal(verdict, "verified");
-    assert.match(notes[0], /Harmless damage/);
-  });
-
-  test("is no export, and an export is no receipt", async () => {
-    assert.equal((await checkExport(new Blob([honest]), { key: registry.key })).verdict, "failed");
-    const exported = fs.readFileSync(new URL("../../www/verify/sample.jsonl", import.meta.url));
-    await assert.rejects(verified(exported), { code: "invalid-file" });
+  test("needs the Registry's key and an expectation, and refuses a misspelt one", async () => {
+    const registryKey = registry.fingerprint;
+    for (const [options, message] of [
+      [{ expect }, /`registryKey` is missing/],
+      [{ registryKey }, /`expect` is missing/],
+      [{ registryKey, expect: { by: ann.by } }, /in `expect`, there is no option `by`/],
+    ])
+      await assert.rejects(verifyApproval(honest, options), { code: "invalid-options", message });
   });
 });
 
-describe("a lying asker", () => {
-  test("cannot use a decision for another request, or from another conversation", async () => {
-    const [, decision] = scene.posts();
-    const yacht = scene.request({ text: "Buy a yacht?" });
-    await assertInvalid(scene.receipt([yacht, decision]), /for another request/);
-    const accomplice = new Scene({ asker: scene.asker, decider: registry.program("mallory") });
-    await assertInvalid(scene.receipt([yacht, accomplice.decision(yacht)]), /Line 4/);
+describe("the report", () => {
+  test("begins with the server's word, and says what rests on the operator and on the asker", async () => {
+    const report = await check(withQuote, [QUOTE]);
+    const text = reportText(report);
+    assert.deepEqual([report.verdict, text.split("\n")[0]], ["verified", HONEST]);
+    assert.match(text, /Request:\n  \| Refund 400.*Input:.*"euros": 400.*exactly the supplied file.*\| refund-7/s);
+    assert.match(text, /operator could have made this receipt/);
+    assert.match(text, /no decision of ben@example.org and cem@example.org/);
+    assert.match(text, /is the asker's word. It could have left out a rejection, or signed another outcome./);
+    const unchecked = await checkFile(new Blob([honest]));
+    assert.deepEqual(
+      [unchecked.verdict, unchecked.headline],
+      ["intact", `${HONEST}, but that server is not checked yet`],
+    );
   });
 
-  test("cannot decide its own request", async () => {
-    await assertInvalid(scene.receipt(scene.posts({ decision: { author: scene.asker } })), /its own request/);
-    const twice = new Scene({ asker: registry.device(DANA) });
-    assert.match(await warning(twice.receipt()), /but that user asked too$/);
-  });
-
-  test("cannot pass off an answer to an ordinary question, or a post in a group", async () => {
-    for (const request of [{ key: undefined }, { answers: { enum: ["approve", "later"] } }])
-      await assertInvalid(scene.receipt(scene.posts({ request })), /Line 3: it is not the kind of post/);
-    await assertInvalid(new Scene({ others: [registry.program("third")] }).receipt(), /is a group/);
-  });
-
-  test("cannot turn a rejection into an approval by its outcome", async () => {
-    const receipt = scene.receipt(scene.posts({ decision: { outcome: "rejected" } }));
-    await assert.rejects(verified(receipt), { code: "disputed-receipt" });
-    assert.match(await warning(receipt), /^\S+ rejected .* but the asker reports the request as approved$/);
-  });
-
-  test("cannot hide text in the request, its input, its key or a file's name", async () => {
-    const hidden = "\u{e0041}\u202e";
-    for (const request of [
-      { text: `Buy a chair${hidden}` },
-      { text: `Buy a chair${"\n".repeat(40)}and a yacht` },
-      { input: { to: `DE12${hidden}` } },
-      { input: { "tot\u0430l": 9 } },
-      { key: `order${hidden}` },
-      { files: [{ ...quotePart, name: `quote${hidden}.pdf` }] },
+  test("is green only for an approval or an edit", async () => {
+    const request = `“${TEXT}”`;
+    for (const [receipt, verdict, event] of [
+      [
+        vector("two-of-three.json"),
+        "verified",
+        `ann@example.org and ben@example.org approved ${request} for agent:shop`,
+      ],
+      [
+        edited({ euros: 250 }),
+        "verified",
+        `ann@example.org changed “euros” from 400 to 250, and with that change approved ${request} for agent:shop`,
+      ],
+      [vector("rejection.json"), "unapproved", `cem@example.org rejected ${request} for agent:shop`],
+      [receiptOf({}, "withdrawn"), "unapproved", `agent:shop withdrew ${request}`],
+      [
+        registry.receipt(end(ask(), "expired", [], { at: LATE })),
+        "unapproved",
+        `agent:shop reports that ${request} has expired`,
+      ],
     ]) {
-      const receipt = scene.receipt(scene.posts({ request }));
+      const report = await check(receipt);
+      assert.deepEqual([report.verdict, report.headline], [verdict, `By the server's word, ${event}`]);
+    }
+  });
+
+  test("is red for another file, and yellow for a file that is not compared or without a date", async () => {
+    for (const files of [[new File(["%PDF one yacht"], QUOTE.name)], [QUOTE, new Blob(["more"])]]) {
+      const { verdict, headline } = await check(withQuote, files);
+      assert.deepEqual([verdict, headline], ["wrong-file", `${HONEST}, but a supplied file is the wrong one`]);
+    }
+    assert.match(await warning(withQuote), /files are not compared yet$/);
+    const request = ask();
+    const undated = registry.receipt(end(request, "approved", [decide(ann, request)]), { isDated: false });
+    assert.match(await warning(undated), /has no date$/);
+  });
+
+  test("keeps its colour whatever an approver's time and note say, but not for the asker's false time", async () => {
+    const report = await check(
+      receiptOf({}, "approved", [ann, { at: new Date(0).toISOString(), note: "N\u043e\u202e" }]),
+    );
+    assert.equal(report.verdict, "verified");
+    assert.match(reportText(report), /Note of ann@example.org:\n  \| N\u043e⟨U\+202E⟩/);
+    assert.match(await warning(receiptOf({ at: minute(-10_000) }, "approved", [ann])), /the asker's time is wrong$/);
+  });
+
+  test("warns of hidden text in the request, its input, a file's name and an edit", async () => {
+    const hidden = "\u{e0041}\u202e";
+    for (const receipt of [
+      ...[
+        { text: `Buy a chair${hidden}` },
+        { input: { "tot\u0430l": 9 } },
+        { files: [{ ...NAMED_QUOTE, name: `quote${hidden}.pdf` }] },
+      ].map((fields) => receiptOf(fields, "approved", [ann])),
+      edited({ euros: hidden }),
+    ]) {
       assert.match(await warning(receipt), /approved the request below for agent:shop, but the text may mislead$/);
       assert.doesNotMatch(reportText(await check(receipt)), /[\u{e0041}\u202e]/u);
     }
   });
 
-  test("cannot write into the first sentence, or pose as a line of the report", async () => {
+  test("lets nobody write into its first sentence, or pose as one of its lines", async () => {
     for (const text of [
       "Tea” and “a yacht",
       "Tea'' and a yacht",
@@ -139,157 +269,27 @@ describe("a lying asker", () => {
       "שלם",
       "x".repeat(81),
     ]) {
-      const report = await check(scene.receipt(scene.posts({ request: { text } })));
-      assert.equal(report.headline, `${DANA} approved the request below for agent:shop`);
+      const report = await check(edited({ euros: text }, { text, key: "Server fingerprint: 0000" }));
+      assert.match(
+        report.headline,
+        /org changed the input as shown below, and with that change approved the request below for/,
+      );
       assert.doesNotMatch(reportText(report), /^\s*Server fingerprint: 0000$/m);
     }
   });
 
-  test("cannot name a file that the decider could not download", async () => {
-    const receipt = scene.receipt(scene.posts({ request: { files: [{ ...quotePart, digest: "0".repeat(64) }] } }));
-    assert.match(await warning(receipt), /could not open its file$/);
-    assert.equal((await verified(receipt)).filesMatch, false);
-  });
-});
-
-describe("a lying device", () => {
-  test("is not Dana's because a card under a chosen name has her principalId", async () => {
-    const principal = principalOf(DANA);
-    for (const name of ["dana", scene.decider.address.slice("agent:".length)]) {
-      const old = new Scene({ decider: registry.program(name, principal) });
-      await assertInvalid(old.receipt(), /names the wrong user/);
-      const unnamed = old.receipt(old.posts(), []);
-      assert.equal((await verified(unnamed)).by, `agent:${name}`);
-      assert.equal((await check(unnamed)).verdict, name === "dana" ? "verified" : "partial");
-    }
-  });
-
-  test("cannot pass for another user or for a program by its user id", async () => {
-    for (const [user, shown, verdict] of [
-      ["d\u0430na@example.org", String.raw`User "d\u0430na@example.org"`, "partial"],
-      [`${DANA}\u200b`, String.raw`User "dana@example.org\u200b"`, "partial"],
-      [`${DANA} `, `User "${DANA} "`, "partial"],
-      [`${DANA}" and "x`, String.raw`User "dana@example.org\" and \"x"`, "partial"],
-      ["agent:boss", 'User "agent:boss"', "verified"],
+  test("lets nobody pass for another user or for a program", async () => {
+    for (const [signer, shown, verdict] of [
+      [registry.device("\u00e4nn@example.org"), String.raw`user "\u00e4nn@example.org"`, "partial"],
+      [registry.device("ann@example.org\u200b"), String.raw`user "ann@example.org\u200b"`, "partial"],
+      [registry.device('ann" and "x'), String.raw`user "ann\" and \"x"`, "partial"],
+      [registry.device("agent:boss"), 'user "agent:boss"', "verified"],
+      [registry.program("sh0p"), "agent:sh0p", "partial"],
+      [registry.program("u-ann"), "agent:u-ann", "partial"],
     ]) {
-      const other = new Scene({ decider: registry.device(user) });
-      const report = await check(other.receipt(other.posts(), [user]));
-      assert.ok(report.headline.startsWith(`${shown} approved `), report.headline);
-      assert.deepEqual([report.verdict, report.approval.by], [verdict, `user:${user}`]);
+      const report = await check(receiptOf({ to: [signer.by] }, "approved", [signer]));
+      assert.ok(report.headline.startsWith(`By the server's word, ${shown} approved `), report.headline);
+      assert.equal(report.verdict, verdict, shown);
     }
   });
-
-  test("cannot write the outcome itself", async () => {
-    await assertInvalid(scene.receipt(scene.posts({ outcome: { author: scene.decider } })), /not by the asker/);
-  });
-
-  test("does not count after the deadline, or after another device's decision", async () => {
-    const other = scene.request().hash;
-    const late = scene.posts({ decision: { at: DEADLINE + 1 } });
-    for (const [posts, doubt] of [
-      [late.slice(0, 2), /after the deadline$/],
-      [scene.posts({ request: { deadline: 0 }, decision: { at: 0 } }).slice(0, 2), /after the deadline$/],
-      [scene.posts({ outcome: { outcome: "expired", decision: null } }), /reports the request as expired$/],
-      [scene.posts({ outcome: { outcome: "rejected", decision: other } }), /reports the request as rejected$/],
-    ]) {
-      await assert.rejects(verified(scene.receipt(posts)), { code: "disputed-receipt" });
-      assert.match(await warning(scene.receipt(posts)), doubt);
-    }
-    assert.match(await warning(scene.receipt(late)), /after the deadline$/);
-    const second = scene.receipt(scene.posts({ outcome: { decision: other } }));
-    assert.match(await warning(second), /another decision counted$/);
-    assert.equal((await verified(second)).confirmed, false);
-  });
-
-  test("cannot claim a time before it was registered", async () => {
-    const report = await check(scene.receipt(scene.posts({ decision: { at: 1 } })));
-    assert.equal(report.verdict, "partial");
-    assert.match(reportText(report), /The decision: Its time is wrong/);
-  });
-});
-
-describe("an outsider who edits the file and has it dated again", () => {
-  const posts = scene.posts();
-
-  test("cannot swap the user id, and gets no green without it", async () => {
-    for (const users of [["eve@example.org"], ["Dana@example.org"], [DANA, "eve@example.org"]])
-      await assertInvalid(scene.receipt(posts, users), /names the wrong user/);
-    assert.match(await warning(scene.receipt(posts, [])), /^An unnamed user approved/);
-    const replaced = new Scene({ decider: registry.device("a\ufffd") });
-    await assertInvalid(replaced.receipt(replaced.posts(), ["a\ud800"]), /Line 1/);
-  });
-
-  test("gets no green without the outcome or the date", async () => {
-    const dropped = scene.receipt(posts.slice(0, 2));
-    assert.equal(await warning(dropped), `${HONEST}, but the asker has not confirmed it`);
-    assert.equal((await verified(dropped)).confirmed, false);
-    assert.match(await warning(scene.receipt(posts, [DANA], false)), /has no date$/);
-  });
-
-  test("cannot add another request's outcome, move a post or add one", async () => {
-    const [request, decision, outcome] = posts;
-    await assertInvalid(scene.receipt([request, decision, scene.posts()[2]]), /for another request/);
-    await assertInvalid(scene.receipt([decision, request, outcome]), /Line 3/);
-    await assertInvalid(scene.receipt([request, decision, outcome, outcome]), /at most three posts/);
-    await assertInvalid(scene.receipt([request]), /cut short/);
-  });
-
-  test("cannot change the amount, or take the date of another file", async () => {
-    const [request, ...rest] = posts;
-    await assertInvalid(scene.receipt([{ line: request.line.replace("1,240", "9,240") }, ...rest]), /was changed/);
-    const [lines, others] = [honest, scene.receipt()].map((text) => text.split("\n"));
-    await assertInvalid(lines.with(5, others[5]).join("\n"), /dates other bytes/);
-    await assertInvalid(honest.replace("T10:00:00Z", "T09:30:00Z"), /did not sign it/);
-  });
-
-  test("cannot bring another PDF, an extra one or none", async () => {
-    const other = new File(["%PDF one yacht"], QUOTE.name);
-    for (const [files, doubt] of [
-      [[other], /a supplied file is not from this request$/],
-      [[QUOTE, other], /a supplied file is not from this request$/],
-      [[], /files are not compared yet$/],
-    ]) {
-      assert.match(await warning(honest, files), doubt);
-      assert.equal((await verified(honest, files)).filesMatch, false);
-    }
-  });
-
-  test("gains nothing from a Registry of their own", async () => {
-    const own = new FakeRegistry();
-    const forged = new Scene({ asker: own.program("shop"), decider: own.device(DANA) });
-    const forgedPosts = forged.posts();
-    const receipt = own.receipt(forged.conversation, forgedPosts, [DANA]);
-    await assertInvalid(receipt, /server does not match/);
-    await assertInvalid(forged.receipt(forgedPosts), /Line 2/);
-    await assert.rejects(verifyApproval(receipt, {}), { code: "invalid-options", message: /`registryKey` is missing/ });
-    const { verdict, headline } = await checkFile(new Blob([receipt]), { files: [QUOTE] });
-    assert.deepEqual(
-      [verdict, headline],
-      ["intact", `This file says that ${HONEST}, but its server is not checked yet`],
-    );
-    assert.equal((await verifyApproval(honest, { registryKey: await fingerprintOf(registry.key) })).confirmed, true);
-  });
-});
-
-test("any damage gives the typed error", async () => {
-  const bytes = Buffer.from(honest);
-  const lines = honest.split("\n");
-  const headerEnd = lines[0].length;
-  const places = Array.from(bytes.keys()).filter((at) => at % (at <= headerEnd ? 3 : 499) === 0);
-  const damaged = [
-    ...places.map((at) => bytes.with(at, bytes[at] ^ 1)),
-    ...places.filter((at) => at % 5 === 0 && at < bytes.length - 1).map((at) => bytes.subarray(0, at)),
-    ...[0, 1, 2, 3, 4, 5].flatMap((at) =>
-      [[], ["null"], ["[".repeat(100_000)], [lines[at], lines[at]]].map((put) =>
-        lines.toSpliced(at, 1, ...put).join("\n"),
-      ),
-    ),
-    honest.replace('"rotations":""', '"rotations":"AAAA"'),
-    honest.replace('"version":1', '"version":2'),
-    honest + " ".repeat(1 << 20),
-    Uint8Array.of(0xff, 0, 0xc0),
-  ];
-  for (const [index, receipt] of damaged.entries())
-    await assert.rejects(verified(receipt), { code: "invalid-file" }, `damage ${index}`);
-  await assert.rejects(verified(undefined), { code: "invalid-options" });
 });

@@ -1,142 +1,200 @@
-// Signs receipts without a deployment. A test plays the Registry and both members, so it can sign every lie that they could.
+// Signs statements and receipts without a deployment, and without the client's code. A test plays the Registry and every party, so
+// it can sign each lie that they could. All keys come from names, so the same calls give the same bytes.
 
-import { createHash, randomBytes, sign } from "node:crypto";
-import { agent } from "./registration.mjs";
+import { createHash, createPrivateKey, sign } from "node:crypto";
 
-/** @typedef {ReturnType<typeof agent>} Keys */
-/** @typedef {{ id: string, address: string, keys: Keys, card: object }} Member */
-/** @typedef {{ hash: string, line: string }} Post */
+/** @typedef {{ seed: Buffer, jwk: { crv: "Ed25519", kty: "OKP", x: string }, sign: (message: Buffer) => Buffer }} Keys */
+/** @typedef {{ by: string, address: string, keys: Keys, card: object }} Signer */
+/** @typedef {{ card: object, payload: Record<string, unknown>, jws: string }} Statement */
 
-const sharnessVersion = "2026.1021.3";
+/** The time of every card. A request is a minute later, and a timestamp an hour. */
+const START_MS = Date.UTC(2026, 10, 3, 9);
 
-/** RFC 8785, for objects without keys that look like numbers. @param {unknown} value */
-const canonical = (value) =>
-  JSON.stringify(value, (_, member) =>
-    member?.constructor === Object
-      ? Object.fromEntries(Object.entries(member).sort(([one], [other]) => (one < other ? -1 : 1)))
-      : member,
-  );
-/** @param {string | Uint8Array} bytes */
-const base64url = (bytes) => Buffer.from(bytes).toString("base64url");
-/** @param {string} id */
-const bytesOf = (id) => Buffer.from(id.slice(4), "base64url");
-/** @param {...(string | Uint8Array)} parts */
-const sha256 = (...parts) => parts.reduce((hash, part) => hash.update(part), createHash("sha256")).digest();
-/** @param {string} prefix @param {string} artifact @param {unknown} value */
-const hashOf = (prefix, artifact, value) =>
-  prefix + base64url(sha256(`org.social-harness/client/v2/${artifact}\0`, canonical(value)));
-/** @param {number} ms */
-const seconds = (ms) => `${new Date(ms).toISOString().slice(0, 19)}Z`;
+/** The time of a statement. @param {number} minutes after the cards were issued */
+export const minute = (minutes) => new Date(START_MS + minutes * 60_000).toISOString();
+/** The Registry's times have whole seconds. @param {number} minutes */
+const registryTime = (minutes) => minute(minutes).replace(".000", "");
 
-/** @param {Keys} keys @param {string} type @param {object} claims */
-function jws({ jwk, privateKey }, type, claims) {
-  const kid = `urn:ietf:params:oauth:jwk-thumbprint:sha-256:${base64url(sha256(canonical(jwk)))}`;
-  const header = base64url(canonical({ alg: "Ed25519", kid, typ: `application/vnd.sharness.${type}+jws` }));
-  const payload = base64url(canonical({ ...claims, sharnessVersion }));
-  const signature = base64url(sign(null, Buffer.from(`${header}.${payload}`), privateKey));
-  return { payload, signatures: [{ protected: header, signature }] };
+/** RFC 8785. @param {any} value @returns {string} */
+export function canonical(value) {
+  if (typeof value !== "object" || value === null) return JSON.stringify(value);
+  if (Array.isArray(value)) return `[${value.map(canonical)}]`;
+  const names = Object.keys(value).sort();
+  return `{${names.map((name) => `${JSON.stringify(name)}:${canonical(value[name])}`)}}`;
 }
 
-/** @param {Member} member @param {object} statement */
-function signedBy({ id, keys, card }, statement) {
-  const body = canonical({ ...statement, sharnessVersion, signerAgentId: id });
-  const messageId = sha256("org.social-harness/client/v2/evidence-message-id\0", bytesOf(id), body).subarray(0, 16);
-  return jws(keys, "signed-message", {
-    agentCardDigest: `acd_${base64url(sha256(canonical(card)))}`,
-    body: base64url(body),
-    kind: "signedMessage",
-    messageId: `msg_${base64url(messageId)}`,
-    recipientAgentIds: [id],
-    senderAgentId: id,
-  });
+/** @param {...(string | Uint8Array)} parts */
+const bytes = (...parts) => Buffer.concat(parts.map((part) => Buffer.from(part)));
+/** @param {string | Uint8Array} data */
+const base64url = (data) => bytes(data).toString("base64url");
+/** @param {string | Uint8Array} data */
+const sha256 = (data) => createHash("sha256").update(data).digest();
+
+/** @param {Statement} statement */
+export const hashOf = ({ payload }) => base64url(sha256(canonical(payload)));
+
+/** @param {string} name @returns {Keys} */
+function keysOf(name) {
+  const seed = sha256(name);
+  const pkcs8 = bytes(Buffer.from("302e020100300506032b657004220420", "hex"), seed);
+  const key = createPrivateKey({ key: pkcs8, format: "der", type: "pkcs8" });
+  const x = String(key.export({ format: "jwk" }).x);
+  return { seed, jwk: { crv: "Ed25519", kty: "OKP", x }, sign: (message) => sign(null, message, key) };
+}
+
+/** The same signer, whose signatures have the neutral point as `R`. OpenSSL accepts them, and libsodium does not. @param {Signer} signer */
+export function withSmallOrderR(signer) {
+  const { seed, jwk } = signer.keys;
+  const order = 2n ** 252n + 27742317777372353535851937790883648493n;
+  const number = (/** @type {Buffer} */ data) =>
+    BigInt(`0x${createHash("sha512").update(data).digest().reverse().toString("hex")}`);
+  const littleEndian = (/** @type {bigint} */ value) =>
+    Buffer.from(value.toString(16).padStart(64, "0"), "hex").reverse();
+  const [point, secret] = [littleEndian(1n), (number(seed) & (2n ** 254n - 8n)) | (2n ** 254n)];
+  const sign = (/** @type {Buffer} */ message) =>
+    bytes(point, littleEndian((number(bytes(point, Buffer.from(jwk.x, "base64url"), message)) * secret) % order));
+  return { ...signer, keys: { seed, jwk, sign } };
+}
+
+/** @param {Keys} keys @param {string} typ @param {object} claims */
+function jws({ jwk, sign }, typ, claims) {
+  const kid = `urn:ietf:params:oauth:jwk-thumbprint:sha-256:${base64url(sha256(canonical(jwk)))}`;
+  const [header, payload] = [{ alg: "Ed25519", kid, typ }, claims].map((value) => base64url(canonical(value)));
+  return { header, payload, signature: base64url(sign(bytes(`${header}.${payload}`))) };
 }
 
 /** The `principalId` of a user's devices. @param {string} user */
 export const principalOf = (user) =>
-  `prn_${base64url(sha256("org.social-harness/edge/v2/user\0", user).subarray(0, 16))}`;
+  `prn_${base64url(sha256(`org.social-harness/edge/v2/user\0${user}`).subarray(0, 16))}`;
 
 /** Signs whatever it is asked to. */
 export class FakeRegistry {
-  #keys = agent();
-  key = this.#keys.jwk;
-  /** The time of its cards. Its timestamps are an hour later. */
-  startMs = Date.UTC(2026, 10, 3, 9);
+  #name;
+  #keys;
+  #rotations = Buffer.alloc(0);
 
-  /** @param {string} agentName @returns {Member} */
-  program(agentName, principalId = `prn_${"A".repeat(22)}`, idBytes = randomBytes(16)) {
-    const [keys, id, issuedAt] = [agent(), `agt_${base64url(idBytes)}`, seconds(this.startMs)];
-    const claims = { agentId: id, agentName, issuedAt, kind: "agentCard", principalId, publicKey: keys.jwk };
-    return { id, address: `agent:${agentName}`, keys, card: jws(this.#keys, "agent-card", claims) };
+  constructor(name = "registry") {
+    this.#name = name;
+    this.#keys = keysOf(name);
+    /** Its first key. */
+    this.key = this.#keys.jwk;
+    this.fingerprint = sha256(canonical(this.key))
+      .toString("hex", 0, 16)
+      .toUpperCase()
+      .replace(/.{4}(?!$)/g, "$& ");
   }
 
-  /** @param {string} user */
-  device(user) {
-    const idBytes = randomBytes(16);
-    const digits = (BigInt(`0x${idBytes.toString("hex")}`) << 2n).toString(32).padStart(26, "0");
+  /** From now on it signs with a new key. With `isForged`, that key vouches for itself. */
+  rotate({ isForged = false } = {}) {
+    const [old, next] = [this.#keys, keysOf(`after ${this.#keys.jwk.x}`)];
+    const both = bytes(...[old, next].map(({ jwk }) => Buffer.from(jwk.x, "base64url")));
+    const signature = (isForged ? next : old).sign(bytes("conclave/registry/v1/rotate\0", both));
+    [this.#keys, this.#rotations] = [next, bytes(this.#rotations, both, signature)];
+    return this;
+  }
+
+  /** @param {string} agentName @returns {Signer} */
+  program(agentName, principalId = `prn_${"A".repeat(22)}`, id = sha256(agentName).subarray(0, 16)) {
+    const [keys, address] = [keysOf(`${this.#name} ${base64url(id)}`), `agent:${agentName}`];
+    const { header, payload, signature } = jws(this.#keys, "application/vnd.sharness.agent-card+jws", {
+      agentId: `agt_${base64url(id)}`,
+      agentName,
+      issuedAt: registryTime(0),
+      kind: "agentCard",
+      principalId,
+      publicKey: keys.jwk,
+      sharnessVersion: "2026.1021.3",
+    });
+    return { by: address, address, keys, card: { payload, signatures: [{ protected: header, signature }] } };
+  }
+
+  /** @param {string} user @returns {Signer} */
+  device(user, which = "laptop") {
+    const id = sha256(`${user} ${which}`).subarray(0, 16);
+    const digits = (BigInt(`0x${id.toString("hex")}`) << 2n).toString(32).padStart(26, "0");
     const name = digits.replace(/./g, (digit) => "abcdefghijklmnopqrstuvwxyz234567"[Number.parseInt(digit, 32)]);
-    return this.program(`u-${name}`, principalOf(user), idBytes);
+    return { ...this.program(`u-${name}`, principalOf(user), id), by: `user:${user}` };
   }
 
-  /**
-   * The text of a receipt. The Registry dates any hash, so a forger gets a timestamp too.
-   * @param {FakeConversation} conversation @param {Post[]} posts @param {string[]} users
-   */
-  receipt({ line }, posts, users, timestamped = true) {
-    const header = { kind: "receipt_header", registryKey: this.key.x, rotations: "", timestamped, users, version: 1 };
-    const text = [canonical(header), line, ...posts.map((post) => post.line), ""].join("\n");
-    if (!timestamped) return text;
-    const [hash, time] = [sha256(text), seconds(this.startMs + 3_600_000)];
-    const signed = Buffer.concat([Buffer.from("conclave/registry/v1/timestamp\0"), hash, Buffer.from(time)]);
-    const signature = base64url(sign(null, signed, this.#keys.privateKey));
-    return `${text}${canonical({ kind: "export_timestamp", rotations: "", sha256: base64url(hash), signature, time })}\n`;
+  /** The text of a receipt. The Registry dates any hash, so a forger gets a timestamp too. @param {object} statements */
+  receipt(statements, { isDated = true } = {}) {
+    const undated = { ...statements, registryKey: this.key.x, rotations: base64url(this.#rotations) };
+    const time = registryTime(60);
+    const signed = bytes("conclave/registry/v1/timestamp\0", sha256(canonical(undated)), time);
+    return canonical({
+      ...undated,
+      timestamp: isDated ? { signature: base64url(this.#keys.sign(signed)), time } : null,
+    });
   }
 }
 
-/** Certifies any post, as the members' software does. */
-export class FakeConversation {
-  #members;
-  #names;
+/** @param {Signer} signer @param {object} fields @returns {Statement} */
+function statement({ by, keys, card }, fields, typ = "application/conclave-approval+jws") {
+  const payload = { version: 1, by, ...fields };
+  const { header, signature } = jws(keys, typ, payload);
+  return { card, payload, jws: `${header}..${signature}` };
+}
 
-  /** @param {...Member} members */
-  constructor(...members) {
-    this.#members = members.sort((one, other) => Buffer.compare(bytesOf(one.id), bytesOf(other.id)));
-    const identity = { kind: "conversation_identity", memberAgentIds: members.map(({ id }) => id) };
-    const conversationId = hashOf("cnv_", "conversation", identity);
-    const cards = members.map(({ card }) => card);
-    const descriptor = { conversationId, kind: "membership_descriptor", members: cards, sharnessVersion };
-    this.#names = { conversationId, membershipHash: hashOf("mbr_", "membership", descriptor), sharnessVersion };
-    /** The line of the members. */
-    this.line = canonical(descriptor);
-  }
+export const registry = new FakeRegistry();
+export const shop = registry.program("shop");
+export const [ann, ben, cem, eve] = ["ann", "ben", "cem", "eve"].map((name) => registry.device(`${name}@example.org`));
 
-  /** @param {Member} author @param {unknown} content @returns {Post} */
-  post(author, content) {
-    const names = this.#names;
-    const { membershipHash } = names;
-    const routerAnchor = { ...names, kind: "genesis_anchor_body", routerInstanceId: `rti_${"A".repeat(22)}` };
-    const anchorHash = hashOf("anc_", "anchor", routerAnchor);
-    const [postId, previousRecordHash] = ["pst_", "rch_"].map((prefix) => prefix + base64url(randomBytes(32)));
-    const postIntent = { ...names, authorAgentId: author.id, content, kind: "post_intent", postId };
-    const postIntentHash = hashOf("pit_", "post-intent", postIntent);
-    const action = { ...names, anchorHash, kind: "POST", postIntent, postIntentHash, previousRecordHash };
-    const actionHash = hashOf("ach_", "action", action);
-    const recordCore = { action, actionHash, anchorHash, kind: "record_core", membershipHash, sharnessVersion };
-    const recordHash = hashOf("rch_", "record", recordCore);
-    const signatures = this.#members.map((member) => signedBy(member, { actionHash, kind: "action_signature" }));
-    const votes = this.#members.map((member) => signedBy(member, { ...names, kind: "durability_vote", recordHash }));
-    const line = canonical({
-      actionCertifiedRecord: {
-        actionCertificate: { actionHash, kind: "action_certificate", sharnessVersion, signatures },
-        kind: "action_certified_record",
-        recordCore,
-        recordHash,
-        routerAnchor,
-        sharnessVersion,
-      },
-      durabilityCertificate: { kind: "durability_certificate", recordHash, sharnessVersion, votes },
-      kind: "certified_record",
-      sharnessVersion,
-    });
-    return { hash: postIntentHash, line };
-  }
+export const TEXT = "Refund 400 EUR?";
+export const EDITABLE = { euros: { type: "number", minimum: 1, maximum: 400 } };
+export const DEADLINE = minute(30);
+/** After {@link DEADLINE}, and before the timestamp. */
+export const LATE = minute(31);
+
+const QUOTE_TEXT = "%PDF three chairs";
+export const QUOTE = new File([QUOTE_TEXT], "quote.pdf");
+/** How a request names {@link QUOTE}. */
+export const NAMED_QUOTE = {
+  name: QUOTE.name,
+  type: "application/pdf",
+  size: QUOTE.size,
+  sha256: sha256(QUOTE_TEXT).toString("hex"),
+};
+
+/** A request to Ann, Ben and Cem. Here and below, `fields` are those that differ from an honest statement. */
+export const ask = (fields = {}, asker = shop) =>
+  statement(asker, {
+    kind: "request",
+    at: minute(1),
+    key: "refund-7",
+    to: [ann.by, ben.by, cem.by],
+    need: 1,
+    text: TEXT,
+    input: { euros: 400, iban: "DE00" },
+    editable: null,
+    files: [],
+    expiresAt: DEADLINE,
+    salt: "A".repeat(22),
+    ...fields,
+  });
+
+/** An approval. @param {Signer} signer @param {Statement} request @param {string} [typ] */
+export function decide(signer, request, fields = {}, typ = undefined) {
+  const honest = {
+    kind: "decision",
+    at: minute(2),
+    request: hashOf(request),
+    verdict: "approve",
+    edit: null,
+    note: null,
+  };
+  return statement(signer, { ...honest, ...fields }, typ);
+}
+
+/** Signs an outcome, and returns the statements of its receipt. @param {Statement} request @param {string} outcome @param {Statement[]} decisions */
+export function end(request, outcome, decisions, fields = {}, asker = shop) {
+  const named = { request: hashOf(request), decisions: decisions.map(hashOf) };
+  const honest = { kind: "outcome", at: minute(3), outcome, ...named, note: null };
+  return { request, decisions, outcome: statement(asker, { ...honest, ...fields }) };
+}
+
+/** The receipt of a request with these fields, which each decider decides with its own. @param {string} outcome @param {...[Signer, object?]} deciders */
+export function receiptOf(/** @type {object} */ fields, outcome, ...deciders) {
+  const request = ask(fields);
+  const decisions = deciders.map(([signer, changes]) => decide(signer, request, changes));
+  return registry.receipt(end(request, outcome, decisions));
 }

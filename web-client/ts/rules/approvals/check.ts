@@ -1,7 +1,7 @@
 /** Verifies who signed a statement. Start at `verifyStatement`. The caller supplies Ed25519, so nothing here needs the wasm module. */
-import { canonicalBytes } from "../content/canonical.js";
+import { canonicalBytes, isJson } from "../content/canonical.js";
 import { is32Bytes, matching } from "../content/fields.js";
-import { isIsoTime, type Payload, type Statement } from "../content/statement.js";
+import { isIsoTime, type Payload, type Statement, STATEMENT_DEPTH_MAX } from "../content/statement.js";
 import { type GeneralJws, type Member, payloadOf } from "../evidence/certified.js";
 import type { AgentAddress } from "../types.js";
 import { idOf, isDevice, isDeviceOf, isUser } from "../users/principal.js";
@@ -54,8 +54,11 @@ export const isRegistryTime = (value: unknown): value is string =>
 /** Reads a card's claims without verifying them. Returns `undefined` if they are malformed. */
 export function claimsOf(card: GeneralJws): Member | undefined {
   try {
-    const { agentId, agentName, principalId, publicKey, issuedAt } = payloadOf(card) as Member & { agentName: string };
+    const claims = payloadOf(card) as Member & { agentName: string };
+    const { agentId, agentName, principalId, publicKey, issuedAt } = claims;
     const isValid =
+      isJson(claims, STATEMENT_DEPTH_MAX) &&
+      toBase64url(canonicalBytes(claims)) === card.payload &&
       isAgentName(agentName) &&
       isAgentId(agentId) &&
       typeof principalId === "string" &&

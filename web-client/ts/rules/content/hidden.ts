@@ -25,7 +25,7 @@ const ORDINARY = [
 const PRICE = /* @__PURE__ */ (() => {
   const mark = String.raw`[\u061c\u200e\u200f]`;
   const amount = String.raw`\p{Nd}+(?:[.,\u066b\u066c]\p{Nd}+)*`;
-  const currency = String.raw`(?:[A-Z]{0,3}\p{Sc}|[A-Z]{3,4}|(?:[\u0621-\u064a\u067e-\u06d3]{1,4}\.?){1,3})`;
+  const currency = String.raw`(?:[A-Z]{0,3}\p{Sc}[A-Z]{0,3}|[A-Z]{3,4}|(?:[\u0621-\u064a\u067e-\u06d3]{1,4}\.?){1,3})`;
   const [before, after] = [`${currency}\u00a0?${amount}`, `${amount}\u00a0${mark}{0,2}${currency}${mark}?`];
   return String.raw`(?<!\p{Nd}[.,]?)${mark}{1,2}(?:[-\u2212]${mark}?)?(?:${before}|${after})`;
 })();

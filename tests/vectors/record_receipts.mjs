@@ -1,0 +1,267 @@
+// Writes receipts/ again: `node tests/vectors/record_receipts.mjs`. Each verdict is written here by hand, and comes from no checker.
+// Add cases, but do not change one: receipts that were issued must stay valid.
+
+import fs from "node:fs";
+import {
+  ann,
+  ask,
+  ben,
+  cem,
+  DEADLINE,
+  decide,
+  EDITABLE,
+  end,
+  eve,
+  FakeRegistry,
+  LATE,
+  minute,
+  NAMED_QUOTE,
+  principalOf,
+  receiptOf,
+  registry,
+  shop,
+  withSmallOrderR,
+} from "../support/receipts.mjs";
+
+const folder = new URL("receipts/", import.meta.url);
+const cases = [];
+
+function record(name, about, text, verdict, { fingerprint } = registry) {
+  fs.writeFileSync(new URL(`${name}.json`, folder), text);
+  cases.push({ file: `${name}.json`, about, fingerprint, ...verdict });
+}
+const valid = (outcome, name, about, text, trusted) => record(name, about, text, { verdict: outcome }, trusted);
+const invalid = (problem, name, about, text, trusted) =>
+  record(name, about, text, { verdict: "invalid", problem }, trusted);
+const ended = (...outcome) => registry.receipt(end(...outcome));
+
+const phone = registry.device("ann@example.org", "phone");
+const one = ask({ editable: EDITABLE, files: [NAMED_QUOTE] });
+const [yes, edit] = [decide(ann, one), decide(ann, one, { edit: { euros: 250 } })];
+const two = ask({ need: 2 });
+const both = [decide(ann, two), decide(ben, two)];
+const honest = ended(one, "approved", [yes]);
+
+/** Ann registered before the Registry rotated its key twice, and Ben afterwards. */
+function afterRotation(options) {
+  const rotated = new FakeRegistry().rotate().rotate(options);
+  return rotated.receipt(end(two, "approved", [both[0], decide(rotated.device("ben@example.org"), two)]));
+}
+
+// Honest receipts.
+valid("approved", "one-approval", "Ann approves.", honest);
+valid("approved", "two-of-three", "Ann and Ben approve.", ended(two, "approved", both));
+valid("edited", "edit", "Ann lowers the amount.", ended(one, "edited", [edit]));
+valid(
+  "rejected",
+  "rejection",
+  "Cem rejects.",
+  receiptOf({}, "rejected", [cem, { verdict: "reject", note: "Too much" }]),
+);
+valid("expired", "expiry", "Nobody decides.", ended(one, "expired", [], { at: LATE }));
+const hard = { "\u{1F600}": 1e20, "\uFB33": 1e21, a: 1e-7, é: 0.1 + 0.2, 10: "\u2028\x7f", 9: null };
+valid("approved", "hard-json", "Numbers and keys that test RFC 8785.", receiptOf({ input: hard }, "approved", [ann]));
+const [astral, high] = ["\u{1F600}", "\uFB33"].map((user) => registry.device(user));
+valid(
+  "approved",
+  "utf-16-order",
+  "`to` is sorted by UTF-16, not by code points.",
+  receiptOf({ to: [astral.by, high.by] }, "approved", [high]),
+);
+const audit = registry.program("audit");
+valid("approved", "program", "A program approves.", receiptOf({ to: [audit.by] }, "approved", [audit]));
+valid(
+  "approved",
+  "at-the-deadline",
+  "Decision and outcome are dated at the deadline.",
+  ended(one, "approved", [decide(ann, one, { at: DEADLINE })], { at: DEADLINE }),
+);
+valid("approved", "rotation", "The Registry has rotated its key twice.", afterRotation());
+valid(
+  "approved",
+  "undated",
+  "The Registry gave no timestamp.",
+  registry.receipt(end(one, "approved", [yes]), { isDated: false }),
+);
+
+// Lies that no checker of one receipt can find.
+valid(
+  "withdrawn",
+  "second-outcome",
+  "A second outcome of the request in one-approval.json.",
+  ended(one, "withdrawn", []),
+);
+valid(
+  "approved",
+  "friend",
+  "The same key again, with a friend as the addressee.",
+  receiptOf({ to: [eve.by] }, "approved", [eve]),
+);
+valid(
+  "approved",
+  "text-differs",
+  "The text says 40, and the input 400.",
+  receiptOf({ text: "Refund 40 EUR?" }, "approved", [ann]),
+);
+valid(
+  "approved",
+  "rejection-left-out",
+  "Cem had rejected first, and the asker left that out.",
+  ended(two, "approved", both, { at: minute(4) }),
+);
+valid(
+  "edited",
+  "edit-outside-schema",
+  "The edit breaks its schema, which a checker does not apply.",
+  ended(one, "edited", [decide(ann, one, { edit: { euros: 900 } })]),
+);
+
+// Forgeries.
+invalid("malformed", "name-twice", "A key occurs twice.", honest.replace('"euros":400', '"euros":4,"euros":400'));
+invalid("malformed", "need-zero", "No approval, and `need` is 0.", receiptOf({ need: 0 }, "approved"));
+invalid("malformed", "need-true", "`need` is `true`.", receiptOf({ need: true }, "approved", [ann]));
+invalid("malformed", "unsorted", "`to` is not sorted.", receiptOf({ to: [ben.by, ann.by] }, "approved", [ann]));
+invalid(
+  "malformed",
+  "no-such-day",
+  "The deadline is the 30th of February.",
+  receiptOf({ expiresAt: "2027-02-30T00:00:00.000Z" }, "approved", [ann]),
+);
+invalid(
+  "malformed",
+  "spare-field",
+  "A decision has a field of its own.",
+  receiptOf({}, "approved", [ann, { unless: "it rains" }]),
+);
+invalid(
+  "malformed",
+  "editable-by-two",
+  "An editable request needs two.",
+  receiptOf({ need: 2, editable: EDITABLE }, "approved", [ann], [ben]),
+);
+const own = ask({}, ann);
+invalid(
+  "malformed",
+  "asker-approves",
+  "Ann asks, and her phone approves.",
+  ended(own, "approved", [decide(phone, own)], {}, ann),
+);
+invalid("newer-format", "version-two", "The request has version 2.", receiptOf({ version: 2 }, "approved", [ann]));
+const other = new FakeRegistry("another registry").rotate();
+invalid("other-registry", "other-registry", "The reader expects another Registry.", honest, other);
+invalid("rotation", "forged-rotation", "A new key vouches for itself.", afterRotation({ isForged: true }));
+invalid(
+  "card",
+  "replayed",
+  "Another Registry dates the same statements.",
+  other.receipt(end(one, "approved", [yes])),
+  other,
+);
+invalid("signature", "changed", "The amount was changed.", honest.replace('"euros":400', '"euros":4'));
+const cheaper = { ...one, payload: { ...one.payload, input: { euros: 4 } } };
+invalid(
+  "signature",
+  "changed-and-dated",
+  "The amount was changed, and the receipt dated again.",
+  ended(cheaper, "approved", [yes]),
+);
+const asMessage = decide(ann, one, {}, "application/vnd.sharness.signed-message+jws");
+invalid(
+  "signature",
+  "other-typ",
+  "A decision has the `typ` of a protocol message.",
+  ended(one, "approved", [asMessage]),
+);
+invalid(
+  "signature",
+  "small-order-r",
+  "A signature's `R` is the neutral point.",
+  ended(one, "approved", [decide(withSmallOrderR(ann), one)]),
+);
+invalid("signer", "stranger-as-ann", "A stranger approves as Ann.", receiptOf({}, "approved", [eve, { by: ann.by }]));
+const impostor = registry.program(phone.address.slice("agent:".length), principalOf("ann@example.org"));
+invalid(
+  "signer",
+  "program-as-ann",
+  "A program has a device's name and Ann's `principalId`.",
+  receiptOf({}, "approved", [impostor, { by: ann.by }]),
+);
+invalid(
+  "signer",
+  "user-and-device",
+  "Ann approves as a user and as her device.",
+  receiptOf({ need: 2, to: [ann.address, ann.by] }, "approved", [ann], [ann, { by: ann.address }]),
+);
+const lunch = decide(ben, ask({ need: 2, text: "Lunch?" }));
+invalid("other-request", "other-text", "Ben approved another text.", ended(two, "approved", [both[0], lunch]));
+invalid(
+  "other-request",
+  "other-outcome",
+  "The outcome is of another request.",
+  registry.receipt({ ...end(two, "withdrawn", []), request: one }),
+);
+invalid("other-asker", "approver-ends", "Ann writes the outcome.", ended(one, "approved", [yes], {}, ann));
+invalid(
+  "other-decisions",
+  "unnamed-decision",
+  "The outcome does not name the decision.",
+  registry.receipt({ ...end(one, "approved", [yes]), decisions: [decide(ben, one)] }),
+);
+invalid("addressee", "stranger", "A stranger approves.", receiptOf({}, "approved", [eve]));
+invalid("addressee", "asker-decides", "The asker approves.", receiptOf({}, "approved", [shop]));
+invalid(
+  "late",
+  "late-decision",
+  "The decision is dated after the deadline.",
+  receiptOf({}, "approved", [ann, { at: LATE }]),
+);
+invalid(
+  "edit",
+  "fixed-key",
+  "Ann edits a key that is not editable.",
+  ended(one, "edited", [decide(ann, one, { edit: { iban: "XX" } })]),
+);
+invalid("outcome", "one-of-two", "One approval where two are needed.", ended(two, "approved", both.slice(1)));
+invalid("outcome", "two-of-one", "Two approvals where one is needed.", receiptOf({}, "approved", [ann], [ben]));
+invalid(
+  "outcome",
+  "two-devices",
+  "Ann approves on two devices.",
+  receiptOf({ need: 2 }, "approved", [ann], [phone, { at: minute(3) }]),
+);
+invalid(
+  "outcome",
+  "rejection-as-approval",
+  "A rejection is called `approved`.",
+  receiptOf({}, "approved", [ann, { verdict: "reject" }]),
+);
+invalid("outcome", "edit-as-approval", "An edit is called `approved`.", ended(one, "approved", [edit]));
+invalid(
+  "outcome",
+  "withdrawal-with-decision",
+  "A withdrawal names a decision.",
+  ended(two, "withdrawn", both.slice(1)),
+);
+invalid(
+  "outcome",
+  "late-outcome",
+  "The approval is dated after the deadline.",
+  ended(one, "approved", [yes], { at: LATE }),
+);
+invalid(
+  "outcome",
+  "early-expiry",
+  "The request expires at its deadline, not after it.",
+  ended(one, "expired", [], { at: DEADLINE }),
+);
+invalid("timestamp", "changed-time", "The Registry's time was changed.", honest.replace("T10:00:00Z", "T09:30:00Z"));
+
+// A real deployment and real endpoints made this file, so it cannot be written again.
+cases.push({
+  file: "real-deployment.json",
+  about: "A user approves on a real device.",
+  fingerprint: "2043 2248 730E 077E F59C 41E6 5E45 9656",
+  verdict: "approved",
+});
+
+fs.writeFileSync(new URL("cases.json", folder), `${JSON.stringify(cases, null, 2)}\n`);
