@@ -266,7 +266,7 @@ test("the commands send and save a file, and both checkers are green only with t
   for (const [program, supplied, exit, answer] of [
     ["cli/conclave.mjs", ["contract.pdf"], 0, "Yes"],
     ["cli/conclave.mjs", [], 5, "Not checked for 1 of 1"],
-    [AGENT, ["forged.pdf"], 5, "No, a supplied file is in no message"],
+    [AGENT, ["forged.pdf"], 1, "No, a supplied file is in no message"],
   ]) {
     const child = machine.spawn([process.execPath, program, "verify", "deal.jsonl", ...supplied, "--key", key]);
     assert.equal(await child.ended, exit, child.lines.join("\n") + child.stderr);

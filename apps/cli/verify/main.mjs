@@ -1,15 +1,15 @@
-// `conclave verify`: checks an exported history or a receipt, and reports it in the same words as the site's page.
+// `conclave verify`: checks an exported history, a receipt or a folder of receipts, and reports in the same words as the site's page.
 
 import fs from "node:fs";
-import path from "node:path";
 import { checkFile, EXIT_BY_VERDICT, isKeyText, markedJson, reportText, ConclaveError } from "@conclave/client/verify";
 import { defineCommand } from "../shared/command_line.mjs";
 import { Failure, UsageFailure } from "../shared/failure.mjs";
+import { checkFolder, folderExit, folderText, openBlob } from "./folder.mjs";
 
 export const main = defineCommand(
   {
-    about: "Checks an exported history or a receipt, and compares files with those that it names. It needs no network.",
-    argument: "FILE",
+    about: "Checks an exported history, a receipt, or all receipts in a folder. It needs no network.",
+    argument: "FILE|FOLDER",
     more: "[ATTACHED_FILE...]",
     options: {
       key: {
@@ -20,25 +20,32 @@ export const main = defineCommand(
       json: { type: "boolean", usage: "--json", help: "Print the report or the error as JSON" },
     },
     details:
-      "Exits with 0 if the report has no warning, 1 if the file is not valid, 4 if no --key was given, and 5 if the report warns.\nThe receipt of a rejection also gives 0: read the first line, or `approval` in the JSON.",
+      "Exits with 0 if the report has no warning, 1 if a file is not valid or is the wrong one, 4 if no --key was given,\n5 if the report warns, and 6 for the receipt of a request that was not approved.\nA folder gets one row for each receipt. It gives 1 also for two outcomes under one key, and never 6.",
   },
   async (options, file, attached) => {
-    const [evidence, ...files] = await Promise.all([file, ...attached].map(openFile));
     // A fingerprint is never a file name: a forger could send a file of that name, with another key inside.
     const key = options.key === undefined || isKeyText(options.key) ? options.key : readKey(options.key);
-    const report = await checkFile(evidence, { key, files }).catch((error) => {
-      throw error instanceof ConclaveError && error.code === "invalid-options"
-        ? new UsageFailure(error.message)
-        : error;
-    });
+    if (fs.existsSync(file) && fs.statSync(file).isDirectory()) {
+      if (attached.length > 0) throw new UsageFailure("put the attached files into the folder");
+      const folder = await checkFolder(file, key).catch(asUsage);
+      console.log(options.json ? markedJson(folder, 2) : folderText(folder));
+      return folderExit(folder);
+    }
+    const [evidence, ...files] = await Promise.all([file, ...attached].map(openFile));
+    const report = await checkFile(evidence, { key, files }).catch(asUsage);
     console.log(options.json ? markedJson(report, 2) : reportText(report));
     return EXIT_BY_VERDICT[report.verdict];
   },
 );
 
+/** @param {unknown} error @returns {never} */
+function asUsage(error) {
+  throw error instanceof ConclaveError && error.code === "invalid-options" ? new UsageFailure(error.message) : error;
+}
+
 async function openFile(/** @type {string} */ file) {
   if (!fs.existsSync(file) || !fs.statSync(file).isFile()) throw new Failure(`there is no file ${file}`);
-  return Object.assign(await fs.openAsBlob(file), { name: path.basename(file) });
+  return openBlob(file);
 }
 
 function readKey(/** @type {string} */ file) {
