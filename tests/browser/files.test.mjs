@@ -71,10 +71,10 @@ describe("files", () => {
     await page.goto(`${suite.deployment.url}/verify/`);
     const verdict = (expected, hasText) => page.locator(`[data-verdict="${expected}"]:focus`, { hasText }).waitFor();
     await page.getByTestId("file").setInputFiles([file("contract.pdf", "pay 9"), history]);
-    await verdict("intact", "a supplied file is in no message");
+    await verdict("wrong-file", "a supplied file is in no message");
     await page.getByTestId("key").fill(await fingerprintOf(await seller.registryKey()));
     await page.keyboard.press("Enter");
-    await verdict("partial", "the attached files are not confirmed");
+    await verdict("wrong-file", "It comes from the server that you expected");
     assert.match(await page.getByTestId("post").textContent(), /named "contract.pdf"File 1: It was not supplied/);
     await assertAccessible(page);
     await page.getByTestId("attached-files").setInputFiles(file("contract.pdf", "pay 5"));

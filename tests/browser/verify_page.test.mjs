@@ -9,9 +9,9 @@ import { ask } from "../../target/client-package/dist/app.js";
 import { Endpoint, readQuestion } from "../../target/client-package/dist/node.js";
 import { fingerprintOf } from "../../target/client-package/dist/verify.js";
 import { assertAccessible } from "../support/accessibility.mjs";
-import { DANA, QUOTE, registry, Scene, TEXT } from "../support/approval_scene.mjs";
 import { watch } from "../support/browser.mjs";
 import { temporaryFolder } from "../support/deployment.mjs";
+import { ann, NAMED_QUOTE, QUOTE, receiptOf, registry, TEXT } from "../support/receipts.mjs";
 import { inBrowser } from "../support/suite.mjs";
 
 const read = (file) => fs.readFileSync(new URL(`../../${file}`, import.meta.url), "utf8");
@@ -58,7 +58,7 @@ describe("the page that checks a history", () => {
     const page = await open({ offline: true }, pathToFileURL(saved).href);
     const problems = watch(page, "saved");
     page.on("request", (request) => problems.push(request.url()));
-    await press(page, "Original");
+    await press(page, "Conversation");
     await verdict(page, "intact", "anybody could have made this file");
     assert.match(await page.getByTestId("completeness").textContent(), /by the word of all members/);
     assert.match(
@@ -76,7 +76,7 @@ describe("the page that checks a history", () => {
 
   test("nothing is green until the fingerprint matches, and the verdict leads to that step", async () => {
     const page = await open({ viewport: { width: 360, height: 740 } });
-    await press(page, "Original");
+    await press(page, "Conversation");
     await verdict(page, "intact");
     assert.equal(await page.locator(".full").count(), 0);
     await press(page, "Compare the fingerprint");
@@ -116,31 +116,44 @@ describe("the page that checks a history", () => {
     assert.equal(await page.locator(".verdict.full").count(), 0);
   });
 
-  test("a receipt with its file says who approved what, and neither another file nor a rejection is green", async () => {
+  test("the first sample is a receipt, whose verdict, request and time fit a phone's screen, with the rest folded", async () => {
     const page = await open({ viewport: { width: 360, height: 740 } });
-    const [scene, fingerprint] = [new Scene(), await fingerprintOf(registry.key)];
+    await page.locator(".samples button").first().press("Enter");
+    await verdict(page, "intact", /By the server's word, dana@example.org approved/);
+    await press(page, "Use this fingerprint");
+    await verdict(page, "verified", /The request ended on \d+ \w+ 20\d\d/);
+    const { y, height } = await page.getByTestId("request").boundingBox();
+    assert.ok(y + height <= 740, `the request ends ${y + height} pixels down the screen`);
+    const whole = await page.evaluate(() => document.documentElement.scrollHeight);
+    assert.ok(whole < 2_000, `the page has ${whole} pixels`);
+    assert.equal(await page.getByTestId("decider").isVisible(), false);
+    await page.pdf();
+    assert.equal(await page.getByTestId("decider").isVisible(), true);
+    await assertAccessible(page);
+  });
+
+  test("a receipt with its file says who approved what, another file is red, and a rejection has no colour", async () => {
+    const page = await open({ viewport: { width: 360, height: 740 } });
     const upload = (name, text) => ({ name, mimeType: "text/plain", buffer: Buffer.from(text) });
-    const quote = upload(QUOTE.name, await QUOTE.text());
-    await page.getByTestId("file").setInputFiles([quote, upload("download", scene.receipt())]);
-    await verdict(page, "intact", "This file says that");
+    const receipt = upload("download", receiptOf({ files: [NAMED_QUOTE] }, "approved", [ann]));
+    await page.getByTestId("file").setInputFiles([upload(QUOTE.name, await QUOTE.text()), receipt]);
+    await verdict(page, "intact", "anybody could have made this file");
     assert.equal(await page.locator(".full").count(), 0);
-    await enterKey(page, fingerprint);
+    await enterKey(page, registry.fingerprint);
     await verdict(page, "verified");
-    assert.equal(await page.locator("#headline").textContent(), `${DANA} approved “${TEXT}” for agent:shop`);
-    assert.match(await page.getByTestId("request").textContent(), /Buy 3 chairs.*"total": 1240.*exactly the supplied/s);
-    assert.match(await page.getByTestId("decider").textContent(), /device that was registered on 3 November 2026/);
-    assert.match(await page.locator("#outcome").textContent(), /does not prove.*withdrawal/);
+    const headline = `By the server's word, ann@example.org approved “${TEXT}” for agent:shop`;
+    assert.equal(await page.locator("#headline").textContent(), headline);
+    assert.match(await page.getByTestId("request").textContent(), /Refund 400.*"euros": 400.*exactly the supplied/s);
     await assertAccessible(page);
 
     await page.getByTestId("attached-files").setInputFiles(upload(QUOTE.name, "%PDF one yacht"));
-    await verdict(page, "partial", "a supplied file is not from this request");
+    await verdict(page, "wrong-file", "a supplied file is the wrong one");
+    assert.equal(await page.locator(".verdict.bad").count(), 1);
 
-    const rejected = { outcome: "rejected" };
-    const request = { text: `<img src=x> ${"w".repeat(300)}`, files: [] };
-    await choose(page, scene.receipt(scene.posts({ request, decision: rejected, outcome: rejected })));
+    await choose(page, receiptOf({ text: `<img src=x> ${"w".repeat(300)}` }, "rejected", [ann, { verdict: "reject" }]));
     await verdict(page, "intact", "rejected the request below");
-    await enterKey(page, fingerprint);
-    await verdict(page, "verified", "rejected the request below");
+    await enterKey(page, registry.fingerprint);
+    await verdict(page, "unapproved", "rejected the request below");
     assert.equal(await page.locator(".verdict.full, img").count(), 0);
     await assertAccessible(page);
   });

@@ -38,6 +38,7 @@ export async function buildVerify(site) {
     style: `<style>${style}</style>`,
     script: `<script type="module">${script}</script>`,
     wasm: packed(`${CLIENT}/conclave_web_client_bg.wasm`),
+    receipt: packed("www/verify/sample-receipt.json"),
     sample: packed("www/verify/sample.jsonl"),
   };
   write(site, "/verify/", frame(read("www/verify/index.html"), "/verify/", parts));

@@ -1,4 +1,4 @@
-/** Unpacks the files that the build puts into the page: the verifier's module and the sample. */
+/** Unpacks the files that the build puts into the page: the verifier's module and the samples. */
 import { byId } from "../shared/dom.js";
 
 function unpack(id: string): Response {
@@ -12,13 +12,15 @@ export function verifierModule(): Promise<ArrayBuffer> {
   return (module ??= unpack("packed-wasm").arrayBuffer());
 }
 
-/** How each sample differs from `sample.jsonl`, which is a real export of three scripted agents. */
-export const SAMPLES: Record<string, (text: string) => string> = {
-  original: (text) => text,
-  changed: (text) => text.replace("4,800", "3,800"),
-  cut: (text) => text.slice(0, text.lastIndexOf('{"actionCertifiedRecord"')),
-};
-
-export function sampleText(): Promise<string> {
-  return unpack("packed-sample").text();
+async function sample(id: string, name: string, change = (text: string) => text): Promise<File> {
+  return new File([change(await unpack(id).text())], name);
 }
+
+/** A real receipt and a real export of scripted agents, and two forgeries of the export. The scripts beside this file write the real ones. */
+export const SAMPLES: Record<string, () => Promise<File>> = {
+  receipt: () => sample("packed-receipt", "sample-receipt.json"),
+  conversation: () => sample("packed-sample", "sample.jsonl"),
+  changed: () => sample("packed-sample", "sample-changed.jsonl", (text) => text.replace("4,800", "3,800")),
+  cut: () =>
+    sample("packed-sample", "sample-cut.jsonl", (text) => text.slice(0, text.lastIndexOf('{"actionCertifiedRecord"'))),
+};

@@ -1,7 +1,7 @@
 /** The page that checks an exported history or a receipt. It takes a file, its attached files and a key, and shows the report. Start at `check`. */
 import { checkFile, isReceipt, type ReceiptReport, type Report, ConclaveError } from "@conclave/client/verify";
 import { byId } from "../shared/dom.js";
-import { SAMPLES, sampleText, verifierModule } from "./embedded.js";
+import { SAMPLES, verifierModule } from "./embedded.js";
 import { postsView } from "./posts.js";
 import { quotationsView } from "./receipt.js";
 import { detailsView, findingsView, limitsView, verdictView } from "./views.js";
@@ -55,20 +55,16 @@ async function check(file: File, key = "", attached: readonly File[] = []): Prom
 function show(file: File, report: Report | ReceiptReport): void {
   const { needsKey } = report;
   const verdict = verdictView(file, report);
-  const [posts, findings, limits] = [postsView(report), findingsView(report), limitsView(report)];
-  // A receipt is short, so its limits come before the forms.
-  const [above, below] =
-    "quotations" in report
-      ? [[...quotationsView(report), ...findings, ...limits], []]
-      : [[...posts, ...findings], limits];
-  byId("outcome").replaceChildren(verdict, ...above);
-  byId("contents").replaceChildren(...below, detailsView(file, report));
-  byId("compare").hidden = report.verdict === "failed" && !needsKey && keyField.value === "";
+  byId("outcome").replaceChildren(verdict, ...("quotations" in report ? quotationsView(report) : postsView(report)));
+  byId("contents").replaceChildren(...findingsView(report), ...limitsView(report), detailsView(file, report));
+  // A form is in the way once it has done its job.
+  const isCompared = report.findings.some(({ topic, support }) => topic === "server" && support === "full");
+  byId("compare").hidden = isCompared || (report.verdict === "failed" && !needsKey && keyField.value === "");
   byId("compare-title").textContent = needsKey ? "Enter the server's key" : "Compare the server's fingerprint";
   byId("key-label").textContent = needsKey
     ? 'Paste the whole key. It starts with {"crv":'
-    : "Ask the server's operator, or a member who did not send you the file. A member finds it on this page, under “For your records”, after checking a file of their own.";
-  byId("attached").hidden = report.files.length === 0;
+    : "Ask the server's operator, or a user who did not send you the file. A user finds it under “For your records”, after checking a file of their own.";
+  byId("attached").hidden = report.verdict !== "wrong-file" && report.files.length === 0;
   byId("sample-key").hidden = file !== sample;
   byId("sample-fingerprint").textContent = report.fingerprint ?? "";
   byId("report").hidden = false;
@@ -101,7 +97,9 @@ async function takeFiles(files: readonly File[]): Promise<void> {
   const [file, another] = files.length > 1 ? await evidenceIn(files) : files;
   if (file === undefined || another !== undefined) {
     reset();
-    showError("choose one conversation or receipt, whose name ends in .jsonl, and any files that are attached to it.");
+    showError(
+      "choose one receipt, or one conversation whose name ends in .jsonl, and any files that are attached to it.",
+    );
   } else
     await check(
       file,
@@ -139,11 +137,14 @@ for (const type of ["dragover", "dragleave", "drop"] as const) {
     if (type === "drop") void takeDropped(Array.from(event.dataTransfer.files));
   });
 }
-for (const [name, change] of Object.entries(SAMPLES)) {
-  const checkSample = (text: string): Promise<void> =>
-    check((sample = new File([change(text)], `sample-${name}.jsonl`)));
-  byId(`sample-${name}`).addEventListener("click", () => void sampleText().then(checkSample, showError));
+for (const [name, make] of Object.entries(SAMPLES)) {
+  const checkSample = (file: File): Promise<void> => check((sample = file));
+  byId(`sample-${name}`).addEventListener("click", () => void make().then(checkSample, showError));
 }
+byId("print").addEventListener("click", () => window.print());
+window.addEventListener("beforeprint", () => {
+  for (const section of byId("contents").querySelectorAll("details")) section.open = true;
+});
 byId("cancel").addEventListener("click", () => {
   reset();
   byId("choose").focus();
@@ -161,6 +162,6 @@ document.body.classList.toggle("saved", location.protocol === "file:");
 // Another page of this origin can hand a file over. A link never supplies a key, because a forger could write the link.
 if (location.hash.startsWith("#blob:")) {
   fetch(location.hash.slice(1))
-    .then(async (response) => check(new File([await response.blob()], "conversation.jsonl")))
+    .then(async (response) => check(new File([await response.blob()], "from another tab")))
     .catch(() => showError("the page that exported it is closed. Choose the file instead."));
 }

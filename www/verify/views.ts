@@ -4,7 +4,8 @@ import { byId, element } from "../shared/dom.js";
 
 const MARKS = { full: "✓", partial: "!", none: "?" };
 
-const TONES = {
+/** At a glance, green would say "approved". So the valid receipt of any other outcome has no colour. */
+const TONES: Record<Report["verdict"], string> = {
   verified: "full",
   partial: "partial",
   intact: "none",
@@ -19,24 +20,19 @@ const untrusted = (text: string): HTMLElement => element("bdi", {}, markHidden(t
 const ADVICE = "Ask the sender for the original file, or ask another member to export the conversation.";
 const CONDITION = "These answers count only if the file comes from the right server.";
 
-/** At a glance, green would say "approved". So the valid receipt of a rejection has no colour. */
-function toneOf(report: Report | ReceiptReport): string {
-  const isRejection = "approval" in report && report.approval?.outcome === "rejected";
-  if (isRejection && report.verdict === "verified") return "conditional";
-  return report.needsKey ? "none" : TONES[report.verdict];
+/** A section that shows only its title until it is opened or printed. */
+function folded(id: string, title: string, ...contents: (HTMLElement | null)[]): HTMLElement {
+  return element("details", { id }, element("summary", {}, element("h2", {}, title)), ...contents);
 }
 
-export function verdictView(file: File, report: Report | ReceiptReport): HTMLElement {
+export function verdictView(file: File, report: Report): HTMLElement {
   const { verdict, headline, summary, notes, findings, result } = report;
-  const tone = toneOf(report);
-  const print = element("button", { type: "button" }, "Print or save as PDF");
-  print.addEventListener("click", () => window.print());
+  const tone = report.needsKey ? "none" : TONES[verdict];
   const compare = element("button", { type: "button", class: "primary" }, "Compare the fingerprint");
   compare.addEventListener("click", () => {
     byId("key").focus({ preventScroll: true });
     byId("compare").scrollIntoView({ block: "center" });
   });
-  const more = element("a", { class: "button", href: "#findings" }, "See what was checked");
   // The headline has room for one doubt, and the findings come after the messages.
   const warnings = findings
     .filter(({ topic, support }) => support !== "full" && topic !== "server")
@@ -57,19 +53,13 @@ export function verdictView(file: File, report: Report | ReceiptReport): HTMLEle
     warnings.length === 0 ? null : element("ul", { class: "warnings" }, ...warnings),
     ...notes.map((note) => element("p", { class: "note" }, note)),
     result?.verified === false && result.problem !== "newer-format" ? element("p", { class: "advice" }, ADVICE) : null,
-    element(
-      "div",
-      { class: "row screen" },
-      verdict === "intact" ? compare : null,
-      findings.length > 0 ? more : null,
-      print,
-    ),
+    verdict === "intact" ? element("div", { class: "row screen" }, compare) : null,
   );
 }
 
 /** A forger with a server of their own can make an `intact` file. So nothing is green until the fingerprint matches. */
-export function findingsView({ verdict, findings }: Report): HTMLElement[] {
-  const isConditional = verdict === "intact";
+export function findingsView({ findings }: Report): HTMLElement[] {
+  const isConditional = findings.some(({ topic, support }) => topic === "server" && support !== "full");
   const rows = findings.map(({ topic, support, question, answer, details }) =>
     element(
       "div",
@@ -85,33 +75,30 @@ export function findingsView({ verdict, findings }: Report): HTMLElement[] {
     ),
   );
   const condition = isConditional ? element("p", { class: "advice" }, CONDITION) : null;
-  return rows.length === 0
-    ? []
-    : [element("section", { id: "findings" }, element("h2", {}, "What was checked"), condition, ...rows)];
+  return rows.length === 0 ? [] : [folded("findings", "What was checked", condition, ...rows)];
 }
 
 export function limitsView({ limits }: Report): HTMLElement[] {
   const list = element("ul", {}, ...limits.map((limit) => element("li", {}, limit)));
-  return limits.length === 0
-    ? []
-    : [element("section", { class: "together" }, element("h2", {}, "What this file does not prove"), list)];
+  return limits.length === 0 ? [] : [folded("limits", "What this file does not prove", list)];
 }
 
 /** The fingerprint is here, far from the field for it: copying it from the file into the field would prove nothing. */
-export function detailsView(file: File, { result, fingerprint, technical }: Report): HTMLElement {
+export function detailsView(file: File, report: Report | ReceiptReport): HTMLElement {
+  const { result, fingerprint, technical } = report;
   const code = (text: string | undefined) => text && element("code", {}, text);
   const rows = Object.entries({
     File: untrusted(`${file.name}, ${file.size.toLocaleString("en")} bytes`),
     "Server fingerprint": code(fingerprint),
+    Approval: code("approval" in report ? report.approval?.id : undefined),
     Conversation: code(result?.conversationId),
     "Last valid message": code(result?.head),
     "Technical reason": code(technical),
     Checked: `${timeText(new Date().toISOString())}, by this device's clock`,
   });
-  return element(
-    "section",
-    { class: "together" },
-    element("h2", {}, "For your records"),
+  return folded(
+    "records",
+    "For your records",
     element(
       "dl",
       {},
