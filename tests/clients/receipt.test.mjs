@@ -74,7 +74,7 @@ describe("the format", () => {
   });
 
   test("no field can change, even if the forger has the receipt dated again", async () => {
-    const assertInvalid = (text) => assert.rejects(verified(text), { code: "invalid-receipt" }, text);
+    const assertInvalid = (text) => assert.rejects(verified(text), { code: "invalid-file" }, text);
     const dated = JSON.parse(vector("rotation.json"));
     for (const name of ["registryKey", "rotations", "timestamp"]) {
       for (const changed of changesOf(dated[name]))
@@ -100,7 +100,7 @@ describe("the format", () => {
       Uint8Array.of(0xff, 0, 0xc0),
     ];
     for (const [index, receipt] of damaged.entries())
-      await assert.rejects(verified(receipt), { code: "invalid-receipt" }, `damage ${index}`);
+      await assert.rejects(verified(receipt), { code: "invalid-file" }, `damage ${index}`);
     await assert.rejects(verified(undefined), { code: "invalid-options" });
     const indented = await check(JSON.stringify(JSON.parse(honest), null, 2));
     assert.match(indented.summary, /Indenting it/);
@@ -114,7 +114,7 @@ describe("the format", () => {
   test("a receipt is no export, and an export is no receipt", async () => {
     assert.equal((await checkExport(new Blob([honest]), { key: registry.key })).verdict, "failed");
     const exported = fs.readFileSync(new URL("../../www/verify/sample.jsonl", import.meta.url));
-    await assert.rejects(verified(exported), { code: "invalid-receipt" });
+    await assert.rejects(verified(exported), { code: "invalid-file" });
   });
 });
 

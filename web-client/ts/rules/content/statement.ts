@@ -4,7 +4,7 @@
  */
 import type { GeneralJws } from "../evidence/certified.js";
 import type { AgentAddress, JsonValue, UserAddress } from "../types.js";
-import { isAgent, userIdOf } from "../users/principal.js";
+import { isAgent, userIdOf } from "../addresses.js";
 import { canonicalBytes, isJson } from "./canonical.js";
 import { CONTENT_BYTES_MAX } from "./encode.js";
 import { type Field, FILE_FACTS, type Form, is32Bytes, isKey, matching, wrongField } from "./fields.js";
