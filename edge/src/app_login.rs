@@ -21,7 +21,7 @@ impl AppLogin {
         Self(ask)
     }
 
-    /// Asks about one call, whose credential is `authorization`. No answer is kept, because a socket outlives a logout.
+    /// Asks about one call, whose credential is `authorization`.
     ///
     /// # Errors
     /// UNAVAILABLE if the app throws or takes too long, and INTERNAL if its answer is malformed. Only the log has the reason.

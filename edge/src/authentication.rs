@@ -6,7 +6,7 @@ use std::{cell::RefCell, rc::Rc};
 use conclave_credentials::{
     Caller, Check, Credentials, Gate, KeySource, Lease, Rejection, SignatureCheck, Step, bearer,
     configuration::{JwksUrl, SigningKeys},
-    key_set::{KEY_SET_BYTES_MAX, KeyMaterial, KeySet},
+    key_set::{KEY_COUNT_MAX, KEY_SET_BYTES_MAX, KeyMaterial, KeySet},
     key_source::{FETCH_DEADLINE_MS, Timing},
 };
 use conclave_grpc_web::Status;
@@ -16,7 +16,7 @@ use conclave_topiclog::evm::TransportError;
 use conclave_topiclog::platform::Platform;
 use js_sys::Uint8Array;
 use wasm_bindgen::JsValue;
-use worker::console_error;
+use worker::{console_error, console_warn};
 
 use crate::{
     bindings,
@@ -204,8 +204,16 @@ fn fetch(url: JwksUrl, timing: Timing, lease: Lease, platform: &impl Platform) {
 }
 
 async fn fetch_once(url: &JwksUrl) -> Result<KeySet, String> {
+    let report = |index, why| {
+        if index < KEY_COUNT_MAX {
+            console_warn!(
+                "key {index} of the key set at {} is skipped: it {why}",
+                url.host()
+            );
+        }
+    };
     match outbound::fetch_json(url.expose(), None, KEY_SET_BYTES_MAX, FETCH_DEADLINE_MS).await {
-        Ok(bytes) => KeySet::parse(&bytes).map_err(|error| error.to_string()),
+        Ok(bytes) => KeySet::parse(&bytes, report).map_err(|error| error.to_string()),
         Err(TransportError::Failed) => Err("no connection".to_owned()),
         Err(TransportError::HttpStatus(status)) => Err(format!("HTTP status {status}")),
         Err(TransportError::TooLong) => Err(format!("it is longer than {KEY_SET_BYTES_MAX} bytes")),

@@ -49,13 +49,22 @@ pub(crate) fn accept(upgrade: &Head, path: &str, platform: &WorkerPlatform) -> O
         .header(SUBPROTOCOL_HEADER)?
         .split(',')
         .find(|offered| offered.trim() == SUBPROTOCOL)?;
-    let memory = upgrade.early_memory(platform, EARLY_BYTES_MAX)?;
     let settings = environment::settings(&platform.env).ok()?;
+    // A foreign page must not hold the memory of its visitor's address.
+    caller::check_arrival(upgrade, &settings).ok()?;
+    let memory = upgrade.early_memory(platform, EARLY_BYTES_MAX)?;
+    // A handshake's headers never change, but a cookie is renewed, or replaced by another user's. A call must show the
+    // login of its own moment, so such calls use HTTP.
+    let calls_max = if upgrade.may_carry_login() {
+        0
+    } else {
+        settings.backend.socket_calls
+    };
     let calls = SocketCalls {
         upgrade: upgrade.clone(),
         platform: platform.clone(),
         links: None,
-        budget: Rc::new(RefCell::new(CallBudget::new(settings.backend.socket_calls))),
+        budget: Rc::new(RefCell::new(CallBudget::new(calls_max))),
     };
     let socket = CallSocket::new(SUBPROTOCOL, EARLY_BYTES_MAX);
     let response = socket.response();

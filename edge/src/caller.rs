@@ -5,7 +5,7 @@ use std::net::{IpAddr, Ipv4Addr};
 use conclave_credentials::{Caller as Credential, Rejection, bearer, public_path};
 use conclave_grpc_web::{Code, Status, cors::AGENT_HEADER};
 use conclave_limits::{Caller, CallerId, Login, rate_limited, retry_delay_ms};
-use conclave_operations::configuration::{Arrival, OPERATOR, Privilege, Settings, is_forwarded};
+use conclave_operations::configuration::{Arrival, OPERATOR, Privilege, Settings, is_embedded, is_forwarded};
 
 use crate::{
     authentication::{self, Refusal},
@@ -133,6 +133,7 @@ pub(crate) fn check_arrival(head: &Head, settings: &Settings) -> Result<(), Stat
         origin: origin.as_deref(),
         address: head.address(),
         is_forwarded: is_forwarded(|name| head.header(name)),
+        is_embedded: is_embedded(|name| head.header(name)),
         has_app_login: head.app_login().is_some(),
     };
     environment::warn_of_address(settings, &arrival);

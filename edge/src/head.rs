@@ -81,6 +81,11 @@ impl Head {
         self.app_login.as_ref()
     }
 
+    /// Whether the HTTP request's own headers may say who the caller is. The app's `authenticate` can read any of them.
+    pub(crate) fn may_carry_login(&self) -> bool {
+        self.app_login.is_some() || self.request.header("authorization").is_some()
+    }
+
     /// The value of a header. `name` must be in lower case.
     pub(crate) fn header(&self, name: &str) -> Option<String> {
         let Some(frame) = &self.frame else {

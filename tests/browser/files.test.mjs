@@ -8,12 +8,30 @@ import { assertAccessible } from "../support/accessibility.mjs";
 import { programsOf } from "../support/programs.mjs";
 import { inBrowser } from "../support/suite.mjs";
 import { tabsOf } from "../support/tabs.mjs";
-import { SOON_MS } from "../support/until.mjs";
+import { SOON_MS, until } from "../support/until.mjs";
 
 describe("files", () => {
   const suite = inBrowser({ shards: 1, variables: { CONCLAVE_FILES_ENABLED: "true" } });
   const { tabs } = tabsOf(suite);
   const program = programsOf(suite);
+
+  test("a foreign page that embeds a file is refused, so its visitor's address pays nothing", async () => {
+    const { digest } = (await (await program("lure")).attach(new Blob(["large"]))).value;
+    const file = `${suite.deployment.url}/files/${digest}`;
+    assert.equal((await fetch(file)).status, 200);
+    const page = await suite.browser.newPage();
+    await page.goto(`${suite.deployment.url.replace("127.0.0.1", "localhost")}/client/index.js`);
+    // The browser hides such an answer from the page, and from `page.on("response")`.
+    const session = await page.context().newCDPSession(page);
+    const statuses = [];
+    session.on("Network.responseReceivedExtraInfo", ({ statusCode, headers }) => {
+      if (headers["x-request-id"]) statuses.push(statusCode);
+    });
+    await session.send("Network.enable");
+    await page.evaluate((file) => void (new Image().src = file), file);
+    assert.equal(await until("the answer", () => statuses[0]), 403);
+    await page.close();
+  });
 
   test("a second tab attaches to another origin with progress, and every tab has the file until the store is reset", async () => {
     const url = suite.deployment.url.replace("127.0.0.1", "localhost");

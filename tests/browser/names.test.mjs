@@ -71,6 +71,8 @@ describe("an open Registry", () => {
 describe("a Registry that takes names from tokens", () => {
   const variables = {
     CONCLAVE_AUTH_ENABLED: "true",
+    CONCLAVE_AUTH_AUDIENCES: "app",
+    CONCLAVE_AUTH_ISSUERS: "login",
     CONCLAVE_REGISTRY_POLICY: "claim:username",
     CONCLAVE_REGISTRY_RATE: "1/3600",
   };
@@ -85,9 +87,9 @@ describe("a Registry that takes names from tokens", () => {
   const { open, tabs } = tabsOf(inBrowser({ shards: 1, variables }));
 
   test("a user registers only the name in their token, and only at their own rate", async () => {
-    const credential = await sign(pair, { sub: "bob", username: "alice", exp: now() + 600 });
-    const [page] = await tabs(1, "alice", { credential });
-    const as = async (sub, username) => ({ credential: await sign(pair, { sub, username, exp: now() + 600 }) });
+    const claims = { aud: "app", iss: "login", exp: now() + 600 };
+    const as = async (sub, username) => ({ credential: await sign(pair, { ...claims, sub, username }) });
+    const [page] = await tabs(1, "alice", await as("bob", "alice"));
     assert.equal(await open(page, "carol", await as("carol", "dave")), "ConclaveError not-admitted");
     assert.equal(await open(page, "renamed", await as("bob", "renamed")), "ConclaveError resource-exhausted");
   });

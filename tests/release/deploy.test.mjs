@@ -141,7 +141,12 @@ describe("conclave deploy", () => {
     delete user.env.CLOUDFLARE_API_TOKEN;
     cloudflare.refused = /./;
     for (const vars of [
-      { CONCLAVE_REGISTRY_POLICY: "claim:sub", CONCLAVE_AUTH_AUDIENCES: "chat", CONCLAVE_SHARDS: 4 },
+      {
+        CONCLAVE_REGISTRY_POLICY: "claim:sub",
+        CONCLAVE_AUTH_AUDIENCES: "chat",
+        CONCLAVE_AUTH_ISSUERS: "login",
+        CONCLAVE_SHARDS: 4,
+      },
       {
         CONCLAVE_AUTH_JWKS_URL: "http://127.0.0.1:1/keys",
         CONCLAVE_JURISDICTION: "eu",

@@ -95,7 +95,7 @@ describe("the backend in an app's own Worker", () => {
         ({ code }) => code,
       );
 
-  /** Opens a socket that carries calls. `publish` resolves with the answer as text. */
+  /** Opens a socket that asks to carry calls. */
   async function openSocket(t, headers) {
     const socket = new WebSocket(app.url.replace("http", "ws") + SUBSCRIBE, {
       protocols: ["conclave.calls", "grpc-web"],
@@ -110,11 +110,8 @@ describe("the backend in an app's own Worker", () => {
     socket.send(headFrame({}));
     return {
       closed,
-      greeted: () => until("the greeting", () => messages.length > 0),
-      publish(id) {
-        socket.send(Buffer.concat([headFrame({ id, path: PUBLISH }), publish()]));
-        return until("the answer", () => messages.find((text) => text.includes(`\nid:${id}\r`)));
-      },
+      greeting: () => until("the greeting", () => messages[0]),
+      publish: () => socket.send(Buffer.concat([headFrame({ id: 1, path: PUBLISH }), publish()])),
     };
   }
 
@@ -174,12 +171,13 @@ describe("the backend in an app's own Worker", () => {
     assert.equal(await closed, 4_000 + Code.PermissionDenied);
   });
 
-  test("a call on an open WebSocket is refused after a logout", async (t) => {
+  test("a WebSocket carries no calls, which would be judged by the cookie of its handshake", async (t) => {
     const socket = await openSocket(t, { cookie: "session=fred", origin: app.origin });
-    await socket.greeted();
-    assert.match(await socket.publish(1), /grpc-status:0\r/);
+    assert.match(await socket.greeting(), /calls:stop\r/);
+    socket.publish();
+    assert.notEqual(await socket.closed, 1_000);
     await probe("/logout?fred");
-    assert.match(await socket.publish(2), /grpc-status:16\r/);
+    assert.equal(await codeWith({ cookie: "session=fred" }), Code.Unauthenticated);
   });
 
   test("a call is refused and logged if authenticate throws, or names no valid user", async () => {

@@ -8,6 +8,7 @@ import { exportSPKI } from "jose";
 import { keyPair, now, sign } from "./issuer.mjs";
 
 const pair = await keyPair("app", "EdDSA");
+const FOR_THE_APP = { aud: "app", iss: "https://login.example" };
 
 /** An API key. Its holder is no user, and may register any free name. */
 export const PROGRAM_KEY = "an-api-key-for-the-programs-of-a-test";
@@ -18,11 +19,13 @@ export const WITH_USERS = {
   CONCLAVE_AUTH_KEYS: JSON.stringify([
     { kid: pair.kid, alg: pair.algorithm, public_key: await exportSPKI(pair.publicKey) },
   ]),
+  CONCLAVE_AUTH_AUDIENCES: FOR_THE_APP.aud,
+  CONCLAVE_AUTH_ISSUERS: FOR_THE_APP.iss,
   CONCLAVE_AUTH_API_KEY_PROGRAMS: PROGRAM_KEY,
   CONCLAVE_REGISTRY_POLICY: "user:uid",
 };
 
-/** A token of `user` that is valid for an hour. Each has another subject, as after a new login. */
-export function loginOf(/** @type {string} */ user) {
-  return sign(pair, { uid: user, sub: crypto.randomUUID(), exp: now() + 3600 });
+/** A token of `user` that is valid for an hour, unless `claims` differ. Each has another subject, as after a new login. */
+export function loginOf(/** @type {string} */ user, claims = {}) {
+  return sign(pair, { ...FOR_THE_APP, uid: user, sub: crypto.randomUUID(), exp: now() + 3600, ...claims });
 }

@@ -11,6 +11,11 @@ pub const DEFAULT_LEEWAY_SECONDS: u32 = 60;
 /// The maximum configurable tolerance for clock skew, in seconds (AUTH-032).
 pub const LEEWAY_SECONDS_MAX: u32 = 300;
 
+/// The claims of OpenID Connect that hold whatever a user has typed, unless the token says that they are verified.
+const TYPED_BY_USERS: [&str; 2] = ["email", "phone_number"];
+/// Above this, two numbers in JSON can be read as one.
+const EXACT_NUMBER_MAX: f64 = 9_007_199_254_740_991.0;
+
 /// The claims that a token needs to pass authentication.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Expectations {
@@ -22,6 +27,8 @@ pub struct Expectations {
     pub required_scopes: Vec<String>,
     /// The tolerance for `exp` and `nbf`, in seconds, at most 300.
     pub leeway_seconds: u32,
+    /// The claim that says who the caller is, if any does. Set it with [`crate::Credentials::identify_by`].
+    pub identity_claim: Option<String>,
 }
 
 impl Default for Expectations {
@@ -31,6 +38,7 @@ impl Default for Expectations {
             issuers: Vec::new(),
             required_scopes: Vec::new(),
             leeway_seconds: DEFAULT_LEEWAY_SECONDS,
+            identity_claim: None,
         }
     }
 }
@@ -44,7 +52,8 @@ impl Expectations {
     /// Checks a token's claims at `now_seconds` since the Unix epoch.
     ///
     /// # Errors
-    /// Returns the first failure in this order: times, audience, issuer, any claim of the wrong type, scopes.
+    /// Returns the first failure in this order: times, audience, issuer, any claim of the wrong type, scopes, an
+    /// identity that is not verified.
     pub fn check(&self, token: &VerifiedToken, now_seconds: u64) -> Result<(), Rejection> {
         let claims = token.claims();
         let times = [time(claims, "exp"), time(claims, "nbf")];
@@ -82,11 +91,37 @@ impl Expectations {
             && text(claims, "sub").is_ok();
         let scopes = scopes.ok().filter(|_| is_typed).ok_or(Rejection::Malformed)?;
         let is_granted = |scope: &String| scopes.contains(&scope.as_str());
-        self.required_scopes
-            .iter()
-            .all(is_granted)
-            .then_some(())
-            .ok_or(Rejection::Scope)
+        if !self.required_scopes.iter().all(is_granted) {
+            return Err(Rejection::Scope);
+        }
+        match &self.identity_claim {
+            Some(name) if claims.contains_key(name) && !is_verified(claims, name) => {
+                Err(Rejection::Unverified)
+            }
+            _ => Ok(()),
+        }
+    }
+
+    /// Returns the names and values of the claims that are texts. An identity that is a whole number counts as its digits.
+    pub(crate) fn text_claims(&self, token: &VerifiedToken) -> Vec<(String, String)> {
+        let text = |name: &String, value: &Json| match value {
+            Json::Number(id) if self.identity_claim.as_ref() == Some(name) => {
+                (id.fract() == 0.0 && (0.0..=EXACT_NUMBER_MAX).contains(id)).then(|| id.to_string())
+            }
+            _ => value.text().map(str::to_owned),
+        };
+        let claims = token.claims().iter();
+        claims
+            .filter_map(|(name, value)| Some((name.clone(), text(name, value)?)))
+            .collect()
+    }
+}
+
+/// Whether the issuer stands for the claim `name`. It says so in `<name>_verified`, which some issuers write as a text.
+fn is_verified(claims: &Object, name: &str) -> bool {
+    match claims.get(&format!("{name}_verified")) {
+        None => !TYPED_BY_USERS.contains(&name),
+        Some(said) => *said == Json::Bool(true) || said.text() == Some("true"),
     }
 }
 
@@ -111,10 +146,16 @@ fn text<'a>(claims: &'a Object, name: &str) -> Claim<&'a str> {
     }
 }
 
-/// Reads `scope`, which is a space-separated string or a list with one scope per entry.
+/// Reads `scope`, which is a space-separated string or a list with one scope per entry. Microsoft Entra and Okta
+/// call it `scp`.
 fn scopes(claims: &Object) -> Result<Vec<&str>, WrongType> {
-    let scopes = texts(claims, "scope")?.unwrap_or_default();
-    Ok(match claims.get("scope") {
+    let name = if claims.contains_key("scope") {
+        "scope"
+    } else {
+        "scp"
+    };
+    let scopes = texts(claims, name)?.unwrap_or_default();
+    Ok(match claims.get(name) {
         Some(Json::Text(joined)) => joined.split(' ').collect(),
         _ => scopes,
     })

@@ -195,6 +195,28 @@ impl Credentials {
         self.signing_keys != SigningKeys::None
     }
 
+    /// Lets the token's `claim` say who the caller is. To admit callers, any token of a trusted key may do. To name
+    /// them, it must be made for this deployment, and two issuers must not be able to name the same caller.
+    ///
+    /// # Errors
+    /// Fails unless an audience and exactly one issuer are set.
+    pub fn identify_by(&mut self, claim: &str) -> Result<(), ConfigurationError> {
+        if self.expectations.audiences.is_empty() {
+            return Err(error(
+                AUDIENCES,
+                "is needed when a claim names the caller: otherwise a token for any other site would count here",
+            ));
+        }
+        if self.expectations.issuers.len() != 1 {
+            return Err(error(
+                ISSUERS,
+                "must be exactly one issuer when a claim names the caller: two issuers can give out the same id",
+            ));
+        }
+        self.expectations.identity_claim = Some(claim.to_owned());
+        Ok(())
+    }
+
     /// Reads the credentials from environment variables. Returns `None` if none of these variables is set, or if
     /// `CONCLAVE_AUTH_ENABLED` is `false`. In that case the others are not validated.
     ///
@@ -419,6 +441,7 @@ mod tests {
             issuers: vec!["https://issuer.example".to_owned()],
             required_scopes: vec!["chat".to_owned()],
             leeway_seconds: 0,
+            identity_claim: None,
         };
         assert_eq!(credentials.expectations, expectations);
         assert_eq!(credentials.api_keys.name_of(KEY.1), Some("ops"));

@@ -106,8 +106,6 @@ impl<'a> Gate<'a> {
     ) -> Result<Caller, Rejection> {
         let token = token.verified(is_valid)?;
         self.0.expectations.check(&token, now_seconds)?;
-        let claims = token.claims().iter();
-        let texts = claims.filter_map(|(name, value)| Some((name.clone(), value.text()?.to_owned())));
-        Ok(Caller::Token(TextClaims(texts.collect())))
+        Ok(Caller::Token(TextClaims(self.0.expectations.text_claims(&token))))
     }
 }

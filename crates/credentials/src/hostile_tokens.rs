@@ -51,6 +51,7 @@ fn credentials() -> Credentials {
             issuers: vec!["issuer".to_owned()],
             required_scopes: vec!["chat".to_owned()],
             leeway_seconds: 60,
+            identity_claim: None,
         },
     }
 }
@@ -126,6 +127,59 @@ fn a_good_token_and_an_api_key_are_admitted() {
         bearer(&"x".repeat(TOKEN_BYTES_MAX + 1)),
         Err(Rejection::Malformed)
     );
+}
+
+/// The value of `claim` for a good token with `more` claims, where `claim` names the caller.
+fn identity(claim: &str, more: &str) -> Result<Option<String>, Rejection> {
+    let mut credentials = credentials();
+    credentials
+        .identify_by(claim)
+        .expect("an audience and one issuer");
+    let token = token(GOOD_HEADER, &GOOD_CLAIMS.replace('}', &format!(",{more}}}")));
+    let Caller::Token(claims) = admit(&credentials, Some(&format!("Bearer {token}")))? else {
+        unreachable!("a token is no API key")
+    };
+    Ok(claims
+        .0
+        .into_iter()
+        .find(|(name, _)| name == claim)
+        .map(|(_, value)| value))
+}
+
+#[test]
+fn an_address_names_a_caller_only_if_the_token_says_that_it_is_verified() {
+    for (claim, more) in [
+        ("email", r#""email":"a","email_verified":false"#),
+        ("email", r#""email":"a","email_verified":"false""#),
+        ("email", r#""email":"a""#),
+        ("phone_number", r#""phone_number":"a""#),
+        ("app/mail", r#""app/mail":"a","app/mail_verified":null"#),
+    ] {
+        assert_eq!(identity(claim, more), Err(Rejection::Unverified), "{more}");
+    }
+    for (claim, more) in [
+        ("email", r#""email":"a","email_verified":true"#),
+        ("email", r#""email":"a","email_verified":"true""#),
+        ("sub", r#""sub":"a","email":"b","email_verified":false"#),
+    ] {
+        assert_eq!(identity(claim, more), Ok(Some("a".to_owned())), "{more}");
+    }
+    assert_eq!(identity("email", r#""sub":"a program""#), Ok(None));
+}
+
+#[test]
+fn an_identity_may_be_a_whole_number_that_is_read_exactly() {
+    assert_eq!(identity("id", r#""id":42"#), Ok(Some("42".to_owned())));
+    for inexact in [r#""id":4.5"#, r#""id":9007199254740993"#] {
+        assert_eq!(identity("id", inexact), Ok(None), "{inexact}");
+    }
+}
+
+#[test]
+fn scopes_may_be_called_scp() {
+    assert!(with_claims(&GOOD_CLAIMS.replace("scope", "scp")).is_ok());
+    let both = GOOD_CLAIMS.replace(r#""scope""#, r#""scope":"read","scp""#);
+    assert_eq!(with_claims(&both), Err(Rejection::Scope));
 }
 
 // AUTH-005, AUTH-014

@@ -12,7 +12,7 @@ use serde::{
 #[derive(Clone, PartialEq)]
 pub(crate) enum Json {
     Null,
-    Bool,
+    Bool(bool),
     Number(f64),
     Text(String),
     List(Vec<Json>),
@@ -66,8 +66,8 @@ impl<'de> Visitor<'de> for AnyValue {
         Ok(Json::Null)
     }
 
-    fn visit_bool<E>(self, _: bool) -> Result<Json, E> {
-        Ok(Json::Bool)
+    fn visit_bool<E>(self, value: bool) -> Result<Json, E> {
+        Ok(Json::Bool(value))
     }
 
     #[allow(
@@ -123,7 +123,7 @@ mod tests {
             object(br#"{"a":null,"b":true,"c":-1.5,"d":"\u00e9","e":[1,{"f":2}],"g":18446744073709551615}"#)
                 .expect("an object");
         assert!(read["a"] == Json::Null);
-        assert!(read["b"] == Json::Bool);
+        assert!(read["b"] == Json::Bool(true));
         assert!(read["c"] == Json::Number(-1.5));
         assert_eq!(read["d"].text(), Some("é"));
         assert!(matches!(&read["e"], Json::List(list) if list.len() == 2));

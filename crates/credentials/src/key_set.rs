@@ -44,6 +44,20 @@ pub struct SigningKey {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct KeySet(Vec<SigningKey>);
 
+/// Why an entry of a key set cannot verify tokens. A token that names it is only "not trusted", so the operator needs this.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum Unusable {
+    /// Its `alg`, or without one its key type, is not accepted.
+    #[error("is for none of RS256, RS384, RS512, ES256, ES384 and EdDSA")]
+    Algorithm,
+    /// Its `kid` is malformed.
+    #[error("has a kid that is no text of at most {KID_BYTES_MAX} bytes")]
+    Kid,
+    /// Its public members are malformed, or too weak.
+    #[error("is no valid key for its algorithm, or an RSA key of under {RSA_MODULUS_BITS_MIN} bits")]
+    Material,
+}
+
 /// Why a key set is rejected.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum KeySetError {
@@ -75,12 +89,12 @@ impl KeySet {
         (!keys.is_empty()).then_some(Self(keys))
     }
 
-    /// Parses a JSON Web Key Set (RFC 7517) and skips unusable keys. A usable key has an accepted `alg`, the matching
-    /// key type, `use` absent or `sig`, and `kid` absent or a string of at most 256 bytes.
+    /// Parses a JSON Web Key Set (RFC 7517). Entries whose `use` is not `sig` are ignored. Every other entry is either
+    /// used, or passed to `on_skipped` with its index.
     ///
     /// # Errors
     /// Fails if the set is too long, is malformed or has no usable key.
-    pub fn parse(bytes: &[u8]) -> Result<Self, KeySetError> {
+    pub fn parse(bytes: &[u8], mut on_skipped: impl FnMut(usize, Unusable)) -> Result<Self, KeySetError> {
         if bytes.len() > KEY_SET_BYTES_MAX {
             return Err(KeySetError::TooLong);
         }
@@ -88,7 +102,13 @@ impl KeySet {
         let Some(Json::List(entries)) = set.get("keys") else {
             return Err(KeySetError::Malformed);
         };
-        let usable = entries.iter().filter_map(usable).take(KEY_COUNT_MAX).collect();
+        let usable = (entries.iter().enumerate())
+            .filter_map(|(index, entry)| {
+                let key = signing_key(for_signing(entry)?);
+                key.inspect_err(|why| on_skipped(index, *why)).ok()
+            })
+            .take(KEY_COUNT_MAX)
+            .collect();
         Self::new(usable).ok_or(KeySetError::NoUsableKey)
     }
 
@@ -115,26 +135,44 @@ impl KeySet {
     }
 }
 
-fn usable(entry: &Json) -> Option<SigningKey> {
+fn for_signing(entry: &Json) -> Option<&Object> {
     let Json::Object(entry) = entry else {
         return None;
     };
-    let algorithm = Algorithm::of_name(entry.get("alg")?.text()?)?;
-    if entry
+    let is_for_signing = entry
         .get("use")
-        .is_some_and(|use_for| use_for.text() != Some("sig"))
-    {
-        return None;
-    }
+        .is_none_or(|use_for| use_for.text() == Some("sig"));
+    is_for_signing.then_some(entry)
+}
+
+fn signing_key(entry: &Object) -> Result<SigningKey, Unusable> {
+    let algorithm = algorithm_of(entry).ok_or(Unusable::Algorithm)?;
     let kid = match entry.get("kid") {
         None => None,
-        Some(kid) => Some(kid.text().filter(|kid| kid.len() <= KID_BYTES_MAX)?.to_owned()),
+        Some(Json::Text(kid)) if kid.len() <= KID_BYTES_MAX => Some(kid.clone()),
+        Some(_) => return Err(Unusable::Kid),
     };
-    Some(SigningKey {
+    let members = public_members(entry, algorithm.key_kind()).ok_or(Unusable::Material)?;
+    Ok(SigningKey {
         kid,
         algorithm,
-        material: KeyMaterial::Jwk(public_members(entry, algorithm.key_kind())?),
+        material: KeyMaterial::Jwk(members),
     })
+}
+
+/// `alg` is optional (RFC 7517 section 4.4), and Microsoft Entra leaves it out. A token must still not choose the
+/// algorithm. So a curve gets the one that it fits, and RSA gets the default of OpenID Connect.
+fn algorithm_of(entry: &Object) -> Option<Algorithm> {
+    if let Some(name) = entry.get("alg") {
+        return Algorithm::of_name(name.text()?);
+    }
+    match (entry.get("kty")?.text()?, entry.get("crv").and_then(Json::text)) {
+        ("RSA", _) => Some(Algorithm::Rs256),
+        ("EC", Some("P-256")) => Some(Algorithm::Es256),
+        ("EC", Some("P-384")) => Some(Algorithm::Es384),
+        ("OKP", Some("Ed25519")) => Some(Algorithm::EdDsa),
+        _ => None,
+    }
 }
 
 /// Builds a JSON Web Key from the public members of `entry`, if it is a key of this kind.
@@ -210,8 +248,12 @@ mod tests {
         format!(r#"{{"kty":"EC","crv":"{curve}","x":"{coordinate}","y":"{coordinate}"{more}}}"#)
     }
 
+    fn read(bytes: &[u8]) -> Result<KeySet, KeySetError> {
+        KeySet::parse(bytes, |_, _| {})
+    }
+
     fn parse(entries: &[String]) -> Result<KeySet, KeySetError> {
-        KeySet::parse(format!(r#"{{"keys":[{}],"more":1}}"#, entries.join(",")).as_bytes())
+        read(format!(r#"{{"keys":[{}],"more":1}}"#, entries.join(",")).as_bytes())
     }
 
     // AUTH-016
@@ -238,6 +280,41 @@ mod tests {
         );
     }
 
+    #[test]
+    fn a_key_without_alg_gets_the_one_algorithm_of_its_type() {
+        let entries = [
+            rsa(r#","kid":"entra","use":"sig","x5t":"a","x5c":["b"]"#),
+            ec("P-256", 32, ""),
+            ec("P-384", 48, ""),
+            ed25519(""),
+        ];
+        let set = parse(&entries).expect("a key set");
+        let algorithms: Vec<_> = set.keys().iter().map(|key| key.algorithm.name()).collect();
+        assert_eq!(algorithms, ["RS256", "ES256", "ES384", "EdDSA"]);
+        assert_eq!(set.select(Some("entra"), Algorithm::Es256), Err(NoKey::Unfit));
+    }
+
+    #[test]
+    fn each_skipped_signing_key_is_reported_with_its_reason() {
+        let entries = [
+            rsa(r#","alg":"RSA-OAEP","use":"enc""#),
+            rsa(r#","alg":"PS256""#),
+            rsa(r#","kid":7"#),
+            ec("P-256", 31, ""),
+            ed25519(""),
+        ];
+        let (set, mut skipped) = (format!(r#"{{"keys":[{}]}}"#, entries.join(",")), Vec::new());
+        assert!(KeySet::parse(set.as_bytes(), |index, why| skipped.push((index, why))).is_ok());
+        assert_eq!(
+            skipped,
+            [
+                (1, Unusable::Algorithm),
+                (2, Unusable::Kid),
+                (3, Unusable::Material)
+            ]
+        );
+    }
+
     // AUTH-016
     #[test]
     fn what_is_not_usable_is_skipped_and_leaves_the_rest() {
@@ -246,7 +323,6 @@ mod tests {
             "null".to_owned(),
             "[]".to_owned(),
             "{}".to_owned(),
-            rsa(""),
             rsa(r#","alg":"none""#),
             rsa(r#","alg":"PS256""#),
             rsa(r#","alg":"rs256""#),
@@ -316,18 +392,14 @@ mod tests {
             "<html>",
             "null",
         ] {
-            assert_eq!(
-                KeySet::parse(junk.as_bytes()),
-                Err(KeySetError::Malformed),
-                "{junk}"
-            );
+            assert_eq!(read(junk.as_bytes()), Err(KeySetError::Malformed), "{junk}");
         }
         assert_eq!(parse(&[]), Err(KeySetError::NoUsableKey));
         let entry = ed25519(r#","alg":"EdDSA""#);
         let frame = format!(r#"{{"keys":[{entry}],"pad":""}}"#).len();
         let padded = |bytes: usize| {
             let pad = " ".repeat(bytes - frame);
-            KeySet::parse(format!(r#"{{"keys":[{entry}],"pad":"{pad}"}}"#).as_bytes())
+            read(format!(r#"{{"keys":[{entry}],"pad":"{pad}"}}"#).as_bytes())
         };
         assert!(padded(KEY_SET_BYTES_MAX).is_ok());
         assert_eq!(padded(KEY_SET_BYTES_MAX + 1), Err(KeySetError::TooLong));
@@ -387,7 +459,7 @@ mod tests {
     proptest! {
         #[test]
         fn any_bytes_are_read_to_an_end(bytes in proptest::collection::vec(any::<u8>(), 0..200)) {
-            let _ = KeySet::parse(&bytes);
+            let _ = read(&bytes);
         }
     }
 }

@@ -33,10 +33,13 @@ pub enum Rejection {
     /// The caller is known and lacks a scope.
     #[error("token is missing a required scope")]
     Scope,
+    /// The claim that says who the caller is has a value that the issuer has not verified.
+    #[error("token does not say that the user's address is verified")]
+    Unverified,
 }
 
 /// The number of labels that [`Rejection::reason`] can return.
-pub const REASON_COUNT: usize = 9;
+pub const REASON_COUNT: usize = 10;
 
 impl Rejection {
     /// All labels of [`Rejection::reason`], indexed by [`Rejection::reason_index`].
@@ -50,6 +53,7 @@ impl Rejection {
         "audience",
         "issuer",
         "scope",
+        "unverified",
     ];
 
     /// Returns the label for logs and metrics.
@@ -71,6 +75,7 @@ impl Rejection {
             Self::Audience => 6,
             Self::Issuer => 7,
             Self::Scope => 8,
+            Self::Unverified => 9,
         }
     }
 
@@ -78,7 +83,7 @@ impl Rejection {
     /// are UNAUTHENTICATED, after which a client retries once with a fresh credential.
     #[must_use]
     pub fn is_permission(self) -> bool {
-        self == Self::Scope
+        matches!(self, Self::Scope | Self::Unverified)
     }
 }
 

@@ -74,6 +74,12 @@ impl Limiter {
         self.table.owe(&spends, now_ns);
     }
 
+    /// Gives `cost` back to all `callers`, who have paid it in advance.
+    pub fn refund(&mut self, callers: &[CallerId], category: Category, cost: u64, now_ns: u64) {
+        let spends = self.spends(callers, category, cost);
+        self.table.refund(&spends, now_ns);
+    }
+
     /// The milliseconds until [`Limiter::spend`] would succeed; 0 if it would now.
     pub fn delay_ms(&mut self, callers: &[CallerId], category: Category, cost: u64, now_ns: u64) -> u64 {
         let spends = self.spends(callers, category, cost);

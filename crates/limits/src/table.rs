@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::{Rates, rate::RATES_MAX};
+use crate::{Rate, Rates, rate::RATES_MAX};
 
 /// A longer step back in time means that the clock was set. Concurrent requests cause shorter ones.
 const CLOCK_JITTER_NS: u64 = 1_000_000_000;
@@ -64,7 +64,22 @@ impl<K: Ord + Clone> Table<K> {
         self.advance(now_ns);
         for (key, rates, cost) in spends {
             if *cost > 0 && *rates != Rates::UNLIMITED {
-                self.charge(key, *rates, *cost);
+                self.update(key, *rates, |rate, earned_ns| {
+                    earned_ns.saturating_add(rate.earning_ns(*cost))
+                });
+            }
+        }
+        self.forget();
+    }
+
+    /// Takes back earlier `spends`, for work that was paid in advance and not done. No key gets more room than its rates.
+    pub fn refund(&mut self, spends: &[(K, Rates, u64)], now_ns: u64) {
+        self.advance(now_ns);
+        for (key, rates, cost) in spends {
+            if self.entries.contains_key(key) {
+                self.update(key, *rates, |rate, earned_ns| {
+                    earned_ns.saturating_sub(rate.earning_ns(*cost))
+                });
             }
         }
         self.forget();
@@ -112,12 +127,13 @@ impl<K: Ord + Clone> Table<K> {
         self.time_ns = self.time_ns.max(now_ns);
     }
 
-    fn charge(&mut self, key: &K, rates: Rates, cost: u64) {
+    /// Moves the time at which each of a key's rates is earned back.
+    fn update(&mut self, key: &K, rates: Rates, moved: impl Fn(Rate, u64) -> u64) {
         let latest = |times: &EarnedBack| times.iter().copied().fold(0, u64::max);
         let times = self.entries.entry(key.clone()).or_default();
         self.by_time.remove(&(latest(times), key.clone()));
         for (rate, earned_ns) in rates.iter().zip(times.iter_mut()) {
-            *earned_ns = self.time_ns.max(*earned_ns).saturating_add(rate.earning_ns(cost));
+            *earned_ns = moved(rate, self.time_ns.max(*earned_ns));
         }
         self.by_time.insert((latest(times), key.clone()));
     }
@@ -145,6 +161,17 @@ mod tests {
     fn spend(table: &mut Table<u32>, key: u32, rates: &str, cost: u64, now_ms: u64) -> u64 {
         let result = table.spend(&[(key, rates.parse().unwrap(), cost)], now_ms * 1_000_000);
         result.err().map_or(0, |denied| denied.delay_ms)
+    }
+
+    #[test]
+    fn a_refund_gives_room_back_but_never_more_than_the_rate() {
+        let table = &mut Table::new(1);
+        let refund = |table: &mut Table<u32>, cost| table.refund(&[(0, "10/60".parse().unwrap(), cost)], 0);
+        assert_eq!(spend(table, 0, "10/60", 10, 0), 0);
+        refund(table, 4);
+        assert_eq!([5, 4].map(|cost| spend(table, 0, "10/60", cost, 0)), [6_000, 0]);
+        refund(table, 100);
+        assert_eq!([10, 1].map(|cost| spend(table, 0, "10/60", cost, 0)), [0, 6_000]);
     }
 
     #[test]

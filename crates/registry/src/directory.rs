@@ -1,5 +1,6 @@
 //! Looks up and lists agent cards (reference section 5.3). Any caller may read them, and must verify them itself.
-//! The cards of suspended names are left out.
+//! The cards of suspended names are left out. Devices are not listed: their names lead to user ids, which may be mail
+//! addresses.
 
 use crate::{Registry, failure::Failure, request::LookupKey};
 use conclave_crypto::AgentId;
@@ -9,6 +10,10 @@ use conclave_sql::{Sql, SqlError, Value};
 
 /// Cards on one page of a list.
 pub const LIST_PAGE_LENGTH: usize = 100;
+
+/// The agents that are listed. With this index, a page costs the same however many devices there are.
+pub(crate) const LISTED: &str =
+    "CREATE INDEX IF NOT EXISTS agent_listed ON agent (agent_id) WHERE agent_name NOT GLOB 'u-*'";
 
 impl<S: Sql> Registry<S> {
     pub(crate) fn lookup(&self, key: &LookupKey) -> Result<LookupResponse, Status> {
@@ -33,7 +38,8 @@ impl<S: Sql> Registry<S> {
         let limit = u32::try_from(LIST_PAGE_LENGTH + 1).unwrap_or(u32::MAX);
         let after = after.map_or(Vec::new(), |id| id.as_bytes().to_vec());
         let mut cards = self.cards(
-            "SELECT card FROM agent WHERE agent_id > ? AND agent_name NOT IN suspension ORDER BY agent_id LIMIT ?",
+            "SELECT card FROM agent INDEXED BY agent_listed
+             WHERE agent_id > ? AND agent_name NOT GLOB 'u-*' AND agent_name NOT IN suspension ORDER BY agent_id LIMIT ?",
             &[after.into(), limit.into()],
         )?;
         let has_more = cards.len() > LIST_PAGE_LENGTH;

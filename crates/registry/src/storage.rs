@@ -46,6 +46,7 @@ const TABLES: &[&str] = &[
     ) WITHOUT ROWID",
     "CREATE INDEX IF NOT EXISTS name_token_by_expiry ON name_token (expires_seconds)",
     "CREATE TABLE IF NOT EXISTS suspension (agent_name TEXT NOT NULL PRIMARY KEY) WITHOUT ROWID",
+    crate::directory::LISTED,
     crate::callers::TABLE,
     crate::devices::TABLE,
     crate::devices::BY_USER,

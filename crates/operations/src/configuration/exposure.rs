@@ -36,6 +36,8 @@ pub struct Arrival<'a> {
     pub address: Option<IpAddr>,
     /// The result of [`is_forwarded`].
     pub is_forwarded: bool,
+    /// The result of [`is_embedded`].
+    pub is_embedded: bool,
     /// Whether the app's own `authenticate` judges the request. It may read cookies, which a browser adds to the requests
     /// of any page.
     pub has_app_login: bool,
@@ -50,6 +52,14 @@ pub fn is_forwarded(header: impl Fn(&str) -> Option<String>) -> bool {
         .any(|name| header(name).is_some())
         || header("x-forwarded-host").is_some_and(is_public)
         || header("x-forwarded-proto").is_some_and(|scheme| scheme != "http")
+}
+
+/// Whether a browser has sent a request for an element such as `<img>`, for a navigation, or without CORS. Any page can
+/// cause such a request, and it need not name its origin. No client sends one. `header` is as for [`is_forwarded`].
+pub fn is_embedded(header: impl Fn(&str) -> Option<String>) -> bool {
+    header("sec-fetch-dest")
+        .is_some_and(|destination| !["empty", "websocket"].contains(&destination.as_str()))
+        || header("sec-fetch-mode").is_some_and(|mode| mode == "no-cors")
 }
 
 impl Arrival<'_> {
@@ -106,14 +116,20 @@ impl Settings {
         Err(Status::unauthenticated("the caller is not logged in to the app"))
     }
 
-    /// Checks where a call or a WebSocket comes from.
+    /// Checks where a call or a WebSocket comes from. Call it before anything is charged: the caller's address would
+    /// pay for what a foreign page has asked.
     ///
     /// # Errors
     /// UNAVAILABLE for a public request if credentials are off and the deployment is not open. PERMISSION_DENIED for a
-    /// page whose origin is not allowed.
+    /// page whose origin is not allowed, and for an [embedded](is_embedded) request.
     pub fn check_arrival(&self, arrival: &Arrival<'_>) -> Result<(), Status> {
         if let Some(warning @ Warning::NotOpen) = self.warning_at(arrival) {
             return Err(Status::unavailable(warning.to_string()));
+        }
+        if arrival.is_embedded {
+            return Err(Status::permission_denied(
+                "a page must call this address with `fetch` and CORS",
+            ));
         }
         let Some(origin) = arrival.origin.filter(|origin| !arrival.is_own(origin)) else {
             return Ok(());
@@ -227,6 +243,7 @@ mod tests {
             origin,
             address: address.parse().ok(),
             is_forwarded: false,
+            is_embedded: false,
             has_app_login: false,
         };
         let checked = settings(variables).check_arrival(&arrival);
@@ -256,6 +273,7 @@ mod tests {
                 origin,
                 address: None,
                 is_forwarded: false,
+                is_embedded: false,
                 has_app_login: true,
             };
             let refusal = settings(variables.as_slice()).check_arrival(&arrival).err();
@@ -373,6 +391,39 @@ mod tests {
         ] {
             let header = |asked: &str| (asked == name).then(|| value.to_owned());
             assert_eq!(is_forwarded(header), expected, "{name}: {value}");
+        }
+    }
+
+    #[test]
+    fn a_request_that_any_page_can_cause_without_naming_itself_is_refused() {
+        for (destination, mode, is_served) in [
+            (Some("image"), Some("no-cors"), false),
+            (Some("image"), Some("cors"), false),
+            (Some("iframe"), Some("navigate"), false),
+            (Some("empty"), Some("no-cors"), false),
+            (Some("empty"), Some("cors"), true),
+            (Some("websocket"), Some("websocket"), true),
+            (None, Some("cors"), true),
+            (None, None, true),
+        ] {
+            let header = |name: &str| {
+                if name == "sec-fetch-dest" {
+                    destination
+                } else {
+                    mode
+                }
+                .map(str::to_owned)
+            };
+            let arrival = Arrival {
+                url: PUBLIC,
+                origin: None,
+                address: None,
+                is_forwarded: false,
+                is_embedded: is_embedded(header),
+                has_app_login: false,
+            };
+            let checked = settings(&[OPEN]).check_arrival(&arrival);
+            assert_eq!(checked.is_ok(), is_served, "{destination:?} {mode:?}");
         }
     }
 

@@ -33,7 +33,7 @@ use conclave_registry::RegistryConfiguration;
 use conclave_topiclog::Configuration;
 use prost::Message as _;
 
-pub use exposure::{Arrival, Exposure, is_forwarded};
+pub use exposure::{Arrival, Exposure, is_embedded, is_forwarded};
 pub use placement::Placement;
 pub use tokens::{OPERATOR, Privilege, Tokens};
 use variables::SettingsBuilder;

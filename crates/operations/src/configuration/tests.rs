@@ -134,6 +134,33 @@ fn a_value_that_is_no_value_is_refused_by_the_name_of_its_variable() {
 }
 
 #[test]
+fn a_claim_names_callers_only_with_an_audience_and_one_issuer() {
+    const AUDIENCES: &str = "CONCLAVE_AUTH_AUDIENCES";
+    const ISSUERS: &str = "CONCLAVE_AUTH_ISSUERS";
+    for policy in ["user:email", "claim:email"] {
+        let with = |more: &[(&str, &str)]| {
+            let common = [
+                ("CONCLAVE_AUTH_ENABLED", "true"),
+                ("CONCLAVE_AUTH_JWKS_URL", "https://login.example/keys"),
+                ("CONCLAVE_REGISTRY_POLICY", policy),
+            ];
+            read(&[&common, more].concat())
+        };
+        for (more, refused) in [
+            (&[(ISSUERS, "one")][..], AUDIENCES),
+            (&[(AUDIENCES, "app")], ISSUERS),
+            (&[(AUDIENCES, "app"), (ISSUERS, "one,two")], ISSUERS),
+        ] {
+            let error = with(more).expect_err("unsafe").to_string();
+            assert!(error.starts_with(refused), "{error}");
+        }
+        let settings = with(&[(AUDIENCES, "app"), (ISSUERS, "one")]).expect("usable");
+        let expectations = settings.credentials.expect("on").expectations;
+        assert_eq!(expectations.identity_claim.as_deref(), Some("email"));
+    }
+}
+
+#[test]
 fn a_name_of_ours_that_nothing_reads_is_refused() {
     for name in [
         "CONCLAVE_",
@@ -349,6 +376,7 @@ fn a_public_address_gets_a_warning_only_while_credentials_are_off() {
             origin: None,
             address: None,
             is_forwarded: false,
+            is_embedded: false,
         })
     };
     let open = read(&[("CONCLAVE_OPEN", "true")]).expect("usable");

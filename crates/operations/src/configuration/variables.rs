@@ -48,10 +48,10 @@ const RATE_VARIABLES: [&str; 2] = ["CONCLAVE_RATE_<category>", "CONCLAVE_RATE_<c
 pub fn all_names() -> Vec<String> {
     let named = NAMED.iter().map(|(name, _)| format!("{PREFIX}{name}"));
     let limits = Limits::KEYS.iter().map(|key| of_limit(key));
-    let of_credentials = credentials::ALL_NAMES.map(str::to_owned);
+    let for_credentials = credentials::ALL_NAMES.map(str::to_owned);
     named
         .chain(limits)
-        .chain(of_credentials)
+        .chain(for_credentials)
         .chain(RATE_VARIABLES.map(str::to_owned))
         .chain([CHAIN_VARIABLES.to_owned()])
         .collect()
@@ -169,10 +169,7 @@ impl SettingsBuilder {
                 reason: NOT_A_TEXT.to_owned(),
             });
         }
-        let mut credentials = credentials.map_err(|error| ConfigurationError::Variable {
-            name: error.key,
-            reason: error.reason,
-        })?;
+        let mut credentials = credentials.map_err(of_credentials)?;
         if let Some(credentials) = &mut credentials {
             self.backend.auth = published(credentials);
             if credentials.api_keys.names().any(|name| name == OPERATOR) {
@@ -190,14 +187,15 @@ impl SettingsBuilder {
                 })?;
             }
         }
-        let verifies_tokens = credentials
-            .as_ref()
-            .is_some_and(|credentials| !matches!(credentials.signing_keys, SigningKeys::None));
-        if matches!(self.registry.policy, NamePolicy::Claim(_) | NamePolicy::User(_)) && !verifies_tokens {
-            return Err(ConfigurationError::Variable {
+        if let NamePolicy::Claim(claim) | NamePolicy::User(claim) = &self.registry.policy {
+            let with_keys = credentials
+                .as_mut()
+                .filter(|found| found.signing_keys != SigningKeys::None);
+            let with_keys = with_keys.ok_or_else(|| ConfigurationError::Variable {
                 name: format!("{PREFIX}REGISTRY_POLICY"),
                 reason: "names a claim, but no keys are configured to verify tokens".to_owned(),
-            });
+            })?;
+            with_keys.identify_by(claim).map_err(of_credentials)?;
         }
         self.registry.rate = self.backend.limit_scale.rates(self.registry.rate);
         Ok(Settings {
@@ -208,6 +206,13 @@ impl SettingsBuilder {
             exposure: self.exposure,
             operations: self.operations,
         })
+    }
+}
+
+fn of_credentials(error: credentials::ConfigurationError) -> ConfigurationError {
+    ConfigurationError::Variable {
+        name: error.key,
+        reason: error.reason,
     }
 }
 

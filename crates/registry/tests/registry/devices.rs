@@ -9,11 +9,11 @@ use conclave_proto::{
     conclave::{
         internal::v1::{AccessList, RegisterCall, UserCall, register_call::Standing},
         registry::v1::{
-            LookupUserRequest, ReportOpenedRequest, RetireDeviceRequest, User,
+            ListRequest, LookupUserRequest, ReportOpenedRequest, RetireDeviceRequest, User,
             device::State::{self, Active, Idle, Retired},
             lookup_user_request::By,
             register_response::Refusal,
-            registry_service::{LookupUser, ReportOpened, RetireDevice},
+            registry_service::{List, LookupUser, ReportOpened, RetireDevice},
         },
     },
 };
@@ -119,6 +119,15 @@ fn states(registry: &TestRegistry, devices: &[AgentCard], seconds: u64) -> Vec<S
         .iter()
         .map(|card| state_in(&dana, card).unwrap())
         .collect()
+}
+
+#[test]
+fn the_list_of_agents_has_no_devices() {
+    let registry = registry();
+    new_device(&registry, DANA, 1);
+    let shop = registered(&registry, 2, "shop").encoded().to_canonical_bytes();
+    let page = call::<List>(&registry, &ListRequest::default()).unwrap();
+    assert_eq!((page.agent_cards, page.has_more), (vec![shop.into()], false));
 }
 
 #[test]

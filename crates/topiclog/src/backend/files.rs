@@ -39,7 +39,7 @@ pub struct PutFile {
     pub length: Option<u64>,
 }
 
-/// A download that has been paid for.
+/// A download that has been paid for. If it ends early, its caller gets back the price of the bytes that were not read.
 #[derive(Debug)]
 pub struct Download<P: Platform> {
     backend: Backend<P>,
@@ -78,6 +78,14 @@ impl<P: Platform> Download<P> {
         let bytes = backend.with_retries(call).await?;
         self.sent += bytes.length() as u64;
         Ok(Some(bytes))
+    }
+}
+
+impl<P: Platform> Drop for Download<P> {
+    fn drop(&mut self) {
+        let unread_kib = self.length.saturating_sub(self.sent) / 1_024;
+        let meter = self.backend.meter(&self.context.caller);
+        meter.refund(Category::Download, unread_kib as usize);
     }
 }
 

@@ -85,6 +85,14 @@ impl Meter {
         }
     }
 
+    /// Gives back `cost` units that were paid in advance and not used.
+    pub(crate) fn refund(&self, category: Category, cost: usize) {
+        if let Some(payer) = self.payer.as_ref().filter(|_| cost > 0) {
+            let limiter = &mut payer.callers.borrow_mut().limiter;
+            limiter.refund(&payer.charged, category, cost as u64, (payer.now_ns)());
+        }
+    }
+
     /// The milliseconds until there is room for `cost` units. Charges nothing.
     pub(crate) fn delay_ms(&self, category: Category, cost: usize) -> u64 {
         self.payer.as_ref().map_or(0, |payer| {

@@ -19,7 +19,7 @@ const NOW_SECONDS: u64 = 1_800_000_000;
 
 /// Checks that no token authenticates without a valid signature, and that the result is deterministic.
 pub fn run(data: &[u8]) {
-    if let Ok(keys) = KeySet::parse(data) {
+    if let Ok(keys) = KeySet::parse(data, |_, _| {}) {
         for key in keys.keys() {
             if let KeyMaterial::Jwk(text) = &key.material {
                 assert!(text.is_ascii() && !text.contains("\"d\""), "{text}");

@@ -312,6 +312,19 @@ fn the_downloader_pays_for_a_whole_file_before_its_first_byte() {
 }
 
 #[test]
+fn a_download_that_is_given_up_costs_only_the_bytes_that_were_read() {
+    let (world, file) = (world_with_files(true, |_| {}), File::new(1, MIB));
+    let mut configuration = Configuration::clone(&world.configuration());
+    configuration.rates.set("DOWNLOAD", "1500/60").expect("a rate");
+    world.redeploy(configuration);
+    world.upload("a", &file).expect("stored");
+    let isolate = Rc::default();
+    let backend = Backend::in_isolate(world.worker(), world.configuration(), Rc::clone(&isolate));
+    drop(world.run(backend.get_file(file.digest, by("b"))).expect("begun"));
+    assert!(world.download_in(&isolate, "b", &file).is_ok());
+}
+
+#[test]
 fn strangers_whose_uploads_never_end_hold_little_memory_and_stop_nobody() {
     let world = world_with_files(true, |files| files.budget_mib = 10_000);
     let (isolate, file) = (Rc::<Isolate>::default(), File::new(1, MIB + 1));
