@@ -15,6 +15,7 @@ import {
   watchDevices,
 } from "../../target/client-package/dist/app.js";
 import { Machine, texts } from "../support/machine.mjs";
+import { Relay } from "../support/relay.mjs";
 import { until } from "../support/until.mjs";
 import { loginOf, PROGRAM_KEY, WITH_USERS } from "../support/users.mjs";
 
@@ -108,6 +109,47 @@ test("an endpoint ends when another user's login takes the place of its own", as
   await assert.rejects(hana.send(shop.address, "in whose name?"));
   assert.match((await hana.closed).message, /another user/);
   assert.deepEqual(await shop.conversations(), []);
+});
+
+/** Opens `user`'s device over a delayed link. It gets whatever token `login.token` is at the moment. */
+async function deviceWithLogin(t, user) {
+  const relay = await Relay.start(machine.url);
+  t.after(() => relay.stop());
+  relay.tripMs = 50;
+  const login = { token: await loginOf(user) };
+  const options = { url: relay.url, store: ":memory:", credential: () => login.token };
+  const endpoint = await Endpoint.open(options);
+  t.after(() => endpoint.close());
+  const becomes = (state) => until(`the state ${state}`, () => endpoint.state.connection.state === state);
+  await becomes("online");
+  return { endpoint, login, relay, options, becomes };
+}
+
+test("a device does not keep the token of a user who has signed out, although it is still valid", async (t) => {
+  const { endpoint, login } = await deviceWithLogin(t, "kim");
+  await using shop = await program("kims-shop");
+  login.token = await loginOf("leo");
+  await assert.rejects(endpoint.send(shop.address, "in whose name?"));
+  assert.match((await endpoint.closed).message, /another user/);
+  assert.deepEqual(await shop.conversations(), []);
+});
+
+test("a device whose token is out of date is offline, and goes on when it gets a new one", async (t) => {
+  const { endpoint, login, relay, options, becomes } = await deviceWithLogin(t, "mia");
+  await using shop = await program("mias-shop");
+  await shop.accept(endpoint.address);
+  await endpoint.send(shop.address, "first");
+  const expired = await loginOf("mia", { exp: 1 });
+  const send = () => endpoint.send(shop.address, "waited", { until: "stored" });
+  for (const disturb of [() => relay.closeConnections(), send]) {
+    login.token = expired;
+    await disturb();
+    await becomes("offline");
+    await assert.rejects(Endpoint.open(options), { retryable: true, message: /expired/ });
+    login.token = await loginOf("mia");
+    await becomes("online");
+  }
+  await until("the post that waited", async () => (await texts(shop, endpoint.address)).includes("waited"));
 });
 
 test("a device that dropped out is active again when it is opened", async () => {

@@ -63,9 +63,14 @@ export class Relay {
     for (const { isSocket, close } of this.#connections) if (!isSocket) close();
   }
 
+  /** Breaks every connection. New ones work. */
+  closeConnections() {
+    for (const { close } of this.#connections) close();
+  }
+
   stop() {
     this.#server.close();
-    for (const { close } of this.#connections) close();
+    this.closeConnections();
   }
 
   /** @param {net.Socket} client @param {net.Socket} server */

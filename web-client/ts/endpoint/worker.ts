@@ -41,6 +41,7 @@ async function serve(port: MessagePort, { settings, credential, http, page }: Wo
     // Find out now, and not only when this worker takes over from another tab.
     if (isSharedWorker) await requireKeyStorage();
     const connection = new Connection(settings.url, credential === null ? requestToken : credential, http);
+    if (settings.user !== undefined) connection.treatAsLogin();
     const client = await TabClient.open(
       tabOptions(browser, settings, connection, (progress) => post({ kind: "opening", progress }), startThreads),
       ending.signal,

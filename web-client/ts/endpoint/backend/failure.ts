@@ -34,7 +34,7 @@ const PUBLISH_ADVICE: Partial<Record<Code, string>> = {
 /** The typed error for a call that failed. */
 export function backendError(method: string, failure: CallFailure): ConclaveError {
   const { end } = failure;
-  const advice = end.isFromServer ? ADVICE[end.code] : end.lacksToken ? "Nothing was sent." : NO_ANSWER_ADVICE;
+  const advice = end.isFromServer ? ADVICE[end.code] : end.awaitsCredential ? "Nothing was sent." : NO_ANSWER_ADVICE;
   return new ConclaveError(codeOf(end), messageOf(method, end, advice), {
     retryable: isRetryable(end),
     cause: end.cause,

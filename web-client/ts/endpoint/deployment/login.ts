@@ -35,6 +35,7 @@ export async function loginOf(user: unknown): Promise<Login> {
  * @throws {@link ConclaveError}, or the signal's reason.
  */
 export async function findLogin(connection: Connection, user: unknown, signal?: AbortSignal): Promise<Login> {
+  connection.treatAsLogin();
   if (user === undefined) return askForLogin(connection, signal);
   const expected = await loginOf(user);
   const deadline = following(signal);

@@ -107,7 +107,7 @@ function failed(thrown: unknown): Failed {
 }
 
 function kindOf(end: End): Failed["kind"] {
-  if (end.lacksToken) return "credential-failed";
+  if (end.awaitsCredential) return "credential-failed";
   if (limitDelayOf(end) !== undefined) return "rate-limited";
   if (isRetryable(end)) return "retryable";
   if (isCredentialRefused(end)) return "credential-refused";

@@ -11,7 +11,7 @@ import { type Arrival, frame } from "./frames.js";
 import { type HttpOptions, type HttpSettings, parseHttpOptions } from "./http_options.js";
 import { HttpSender } from "./http_sender.js";
 import { request, type RequestOptions } from "./response.js";
-import { delayAfter, FIRST_DELAY_MS, waitOut } from "./retry.js";
+import { credentialCodeOf, delayAfter, FIRST_DELAY_MS, waitOut } from "./retry.js";
 import { carryBySocket, connectEarly, hasWebSockets } from "./socket.js";
 import { Counters } from "./statistics.js";
 import { CallFailure, localEnd, unexpectedEnd } from "./status.js";
@@ -113,6 +113,11 @@ export class Connection {
     return view;
   }
 
+  /** Says that the caller is a person, who can sign out or be replaced at any moment. This holds for all views. */
+  treatAsLogin(): void {
+    this.#shared.credential.treatAsLogin();
+  }
+
   /** How this connection sends HTTP requests. */
   get http(): HttpSettings {
     return this.#http;
@@ -140,6 +145,9 @@ export class Connection {
           : this.#attemptAsCaller(path, body, options));
       } catch (thrown) {
         if (!(thrown instanceof CallFailure)) throw thrown;
+        // An open stream must not go on receiving for a user who has left.
+        if (this.#shared.credential.isLogin && credentialCodeOf(thrown.end) !== undefined)
+          for (const stream of [...this.#shared.streams]) stream.check();
         const delayMs = limitDelayOf(thrown.end);
         if (delayMs === undefined || !this.#mayWait(delayMs, waits)) throw thrown;
         options.onLimit?.(limitCategoryOf(thrown.end), delayMs);
@@ -251,7 +259,9 @@ export class Connection {
         options.signal,
       );
       try {
-        return await this.#attempt(path, body, { token, proof }, options);
+        const answer = await this.#attempt(path, body, { token, proof }, options);
+        credential.accepted();
+        return answer;
       } catch (thrown) {
         if (thrown instanceof CallFailure && proofs !== undefined && isDeviceRetired(thrown.end))
           throw new CallFailure(proofs.review(thrown.end));
@@ -261,7 +271,7 @@ export class Connection {
           const end = proofs.review(thrown.end);
           if (!isFirst) throw new CallFailure(end);
         } else if (credential.isRenewable && refusedToken === undefined) refusedToken = token ?? "";
-        else throw thrown;
+        else throw new CallFailure(credential.review(thrown.end, proof !== undefined), thrown.routerInstance);
       }
     }
   }

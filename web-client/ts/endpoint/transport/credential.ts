@@ -1,10 +1,12 @@
-/** Supplies and renews the bearer token for a deployment that requires authentication. */
+/** Supplies and renews the bearer token, and decides which refusals of a credential can pass by themselves. */
 import { describeError } from "../../rules/util/foreign_error.js";
-import { CallFailure, localEnd } from "./status.js";
+import { CallFailure, type End, localEnd } from "./status.js";
 
 /**
  * A bearer token, or a function that returns one. The function is called before the first call. Its token is reused
  * until a call fails with `unauthenticated`, and then the function is called again.
+ *
+ * A user's device calls the function before every call, because another user may have signed in. So return a cached token.
  */
 export type Credential = string | (() => string | Promise<string>);
 
@@ -34,10 +36,15 @@ export function checkToken(token: unknown): string {
   }
 }
 
+/** The deployment's fixed words for a token that is right but for its times (AUTH-014). */
+const UNTIMELY = /^token (has expired|is not yet valid)$/;
+
 /** Caches the latest token, so each token is checked once. Calls that are rejected at the same time share one renewal. */
 export class CredentialSource {
   readonly #credential: Credential | undefined;
   #token: Promise<string> | undefined;
+  #isLogin = false;
+  #wasAccepted = false;
 
   /** @throws TypeError if `credential` has the wrong type. */
   constructor(credential: Credential | undefined) {
@@ -69,7 +76,11 @@ export class CredentialSource {
       } catch (cause) {
         forget();
         const message = `the credential can not be obtained: ${describeError(cause)}`;
-        throw new CallFailure({ ...localEnd("unauthenticated", message, cause), lacksToken: true });
+        throw new CallFailure({ ...localEnd("unauthenticated", message, cause), awaitsCredential: true });
+      }
+      if (this.#isLogin) {
+        forget();
+        return token;
       }
       if (token !== refused || !this.isRenewable) return token;
       forget();
@@ -82,5 +93,32 @@ export class CredentialSource {
   /** Whether a rejected token can be renewed. */
   get isRenewable(): boolean {
     return typeof this.#credential === "function";
+  }
+
+  /** Whether the credential, or else the cookie, is a person's login. It can change at any moment, so no token is kept. */
+  get isLogin(): boolean {
+    return this.#isLogin;
+  }
+
+  /** See {@link isLogin}. */
+  treatAsLogin(): void {
+    this.#isLogin = true;
+    this.#token = undefined;
+  }
+
+  /** Call this when the deployment has served a call or a stream. */
+  accepted(): void {
+    this.#wasAccepted = true;
+  }
+
+  /**
+   * Looks at the last end of a call or stream, and marks a refusal that may pass by itself: the credential can change, and it
+   * has worked before or is only out of date. A caller that was never served learns at once that it is not logged in.
+   */
+  review(end: End, isRegistered: boolean): End {
+    const canChange = this.isRenewable || (this.#isLogin && this.#credential === undefined);
+    const hasWorked = isRegistered || this.#wasAccepted || UNTIMELY.test(end.message);
+    const mayPass = end.isFromServer && end.code === "unauthenticated" && canChange && hasWorked;
+    return mayPass ? { ...end, awaitsCredential: true } : end;
   }
 }

@@ -20,28 +20,28 @@ const REFUSALS: readonly Code[] = [
  * Whether the same request may succeed soon. This is always so if the status did not come from the deployment: a proxy's 404
  * says nothing about the request.
  */
-export function isRetryable({ code, isFromServer }: End): boolean {
-  return !isFromServer || TRANSIENT.includes(code);
+export function isRetryable({ code, isFromServer, awaitsCredential }: End): boolean {
+  return !isFromServer || awaitsCredential === true || TRANSIENT.includes(code);
 }
 
 /**
- * Whether the deployment itself has refused the request or its credential. Only this ends a subscription or an endpoint.
+ * Whether the deployment itself has refused the request or its credential for good. Only this ends a subscription or an endpoint.
  *
  * Some failures, such as INTERNAL, are neither retryable nor a refusal. A call reports them to its caller. Background work has
  * no caller to decide, so it backs off and tries again.
  */
-export function isRefusal({ code, isFromServer }: End): boolean {
-  return isFromServer && REFUSALS.includes(code);
+export function isRefusal(end: End): boolean {
+  return !isRetryable(end) && REFUSALS.includes(end.code);
 }
 
-/** Whether the deployment itself has refused the credential. */
-export function isCredentialRefused({ code, isFromServer }: End): boolean {
-  return isFromServer && (code === "unauthenticated" || code === "permission-denied");
+/** Whether the deployment itself has refused the credential for good. */
+export function isCredentialRefused(end: End): boolean {
+  return isRefusal(end) && (end.code === "unauthenticated" || end.code === "permission-denied");
 }
 
 /** An endpoint's error code for a call that failed because of the credential; `undefined` for any other call. */
 export function credentialCodeOf(end: End): "credential-failed" | "unauthenticated" | undefined {
-  if (end.lacksToken) return "credential-failed";
+  if (end.awaitsCredential) return "credential-failed";
   return isCredentialRefused(end) ? "unauthenticated" : undefined;
 }
 

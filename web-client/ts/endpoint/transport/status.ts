@@ -39,8 +39,8 @@ export interface End {
   readonly isFromServer: boolean;
   /** The underlying error, if the status is not from the server. */
   readonly cause?: unknown;
-  /** Set if nothing was sent, because there is no token to send. */
-  readonly lacksToken?: true;
+  /** Set if there was no token to send, or if the deployment refused a credential that may soon be replaced. */
+  readonly awaitsCredential?: true;
 }
 
 /** A status that the client makes because the server sent none. */

@@ -104,10 +104,13 @@ export class Stream {
     if (this.#reader !== undefined) this.#restartSilenceTimer();
   }
 
-  /** Sends the probe and fails the stream unless it answers soon. Without a probe, reopens the stream. */
+  /**
+   * Sends the probe and fails the stream unless it answers soon. Reopens a stream that has no probe, and one that a login has
+   * opened: the deployment judges a caller only when a stream opens.
+   */
   check(): void {
     if (this.#isClosed || this.#isProbing || this.#unconfirmed !== undefined) return;
-    if (this.#probe === undefined) return this.reopen();
+    if (this.#probe === undefined || this.#credential.isLogin) return this.reopen();
     this.#isProbing = true;
     this.send(this.#probe);
     if (this.#reader !== undefined) this.#restartSilenceTimer();
@@ -149,7 +152,7 @@ export class Stream {
       const end = this.#proofs?.review(arrival.end) ?? arrival.end;
       const isRefused = end.code === "unauthenticated";
       if (!isRefused || this.#unconfirmed === undefined || this.#isRenewed || !this.#credential.isRenewable) {
-        return this.#end({ end });
+        return this.#end({ end: this.#credential.review(end, this.#proofs?.sign !== undefined) });
       }
       this.#isRenewed = true;
       this.#carrier?.close();
@@ -158,6 +161,7 @@ export class Stream {
       return;
     }
     this.#unconfirmed = undefined;
+    this.#credential.accepted();
     if (this.#reader === undefined) {
       this.#waitingBytes += arrival.message.length;
       this.#arrived.push(arrival);

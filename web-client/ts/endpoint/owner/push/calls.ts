@@ -63,7 +63,7 @@ export function pushError(cause: unknown): ConclaveError {
   const end = unexpectedEnd(cause);
   const error = (code: ConclaveError["code"], what: string, retryable = false) =>
     new ConclaveError(code, `${what}: ${explain(end)}`, { retryable });
-  if (end.lacksToken) return error("credential-failed", "push needs a credential", true);
+  if (end.awaitsCredential) return error("credential-failed", "push needs a credential", true);
   switch (statusOf(cause)) {
     case "unauthenticated":
       return error("unauthenticated", "push needs a credential");
