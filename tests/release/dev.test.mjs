@@ -11,9 +11,10 @@ import { createGrpcTransport } from "@connectrpc/connect-node";
 import { GATEWAY_PACKAGE } from "../../apps/cli/shared/programs.mjs";
 import { connect } from "../support/clients.mjs";
 import * as envelopes from "../support/envelopes.mjs";
+import { KeySetServer, keyPair } from "../support/issuer.mjs";
 import { OLDEST_NODE } from "../support/project.mjs";
 import { UserMachine, finished, pressCtrlC, ready } from "../support/release.mjs";
-import { until } from "../support/until.mjs";
+import { SOON_MS, until } from "../support/until.mjs";
 import { Health } from "../support/wire.mjs";
 
 describe("conclave dev", () => {
@@ -39,6 +40,18 @@ describe("conclave dev", () => {
     const [again, fresh] = [await ready(user.start(["dev"])), await ready(user.start(["dev", "--fresh"]))];
     assert.deepEqual([await textsAt(again), await textsAt(fresh)], [["kept"], []]);
     assert.notEqual(await identifierAt(fresh), await identifierAt(again));
+  });
+
+  test("waits for a key set whose server is not up yet, and says so", async (t) => {
+    const issuer = await KeySetServer.start([await keyPair("late", "ES256")]);
+    t.after(() => issuer.stop());
+    issuer.misbehave = (_, response) => response.destroy();
+    const variables = ["CONCLAVE_AUTH_ENABLED=true", `CONCLAVE_AUTH_JWKS_URL=${issuer.url}`];
+    const dev = user.start(["dev", "--fresh", ...variables.flatMap((variable) => ["--var", variable])]);
+    await until("the wait", () => /waiting for the key set|missing bearer/.test(dev.stderr), 2 * SOON_MS);
+    assert.doesNotMatch(dev.stderr, /missing bearer/);
+    issuer.misbehave = undefined;
+    await ready(dev);
   });
 
   for (const [how, stop] of [

@@ -73,7 +73,7 @@ export class Runtime {
 
   /** Waits for the Worker's first answers. Returns nothing if it serves, and otherwise its reason. */
   async whyNotServing() {
-    const reason = await whyNotServing(this.origin, this.#children.signal);
+    const reason = await whyNotServing(this.origin, this.#children.signal, this.#wanted?.env.CONCLAVE_OPERATOR_TOKEN);
     this.#hasAnswered = true;
     return reason;
   }

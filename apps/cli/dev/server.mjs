@@ -8,6 +8,7 @@ import fs from "node:fs";
 import { parseEnv } from "node:util";
 import { Failure } from "../shared/failure.mjs";
 import { Children } from "./children.mjs";
+import { NO_KEYS } from "./health.mjs";
 import { Host } from "./host.mjs";
 import { checkPort, holdPort } from "./port.mjs";
 import { Runtime } from "./runtime.mjs";
@@ -58,18 +59,21 @@ export class Server {
 
   /**
    * Starts the programs, and returns the origin when the backend serves. Fails if it refuses to, unless `keepsRunning`:
-   * the operator can only repair damaged storage or an interrupted restore while the Worker runs.
+   * the operator can only repair damaged storage or an interrupted restore while the Worker runs. A key set is awaited for
+   * as long as it takes, because a developer may start the login's server later.
    * @param {Backend} backend @param {{ keepsRunning: boolean }} options
    */
   async start(backend, { keepsRunning }) {
     const tooLate = () => this.#children.stop(new Failure("the backend did not start within a minute"));
     const deadline = setTimeout(tooLate, START_DEADLINE_MS).unref();
     await this.load(backend);
-    const [origin, reason] = await Promise.all([
+    let [origin, reason] = await Promise.all([
       this.#gateway ? this.#startGateway(this.#gateway) : this.#runtime.origin,
       this.#runtime.whyNotServing(),
     ]);
     clearTimeout(deadline);
+    if (reason === NO_KEYS) console.error("waiting for the key set of CONCLAVE_AUTH_JWKS_URL: start its server");
+    while (reason === NO_KEYS) reason = await this.#runtime.whyNotServing();
     if (reason === undefined) return origin;
     const problem = `the backend started but does not serve: ${reason}; see its log above`;
     if (!keepsRunning)
