@@ -1,7 +1,8 @@
 /** Reads what a post says about a file out of a blob. */
 import { ConclaveError } from "../errors.js";
 import { describeError } from "../util/foreign_error.js";
-import { type FilePart, isMediaType } from "./fields.js";
+import { isMediaType } from "./fields.js";
+import type { FilePart } from "./read.js";
 
 export const UNKNOWN_TYPE = "application/octet-stream";
 
