@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { createCipheriv, createHash, randomBytes } from "node:crypto";
 import { test } from "node:test";
 import { contentText, readContent, readFiles, safeFileName } from "../../target/client-package/dist/index.js";
-import { filesFinding, matchFiles } from "../../target/client-package/dist/app/report/files.js";
+import { filesFinding, filesIn, matchFiles } from "../../target/client-package/dist/app/report/files.js";
 import { reportMessages } from "../../target/client-package/dist/app/report/messages.js";
 
 const sha256 = (bytes) => createHash("sha256").update(bytes).digest("hex");
@@ -92,7 +92,7 @@ test("only files that match every post's part are fully supported", async () => 
   const [contract, annex] = [new File(["pay 5"], "contract.pdf"), new File(["annex"], "other name.pdf")];
   const honest = postsOf([partOf("pay 5")], [{ type: "text", text: "and" }, partOf("annex")]);
   const judge = async (posts, ...supplied) => {
-    const matching = await matchFiles(posts, supplied);
+    const matching = await matchFiles(filesIn(posts), supplied);
     return [filesFinding(matching)[0]?.support, ...matching.files.map(({ status }) => status)];
   };
   assert.deepEqual(await judge(postsOf([{ type: "text", text: "none" }])), [undefined]);
@@ -101,7 +101,7 @@ test("only files that match every post's part are fully supported", async () => 
   const forged = new File(["pay 9"], "contract.pdf");
   assert.deepEqual(await judge(honest, contract, annex, forged), ["none", "matches", "matches"]);
   assert.match(
-    (await matchFiles(honest, [annex])).files[1].text,
+    (await matchFiles(filesIn(honest), [annex])).files[1].text,
     /"other name.pdf". The message gives it another name/,
   );
 
