@@ -17,13 +17,14 @@ const SOURCES: [&str; 3] = [
 ];
 
 /// The events that TypeScript makes itself.
-const NOT_FROM_RUST: [&str; 6] = [
+const NOT_FROM_RUST: [&str; 7] = [
     "ConnectionEvent",
     "LimitEvent",
     "KeyChangeEvent",
     "StorageUseEvent",
     "RoleEvent",
     "PushStateEvent",
+    "StoreChange",
 ];
 
 /// Returns the text between `start` and the next `end`, without comments.
