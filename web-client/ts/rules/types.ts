@@ -48,7 +48,7 @@ export interface Post {
   /** The author chooses it, so a dishonest one can show two posts under one id. */
   readonly postId: string;
   readonly author: AgentAddress;
-  /** Read it with {@link readContent}, or show it with {@link contentText}. */
+  /** Read it with `readContent`, or show it with `contentText`. */
   readonly content: Content;
 }
 

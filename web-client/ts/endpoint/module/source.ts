@@ -4,7 +4,10 @@ import { ConclaveError } from "../../rules/errors.js";
 import { describeError, printableAddress } from "../../rules/util/foreign_error.js";
 import { isError, isModule, isResponse, isUrl } from "../../rules/util/kinds.js";
 
-/** Where the wasm module is: its address, a response with it, its bytes, or the compiled module. */
+/**
+ * Where the wasm module is: its address, a response with it, its bytes, or the compiled module.
+ * @inline
+ */
 export type WasmSource = URL | string | Response | BufferSource | WebAssembly.Module;
 
 /** The module's name in the package's `exports`. */
