@@ -98,7 +98,7 @@ test("an answer that fits its schema but cannot be signed is refused at once", (
 
 test("a post's time follows the deployment's clock once the endpoint is online", async () => {
   let watcher;
-  const now = deploymentClock({ watch: (given) => (watcher = given), request: async () => -1e9 });
+  const now = deploymentClock({ watch: (given) => (watcher = given), call: async () => -1e9 });
   watcher([{ kind: "connection", state: "online" }]);
   await Promise.resolve();
   assert.ok(now() <= Date.now() - 1e9);
