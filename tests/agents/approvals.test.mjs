@@ -1,280 +1,273 @@
 // Approvals between real endpoints. tests/rules/approval_rules.test.mjs has the rules, and the orders that a test cannot force here.
 
 import assert from "node:assert/strict";
-import { after, afterEach, before, test } from "node:test";
+import { test } from "node:test";
 import {
   acceptDevice,
   approvals,
-  ask,
   findApproval,
+  listApprovals,
   listDevices,
   requestApproval,
-  retireDevice,
-  serve,
   submitApproval,
   verifyApproval,
+  withdrawApproval,
 } from "../../target/client-package/dist/app.js";
-import { Endpoint, readContent, readQuestion } from "../../target/client-package/dist/node.js";
-import { Machine } from "../support/machine.mjs";
+import { ORDER, parties, requestOn, shows } from "../support/approval_parties.mjs";
 import { until } from "../support/until.mjs";
-import { loginOf, PROGRAM_KEY, WITH_USERS } from "../support/users.mjs";
 
-const machine = new Machine();
-before(() => machine.start({ ...WITH_USERS, CONCLAVE_FILES_ENABLED: "true", CONCLAVE_LIMITS_FACTOR: 100 }));
-afterEach(() => machine.stopChildren());
-after(() => machine.stop());
+const { program, device } = parties();
 
-const ORDER = { key: "order 7", text: "Buy 3 chairs?", input: { total: 1240 } };
 const quote = (words = "3 chairs", name = "quote.pdf") => new File([words], name, { type: "application/pdf" });
+const usersOf = (...names) => names.map((name) => `user:${name}`);
 
-async function open(t, store, options) {
-  const endpoint = await Endpoint.open({ url: machine.url, store: machine.file(`${store}.db`), ...options });
-  t.after(endpoint.close);
-  return endpoint;
-}
-const program = (t, name) => open(t, name, { name, credential: PROGRAM_KEY });
-const device = async (t, user, name, options) =>
-  open(t, `${user}-${name}`, { credential: await loginOf(user), ...options });
-
-/** Waits until the device's only request has these fields. */
-const shows = (endpoint, fields, options) =>
-  until(`a request with ${JSON.stringify(fields)}`, async () => {
-    const list = await approvals(endpoint, options).load();
-    assert.equal(list.length, 1);
-    assert.partialDeepStrictEqual(list[0], fields);
-    return list[0];
-  });
+/** Throws unless the receipt proves what is expected of this asker. */
+const proves = async (file, asker, expect) =>
+  verifyApproval(await file, { registryKey: await asker.registryKey(), expect: { asker: asker.address, ...expect } });
 
 test("a user who has never opened the app gets the request on the first device, and a later device shows the outcome", async (t) => {
   const shop = await program(t, "shop");
   const order = { ...ORDER, files: [quote()] };
-  assert.equal(await submitApproval(shop, "user:dana", order), undefined);
-  const laptop = await device(t, "dana", "laptop");
-  const { approve, reject, receipt, files, ...request } = await approvals(laptop).next();
-  assert.partialDeepStrictEqual(request, { ...ORDER, asker: shop.address, isKnown: false, status: "open" });
+  const asked = requestApproval(shop, "user:dana", order);
+  const { id, askedAt } = await until("the request", () => findApproval(shop, order.key));
+  const laptop = await device(t, "dana");
+  const { approve, reject, receipt, files, ...request } = await requestOn(laptop, shop);
+  assert.partialDeepStrictEqual(request, { ...ORDER, id, askedAt, asker: shop.address, to: ["user:dana"], need: 1 });
   assert.deepEqual([files[0].name, await (await files[0].blob()).text()], ["quote.pdf", "3 chairs"]);
-  await Promise.all([approve(), approve()]);
+  await assert.rejects(approve({ total: 10 }), { code: "invalid-options" });
+  await Promise.all([approve(new Event("click")), approve()]);
   await assert.rejects(reject(), { code: "idempotency-conflict" });
 
-  const result = await requestApproval(shop, "user:dana", order);
-  assert.partialDeepStrictEqual(result, { ...ORDER, outcome: "approved", by: "user:dana", device: laptop.address });
-  for (const file of [await receipt(), await result.receipt()]) {
-    const verified = await verifyApproval(file, { registryKey: await shop.registryKey(), files: [quote()] });
-    assert.partialDeepStrictEqual(verified, {
-      decision: "approved",
-      by: "user:dana",
-      filesMatch: true,
-      confirmed: true,
-    });
-  }
+  const result = await asked;
+  const decisions = [{ by: "user:dana", device: laptop.address, verdict: "approve" }];
+  assert.partialDeepStrictEqual(result, { ...ORDER, id, outcome: "approved", decisions, wasStored: false });
+  const { decidedAt } = result;
+  assert.partialDeepStrictEqual(await requestApproval(shop, "user:dana", order), { decidedAt, wasStored: true });
 
   const phone = await device(t, "dana", "phone", { accept: "none" });
   const [list, seen] = [approvals(phone, { from: [shop.address] }), new Set()];
-  t.after(list.subscribe(() => list.get().map(({ status }) => seen.add(status))));
-  await until("the outcome", () => list.get()[0]?.decidedOn === "other-device" && seen.size > 0);
+  assert.equal(list.get().isLoading, true);
+  t.after(list.subscribe(() => list.get().requests.map(({ status }) => seen.add(status))));
+  await until("the outcome", () => seen.size > 0);
   assert.deepEqual([...seen], ["approved"]);
-  await assert.rejects(list.get()[0].receipt(), { code: "not-found", retryable: false });
+  assert.partialDeepStrictEqual(list.get(), { isLoading: false, requests: [{ askedAt, decidedAt, decisions }] });
+  for (const make of [receipt, result.receipt, list.get().requests[0].receipt])
+    await proves(make(), shop, { ...order, to: ["user:dana"], need: 1 });
+  await until("an empty inbox", async () => (await shop.inbox().next()).done && (await phone.inbox().next()).done);
 });
 
-test("a new device's hello brings an old request before the asker's next look", async (t) => {
-  const patient = await program(t, "patient");
-  await submitApproval(patient, "user:cleo", ORDER);
-  // At the age of a day, the next look is a minute away. That is longer than this test waits.
-  const [[note, stored]] = await patient.values.list("approvals/asked/");
-  await patient.values.put(note, { ...stored, askedAt: stored.askedAt - 86_400_000 });
-  await submitApproval(patient, "user:cleo", ORDER);
-  const list = approvals(await device(t, "cleo", "laptop"), { from: [patient.address, "agent:not-registered"] });
-  t.after(list.subscribe(() => undefined));
-  await until("the request", () => list.get()[0]?.isKnown);
+test("two of three approve, and a user with two devices counts once", async (t) => {
+  const [desk, to] = [await program(t, "desk"), usersOf("ann", "ben", "cem")];
+  const devices = await Promise.all([["ann"], ["ann", "phone"], ["ben"], ["cem"]].map((one) => device(t, ...one)));
+  const asked = requestApproval(desk, to.toReversed(), { ...ORDER, need: 2 });
+  const [laptop, phone, ben] = await Promise.all(devices.map((one) => requestOn(one, desk)));
+  await Promise.all([laptop.approve({ note: "fine" }), phone.approve({ note: "fine" })]);
+  await until("both decisions", async () => (await findApproval(desk, ORDER.key)).decisions.length === 2);
+  assert.equal(await submitApproval(desk, to, { ...ORDER, need: 2 }), undefined);
+  await shows(devices[0], { status: "sent", to, need: 2 });
+
+  await ben.approve();
+  const decisions = [{ by: "user:ann", note: "fine" }, { by: "user:ben" }];
+  assert.partialDeepStrictEqual(await asked, { outcome: "approved", decisions });
+  const late = await shows(devices[3], { status: "approved", decisions });
+  await assert.rejects(late.reject(), { code: "idempotency-conflict" });
+  await proves(late.receipt(), desk, { ...ORDER, to, need: 2 });
 });
 
-test("an agent that is killed between request and decision resumes by its key, and asks only once", async (t) => {
-  const laptop = await device(t, "erin", "laptop");
-  const start = () => machine.member("mortal", { credential: PROGRAM_KEY });
-  const asks = (endpoint, order, { requestApproval }) =>
-    requestApproval(endpoint, "user:erin", { ...order, files: [new File(["3 chairs"], "quote.pdf")] });
-  const first = await start();
-  first.run(asks, ORDER);
-  const request = await approvals(laptop).next();
-  await first.kill();
-  await request.reject("too dear");
-  await shows(laptop, { status: "deciding", decision: "rejected" });
+test("an approver lowers an amount within its schema, and that is an outcome of its own", async (t) => {
+  const [till, laptop] = [await program(t, "till"), await device(t, "eve")];
+  const refund = { text: "Refund?", input: { euros: 400, order: 7 }, editable: { euros: { maximum: 400 } } };
+  const asked = requestApproval(till, "user:eve", { ...refund, key: "lowered" });
+  const { approve, editable } = await requestOn(laptop, till);
+  assert.deepEqual(editable, refund.editable);
+  for (const edit of [{ euros: 401 }, { order: 8 }])
+    await assert.rejects(approve({ edit }), { code: "content-invalid" });
+  await approve({ edit: { euros: 10 } });
+  assert.partialDeepStrictEqual(await asked, { outcome: "edited", input: { euros: 10, order: 7 } });
 
-  const second = await start();
-  const result = await second.run(asks, ORDER);
-  assert.partialDeepStrictEqual(result, { outcome: "rejected", reason: "too dear" });
-  await second.kill();
-  assert.deepEqual(await (await start()).run(asks, ORDER), result);
-  await shows(laptop, { status: "rejected", decidedOn: "this-device", hasReceipt: true });
+  // A form sends its fields also if nobody has changed them.
+  const unchanged = requestApproval(till, "user:eve", { ...refund, key: "unchanged" });
+  await (await requestOn(laptop, till)).approve({ edit: { euros: 400 } });
+  assert.equal((await unchanged).outcome, "approved");
 });
 
-test("when two devices decide differently, one counts, and the other shows that it was too late", async (t) => {
-  const [grocer, laptop, phone] = [
-    await program(t, "grocer"),
-    await device(t, "finn", "a"),
-    await device(t, "finn", "b"),
-  ];
-  const asked = requestApproval(grocer, "user:finn", ORDER);
-  const requests = await Promise.all([laptop, phone].map((one) => approvals(one).next()));
-  await Promise.all([requests[0].approve(), requests[1].reject()]);
-  const { outcome, device: first } = await asked;
-  const [winner, loser] = outcome === "approved" ? [laptop, phone] : [phone, laptop];
-  assert.equal(first, winner.address);
-  await shows(winner, { status: outcome, decidedOn: "this-device", isTooLate: false });
-  await shows(loser, { status: outcome, decidedOn: "other-device", isTooLate: true });
-  assert.equal((await requestApproval(grocer, "user:finn", ORDER)).outcome, outcome);
+test("a withdrawn request cannot be approved, a stored outcome stands, and the list has both", async (t) => {
+  const [kiosk, boss] = [await program(t, "kiosk"), await program(t, "boss")];
+  const asked = requestApproval(kiosk, boss.address, { ...ORDER, key: "cancelled" });
+  const { approve } = await requestOn(boss, kiosk);
+  const withdrawn = { outcome: "withdrawn", note: "The customer has cancelled.", decisions: [], wasStored: false };
+  assert.partialDeepStrictEqual(await withdrawApproval(kiosk, "cancelled", { note: withdrawn.note }), withdrawn);
+  assert.partialDeepStrictEqual(await asked, withdrawn);
+  await shows(boss, { status: "withdrawn", note: withdrawn.note });
+  await assert.rejects(approve(), { code: "idempotency-conflict" });
+
+  const paid = requestApproval(kiosk, boss.address, { ...ORDER, key: "paid" });
+  await (await requestOn(boss, kiosk)).approve();
+  const { askedAt } = await paid;
+  assert.partialDeepStrictEqual(await withdrawApproval(kiosk, "paid"), { outcome: "approved", wasStored: true });
+  await assert.rejects(withdrawApproval(kiosk, "unknown"), { code: "not-found" });
+
+  await submitApproval(kiosk, boss.address, { ...ORDER, key: "waiting" });
+  const keys = (options) => Array.fromAsync(listApprovals(kiosk, options), ({ key }) => key);
+  assert.deepEqual(await keys(), ["cancelled", "paid", "waiting"]);
+  assert.deepEqual(await keys({ since: new Date(askedAt) }), ["paid", "waiting"]);
+  assert.deepEqual(await keys({ until: askedAt }), ["cancelled"]);
+  assert.deepEqual([await keys({ status: "open" }), await keys({ status: "approved" })], [["waiting"], ["paid"]]);
+  await assert.rejects(keys({ status: "done" }), { code: "invalid-options" });
 });
 
-test("a decision after the deadline changes nothing, and is shown as too late", async (t) => {
-  const [hasty, laptop] = [await program(t, "hasty"), await device(t, "gita", "laptop")];
-  const result = await requestApproval(hasty, "user:gita", { ...ORDER, expiresAt: new Date(hasty.now() + 2_000) });
-  assert.deepEqual([result.outcome, result.by], ["expired", undefined]);
-  await assert.rejects(result.receipt(), { code: "not-found" });
-  await (await shows(laptop, { status: "expired" })).approve();
-  await shows(laptop, { status: "expired", decision: "approved", isTooLate: true });
-  await until("the late decision", async () => !(await hasty.inbox().next()).done);
+test("a request expires by itself, and its device then signs no decision", async (t) => {
+  const [hasty, laptop] = [await program(t, "hasty"), await device(t, "gita")];
+  const result = await requestApproval(hasty, "user:gita", { ...ORDER, expiresAt: new Date(Date.now() + 4_000) });
+  assert.deepEqual([result.outcome, result.decisions], ["expired", []]);
+  const { approve } = await shows(laptop, { status: "expired", decidedAt: result.decidedAt });
+  await assert.rejects(approve(), { code: "idempotency-conflict" });
   // A new deadline does not open it again.
   assert.equal((await requestApproval(hasty, "user:gita", ORDER)).outcome, "expired");
 });
 
-test("a decision of a device that was retired before the asker looked does not count", async (t) => {
-  const [stolen, phone] = [await device(t, "hugo", "stolen"), await device(t, "hugo", "phone")];
-  let wary = await program(t, "wary");
-  await submitApproval(wary, "user:hugo", ORDER);
-  const [theirs, own] = await Promise.all([stolen, phone].map((one) => approvals(one).next()));
-  await wary.close();
-  // The asker's endpoint certifies the decision while nothing follows the request.
-  wary = await program(t, "wary");
-  await theirs.approve();
-  await until("the decision", async () => !(await wary.inbox().next()).done);
-  const list = approvals(stolen);
-  t.after(list.subscribe(() => undefined));
-  await shows(stolen, { status: "deciding" });
-  await retireDevice(phone, stolen.address);
-  // An idle device learns of its end at its next call.
-  await listDevices(stolen, undefined, { maxAgeMs: 0 }).catch(() => undefined);
-  await until("the end of the wait", () => list.get()[0].status === "unknown");
-  await assert.rejects(theirs.receipt(), { code: "not-found", retryable: false });
-
-  assert.equal(await submitApproval(wary, "user:hugo", ORDER), undefined);
-  await own.reject();
-  const { outcome, device: by } = await requestApproval(wary, "user:hugo", ORDER);
-  assert.deepEqual([outcome, by], ["rejected", phone.address]);
+test("ten minutes are ten minutes on a machine whose clock is 20 minutes off", async (t) => {
+  const { now } = Date;
+  let aheadMs = 0;
+  t.mock.method(Date, "now", () => now() + aheadMs);
+  for (const [name, minutes] of Object.entries({ slow: -20, fast: 20 })) {
+    aheadMs = minutes * 60_000;
+    await (await program(t, name)).close();
+    const asker = await program(t, name);
+    await submitApproval(asker, "user:hana", { ...ORDER, expiresAt: new Date(Date.now() + 600_000) });
+    const { askedAt, expiresAt, status } = await findApproval(asker, ORDER.key);
+    const left = [askedAt, expiresAt].map((time) => Math.abs(Math.round((time - now()) / 60_000)));
+    assert.deepEqual([status, ...left], ["open", 0, 10]);
+    await asker.close();
+  }
 });
 
-test("a device that waits to be accepted is not asked, even by its own address", async (t) => {
-  const bank = await open(t, "bank", { name: "bank", credential: PROGRAM_KEY, newDevices: "ask" });
-  await device(t, "lars", "laptop");
+test("on a page, a button works only when its request has stood still", async (t) => {
+  const [sudden, laptop] = [await program(t, "sudden"), await device(t, "ida")];
+  const [list, clicks] = [approvals(laptop, { from: [sudden.address] }), new Map()];
+  // The finger is on the oldest request whenever the number of requests changes.
+  const click = ({ requests }) => {
+    const oldest = requests.at(-1);
+    if (oldest === undefined || clicks.has(requests.length)) return;
+    clicks.set(requests.length, Promise.all([oldest.isReady, oldest.approve().catch(({ retryable }) => retryable)]));
+  };
+  t.after(list.subscribe(() => click(list.get())));
+  for (const count of [1, 2]) {
+    await submitApproval(sudden, "user:ida", { ...ORDER, key: `order ${count}` });
+    assert.deepEqual(await until("the early click", () => clicks.get(count)), [false, true]);
+    await until("the buttons", () => list.get().requests.every(({ isReady }) => isReady));
+  }
+  await list.get().requests.at(-1).approve();
+  assert.equal((await requestApproval(sudden, "user:ida", { ...ORDER, key: "order 1" })).outcome, "approved");
+});
+
+test("a device that waits to be accepted is not asked", async (t) => {
+  const bank = await program(t, "bank", { newDevices: "ask" });
+  const laptop = await device(t, "lars");
   await listDevices(bank, "user:lars");
   const added = await device(t, "lars", "added");
-  assert.equal(await submitApproval(bank, added.address, ORDER), undefined);
-  assert.deepEqual(await bank.conversations(), []);
+  await submitApproval(bank, "user:lars", ORDER);
+  assert.deepEqual(
+    (await bank.conversations()).map(({ address }) => address),
+    [laptop.address],
+  );
 
   await acceptDevice(bank, added.address);
-  const asked = requestApproval(bank, added.address, ORDER);
-  await (await approvals(added).next()).approve();
-  assert.partialDeepStrictEqual(await asked, { outcome: "approved", device: added.address });
+  const asked = requestApproval(bank, "user:lars", ORDER);
+  await (await requestOn(added, bank)).approve();
+  assert.partialDeepStrictEqual(await asked, { outcome: "approved", decisions: [{ device: added.address }] });
 });
 
-test("a key is refused for another amount, text or file, before and after the decision", async (t) => {
-  const [clerk, boss] = [await program(t, "clerk"), await program(t, "boss")];
+test("a key is refused for another request, before and after the decision", async (t) => {
+  const [clerk, chief] = [await program(t, "clerk"), await program(t, "chief")];
+  const to = [chief.address, "user:zoe"];
   const order = { ...ORDER, input: { total: 1240, unit: "EUR" }, files: [quote()] };
   const refusesOthers = async () => {
-    for (const other of [
-      { input: { total: 12_400, unit: "EUR" } },
-      { input: undefined },
-      { text: "Buy 30 chairs?" },
-      { files: [quote("9 chairs")] },
-      { files: [quote("3 chairs", "invoice.pdf")] },
-      { files: [] },
+    for (const [other, addressees = to] of [
+      [{ input: { total: 12_400, unit: "EUR" } }],
+      [{ input: undefined }],
+      [{ text: "Buy 30 chairs?" }],
+      [{ files: [quote("9 chairs")] }],
+      [{ files: [quote("3 chairs", "invoice.pdf")] }],
+      [{ files: [] }],
+      [{ need: 2 }],
+      [{ editable: { total: {} } }],
+      [{}, chief.address],
     ])
-      await assert.rejects(requestApproval(clerk, boss.address, { ...order, ...other }), {
+      await assert.rejects(requestApproval(clerk, addressees, { ...order, ...other }), {
         code: "idempotency-conflict",
       });
   };
-  await submitApproval(clerk, boss.address, order);
+  await submitApproval(clerk, to, order);
   await refusesOthers();
-  assert.equal(await findApproval(clerk, boss.address, order.key), undefined);
-  // A program answers it like any other question.
-  const { message } = (await boss.messages().next()).value;
-  await boss.send(clerk.address, readQuestion(message).answer("approve"));
+  await (await requestOn(chief, clerk)).approve();
   const same = { ...order, input: { unit: "EUR", total: 1240 }, files: [quote()] };
-  assert.equal((await requestApproval(clerk, boss.address, same)).by, boss.address);
+  assert.equal((await requestApproval(clerk, to, same)).decisions[0].by, chief.address);
   await refusesOthers();
-  assert.equal((await findApproval(clerk, boss.address, order.key)).outcome, "approved");
 });
 
-test("`serve` keeps a decision on an own request from its handler, but not the same answer to another question", async (t) => {
-  const [buyer, chief, handled] = [await program(t, "buyer"), await program(t, "chief"), []];
-  void serve(chief, (message) => readQuestion(message).answer("approve"));
-  void serve(buyer, ({ hash }) => void handled.push(hash));
-  assert.equal((await requestApproval(buyer, chief.address, ORDER)).outcome, "approved");
-  const [{ hash }] = await ask(buyer, [chief.address], "Which word?");
-  await until("the answer", () => handled.length > 0);
-  assert.deepEqual(handled, [hash]);
-});
-
-test("a decision that stays uncertified gets `received`, and counts when its device returns", async (t) => {
-  let [slow, laptop] = [await program(t, "slow"), await device(t, "iris", "laptop")];
-  await Promise.all([slow.send(laptop.address, "hello"), submitApproval(slow, "user:iris", ORDER)]);
-  const request = await approvals(laptop).next();
-  await slow.close();
-  await request.approve();
-  await laptop.settled();
-  await laptop.close();
-
-  slow = await program(t, "slow");
-  const asked = requestApproval(slow, "user:iris", ORDER);
-  await until("the signal", () =>
-    slow.state.posts.some(({ content }) => readContent(content).signal?.kind === "received"),
-  );
-  assert.equal(await findApproval(slow, "user:iris", ORDER.key), undefined);
-  laptop = await device(t, "iris", "laptop");
-  assert.equal((await asked).outcome, "approved");
-});
-
-test("a person sees hidden characters, and no request that is invalid, in a group, blocked or from another asker", async (t) => {
-  const [sly, third, laptop] = [await program(t, "sly"), await program(t, "third"), await device(t, "jo", "laptop")];
-  await submitApproval(sly, "user:jo", {
-    key: "k",
-    text: "Pay\u202e?",
-    input: { "a\u200b\u200b": 1, "a\u200b\u200c": 2 },
-  });
-  const { content } = await until("the request", async () => (await laptop.history(sly.address)).entries[0]);
-  await sly.send(laptop.address, [{ type: "text", text: "And sell the house." }, ...content]);
-  await sly.send(`group:${laptop.name},${third.name}`, content);
-  await until(
-    "both posts",
-    async () => (await laptop.conversations()).reduce((sum, { posts }) => sum + posts, 0) === 3,
-  );
-
-  const { input } = await shows(laptop, { text: "Pay⟨U+202E⟩?", isKnown: false });
-  assert.deepEqual(Object.values(input), [1, 2]);
-  assert.deepEqual(await approvals(laptop, { from: [third.address] }).load(), []);
-  await laptop.block(sly.address);
-  assert.deepEqual(await approvals(laptop).load(), []);
+test("the largest request and the largest outcome fit their posts", async (t) => {
+  const names = Array.from({ length: 6 }, (_, index) => `wordy${index}`);
+  const [big, ...devices] = await Promise.all([program(t, "big"), ...names.map((name) => device(t, name))]);
+  const to = usersOf(...names, ...Array.from({ length: 26 }, (_, index) => `absent${index}@example.org`));
+  /** Tries ever shorter texts, and returns the first that is not refused as too large. */
+  const longest = async (length, attempt) => {
+    for (; ; length -= 16) {
+      const text = "x".repeat(length);
+      if (
+        await attempt(text).then(
+          () => true,
+          (thrown) => assert.equal(thrown.code, "content-invalid"),
+        )
+      )
+        return text;
+    }
+  };
+  const key = "k".repeat(128);
+  const text = await longest(31_000, (text) => submitApproval(big, to, { key, text, need: 6 }));
+  assert.ok(text.length > 29_000 && text.length < 31_000, `${text.length} characters`);
+  for (const one of devices) {
+    const { approve } = await requestOn(one, big);
+    assert.ok((await longest(3_200, (note) => approve({ note }))).length < 3_200);
+  }
+  assert.equal((await requestApproval(big, to, { key, text, need: 6 })).decisions.length, 6);
+  await proves((await shows(devices[0], { status: "approved" })).receipt(), big, { key, text, to, need: 6 });
 });
 
 test("an invalid request is refused and leaves its key free, and closing ends every wait", async (t) => {
-  const careless = await program(t, "careless");
-  const deep = Array.from({ length: 70 }).reduce((inner) => [inner], 0);
+  const [careless, laptop] = [await program(t, "careless"), await device(t, "kim")];
+  const deep = Array.from({ length: 55 }).reduce((inner) => [inner], 0);
+  const team = usersOf("kim", "lee");
   for (const [code, change, to = "user:kim"] of [
     ["invalid-address", {}, "group:a,b"],
+    ["invalid-address", {}, []],
+    ["invalid-address", {}, Array.from({ length: 33 }, (_, index) => `user:${index}`)],
     ["invalid-address", {}, `user:${"k".repeat(257)}`],
     ["invalid-address", {}, careless.address],
+    ["invalid-address", {}, ["user:kim", laptop.address]],
     ["unknown-agent", {}, "agent:nobody"],
     ["invalid-options", { key: undefined }],
-    ["invalid-options", { key: "k".repeat(129) }],
     ["content-invalid", { text: "" }],
     ["content-invalid", { text: "x".repeat(33_000) }],
     ["content-invalid", { input: { when: new Date() } }],
     ["content-invalid", { input: deep }],
+    ["invalid-options", { need: 2 }, ["user:kim", "user:kim"]],
+    ["invalid-options", { need: 0 }],
+    ["invalid-options", { need: 2, editable: { total: {} } }, team],
+    ["invalid-options", { editable: { other: {} } }],
+    ["invalid-options", { editable: { total: { pattern: "." } } }],
     ["invalid-options", { files: ["quote.pdf"] }],
     ["invalid-options", { expiresAt: 60_000 }],
     ["invalid-options", { expiresAt: new Date(NaN) }],
     ["invalid-options", { timeout: 1 }],
   ])
-    await assert.rejects(requestApproval(careless, to, { ...ORDER, ...change }), { code }, JSON.stringify(change));
+    await assert.rejects(
+      requestApproval(careless, to, { ...ORDER, ...change }),
+      { code },
+      JSON.stringify([change, to]),
+    );
+  await assert.rejects(requestApproval(careless, team, { ...ORDER, key: "k".repeat(900) }), /has 900.*SHA-256/);
+  await assert.rejects(requestApproval(laptop, "user:kim", ORDER), { code: "invalid-address" });
   assert.deepEqual(await careless.values.list("approvals/"), []);
 
   const century = { ...ORDER, expiresAt: Date.now() + 100 * 365 * 86_400_000 };

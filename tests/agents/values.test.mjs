@@ -86,7 +86,7 @@ test("values move with their agent, and a reset deletes them", async () => {
 
 test("full values refuse only a write that needs more room", async () => {
   const database = await memory.upgrade("memory:values", 1, ["local"], () => []);
-  const write = (key, json) => writeValue(database, [key, json], ANY, 10);
+  const write = (key, json) => writeValue(database, [key, json], ANY, [], 10);
   await write("a", "123456789");
   await assert.rejects(write("b", "1"), { name: "ConclaveError", code: "quota-exceeded" });
   await write("a", "");

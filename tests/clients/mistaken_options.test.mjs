@@ -73,12 +73,13 @@ function takingOptions(file) {
 
 test("every public function that takes options refuses unknown ones, before it looks at anything else", async () => {
   const checked = [];
-  const list = approvals.approvals({ closed: new Promise(() => {}), part: (Part) => new Part() });
+  const idle = { closed: new Promise(() => {}), part: (Part) => new Part(idle), events: () => [] };
+  const list = approvals.approvals(idle);
   for (const [file, ...holders] of [
     ["endpoint/endpoint.d.ts", Endpoint, Endpoint.prototype],
     ["endpoint/backend/backend.d.ts", Backend, Backend.prototype],
     ["endpoint/verify.d.ts", await import(new URL("verify.js", DIST))],
-    ...["ask", "list", "request"].map((name) => [`app/approvals/${name}.d.ts`, approvals, list]),
+    ...["ask", "approvals", "list", "request"].map((name) => [`app/approvals/${name}.d.ts`, approvals, list]),
     ["app/evidence/verify_approval.d.ts", await import(new URL("verify.js", DIST))],
     ...["users/devices", "users/judge", "serve/serve"].map((name) => [`app/${name}.d.ts`, approvals]),
     ["app/evidence/check.d.ts", await import(new URL("verify.js", DIST))],

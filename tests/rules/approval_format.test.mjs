@@ -2,98 +2,81 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import {
-  decisionContent,
-  signalContent,
-  readDecision,
-  readOutcome,
-  readRequest,
-} from "../../target/client-package/dist/rules/approvals/format.js";
-import { contentText } from "../../target/client-package/dist/index.js";
+import { approvalContent, helloContent } from "../../target/client-package/dist/rules/approvals/format.js";
+import { readContent } from "../../target/client-package/dist/rules/content/read.js";
+import { contentText } from "../../target/client-package/dist/rules/content/text.js";
 
-const NOW = Date.parse("2026-10-21T12:00:00Z");
-const hash = (number) => `pit_${String(number).padStart(43, "0")}`;
-const text = (words) => ({ type: "text", text: words });
-const data = (value) => ({ type: "data", value });
-const context = (more) => data({ conclave: "context", at: NOW, after: null, ...more });
-const form = (more) =>
-  data({ conclave: "question", answers: { enum: ["approve", "reject"] }, deadline: NOW + 1, key: "order 7", ...more });
-const FILE = {
-  name: "quote.pdf",
-  type: "application/pdf",
-  size: 3,
-  sha256: "a".repeat(64),
-  digest: "b".repeat(64),
-  key: "A".repeat(43),
-};
-const file = data({ conclave: "file", ...FILE });
+const AT = "2026-10-21T12:00:00.000Z";
+const CONTEXT = { at: Date.parse(AT), after: null };
+const HASH = "A".repeat(43);
+const NAMED = { name: "quote.pdf", type: "application/pdf", size: 3, sha256: "a".repeat(64) };
+const FILE = { ...NAMED, digest: "b".repeat(64), key: HASH };
 
-test("a request has a text, files and an input, and every reader is shown all three", () => {
-  const content = [text("Buy?"), file, form({ input: { total: 12 } }), context()];
-  assert.deepEqual(readRequest(content), {
-    key: "order 7",
+const statement = (kind, by, fields) => ({
+  card: { payload: "a", signatures: [{ protected: "a", signature: "a" }] },
+  payload: { kind, version: 1, at: AT, by, ...fields },
+  jws: "a..a",
+});
+const request = statement("request", "agent:shop", {
+  ...{ key: "order 7", to: ["user:ann", "user:ben"], need: 1, text: "Buy?", input: { total: 12 } },
+  ...{ editable: { total: { maximum: 12 } }, files: [NAMED], expiresAt: AT, salt: "A".repeat(22) },
+});
+const decision = statement("decision", "user:ann", {
+  request: HASH,
+  verdict: "approve",
+  edit: { total: 9 },
+  note: "less",
+});
+const outcome = statement("outcome", "agent:shop", { request: HASH, outcome: "edited", decisions: [HASH], note: null });
+
+const post = (statements, files = []) => approvalContent(statements, files, CONTEXT);
+
+test("a request's text and files are those of its post, and it is no question", () => {
+  assert.partialDeepStrictEqual(readContent(post([request], [FILE])), {
     text: "Buy?",
-    input: { total: 12 },
     files: [FILE],
-    expiresAt: NOW + 1,
-    at: NOW,
+    question: undefined,
+    approval: { statement: request },
   });
-  assert.match(contentText(content), /^Buy\?\n.*"quote.pdf"\n\{"total":12\}\nAsks, until .*"approve", "reject"$/);
+  assert.deepEqual(readContent(post([outcome, decision])).approval, { statement: outcome, decisions: [decision] });
 });
 
-test("a request with anything less or more is invalid", () => {
+test("every reader is shown all the words of a statement", () => {
+  assert.deepEqual(contentText(post([request], [FILE])).split("\n"), [
+    "Buy?",
+    'Attaches a file of 3 bytes, said to be application/pdf and named "quote.pdf"',
+    '{"total":12}',
+    'Asks for approval, until 21 October 2026, 12:00:00 UTC, by 1 of "user:ann", "user:ben", under the key "order 7"',
+    'Allows these edits: {"total":{"maximum":12}}',
+  ]);
+  const decides = `Decides to approve the request ${HASH}. Edit: {"total":9} Note: "less"`;
+  assert.deepEqual([post([decision]), post([outcome, decision]), helloContent(0)].map(contentText), [
+    decides,
+    `Reports the request ${HASH} as edited.\nPasses on, as from "user:ann": ${decides}`,
+    "Reports a new device.",
+  ]);
+});
+
+test("a post with anything less or more is no step of an approval", () => {
+  const [part, file, context] = post([request], [FILE]);
+  const more = { type: "text", text: "And sell the house." };
   for (const content of [
-    [text("Buy?"), form()],
-    [form(), context()],
-    [text("Buy?"), text("And sell the house."), form(), context()],
-    [text("Buy?"), data({ also: "the house" }), form(), context()],
-    [text("Buy?"), data({ ...file.value, note: "and the house" }), form(), context()],
-    [text("Buy?"), form(), file, context()],
-    [text("Buy?"), form(), context({ copyOf: "agent:shop", id: "a" })],
-    ...[
-      { key: undefined },
-      { key: "" },
-      { key: "a\nb" },
-      { key: "k".repeat(129) },
-      { id: "and-the-house" },
-      { terms: "and the house" },
-      { answers: { type: "boolean" } },
-      { answers: { enum: ["approve", "reject"], title: "and the house" } },
-    ].map((change) => [text("Buy?"), form(change), context()]),
+    [part, context],
+    [file, part, context],
+    [more, part, file, context],
+    [part, file, more, context],
+    [part, file, file, context],
+    [{ ...part, value: { ...part.value, also: "the house" } }, file, context],
+    approvalContent([request], [FILE], { ...CONTEXT, copyOf: "agent:shop" }),
+    post([request], [{ ...FILE, sha256: "c".repeat(64) }]),
+    post([request], [{ ...FILE, name: "invoice.pdf" }]),
+    post([{ ...request, payload: { ...request.payload, terms: "and the house" } }], [FILE]),
+    post([request, decision], [FILE]),
+    post([decision], [FILE]),
+    post([outcome]),
+    post([outcome, decision, decision]),
+    post([outcome, request]),
+    post([]),
   ])
-    assert.equal(readRequest(content), undefined, JSON.stringify(content));
-});
-
-test("a decision names one request, and only the word `approve` approves", () => {
-  for (const [outcome, reason] of [["approved"], ["rejected"], ["rejected", "too dear"]]) {
-    const decision = { request: hash(1), outcome, reason, at: NOW };
-    assert.deepEqual(readDecision(decisionContent(decision)), decision);
-  }
-  const answer = (value) => data({ conclave: "answer", question: hash(1), value });
-  for (const content of [
-    [answer(true), context()],
-    [answer("approve")],
-    [text("but not really"), answer("approve"), context()],
-    [answer("approve"), context({ replyTo: hash(2) })],
-  ])
-    assert.equal(readDecision(content), undefined, JSON.stringify(content));
-});
-
-test("an outcome names a decision unless the request has expired, and notes are sentences", () => {
-  const note = (fields) => signalContent(fields, { at: NOW, after: null });
-  const outcome = (word, decision) => note({ kind: "outcome", question: hash(1), outcome: word, decision });
-  assert.deepEqual(readOutcome(outcome("expired", null)), {
-    request: hash(1),
-    outcome: "expired",
-    decision: null,
-    at: NOW,
-  });
-  for (const wrong of [outcome("approved", null), outcome("expired", hash(2)), outcome("maybe", hash(2))])
-    assert.equal(readOutcome(wrong), undefined);
-  assert.deepEqual(
-    [outcome("approved", hash(2)), note({ kind: "received", question: hash(1) }), note({ kind: "hello" })].map(
-      contentText,
-    ),
-    ["Reports the request as approved.", "Reports a decision as received.", "Reports a new device."],
-  );
+    assert.equal(readContent(content).approval, undefined, JSON.stringify(content));
 });

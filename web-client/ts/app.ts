@@ -8,18 +8,27 @@
  *
  * @module app
  */
-export type { ApprovalOutcome } from "./rules/content/read.js";
 export { ConclaveError } from "./rules/errors.js";
 export { verifyApproval } from "./app/evidence/verify_approval.js";
 export type { VerifiedApproval } from "./app/receipt/approval.js";
 export type { Live } from "./app/threads/live.js";
-export type { Approval, ApprovalFile } from "./app/approvals/approval.js";
+export type { Approval, ApprovalFile, ApproveOptions, RejectOptions } from "./app/approvals/approval.js";
 export { ask, type AskOptions, type AskOutcome } from "./app/approvals/ask.js";
-export type { Verdict } from "./rules/approvals/format.js";
-export { approvals, type Approvals, type ApprovalsOptions } from "./app/approvals/list.js";
-export { type ApprovalOptions, findApproval, requestApproval, submitApproval } from "./app/approvals/request.js";
-export type { ApprovalState, ApprovalStatus } from "./rules/approvals/requests.js";
-export type { ApprovalResult } from "./app/approvals/result.js";
+export { approvals, type ApprovalsOptions } from "./app/approvals/approvals.js";
+export type { Approvals, ApprovalsState } from "./app/approvals/list.js";
+export {
+  findApproval,
+  listApprovals,
+  type ListApprovalsOptions,
+  requestApproval,
+  submitApproval,
+  withdrawApproval,
+  type WithdrawOptions,
+} from "./app/approvals/request.js";
+export type { ApprovalDecision, ApprovalResult, ApprovalTerms, AskedApproval } from "./app/approvals/result.js";
+export type { ApprovalOptions } from "./app/approvals/terms.js";
+export type { ApprovalStatus } from "./rules/approvals/received.js";
+export type { ApprovalOutcome, Verdict } from "./rules/content/statement.js";
 export type { Reply } from "./app/serve/reply.js";
 export { serve } from "./app/serve/serve.js";
 export type * from "./app/serve/types.js";

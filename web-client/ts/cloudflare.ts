@@ -8,5 +8,5 @@
 export { AgentObject, type AgentOptions } from "./app/cloudflare/agent_object.js";
 export type { Reply } from "./app/serve/reply.js";
 export type { MessageContext } from "./app/serve/types.js";
-export type { ApprovalOptions } from "./app/approvals/request.js";
-export type { ApprovalResult } from "./app/approvals/result.js";
+export type { ApprovalOptions } from "./app/approvals/terms.js";
+export type { ApprovalResult, AskedApproval } from "./app/approvals/result.js";

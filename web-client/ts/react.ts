@@ -5,6 +5,7 @@
  * @module react
  */
 export type { Approval, ApprovalFile } from "./app/approvals/approval.js";
+export type { ApprovalsState } from "./app/approvals/list.js";
 export { ConclaveError } from "./rules/errors.js";
 export type * from "./rules/threads/types.js";
 export {

@@ -7,7 +7,14 @@ import { type Context, EXIT, SECONDS_MAX } from "./context.js";
 import { Folder } from "./folder.js";
 
 /** Only an approval gives 0, so that `request-approval … && pay` is safe. */
-const EXIT_BY_STATUS = { approved: 0, rejected: EXIT.notApproved, expired: EXIT.notApproved, open: EXIT.timeout };
+const EXIT_BY_STATUS = {
+  approved: 0,
+  edited: EXIT.notApproved,
+  rejected: EXIT.notApproved,
+  withdrawn: EXIT.notApproved,
+  expired: EXIT.notApproved,
+  open: EXIT.timeout,
+};
 
 interface Options {
   readonly key: string;

@@ -1,13 +1,6 @@
 /** Asks a person or an agent for approval, for the MCP tool and the command. The client's `requestApproval` has the rules. */
 import { createHash } from "node:crypto";
-import {
-  type AgentAddress,
-  type Delivery,
-  type Endpoint,
-  type JsonValue,
-  readContent,
-  type UserAddress,
-} from "@conclave/client";
+import type { AgentAddress, Endpoint, JsonValue, UserAddress } from "@conclave/client";
 import {
   type ApprovalOptions,
   type ApprovalOutcome,
@@ -19,13 +12,9 @@ import { toParty } from "./addresses.js";
 import type { Circle } from "./circle.js";
 import { readNamedFiles } from "./files.js";
 import type { Folder } from "./folder.js";
-import { historyPage } from "./operations.js";
 
 /** How long a request stays open: a week by default, and at most a year. */
 export const EXPIRY_SECONDS = { initial: 604_800, max: 31_536_000 };
-
-/** How many of a conversation's last posts are searched for the request that a decision answers. */
-const SEARCHED_POSTS = 100;
 
 /** What to ask. Only `expiresInMs`, `waitMs` and `savesReceipt` may differ when a call is repeated. */
 export interface Asking {
@@ -69,16 +58,15 @@ export async function askForApproval(
     text,
     input: input ?? undefined,
     files: folder && (await readNamedFiles(endpoint, folder, files)),
-    expiresAt: endpoint.now() + expiresInMs,
+    expiresAt: Date.now() + expiresInMs,
     signal,
   };
   const result = (await submitApproval(endpoint, to, options)) ?? (await awaitResult(endpoint, to, options, waitMs));
   if (result === undefined) return { status: "open", key };
-  const { outcome: status, by, device, reason } = result;
-  if (device === undefined) return { status, key };
-  await acknowledgeDecisions(endpoint, device, key);
+  const [status, decision] = [result.outcome, result.decisions[0]];
+  if (decision === undefined) return { status, key };
   const receipt = savesReceipt && folder ? await saveReceipt(folder, await result.receipt()) : undefined;
-  return { status, key, by, reason, receipt };
+  return { status, key, by: decision.by, reason: decision.note, receipt };
 }
 
 async function awaitResult(
@@ -100,21 +88,7 @@ async function awaitResult(
   }
 }
 
-/** A decision also arrives as a message. The store keeps the result under its key, so nobody needs that message. */
-async function acknowledgeDecisions(endpoint: Endpoint, device: AgentAddress, key: string): Promise<void> {
-  const answered = ({ message }: Delivery) => readContent(message.content).response?.question;
-  const responses: Delivery[] = [];
-  for await (const delivery of endpoint.inbox()) {
-    if (delivery.message.address === device && answered(delivery) !== undefined) responses.push(delivery);
-  }
-  if (responses.length === 0) return;
-  const request = (await historyPage(endpoint, device, SEARCHED_POSTS)).entries.findLast(
-    ({ author, content }) => author === endpoint.address && readContent(content).question?.key === key,
-  );
-  for (const delivery of responses) if (answered(delivery) === request?.hash) await delivery.acknowledge();
-}
-
 async function saveReceipt(folder: Folder, receipt: Blob): Promise<string> {
   const hash = createHash("sha256").update(new Uint8Array(await receipt.arrayBuffer()));
-  return folder.save({ name: "receipt.jsonl", sha256: hash.digest("hex") }, receipt);
+  return folder.save({ name: "receipt.json", sha256: hash.digest("hex") }, receipt);
 }

@@ -26,12 +26,14 @@ const agent = new ToolLoopAgent({
   toolApproval: {
     async pay(input, { toolCallId }) {
       // The model's words go into `input`, so they cannot change the question.
-      const { outcome, reason } = await requestApproval(endpoint, `user:${user}`, {
+      const { outcome, decisions } = await requestApproval(endpoint, `user:${user}`, {
         key: `${run} ${toolCallId}`,
         text: "Make this payment?",
         input,
       });
-      return outcome === "approved" ? "approved" : { type: "denied", reason: reason ?? `The request is ${outcome}.` };
+      return outcome === "approved"
+        ? "approved"
+        : { type: "denied", reason: decisions[0]?.note ?? `The request is ${outcome}.` };
     },
   },
 });

@@ -13,14 +13,14 @@ const endpoint = await Endpoint.open({ url, name: "claude", ...(credential && { 
 // The SDK calls this only where it would show a prompt. Calls that it allows by itself, such as reading a file, are not asked.
 const canUseTool: CanUseTool = async (tool, input, { toolUseID, signal }) => {
   try {
-    const { outcome, reason } = await requestApproval(endpoint, `user:${user}`, {
+    const { outcome, decisions } = await requestApproval(endpoint, `user:${user}`, {
       key: toolUseID,
       text: "Let Claude use this tool?",
       input: { tool, input },
       signal,
     });
     if (outcome === "approved") return { behavior: "allow", updatedInput: input };
-    return { behavior: "deny", message: reason ?? `The request is ${outcome}.` };
+    return { behavior: "deny", message: decisions[0]?.note ?? `The request is ${outcome}.` };
   } catch (error) {
     // For example, an input of more than 32 KB.
     return { behavior: "deny", message: `Nobody could be asked: ${error}` };

@@ -1,6 +1,6 @@
 /** Small JSON values in the agent's store. The store's owner reads and writes them, in `owner/value_rows.ts`. */
 import { ConclaveError } from "../rules/errors.js";
-import { ANY } from "./owner/value_rows.js";
+import { ANY, type RawValue } from "./owner/value_rows.js";
 import type { EndpointClient } from "./tabs/endpoint_client.js";
 
 const VALUE_LENGTH_MAX = 131_072;
@@ -32,6 +32,23 @@ export interface Values {
   update<T>(key: string, change: (current: T | undefined) => T | undefined): Promise<T | undefined>;
   /** Returns the values whose keys begin with `prefix`, in the order of the keys. */
   list<T = unknown>(prefix: string): Promise<[key: string, value: T][]>;
+  /**
+   * Like `list`, but returns only the next few after a key. An empty page is the end.
+   *
+   * @internal
+   */
+  page<T>(prefix: string, after: string): Promise<[key: string, value: T][]>;
+  /**
+   * Like `update`. The same commit deletes the index entries of the old value, and writes those of the new one. `entriesOf` returns
+   * their keys and values. Nothing else may write those keys, and their changes are not reported.
+   *
+   * @internal
+   */
+  updateIndexed<T>(
+    key: string,
+    change: (current: T | undefined) => T | undefined,
+    entriesOf: (value: T) => ReadonlyMap<string, string>,
+  ): Promise<T | undefined>;
 }
 
 const parse = <T>(json: string): T => (json ? JSON.parse(json) : undefined) as T;
@@ -48,37 +65,56 @@ function jsonOf(value: unknown): string {
   throw new ConclaveError("invalid-options", `a value is JSON of at most ${VALUE_LENGTH_MAX} characters`);
 }
 
+type Entries = ReadonlyMap<string, string>;
+
+const NO_ENTRIES: Entries = /* @__PURE__ */ new Map();
+
+/** The writes that turn one set of index entries into another. */
+function writesBetween(before: Entries, after: Entries): RawValue[] {
+  return [...new Set([...before.keys(), ...after.keys()])]
+    .filter((key) => before.get(key) !== after.get(key))
+    .map((key) => [keyOf(key), JSON.stringify(after.get(key)) ?? ""]);
+}
+
 /** @internal */
 export function valuesOf(client: EndpointClient): Values {
   const read = async (key: string) => client.call("readValue", [keyOf(key)]);
-  const write = async (key: string, json: string, expected: string) =>
-    client.call("writeValue", [keyOf(key), json, expected]);
-  return {
+  const write = async (key: string, json: string, expected: string, others: RawValue[] = []) =>
+    client.call("writeValue", [keyOf(key), json, expected, JSON.stringify(others)]);
+  const values: Values = {
     get: async (key) => parse(await read(key)),
     put: async (key, value) => void (await write(key, jsonOf(value), ANY)),
     delete: async (key) => void (await write(key, "", ANY)),
     putIfAbsent: async (key, value) => parse((await write(key, jsonOf(value), ""))[1]),
+    update: (key, change) => values.updateIndexed(key, change, () => NO_ENTRIES),
 
-    async update(key, change) {
+    async updateIndexed(key, change, entriesOf) {
+      const entriesIn = (json: string): Entries => (json ? entriesOf(parse(json)) : NO_ENTRIES);
       let current = await read(key);
       for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
         const value = change(parse(current));
         const wanted = value === undefined ? "" : jsonOf(value);
         if (wanted === current) return value;
-        const [before] = await write(key, wanted, current);
+        const [before] = await write(key, wanted, current, writesBetween(entriesIn(current), entriesIn(wanted)));
         if (before === current) return value;
         current = before;
       }
       throw new ConclaveError("persistence-failed", "other writers keep changing this value", { retryable: true });
     },
 
+    async page<T>(prefix: string, after: string) {
+      const page = await client.call("listValues", [prefix === "" ? "" : keyOf(prefix), after]);
+      return page.map(([key, json]): [string, T] => [key, parse(json)]);
+    },
+
     async list<T>(prefix: string) {
-      const values: [string, T][] = [];
+      const all: [string, T][] = [];
       for (;;) {
-        const page = await client.call("listValues", [prefix === "" ? "" : keyOf(prefix), values.at(-1)?.[0] ?? ""]);
-        if (page.length === 0) return values;
-        for (const [key, json] of page) values.push([key, parse(json)]);
+        const page = await values.page<T>(prefix, all.at(-1)?.[0] ?? "");
+        if (page.length === 0) return all;
+        all.push(...page);
       }
     },
   };
+  return values;
 }

@@ -7,16 +7,16 @@ const showProblem = (error) => byId("problem").replaceChildren(error.message);
 const button = (textContent, act) => element("button", { textContent, onclick: () => act().catch(showProblem) });
 const save = (blob, name) => element("a", { href: URL.createObjectURL(blob), download: safeFileName(name) }).click();
 
-function card({ asker, text, input, files, status, hasReceipt, approve, reject, receipt }) {
+function card({ asker, text, input, files, warnings, status, isReady, decidedAt, approve, reject, receipt }) {
   const article = element("article");
   article.append(
     element("h2", { textContent: `${asker} asks: ${text}` }),
     element("pre", { textContent: JSON.stringify(input, null, 2) }),
     ...files.map((file) => button(file.name, async () => save(await file.blob(), file.name))),
-    element("p", { role: "status", textContent: status }),
+    element("p", { role: "status", textContent: [status, ...warnings].join(" ") }),
   );
-  if (status === "open") article.append(button("Approve", approve), button("Reject", reject));
-  if (hasReceipt) article.append(button("Save the receipt", async () => save(await receipt(), "receipt.jsonl")));
+  if (isReady) article.append(button("Approve", approve), button("Reject", reject));
+  if (decidedAt) article.append(button("Save the receipt", async () => save(await receipt(), "receipt.json")));
   return article;
 }
 
@@ -28,7 +28,7 @@ async function order() {
 try {
   const endpoint = await Endpoint.open({ url: "/conclave" });
   const list = approvals(endpoint, { from: ["agent:shop"] });
-  list.subscribe(() => byId("requests").replaceChildren(...list.get().map(card)));
+  list.subscribe(() => byId("requests").replaceChildren(...list.get().requests.map(card)));
   byId("requests").before(button("Start a purchase", order));
   for await (const { kind, state } of endpoint.events()) {
     if (kind === "connection") byId("connection").textContent = state;

@@ -1,17 +1,16 @@
 /** One request as a person's app shows it, with its functions. */
-import { type DownloadOptions, type Endpoint } from "../../endpoint/index.js";
+import type { DownloadOptions, Endpoint } from "../../endpoint/index.js";
+import type { ApprovalStatus, Listed } from "../../rules/approvals/received.js";
+import { requestWarnings } from "../../rules/approvals/warnings.js";
 import { markHidden } from "../../rules/content/hidden.js";
 import type { FilePart } from "../../rules/content/read.js";
+import { type AnswerSchema, isEqual, isObject } from "../../rules/content/schema.js";
+import type { Edit, RequestPayload, Verdict } from "../../rules/content/statement.js";
 import { ConclaveError } from "../../rules/errors.js";
-import { makeReceipt } from "../receipt/make.js";
-import type { AgentAddress, JsonValue } from "../../rules/types.js";
-import { decisionContent, readDecision, type Verdict } from "../../rules/approvals/format.js";
-import type { ApprovalState, RequestView } from "../../rules/approvals/requests.js";
-import { usersOf } from "./result.js";
-import { storeOnce } from "./store_once.js";
-
-/** How long `receipt` waits for the asker. One that sleeps has to wake first. */
-const RECEIPT_WAIT_MS = 30_000;
+import type { AgentAddress } from "../../rules/types.js";
+import { optionCheck } from "../../rules/util/options.js";
+import type { Choice } from "./desk.js";
+import { type ApprovalDecision, type ApprovalTerms, decisionOf, termsOf } from "./result.js";
 
 /** A file of a request. */
 export interface ApprovalFile {
@@ -25,119 +24,139 @@ export interface ApprovalFile {
   blob(options?: DownloadOptions): Promise<Blob>;
 }
 
+/** How to reject. */
+export interface RejectOptions {
+  /** The person's own words. The asker reads them. If the decision counts, so do the other addressees and the receipt's readers. */
+  readonly note?: string | undefined;
+}
+
+/** How to approve. */
+export interface ApproveOptions extends RejectOptions {
+  /** New values for keys of `editable`. A value that equals the request's is no edit. */
+  readonly edit?: Edit | undefined;
+}
+
+/** A function takes this in place of its options when it is a click handler. @inline */
+export interface ClickEvent {
+  preventDefault(): void;
+}
+
 /**
- * A request for approval. **Show `asker`, `text`, `input` and the files' names:** the receipt says that the person approved all of them.
- * Their hidden characters are already marked. The functions need no `this`, and also work on an older snapshot.
+ * A request for approval. **Show `asker`, `text`, `input`, the files' names and the `warnings`:** the receipt says that the person
+ * approved all of them. Hidden characters are already marked in every text. Times are by the asker's word, and the same on every
+ * device. The functions need no `this`, and also work on an older snapshot.
  */
-export interface Approval extends ApprovalState {
-  /** The request's `hash`. It differs from device to device. */
-  readonly id: string;
+export interface Approval extends ApprovalTerms {
   readonly asker: AgentAddress;
   /** `false` if the asker is neither in the option `from` nor known to this device. Anybody who can register can ask. */
   readonly isKnown: boolean;
-  /** The asker's name for the request. You need not show it. */
-  readonly key: string;
-  readonly text: string;
-  readonly input: JsonValue | undefined;
+  /** The keys of `input` that `approve` may change, each with its schema. It is empty if there are none. */
+  readonly editable: { readonly [key: string]: AnswerSchema };
   readonly files: readonly ApprovalFile[];
-  /** When the request was sent to this device: milliseconds since the epoch, by the asker's word. */
-  readonly at: number;
-  /** Milliseconds since the epoch. */
-  readonly expiresAt: number;
+  /** Sentences about hidden characters, letters that look like others, and similar tricks. An honest request has none. */
+  readonly warnings: readonly string[];
+  readonly status: ApprovalStatus;
+  /** Whether the buttons work: the request is `open`, and has not appeared or moved in the last second. Disable them otherwise. */
+  readonly isReady: boolean;
+  /** What this device has decided. */
+  readonly decision: ApprovalDecision | undefined;
+  /** The decisions that the outcome names. */
+  readonly decisions: readonly ApprovalDecision[];
+  /** The asker's note on a withdrawal. */
+  readonly note: string | undefined;
+  /** When the asker signed the outcome. From then on, `receipt` needs no asker. */
+  readonly decidedAt: number | undefined;
   /**
-   * Resolves when the decision is stored, also offline. `status` shows later whether it has counted. Safe to repeat.
+   * Resolves when the decision is stored, also offline. `status` then goes from `sending` to `sent`, and to the outcome. Safe to repeat.
    *
-   * @throws {@link client!ConclaveError ConclaveError} `idempotency-conflict` if this device has rejected the request.
+   * @throws {@link client!ConclaveError ConclaveError} `content-invalid` if the edit does not fit, or the note is too long.
+   * `idempotency-conflict` if this device has decided otherwise, or the request has ended. A retryable `resource-exhausted` if the request has
+   * only just appeared or moved.
    */
-  approve(): Promise<void>;
-  /** Like `approve`, with a reason for the asker. */
-  reject(reason?: string): Promise<void>;
+  approve(options?: ApproveOptions | ClickEvent): Promise<void>;
+  /** Like `approve`. One rejection ends the request for all its addressees. */
+  reject(options?: RejectOptions | ClickEvent): Promise<void>;
   /**
-   * Returns the file that `verifyApproval` checks. After a decision on this device, it waits up to 30 seconds for `hasReceipt`.
+   * Returns the file that `verifyApproval` checks. After a decision on this device, it waits up to 30 seconds for the outcome.
    *
-   * @throws {@link client!ConclaveError ConclaveError} `not-found`. It is retryable if the asker has not finished yet.
+   * @throws {@link client!ConclaveError ConclaveError} `not-found` without an outcome. Also if the Registry cannot date the file.
    */
   receipt(): Promise<Blob>;
 }
 
-/** Waits until the request's view passes a test, or until the signal aborts. Returns its view at that time. */
-export type Await = (isReady: (view: RequestView) => boolean, signal: AbortSignal) => Promise<RequestView | undefined>;
+/** What only the list can do for a request. */
+export interface Actions {
+  decide(choice: Choice): Promise<void>;
+  receipt(): Promise<Blob>;
+}
 
-export function approvalOf(
-  endpoint: Endpoint,
-  { request, state }: RequestView,
-  isKnown: boolean,
-  wait: Await,
-): Approval {
-  const { hash: id, author: asker, at, expiresAt } = request;
+/** The fields that follow from the stored record alone. */
+export type Shown = Omit<Approval, "isKnown" | "status" | "isReady" | "approve" | "reject" | "receipt">;
+
+const refuse = (message: string) => new ConclaveError("invalid-options", message);
+const CHECKS = {
+  approve: /* @__PURE__ */ optionCheck<ApproveOptions>({ edit: true, note: true }, refuse),
+  reject: /* @__PURE__ */ optionCheck<RejectOptions>({ note: true }, refuse),
+};
+
+export function shownOf(endpoint: Endpoint, { asker, delivered, own, endings: [ending] }: Listed): Shown {
+  const [terms, { payload }] = [termsOf(delivered.request), delivered.request.statement];
   const fileOf = (file: FilePart): ApprovalFile => ({
     name: markHidden(file.name),
     type: file.type,
     size: file.size,
     blob: (options) => endpoint.download(file, options),
   });
-  const decide = async (outcome: Verdict, reason: string | undefined): Promise<void> => {
-    const content = decisionContent({ request: id, outcome, reason, at: endpoint.now() });
-    // The request's hash is the key, so a device decides once, whatever its tabs do.
-    const recorded = await storeOnce(endpoint, asker, id, content, new AbortController().signal);
-    if (readDecision(recorded.content)?.outcome !== outcome)
-      throw new ConclaveError(
-        "idempotency-conflict",
-        "this device has already responded to the request in another way",
-      );
+  const outcome = ending?.outcome.statement.payload;
+  const words = {
+    ...terms,
+    decision: own && decisionOf(own.decision),
+    decisions: ending?.decisions.map(decisionOf) ?? [],
+    note: outcome?.note ?? undefined,
+    editable: payload.editable ?? {},
   };
   return {
-    id,
+    ...marked(words),
     asker,
-    isKnown,
-    key: markHidden(request.key),
-    text: markHidden(request.text),
-    input: request.input === undefined ? undefined : marked(request.input),
-    files: request.files.map(fileOf),
-    at,
-    expiresAt,
-    ...state,
-    approve: () => decide("approved", undefined),
-    // As a click handler, it gets an event.
-    reject: (reason) => decide("rejected", typeof reason === "string" && reason !== "" ? reason : undefined),
-    receipt: () => receiptOf(endpoint, asker, id, wait),
+    files: delivered.files.map(fileOf),
+    warnings: requestWarnings(payload),
+    decidedAt: outcome && Date.parse(outcome.at),
   };
 }
 
+export function functionsOf(
+  request: RequestPayload,
+  actions: Actions,
+): Pick<Approval, "approve" | "reject" | "receipt"> {
+  return {
+    approve: async (options) => actions.decide(choiceOf(request, "approve", options)),
+    reject: async (options) => actions.decide(choiceOf(request, "reject", options)),
+    receipt: () => actions.receipt(),
+  };
+}
+
+function choiceOf({ input }: RequestPayload, verdict: Verdict, given: ApproveOptions | ClickEvent | undefined): Choice {
+  const isClick = typeof (given as Partial<ClickEvent> | undefined)?.preventDefault === "function";
+  const options = (isClick ? undefined : given) as ApproveOptions | undefined;
+  CHECKS[verdict](options);
+  const { edit = {}, note = "" } = options ?? {};
+  if (typeof note !== "string") throw refuse("`note` is a text");
+  if (!isObject(edit)) throw refuse("`edit` is an object with new values for keys of `input`");
+  const changes = Object.entries(edit).filter(([key, value]) => !isObject(input) || !isEqual(input[key], value));
+  return { verdict, edit: changes.length > 0 ? Object.fromEntries(changes) : null, note: note || null };
+}
+
 /** Marks the hidden characters in every string and key. */
-function marked(value: JsonValue): JsonValue {
-  if (typeof value === "string") return markHidden(value);
+function marked<Value>(value: Value): Value {
+  if (typeof value === "string") return markHidden(value) as Value;
   if (typeof value !== "object" || value === null) return value;
-  if (Array.isArray(value)) return value.map(marked);
-  const members = new Map<string, JsonValue>();
+  if (Array.isArray(value)) return value.map(marked) as Value;
+  const members = new Map<string, unknown>();
   for (const [index, [key, member]] of Object.entries(value).entries()) {
     let shown = markHidden(key);
     // Two keys can get the same marks. Neither value may disappear.
     while (members.has(shown)) shown += ` ⟨${index + 1}⟩`;
     members.set(shown, marked(member));
   }
-  return Object.fromEntries(members);
-}
-
-async function receiptOf(endpoint: Endpoint, asker: AgentAddress, id: string, wait: Await): Promise<Blob> {
-  const isLost = ({ state }: RequestView): boolean => state.isTooLate || state.status === "unknown";
-  const hasDecided = (await endpoint.findSent(asker, id)) !== undefined;
-  const view = hasDecided
-    ? await wait((view) => view.state.hasReceipt || isLost(view), AbortSignal.timeout(RECEIPT_WAIT_MS))
-    : undefined;
-  if (view === undefined || isLost(view))
-    throw new ConclaveError(
-      "not-found",
-      "only the asker and the device whose decision has counted can make the receipt",
-    );
-  const { request, decision, outcome, state } = view;
-  if (!state.hasReceipt || decision === undefined)
-    throw new ConclaveError("not-found", `${asker} has not confirmed the decision yet`, { retryable: true });
-  return makeReceipt(endpoint, {
-    conversation: asker,
-    request,
-    decision,
-    outcome,
-    users: await usersOf(endpoint, asker),
-  });
+  return Object.fromEntries(members) as Value;
 }

@@ -93,7 +93,9 @@ export async function ask(
   if (!Number.isInteger(within) || within < 1 || !isTime(at + within))
     throw new ConclaveError("content-invalid", "`within` is not a positive whole number of milliseconds");
   const form = { answers, ...(options.key !== undefined && { key: parseKey(options.key) }) };
-  const subject = new Subject(question, options.input, options.files, form);
+  const subject = new Subject(question, options.input, options.files, (text, input, files) =>
+    questionContent(text, files, { ...form, input, deadline: at + within }, { at, after: null }),
+  );
   const check = checkOf(answers);
   signal?.throwIfAborted();
 

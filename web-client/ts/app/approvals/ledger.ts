@@ -1,57 +1,102 @@
-/** The approvals that an agent has asked for, in the values of its store. They are never deleted: a key must stay used. */
+/** The approvals that an endpoint has asked for. `rules/approvals/asked.ts` says what is stored. */
 import type { Endpoint } from "../../endpoint/index.js";
+import { type Asked, INDEX, indexesOfAsked, indexesOfLine, type Line } from "../../rules/approvals/asked.js";
+import type { Stored } from "../../rules/approvals/inquiry.js";
 import { ConclaveError } from "../../rules/errors.js";
-import { sha256 } from "../../rules/content/cipher.js";
-import type { AgentAddress, UserAddress } from "../../rules/types.js";
-import { type Change, changed, type StoredApproval, type Terms } from "../../rules/approvals/inquiry.js";
+import type { AgentAddress } from "../../rules/types.js";
+import { type Entry, scan, Table, timeIn } from "./table.js";
 
-/** The place of one approval, which may be empty. */
-export class LedgerEntry {
-  /** Stands for the addressee and the key, in 48 hexadecimal digits. */
-  readonly id: string;
+type Listener = (key: string | undefined) => void;
+
+/** The target of each index entry is an approval's key. */
+export class Ledger {
   readonly #endpoint: Endpoint;
+  readonly #asked: Table<Asked>;
+  readonly #lines: Table<Line>;
+  readonly #listeners = new Set<Listener>();
 
-  constructor(endpoint: Endpoint, id: string) {
+  constructor(endpoint: Endpoint) {
     this.#endpoint = endpoint;
-    this.id = id;
+    this.#asked = new Table(endpoint, {
+      prefix: "approvals/asked/",
+      indexesOf: indexesOfAsked,
+      targetOf: ({ request }) => request.statement.payload.key,
+    });
+    this.#lines = new Table(endpoint, {
+      prefix: "approvals/lines/",
+      indexesOf: indexesOfLine,
+      targetOf: ({ key }) => key,
+    });
+    void this.#follow();
   }
 
-  /** @throws {@link ConclaveError} `invalid-address` */
-  static async of(endpoint: Endpoint, to: AgentAddress | UserAddress, key: string): Promise<LedgerEntry> {
-    if (typeof to !== "string" || !/^(agent|user):./s.test(to) || to === endpoint.address)
-      throw new ConclaveError("invalid-address", "an approval is asked of `user:ID`, or of another `agent:NAME`");
-    const digest = await sha256(new TextEncoder().encode(JSON.stringify([to, key])));
-    return new LedgerEntry(endpoint, digest.slice(0, 48));
+  find(key: string): Promise<Asked | undefined> {
+    return this.#asked.find(key);
   }
 
-  get valueKey(): string {
-    return `approvals/asked/${this.id}`;
+  /** @throws `not-found` */
+  async get(key: string): Promise<Asked> {
+    return present(await this.find(key));
   }
 
-  /** The key of `sendOnce` for one of the approval's posts. It is also the `id` in that post's context, for all devices. */
-  postKey(kind: string): string {
-    return `${kind}-${this.id}`;
+  async read(key: string): Promise<Stored> {
+    const asked = await this.get(key);
+    return { asked, lines: await this.linesOf(asked) };
   }
 
-  find(): Promise<StoredApproval | undefined> {
-    return this.#endpoint.values.get<StoredApproval>(this.valueKey);
+  /** Returns what is stored afterwards, which is another request if another call came first. */
+  create(asked: Asked): Promise<Asked> {
+    return this.#asked.change(asked.request.statement.payload.key, (stored = asked) => stored);
   }
 
-  async load(): Promise<StoredApproval> {
-    return present(await this.find());
+  /** @throws `not-found` */
+  change(key: string, change: (asked: Asked) => Asked): Promise<Asked> {
+    return this.#asked.change(key, (asked) => change(present(asked)));
   }
 
-  /** Returns what is stored afterwards. That has other terms if another call came first. */
-  create(terms: Terms): Promise<StoredApproval> {
-    return this.#endpoint.values.putIfAbsent<StoredApproval>(this.valueKey, { ...terms, devices: [] });
+  /** Calls `listener` with the key of each approval that any process changes, and with `undefined` if changes may have been missed. */
+  watch(listener: Listener): () => void {
+    this.#listeners.add(listener);
+    return () => void this.#listeners.delete(listener);
   }
 
-  async change(change: Change): Promise<void> {
-    await this.#endpoint.values.update<StoredApproval>(this.valueKey, (stored) => changed(present(stored), change));
+  async #follow(): Promise<void> {
+    for await (const event of this.#endpoint.events()) {
+      const key = event.kind === "value" ? this.#asked.nameOf(event.key) : undefined;
+      if (key !== undefined || event.kind === "missed") for (const listener of this.#listeners) listener(key);
+    }
+  }
+
+  linesOf({ request }: Asked): Promise<Line[]> {
+    return this.#lines.list(`${request.hash}/`);
+  }
+
+  findLine(id: string, device: AgentAddress): Promise<Line | undefined> {
+    return this.#lines.find(`${id}/${device}`);
+  }
+
+  /** Changes a line. One that is not stored begins as `line`. */
+  changeLine(line: Line, change: (line: Line) => Line): Promise<Line> {
+    return this.#lines.change(`${line.id}/${line.device}`, (stored = line) => change(stored));
+  }
+
+  /** `index` is one of {@link INDEX}. */
+  scan(index: string, after?: string): AsyncGenerator<Entry, undefined> {
+    return scan(this.#endpoint, index, after);
+  }
+
+  /** The earliest time in an index; `Infinity` if it is empty. */
+  async firstTime(index: string): Promise<number> {
+    const { value } = await this.scan(index).next();
+    return value === undefined ? Infinity : timeIn(value);
+  }
+
+  async isEmpty(): Promise<boolean> {
+    return (await this.firstTime(INDEX.all)) === Infinity;
   }
 }
 
-function present(stored: StoredApproval | undefined): StoredApproval {
-  if (stored === undefined) throw new ConclaveError("corrupt", "the value of an approval has been deleted");
-  return stored;
+function present(asked: Asked | undefined): Asked {
+  if (asked === undefined) throw new ConclaveError("not-found", "this agent has asked for no approval with this key");
+  return asked;
 }

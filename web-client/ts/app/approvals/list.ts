@@ -1,213 +1,269 @@
-/** A person's side: the requests in all direct conversations, as a value that follows the store. Start at `approvals`. */
-import { isAgent } from "../../rules/users/principal.js";
+/** The requests that a device has got, as a value that follows the store. Start at `#read`. */
 import { type Endpoint, startTimer } from "../../endpoint/index.js";
+import { ClickGuard } from "../../rules/approvals/click_guard.js";
+import { type Circumstances, type Listed, RECEIVED_INDEX, statusOf } from "../../rules/approvals/received.js";
+import { END_OF_TIME } from "../../rules/approvals/times.js";
 import { ConclaveError } from "../../rules/errors.js";
-import { type Live, LiveValue } from "../threads/live.js";
-import type { Address, AgentAddress } from "../../rules/types.js";
+import type { AgentAddress } from "../../rules/types.js";
 import { abortable, following } from "../../rules/util/abort.js";
 import { Deferred } from "../../rules/util/deferred.js";
 import { optionCheck } from "../../rules/util/options.js";
-import { unwrap } from "../../rules/util/proxy.js";
-import { type Approval, approvalOf } from "./approval.js";
+import { type Live, LiveValue } from "../threads/live.js";
+import { type Approval, functionsOf, type Shown, shownOf } from "./approval.js";
+import { Desk, nameOf } from "./desk.js";
 import { closingOf } from "./exchange.js";
-import { signalContent } from "../../rules/approvals/format.js";
-import { Requests, type RequestView } from "../../rules/approvals/requests.js";
-import { storeOnce } from "./store_once.js";
+import { Intake } from "./intake.js";
+import { receiptOf } from "./result.js";
+import { scan, timeIn } from "./table.js";
 
-const HELLO_KEY = "approvals hello";
+/** How many ended requests the list has at first, and adds at each `loadOlder`. */
+const PAGE = 50;
 
 /** How far an honest asker's clock may be ahead. */
 const CLOCKS_DIFFER_MS_MAX = 300_000;
 
-/** Whose requests to list. */
-export interface ApprovalsOptions {
-  /**
-   * Lists only the requests of these agents, and accepts them. A new device also says hello to each, so that even a sleeping agent
-   * sends it the open requests at once. By default, the list has the requests of every agent that is not blocked.
-   */
-  readonly from?: readonly AgentAddress[] | undefined;
+/** How long `receipt` waits for the asker. One that sleeps has to wake first. */
+const RECEIPT_WAIT_MS = 30_000;
+
+/** A snapshot of {@link Approvals}. */
+export interface ApprovalsState {
+  /** `true` until the store has been read. Do not say "no requests" before that. */
+  readonly isLoading: boolean;
+  /** All open requests, and the 50 that ended last. The newest comes first, by the asker's time. */
+  readonly requests: readonly Approval[];
+  /** Whether `loadOlder` would add requests. */
+  readonly hasOlder: boolean;
+  /** Adds 50 more of the ended requests. */
+  loadOlder(): Promise<void>;
 }
 
-/** The requests that this device has got, open and finished, the newest first. It is empty until the store has been read. */
-export interface Approvals extends Live<readonly Approval[]> {
+/**
+ * The requests that this device has got. While it has a subscriber, it takes that for a page: a request's buttons then work only a
+ * second after it has appeared or moved.
+ */
+export interface Approvals extends Live<ApprovalsState> {
   /**
-   * Resolves with the oldest open request, and waits if there is none.
+   * Resolves with the oldest open request, and waits if there is none. It is for programs and tests, so its functions work at once.
    *
    * @throws {@link client!ConclaveError ConclaveError} if the endpoint closes, or the signal's reason.
    */
   next(options?: { readonly signal?: AbortSignal | undefined }): Promise<Approval>;
 }
 
-const refuse = (message: string) => new ConclaveError("invalid-options", message);
-const checkOptions = /* @__PURE__ */ optionCheck<ApprovalsOptions>({ from: true }, refuse);
-const checkNext = /* @__PURE__ */ optionCheck<{ signal?: unknown }>({ signal: true }, refuse);
-
-/** An endpoint's lists, by their askers. */
-class Lists {
-  readonly byName = new Map<string, Approvals>();
-}
-
-/**
- * Returns the requests for approval that this endpoint has got. The same arguments give the same object.
- *
- * @example
- * ```ts
- * const list = approvals(dana, { from: ["agent:shop"] });
- * list.subscribe(() => render(list.get()));
- * ```
- *
- * @throws {@link client!ConclaveError ConclaveError} `invalid-options`
- */
-export function approvals(endpoint: Endpoint, options: ApprovalsOptions = {}): Approvals {
-  checkOptions(options);
-  const { from } = options;
-  if (from !== undefined && !(Array.isArray(from) && from.every(isAgent)))
-    throw refuse("`from` is not a list of addresses such as `agent:shop`");
-  const [original, name] = [unwrap(endpoint), from === undefined ? "all" : [...from].sort().join()];
-  const byName = original.part(Lists).byName;
-  const list = byName.get(name) ?? new ApprovalList(original, from && new Set(from)).approvals;
-  byName.set(name, list);
-  return list;
-}
-
+/** A stored request, with what is made of it only once. */
 interface Item {
-  readonly view: RequestView;
-  readonly approval: Approval;
-  /** Changes whenever `approval` has to. */
-  readonly version: string;
+  readonly received: Listed;
+  readonly shown: Shown;
+  readonly functions: ReturnType<typeof functionsOf>;
 }
 
-class ApprovalList {
+const checkNext = /* @__PURE__ */ optionCheck<{ signal?: unknown }>(
+  { signal: true },
+  (message) => new ConclaveError("invalid-options", message),
+);
+
+export class ApprovalList {
   readonly approvals: Approvals;
   readonly #endpoint: Endpoint;
-  readonly #from: ReadonlySet<AgentAddress> | undefined;
-  readonly #live: LiveValue<readonly Approval[]>;
-  readonly #requests = new Map<AgentAddress, Requests>();
+  readonly #hasFrom: boolean;
+  readonly #desk: Desk;
+  readonly #intake: Intake;
+  readonly #live: LiveValue<ApprovalsState>;
   readonly #closed = new AbortController();
+  /** The items of the last snapshot, by the names of their records. */
   #items = new Map<string, Item>();
+  /** The records that have changed since they were read. */
+  #stale = new Set<string>();
+  #endedMax = PAGE;
+  /** Present while the app has a subscriber. */
+  #page: { readonly guard: ClickGuard; subscribers: number } | undefined;
   #cancelTimer: (() => void) | undefined;
 
   constructor(endpoint: Endpoint, from: ReadonlySet<AgentAddress> | undefined) {
     this.#endpoint = endpoint;
-    this.#from = from;
-    void closingOf(endpoint).then((error) => {
-      this.#closed.abort(error);
-      this.#cancelTimer?.();
-    });
-    this.#live = new LiveValue<readonly Approval[]>(
-      [],
+    this.#hasFrom = from !== undefined;
+    this.#desk = endpoint.part(Desk);
+    this.#intake = new Intake(endpoint, from);
+    void this.#follow();
+    this.#live = new LiveValue<ApprovalsState>(
+      { isLoading: true, requests: [], hasOlder: false, loadOlder: this.#loadOlder },
       () => this.#read(),
       (refresh) => this.#watch(refresh),
     );
-    const { get, subscribe, load } = this.#live;
-    const next: Approvals["next"] = async (options = {}) => {
-      checkNext(options);
-      return this.#until(() => get().findLast(({ status }) => status === "open"), options.signal);
+    const { get, load } = this.#live;
+    this.approvals = {
+      get,
+      load,
+      subscribe: (listener) => this.#show(listener),
+      next: (options) => this.#next(options),
     };
-    this.approvals = { get, subscribe, load, next };
   }
 
-  #includes(address: Address): address is AgentAddress {
-    return isAgent(address) && (this.#from?.has(address) ?? true);
-  }
+  readonly #loadOlder = async (): Promise<void> => {
+    this.#endedMax += PAGE;
+    await this.#live.load();
+  };
 
-  async #read(): Promise<readonly Approval[]> {
-    const endpoint = this.#endpoint;
-    // Before the history: a post that is certified in between is then found twice, and not lost.
-    const unfinished = endpoint.state.posts;
-    const [conversations, contacts] = await Promise.all([endpoint.conversations(), endpoint.contacts()]);
-    const standings = new Map(contacts.map(({ agent, standing }) => [agent, standing]));
-    const counts = new Map([
-      ...unfinished.map(({ address }) => [address, 0] as const),
-      ...conversations.map(({ address, posts }) => [address, posts] as const),
-    ]);
-    const items = new Map<string, Item>();
-    for (const [asker, count] of counts) {
-      if (!this.#includes(asker) || standings.get(asker) === "blocked") continue;
-      const requests = this.#requests.get(asker) ?? new Requests(asker);
-      this.#requests.set(asker, requests);
-      if (requests.read < count)
-        for await (const post of endpoint.history(asker, { after: requests.read })) requests.add(post);
-      const isKnown = this.#from !== undefined || standings.get(asker) === "known";
-      const posts = unfinished.filter(({ address }) => address === asker);
-      for (const view of requests.view(posts, endpoint.now(), endpoint.state.connection.isRetired === true))
-        items.set(view.request.hash, this.#itemOf(view, isKnown));
+  /** Notes the changed records also while nobody watches, because `load` keeps the others. */
+  async #follow(): Promise<void> {
+    for await (const event of this.#endpoint.events()) {
+      const name = event.kind === "value" ? this.#desk.table.nameOf(event.key) : undefined;
+      if (name !== undefined) this.#stale.add(name);
+      if (event.kind === "missed") this.#stale = new Set(this.#items.keys());
+      if (name !== undefined || event.kind === "missed" || event.kind === "contacts") this.#refresh();
     }
-    this.#items = items;
-    const approvals = [...items.values()].map(({ approval }) => approval);
-    this.#refreshAtExpiry(approvals);
-    // A time in the future must not keep a request at the top.
-    const now = endpoint.now();
-    const timeOf = ({ at }: Approval): number => (at > now + CLOCKS_DIFFER_MS_MAX ? 0 : at);
-    return approvals.reverse().sort((one, other) => timeOf(other) - timeOf(one));
-  }
-
-  #itemOf(view: RequestView, isKnown: boolean): Item {
-    const [{ hash }, version] = [view.request, JSON.stringify([view.state, isKnown])];
-    const earlier = this.#items.get(hash);
-    if (earlier?.version === version) return { ...earlier, view };
-    const approval = approvalOf(this.#endpoint, view, isKnown, (isReady, signal) => this.#await(hash, isReady, signal));
-    return { view, approval, version };
-  }
-
-  /** Returns a request's view when it passes a test, or when the signal aborts. */
-  async #await(hash: string, isReady: (view: RequestView) => boolean, signal: AbortSignal) {
-    const ready = (): RequestView | undefined => {
-      const view = this.#items.get(hash)?.view;
-      return view && isReady(view) ? view : undefined;
-    };
-    return this.#until(ready, signal).catch((thrown: unknown) => {
-      if (!signal.aborted) throw thrown;
-      return this.#items.get(hash)?.view;
-    });
-  }
-
-  #refreshAtExpiry(approvals: readonly Approval[]): void {
+    this.#closed.abort(await closingOf(this.#endpoint));
     this.#cancelTimer?.();
-    const first = approvals.reduce(
-      (time, { status, expiresAt }) => (status === "open" ? Math.min(time, expiresAt) : time),
-      Infinity,
-    );
-    // A timer keeps a process alive.
-    if (first === Infinity || !this.#live.isWatched || this.#closed.signal.aborted) return;
-    const refresh = (): void => void this.#live.load().catch(() => undefined);
-    this.#cancelTimer = startTimer(refresh, Math.max(first - this.#endpoint.now(), 1));
+  }
+
+  #refresh(): void {
+    if (this.#live.isWatched) this.#live.load().catch(() => undefined);
   }
 
   #watch(refresh: () => void): () => void {
-    const [endpoint, watching] = [this.#endpoint, new AbortController()];
-    const { signal } = watching;
-    const follow = async (): Promise<void> => {
-      for await (const event of endpoint.events({ signal })) {
-        if (event.kind === "role" || event.kind === "missed" || event.kind === "contacts") refresh();
-        if (event.kind === "post" && this.#includes(event.address)) refresh();
-        if (event.kind === "connection" && event.isRetired) refresh();
-        if (event.kind === "connection" && event.state === "online") this.#sayHello(signal);
-        // An invitation that cannot be accepted now keeps waiting, and `Endpoint.invitations` lists it.
-        if (event.kind === "invitation" && event.isWaiting && this.#from && this.#includes(event.address))
-          endpoint.accept(event.address).catch(() => undefined);
-      }
-    };
-    void follow();
+    const watching = new AbortController();
+    void this.#intake.watch(refresh, watching.signal);
     return () => {
       watching.abort();
       this.#cancelTimer?.();
     };
   }
 
-  /** An agent that is not registered has asked nothing yet. After any other failure, the asker finds the device by its own looks. */
-  #sayHello(signal: AbortSignal): void {
-    const endpoint = this.#endpoint;
-    const greet = async (asker: AgentAddress): Promise<void> => {
-      if ((await endpoint.conversations()).some(({ address }) => address === asker)) return;
-      const hello = signalContent({ kind: "hello" }, { at: endpoint.now(), after: null });
-      await storeOnce(endpoint, asker, HELLO_KEY, hello, signal);
+  #show(listener: () => void): () => void {
+    const page = (this.#page ??= { guard: new ClickGuard(), subscribers: 0 });
+    page.subscribers += 1;
+    let unsubscribe: (() => void) | undefined = this.#live.subscribe(listener);
+    this.#refresh();
+    return () => {
+      if (unsubscribe !== undefined && (page.subscribers -= 1) === 0) this.#page = undefined;
+      unsubscribe?.();
+      unsubscribe = undefined;
     };
-    if (endpoint.user !== undefined) for (const asker of this.#from ?? []) greet(asker).catch(() => undefined);
+  }
+
+  async #read(): Promise<ApprovalsState> {
+    const endpoint = this.#endpoint;
+    await this.#intake.catchUp();
+    const standings = new Map((await endpoint.contacts()).map(({ agent, standing }) => [agent as string, standing]));
+    const hasOlder = await this.#readItems(
+      (asker) => this.#intake.includes(asker) && standings.get(asker) !== "blocked",
+    );
+    const circumstances = this.#circumstances();
+    // A time in the future must not keep a request at the top.
+    const timeOf = ({ askedAt }: Shown): number => (askedAt > circumstances.now + CLOCKS_DIFFER_MS_MAX ? 0 : askedAt);
+    const rows = [...this.#items.values()]
+      .map(({ received, shown, functions }) => ({ ...shown, ...functions, status: statusOf(received, circumstances) }))
+      .sort((one, other) => timeOf(other) - timeOf(one) || (one.id < other.id ? -1 : 1));
+    const now = performance.now();
+    this.#page?.guard.shows(rows, now);
+    const requests = rows.map((row) => ({
+      ...row,
+      isKnown: this.#hasFrom || standings.get(row.asker) === "known",
+      isReady: row.status === "open" && this.#readyAt(row.id) <= now,
+    }));
+    this.#refreshWhenDue(requests);
+    return { isLoading: false, requests, hasOlder, loadOlder: this.#loadOlder };
+  }
+
+  /** Reads the open requests and the latest ended ones. Returns whether there are more. */
+  async #readItems(isListed: (asker: string) => boolean): Promise<boolean> {
+    const [now, names] = [this.#endpoint.now(), new Set<string>()];
+    let ended = 0;
+    for await (const entry of scan(this.#endpoint, RECEIVED_INDEX.byEnd)) {
+      if (!isListed(entry.target.slice(0, entry.target.indexOf("/")))) continue;
+      if (END_OF_TIME - timeIn(entry) < now && (ended += 1) > this.#endedMax) break;
+      names.add(entry.target);
+    }
+    const items = new Map<string, Item>();
+    for (const name of names) {
+      const item = (this.#stale.delete(name) ? undefined : this.#items.get(name)) ?? (await this.#readItem(name));
+      items.set(name, item);
+    }
+    for (const name of this.#stale) if (!items.has(name)) this.#stale.delete(name);
+    this.#items = items;
+    return ended > this.#endedMax;
+  }
+
+  async #readItem(name: string): Promise<Item> {
+    // The index has only requests that were delivered.
+    const received = (await this.#desk.table.find(name)) as Listed;
+    const functions = this.#items.get(name)?.functions ?? this.#functionsOf(received, true);
+    return { received, shown: shownOf(this.#endpoint, received), functions };
+  }
+
+  #circumstances(): Circumstances {
+    const { connection, posts } = this.#endpoint.state;
+    const unsent = new Set(posts.flatMap(({ stage, postId }) => (stage === "recorded" ? [postId] : [])));
+    return { now: this.#endpoint.now(), isRetired: connection.isRetired === true, unsent };
+  }
+
+  #readyAt(id: string): number {
+    return this.#page?.guard.readyAt(id) ?? 0;
+  }
+
+  #functionsOf(received: Listed, isGuarded: boolean): Item["functions"] {
+    return functionsOf(received.delivered.request.statement.payload, {
+      decide: async (choice) => {
+        // The request's own decision moves it, and the second click of a double click must not fail for that.
+        const isDecided = this.#items.get(nameOf(received))?.received.own !== undefined;
+        if (isGuarded && !isDecided && this.#readyAt(received.id) > performance.now())
+          throw new ConclaveError(
+            "resource-exhausted",
+            "the request has only just appeared or moved: wait for `isReady`",
+            {
+              retryable: true,
+            },
+          );
+        await this.#desk.decide(received, choice);
+      },
+      receipt: () => this.#receiptOf(received),
+    });
+  }
+
+  /** An open request changes by itself when it becomes ready, and when it expires. */
+  #refreshWhenDue(requests: readonly Approval[]): void {
+    this.#cancelTimer?.();
+    let waitMs = Infinity;
+    for (const { id, status, isReady, expiresAt } of requests) {
+      if (status === "open") waitMs = Math.min(waitMs, expiresAt - this.#endpoint.now());
+      if (status === "open" && !isReady) waitMs = Math.min(waitMs, this.#readyAt(id) - performance.now());
+    }
+    // A timer keeps a process alive.
+    if (waitMs < Infinity && this.#live.isWatched && !this.#closed.signal.aborted)
+      this.#cancelTimer = startTimer(() => this.#refresh(), Math.max(waitMs, 0) + 1);
+  }
+
+  async #next(options: Parameters<Approvals["next"]>[0] = {}): Promise<Approval> {
+    checkNext(options);
+    return this.#until(options.signal, ({ requests }) => {
+      const open = requests.findLast(({ status }) => status === "open");
+      const item = open && this.#items.get(nameOf(open));
+      return item && { ...open, ...this.#functionsOf(item.received, false), isReady: true };
+    });
+  }
+
+  async #receiptOf(shown: Listed): Promise<Blob> {
+    const read = async () => ((await this.#desk.table.find(nameOf(shown))) ?? shown) as Listed;
+    const isAwaited = (received: Listed) => ["sending", "sent"].includes(statusOf(received, this.#circumstances()));
+    await this.#intake.catchUp();
+    if (isAwaited(await read())) {
+      const late = AbortSignal.timeout(RECEIPT_WAIT_MS);
+      await this.#until(late, async () => (isAwaited(await read()) ? undefined : true)).catch((thrown: unknown) => {
+        if (!late.aborted) throw thrown;
+      });
+    }
+    const [ending] = (await read()).endings;
+    if (ending !== undefined) return receiptOf(this.#endpoint, shown.delivered.request, ending);
+    throw new ConclaveError("not-found", `${shown.asker} has not told this device the outcome`, {
+      retryable: !this.#circumstances().isRetired,
+    });
   }
 
   /** Resolves when `find` finds something in a snapshot that is younger than this call. */
-  async #until<T>(find: () => T | undefined, signal: AbortSignal | undefined): Promise<T> {
+  async #until<T>(
+    signal: AbortSignal | undefined,
+    find: (state: ApprovalsState) => T | undefined | Promise<T | undefined>,
+  ): Promise<T> {
     let changed = new Deferred();
     const unsubscribe = this.#live.subscribe(() => changed.resolve());
     const waiting = following(signal, this.#closed.signal);
@@ -215,7 +271,7 @@ class ApprovalList {
       await abortable(this.#live.load(), waiting.signal);
       for (;;) {
         changed = new Deferred();
-        const found = find();
+        const found = await find(this.#live.get());
         if (found !== undefined) return found;
         await abortable(changed.promise, waiting.signal);
       }

@@ -1,143 +1,186 @@
-/** The asker's functions. Each stores or finds the request, and leaves the rest to a `Follower`. */
-import { isUser, userIdOf } from "../../rules/users/principal.js";
-import { isTime } from "../../rules/content/read.js";
-import type { Endpoint } from "../../endpoint/index.js";
-import { ConclaveError } from "../../rules/errors.js";
-import type { AgentAddress, UserAddress } from "../../rules/types.js";
-import { abortable } from "../../rules/util/abort.js";
-import { tagOf } from "../../rules/util/kinds.js";
+/** The asker's functions. Each resumes all open approvals of the endpoint, and leaves the work to its `Asker`. */
+import { type Endpoint, startTimer } from "../../endpoint/index.js";
+import { type Asked, INDEX } from "../../rules/approvals/asked.js";
+import { withdrawal } from "../../rules/approvals/inquiry.js";
+import { deadlineOf, END_OF_TIME, sortable } from "../../rules/approvals/times.js";
+import { OUTCOMES, type Party } from "../../rules/content/statement.js";
+import { abortable, following } from "../../rules/util/abort.js";
 import { optionCheck } from "../../rules/util/options.js";
 import { Asker } from "./asker.js";
-import { APPROVAL_ANSWERS } from "../../rules/approvals/format.js";
-import type { StoredApproval } from "../../rules/approvals/inquiry.js";
-import { LedgerEntry } from "./ledger.js";
-import { type ApprovalResult, resultOf } from "./result.js";
-import { parseKey, Subject } from "./subject.js";
+import { Ledger } from "./ledger.js";
+import { end } from "./pass.js";
+import { type ApprovalResult, type AskedApproval, askedApprovalOf, resultOf } from "./result.js";
+import { parseKey } from "./subject.js";
+import { timeIn } from "./table.js";
+import { type ApprovalOptions, parseTime, refuse, Terms } from "./terms.js";
 
-const OPEN_MS_DEFAULT = 7 * 86_400_000;
+/** How long a new request waits for an endpoint that is connecting, to learn the deployment's time. */
+const CONNECTING_MS_MAX = 5_000;
 
-/** What to approve. */
-export interface ApprovalOptions {
-  /** Names the request for ever, together with the addressee: 1 to 128 characters, such as the id of an order or of a tool call. */
-  readonly key: string;
-  /** What the person is asked. */
-  readonly text: string;
-  /** The JSON data that is approved, such as the arguments of a tool. With the text, it may have about 32 KB. */
-  readonly input?: unknown;
-  /** Files of up to 25 MiB each. A `File` gives its name. */
-  readonly files?: readonly Blob[] | undefined;
-  /**
-   * Nothing is approved after this time: a `Date`, or milliseconds since the epoch. The default is in seven days. The first call with
-   * a key sets it, and later calls do not change it.
-   */
-  readonly expiresAt?: number | Date | undefined;
-  /** Stops waiting. A request that is already stored stays open. */
-  readonly signal?: AbortSignal | undefined;
+/** The longest note of a withdrawal, in UTF-16 code units. It fits the outcome's post however it is escaped. */
+const NOTE_LENGTH_MAX = 4_000;
+
+/** How to withdraw a request. */
+export interface WithdrawOptions {
+  /** Tells the addressees why, in up to 4,000 characters. The receipt has it too. */
+  readonly note?: string | undefined;
 }
 
-const checkOptions = /* @__PURE__ */ optionCheck<ApprovalOptions>(
-  { key: true, text: true, input: true, files: true, expiresAt: true, signal: true },
-  (message) => new ConclaveError("invalid-options", message),
-);
+/** Which approvals to list. A time is a `Date`, or milliseconds since the epoch. */
+export interface ListApprovalsOptions {
+  /** Only those that were asked at or after this time. */
+  readonly since?: number | Date | undefined;
+  /** Only those that were asked before this time. */
+  readonly until?: number | Date | undefined;
+  readonly status?: AskedApproval["status"] | undefined;
+}
+
+const checkWithdraw = /* @__PURE__ */ optionCheck<WithdrawOptions>({ note: true }, refuse);
+const checkList = /* @__PURE__ */ optionCheck<ListApprovalsOptions>({ since: true, until: true, status: true }, refuse);
 
 /**
- * Asks a user, on every device, or an agent for approval. Resolves when one of them has decided, or when the request has expired.
+ * Asks one or several users, on all their devices, or programs for approval. Resolves when the request has ended.
  *
  * After a restart, call it again with the same key: it resumes, or resolves with the stored result.
  *
  * @example
  * ```ts
- * const { outcome } = await requestApproval(shop, "user:dana@example.org", { key: "order-7", text: "Buy 3 chairs?" });
+ * const team = ["user:ann", "user:ben", "user:cem"] as const;
+ * const { outcome } = await requestApproval(shop, team, { key: "refund-7", text: "Refund 400 EUR?", need: 2 });
  * ```
  *
- * @throws {@link client!ConclaveError ConclaveError} `idempotency-conflict` if the key was used with another text, input or file. Also the
- * errors of `attach` and `isRegistered`, the final ones of `send` and `listDevices`, a `ConclaveError` if the endpoint closes, or the signal's reason.
+ * @throws {@link client!ConclaveError ConclaveError} for an invalid argument, and `idempotency-conflict` if the key was used for
+ * another request. Also the errors of `attach` and `isRegistered`, the final ones of `send` and `listDevices` if no device was
+ * reached, the failure that ends the endpoint, or the signal's reason.
  */
 export async function requestApproval(
   endpoint: Endpoint,
-  to: AgentAddress | UserAddress,
+  to: Party | readonly Party[],
   options: ApprovalOptions,
 ): Promise<ApprovalResult> {
-  const [entry, stored] = await storeRequest(endpoint, to, options);
-  const ended = await abortable(Asker.of(endpoint).follow(entry, stored).ended(), options.signal);
-  return resultOf(endpoint, entry, ended) as ApprovalResult;
+  const result = await submitApproval(endpoint, to, options);
+  if (result !== undefined) return result;
+  return resultOf(endpoint, await endpoint.part(Asker).ended(options.key, options.signal), false) as ApprovalResult;
 }
 
 /**
  * Like {@link requestApproval}, but does not wait for a decision. Resolves with `undefined` if the request is open. It is then stored,
- * and the endpoint follows it until it closes. After a restart, call either function again.
+ * and the endpoint follows it while it is open. After a restart, any of the asker's functions resumes it, and so does `serve`.
  *
  * @throws the errors of {@link requestApproval}.
  */
 export async function submitApproval(
   endpoint: Endpoint,
-  to: AgentAddress | UserAddress,
+  to: Party | readonly Party[],
   options: ApprovalOptions,
 ): Promise<ApprovalResult | undefined> {
-  const [entry, stored] = await storeRequest(endpoint, to, options);
-  const ended = await abortable(Asker.of(endpoint).follow(entry, stored).passed(), options.signal);
-  return ended && resultOf(endpoint, entry, ended);
+  const [terms, ledger] = [new Terms(endpoint, to, options), endpoint.part(Ledger)];
+  const { signal } = options;
+  signal?.throwIfAborted();
+  // Before the asker resumes, which may end this approval.
+  let found = await ledger.find(terms.key);
+  const asker = endpoint.part(Asker);
+  if (found === undefined) {
+    await connected(endpoint, signal);
+    found = (await ledger.find(terms.key)) ?? (await ledger.create(await terms.sign(signal)));
+  }
+  await terms.requireSame(found);
+  const { asked, obstacle } = await abortable(asker.pass(terms.key), signal);
+  if (obstacle !== undefined) throw obstacle;
+  return resultOf(endpoint, asked, found.ending !== undefined);
 }
 
 /**
- * Returns the stored result of a request, for example to make its receipt again. `undefined` if there is none yet. It sends nothing.
+ * Ends an open request, so that nobody can approve it any more. **Look at the result's `outcome`:** one that was stored first stands.
  *
- * @throws {@link client!ConclaveError ConclaveError} for an invalid address or key, or if the endpoint is closed.
+ * @throws {@link client!ConclaveError ConclaveError} `not-found` if no approval has this key.
  */
-export async function findApproval(
+export async function withdrawApproval(
   endpoint: Endpoint,
-  to: AgentAddress | UserAddress,
   key: string,
-): Promise<ApprovalResult | undefined> {
-  const entry = await LedgerEntry.of(endpoint, to, parseKey(key));
-  const stored = await entry.find();
-  return stored && resultOf(endpoint, entry, stored);
+  options: WithdrawOptions = {},
+): Promise<ApprovalResult> {
+  checkWithdraw(options);
+  const { note = "" } = options;
+  if (typeof note !== "string" || note.length > NOTE_LENGTH_MAX)
+    throw refuse(`\`note\` is a text of at most ${NOTE_LENGTH_MAX} characters`);
+  const found = await endpoint.part(Ledger).get(parseKey(key));
+  if (found.ending === undefined) {
+    const conclusion = withdrawal(found.request, endpoint.now());
+    await end(endpoint, found, conclusion, (conclusion.outcome === "withdrawn" && note) || null);
+  }
+  const { asked } = await endpoint.part(Asker).pass(key);
+  return resultOf(endpoint, asked, found.ending !== undefined) as ApprovalResult;
 }
 
 /**
- * Stores a new request, or finds the same one. It posts nothing.
+ * Returns the approval that has a key, as it stands in the store; `undefined` if there is none.
+ *
+ * @throws {@link client!ConclaveError ConclaveError} for an invalid key, or if the endpoint is closed.
+ */
+export async function findApproval(endpoint: Endpoint, key: string): Promise<AskedApproval | undefined> {
+  endpoint.part(Asker);
+  const asked = await endpoint.part(Ledger).find(parseKey(key));
+  return asked && askedApprovalOf(endpoint, await expiredIfDue(endpoint, asked));
+}
+
+/**
+ * Iterates over the approvals that this endpoint has asked for, oldest first. It reads only those between `since` and `until`, and
+ * with the `status` `open` only open ones.
+ *
+ * @example
+ * ```ts
+ * for await (const { key, askedAt } of listApprovals(shop, { status: "open" })) console.log(key, new Date(askedAt));
+ * ```
+ *
+ * Iterating throws {@link client!ConclaveError ConclaveError} for an invalid option, or if the endpoint is closed.
+ */
+export async function* listApprovals(
+  endpoint: Endpoint,
+  options: ListApprovalsOptions = {},
+): AsyncIterableIterator<AskedApproval> {
+  for await (const [, approval] of listFrom(endpoint, options)) yield approval;
+}
+
+/**
+ * Like {@link listApprovals}, with each approval's place in the list. A later call goes on `after` such a place.
  *
  * @internal
  */
-export async function storeRequest(
+export async function* listFrom(
   endpoint: Endpoint,
-  to: AgentAddress | UserAddress,
-  options: ApprovalOptions,
-): Promise<[LedgerEntry, StoredApproval]> {
-  checkOptions(options);
-  const key = parseKey(options?.key);
-  const subject = new Subject(options.text, options.input, options.files, { answers: APPROVAL_ANSWERS, key });
-  const askedAt = endpoint.now();
-  const { expiresAt: given = askedAt + OPEN_MS_DEFAULT, signal } = options;
-  const expiresAt = tagOf(given) === "Date" ? Number(given) : given;
-  if (!isTime(expiresAt))
-    throw new ConclaveError(
-      "invalid-options",
-      "`expiresAt` is a `Date` before the year 10000, or milliseconds since the epoch",
-    );
-  signal?.throwIfAborted();
-  const entry = await LedgerEntry.of(endpoint, to, key);
-  const create = async (): Promise<StoredApproval> => {
-    if (expiresAt <= askedAt)
-      throw new ConclaveError(
-        "invalid-options",
-        "`expiresAt` has passed: it is a time in milliseconds, not a duration",
-      );
-    await requireAddressee(endpoint, to, signal);
-    const files = await subject.attach(endpoint, signal);
-    return entry.create({ to, key, text: subject.text, input: subject.input, files, askedAt, expiresAt });
-  };
-  const stored = (await entry.find()) ?? (await create());
-  await subject.requireSame(stored);
-  return [entry, stored];
+  options: ListApprovalsOptions,
+  after?: string,
+): AsyncIterableIterator<[place: string, approval: AskedApproval]> {
+  checkList(options);
+  const since = parseTime("since", options.since ?? 0);
+  const until = options.until === undefined ? END_OF_TIME : parseTime("until", options.until);
+  const { status } = options;
+  if (status !== undefined && status !== "open" && !OUTCOMES.includes(status))
+    throw refuse(`\`status\` is one of: open, ${OUTCOMES.join(", ")}`);
+  endpoint.part(Asker);
+  const index = status === "open" ? INDEX.open : INDEX.all;
+  for await (const entry of endpoint.part(Ledger).scan(index, after ?? sortable(since))) {
+    if (timeIn(entry) >= until) return;
+    const approval = await findApproval(endpoint, entry.target);
+    if (approval !== undefined && approval.status === (status ?? approval.status)) yield [entry.place, approval];
+  }
 }
 
-/** A user may open the app later. But an agent that nobody knows is a mistake in its name. */
-async function requireAddressee(endpoint: Endpoint, to: string, signal: AbortSignal | undefined): Promise<void> {
-  if (isUser(to)) {
-    if (userIdOf(to) === undefined)
-      throw new ConclaveError("invalid-address", "a user id is well-formed text of 1 to 256 bytes");
-  } else if (!(await endpoint.isRegistered(to as AgentAddress, signal && { signal }))) {
-    throw new ConclaveError("unknown-agent", `the Registry does not know ${to}`);
-  }
+/** An asker that has just started may not have come to this approval yet. */
+async function expiredIfDue(endpoint: Endpoint, asked: Asked): Promise<Asked> {
+  const isDue = asked.ending === undefined && endpoint.now() > deadlineOf(asked.request);
+  return isDue ? (await endpoint.part(Asker).pass(asked.request.statement.payload.key)).asked : asked;
+}
+
+/** A request that was dated by a wrong local clock could expire as soon as the endpoint learns the deployment's. */
+async function connected(endpoint: Endpoint, signal: AbortSignal | undefined): Promise<void> {
+  if (endpoint.state.connection.state !== "connecting") return;
+  const waiting = following(signal);
+  const cancel = startTimer(() => waiting.abort(), CONNECTING_MS_MAX);
+  for await (const event of endpoint.events({ signal: waiting.signal }))
+    if (event.kind === "connection" && event.state !== "connecting") break;
+  cancel();
+  waiting.abort();
+  signal?.throwIfAborted();
 }

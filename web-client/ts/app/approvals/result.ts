@@ -1,79 +1,135 @@
-/** What an asker gets at the end of an approval. */
-import { idOf } from "../../rules/users/principal.js";
-import type { ApprovalOutcome } from "../../rules/content/read.js";
+/** What an asker is told about its approvals. */
 import type { Endpoint } from "../../endpoint/index.js";
-import { ConclaveError } from "../../rules/errors.js";
-import { makeReceipt } from "../receipt/make.js";
-import type { AgentAddress, JsonValue, UserAddress } from "../../rules/types.js";
-import { userOf } from "../users/devices.js";
-import type { Choice, StoredApproval } from "../../rules/approvals/inquiry.js";
-import type { LedgerEntry } from "./ledger.js";
+import { type Asked, decisionIn, type Ending } from "../../rules/approvals/asked.js";
+import type { Checked } from "../../rules/approvals/check.js";
+import { inputAfter } from "../../rules/approvals/outcome.js";
+import { deadlineOf, timeOf } from "../../rules/approvals/times.js";
+import type {
+  ApprovalOutcome,
+  DecisionPayload,
+  Edit,
+  Party,
+  RequestPayload,
+  Verdict,
+} from "../../rules/content/statement.js";
+import type { AgentAddress, JsonValue } from "../../rules/types.js";
+import { makeReceipt } from "../receipt/statements.js";
+import { Ledger } from "./ledger.js";
 
-/** How long a receipt waits for the device to sign the outcome. */
-const OUTCOME_WAIT_MS = 10_000;
+/** What one addressee has decided. */
+export interface ApprovalDecision {
+  readonly by: Party;
+  /** The device, or the program, that has signed it. */
+  readonly device: AgentAddress;
+  readonly verdict: Verdict;
+  /** The keys of `input` that it changes, with their new values. */
+  readonly edit: Edit | undefined;
+  /** The addressee's own words. An asker shows them with `markHidden`. */
+  readonly note: string | undefined;
+  /** Milliseconds since the epoch, by the addressee's word. */
+  readonly at: number;
+}
 
-/** How a request for approval has ended. Every call with its key gets the same. */
-export interface ApprovalResult {
-  /** Who was asked. */
-  readonly to: AgentAddress | UserAddress;
+/** What was asked. Times are in milliseconds since the epoch. */
+export interface ApprovalTerms {
+  /** The request's hash. It is the same for the asker, on every device and in the receipt. */
+  readonly id: string;
   readonly key: string;
+  /** The addressees, sorted. */
+  readonly to: readonly Party[];
+  /** How many of them must approve. */
+  readonly need: number;
   readonly text: string;
+  /** `undefined` if the request has none. */
   readonly input: JsonValue | undefined;
+  readonly askedAt: number;
+  readonly expiresAt: number;
+}
+
+/** How a request for approval has ended. Every call with its key gets the same, apart from `wasStored`. */
+export interface ApprovalResult extends ApprovalTerms {
+  /** `edited` is an approval of another `input`. So `outcome === "approved"` never pays the amount that was lowered. */
   readonly outcome: ApprovalOutcome;
-  /** Who has decided: the same as `to`. `undefined` if the request has expired. */
-  readonly by: AgentAddress | UserAddress | undefined;
-  /** The device, or the program, that has signed the decision. */
-  readonly device: AgentAddress | undefined;
-  /** Why the request was rejected, in the other side's words. Show it with `markHidden`. */
-  readonly reason: string | undefined;
+  /** The request's input, **with the edit** if the outcome is `edited`. `text` still has the old values. */
+  readonly input: JsonValue | undefined;
+  /** The decisions that counted. A request that was withdrawn or has expired has none. */
+  readonly decisions: readonly ApprovalDecision[];
+  /** The note of `withdrawApproval`. */
+  readonly note: string | undefined;
+  /** When the asker signed the outcome, in milliseconds since the epoch. */
+  readonly decidedAt: number;
   /**
-   * Returns the file that `verifyApproval` checks. It waits up to 10 seconds for the device to sign the outcome. Without that, the
-   * receipt has only the request and the decision.
+   * `true` if the outcome was stored before this call began, so you may have acted on it already. It is no lock: two calls that
+   * wait at the same time both get `false`.
+   */
+  readonly wasStored: boolean;
+  /**
+   * Returns the file that `verifyApproval` checks. The Registry dates it, so it needs the network.
    *
-   * @throws {@link client!ConclaveError ConclaveError} `not-found` if the request has expired.
+   * @throws {@link client!ConclaveError ConclaveError}
    */
   receipt(): Promise<Blob>;
 }
 
-/** Returns `undefined` while the request is open. */
-export function resultOf(endpoint: Endpoint, entry: LedgerEntry, stored: StoredApproval): ApprovalResult | undefined {
-  const { to, key, text, input, choice } = stored;
-  if (choice === undefined) return undefined;
-  const { outcome, decision } = choice;
-  const receipt = () => receiptOf(endpoint, entry, choice);
+/** An approval that this endpoint has asked for, as it stands now. */
+export interface AskedApproval extends ApprovalTerms {
+  readonly status: "open" | ApprovalOutcome;
+  /** While it is open, the decisions so far, one for each device. They may still turn out not to count. Then those that counted. */
+  readonly decisions: readonly ApprovalDecision[];
+  /** `undefined` while it is open. */
+  readonly result: ApprovalResult | undefined;
+}
+
+export function termsOf(request: Checked<RequestPayload>): ApprovalTerms {
+  const { key, to, need, text, input } = request.statement.payload;
+  const times = { askedAt: timeOf(request), expiresAt: deadlineOf(request) };
+  return { id: request.hash, key, to, need, text, input: input ?? undefined, ...times };
+}
+
+export function decisionOf(decision: Checked<DecisionPayload>): ApprovalDecision {
+  const { by, verdict, edit, note } = decision.statement.payload;
   return {
-    to,
-    key,
-    text,
-    input,
-    outcome,
-    by: decision && to,
-    device: decision?.device,
-    reason: decision?.reason,
-    receipt,
+    by,
+    device: decision.agent,
+    verdict,
+    edit: edit ?? undefined,
+    note: note ?? undefined,
+    at: timeOf(decision),
   };
 }
 
-/** The ids of the users behind the local agent and another. */
-export async function usersOf(endpoint: Endpoint, agent: AgentAddress): Promise<string[]> {
-  return [endpoint.user, await userOf(endpoint, agent)].flatMap((user) => (user ? idOf(user) : []));
+export const receiptOf = (endpoint: Endpoint, request: Checked<RequestPayload>, ending: Ending): Promise<Blob> =>
+  makeReceipt(endpoint, {
+    request: request.statement,
+    decisions: ending.decisions.map(({ statement }) => statement),
+    outcome: ending.outcome.statement,
+  });
+
+/** Returns `undefined` while the request is open. */
+export function resultOf(
+  endpoint: Endpoint,
+  { request, ending }: Asked,
+  wasStored: boolean,
+): ApprovalResult | undefined {
+  if (ending === undefined) return undefined;
+  const { outcome, note } = ending.outcome.statement.payload;
+  const decisions = ending.decisions.map(decisionOf);
+  return {
+    ...termsOf(request),
+    outcome,
+    input: inputAfter(request.statement.payload, decisions[0]?.edit) ?? undefined,
+    decisions,
+    note: note ?? undefined,
+    decidedAt: timeOf(ending.outcome),
+    wasStored,
+    receipt: () => receiptOf(endpoint, request, ending),
+  };
 }
 
-async function receiptOf(endpoint: Endpoint, entry: LedgerEntry, { decision }: Choice): Promise<Blob> {
-  const request = decision && (await endpoint.findSent(decision.device, entry.postKey("request")));
-  if (decision === undefined || request === undefined)
-    throw new ConclaveError("not-found", "nobody has decided this request, so it has no receipt");
-  const [{ device }, author, key] = [decision, endpoint.address, entry.postKey("outcome")];
-  const posted = await endpoint.findSent(device, key);
-  const signal = AbortSignal.timeout(OUTCOME_WAIT_MS);
-  const outcome = posted?.isCertified
-    ? posted
-    : posted && (await endpoint.sendOnce(device, key, posted.content, { signal }).catch(() => undefined));
-  return makeReceipt(endpoint, {
-    conversation: device,
-    request: { postId: request.postId, author },
-    decision: { postId: decision.postId, author: device },
-    outcome: outcome && { postId: outcome.postId, author },
-    users: await usersOf(endpoint, device),
-  });
+export async function askedApprovalOf(endpoint: Endpoint, asked: Asked): Promise<AskedApproval> {
+  const result = resultOf(endpoint, asked, true);
+  const lines = result ? [] : await endpoint.part(Ledger).linesOf(asked);
+  const soFar = lines.flatMap((line) => decisionIn(line) ?? []).map(decisionOf);
+  const decisions = result?.decisions ?? soFar.sort((one, other) => one.at - other.at);
+  return { ...termsOf(asked.request), status: result?.outcome ?? "open", decisions, result };
 }

@@ -1,3 +1,4 @@
+/** Stores the posts of questions and approvals. Each has a key, so it is stored once, whichever tab or process comes first. */
 import type { Endpoint, KeyedPost } from "../../endpoint/index.js";
 import { hasCode } from "../../rules/errors.js";
 import type { Address, Content } from "../../rules/types.js";
@@ -8,10 +9,10 @@ export async function storeOnce(
   to: Address,
   key: string,
   content: Content,
-  signal: AbortSignal,
+  signal?: AbortSignal,
 ): Promise<KeyedPost> {
   try {
-    const { postId } = await endpoint.sendOnce(to, key, content, { until: "stored", signal });
+    const { postId } = await endpoint.sendOnce(to, key, content, { until: "stored", ...(signal && { signal }) });
     return { postId, content, isCertified: false };
   } catch (thrown) {
     const earlier = hasCode(thrown, "idempotency-conflict") ? await endpoint.findSent(to, key) : undefined;

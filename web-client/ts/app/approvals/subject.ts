@@ -2,14 +2,13 @@
 import { CONTENT_BYTES_MAX, encodeContent } from "../../rules/content/encode.js";
 import { isEqual } from "../../rules/content/schema.js";
 import { isKey } from "../../rules/content/fields.js";
-import { type FilePart, type QuestionForm, readFiles } from "../../rules/content/read.js";
+import { type FilePart, readFiles } from "../../rules/content/read.js";
 import { bytesOf, labelOf } from "../../rules/content/file_label.js";
 import type { Endpoint } from "../../endpoint/index.js";
 import { ConclaveError } from "../../rules/errors.js";
 import { sha256 } from "../../rules/content/cipher.js";
-import type { JsonValue } from "../../rules/types.js";
+import type { Content, JsonValue } from "../../rules/types.js";
 import { isBlob } from "../../rules/util/kinds.js";
-import { questionContent } from "../../rules/approvals/format.js";
 
 /** The wasm module checks these too, but a request may be stored days before it has a device to go to. */
 const CONTENT_MAX = { bytes: CONTENT_BYTES_MAX, depth: 64 };
@@ -30,8 +29,21 @@ const depthOf = (value: unknown): number =>
 /** @throws {@link ConclaveError} `invalid-options` */
 export function parseKey(key: unknown): string {
   if (typeof key === "string" && isKey(key)) return key;
-  throw new ConclaveError("invalid-options", "a question's key has 1 to 128 characters, and no control character");
+  const tooLong = typeof key === "string" && key.length > 128;
+  const advice = tooLong ? `; this one has ${key.length}, so use your own shorter id, or its SHA-256` : "";
+  throw new ConclaveError("invalid-options", `a key has 1 to 128 characters, and no control character${advice}`);
 }
+
+/** @throws {@link ConclaveError} `content-invalid` if no post could have this content, with any context. */
+export function requireFits(content: Content): void {
+  if (new TextEncoder().encode(encodeContent(content)).length + CONTEXT_BYTES > CONTENT_MAX.bytes)
+    throw new ConclaveError("content-invalid", "the text and the input may have 30 KB together: send more as a file");
+  if (depthOf(content) > CONTENT_MAX.depth)
+    throw new ConclaveError("content-invalid", "the input is nested too deeply");
+}
+
+/** Makes a post of a subject, to see whether it fits. */
+type Draft = (text: string, input: JsonValue | undefined, files: readonly FilePart[]) => Content;
 
 export class Subject {
   readonly text: string;
@@ -41,13 +53,13 @@ export class Subject {
   /**
    * Copies `input`, so that a later change by the caller is not sent.
    *
-   * @throws {@link ConclaveError} `invalid-options`, or `content-invalid` if a question with this form could not be signed.
+   * @throws {@link ConclaveError} `invalid-options`, or `content-invalid` if its `draft` could not be signed.
    */
-  constructor(text: unknown, input: unknown, blobs: unknown = [], form: Pick<QuestionForm, "answers" | "key">) {
+  constructor(text: unknown, input: unknown, blobs: unknown = [], draft: Draft) {
     if (typeof text !== "string" || text === "") throw new ConclaveError("content-invalid", "a question needs a text");
     if (!Array.isArray(blobs) || !blobs.every(isBlob))
       throw new ConclaveError("invalid-options", "`files` is not a list of files: use `new File([bytes], name)`");
-    const [digits, longest] = ["0".repeat(64), Number.MAX_SAFE_INTEGER];
+    const digits = "0".repeat(64);
     const files = blobs.map((blob) => ({
       ...labelOf(blob),
       size: blob.size,
@@ -55,15 +67,9 @@ export class Subject {
       digest: digits,
       key: digits,
     }));
-    const draft = { ...form, input: input as JsonValue, deadline: longest };
-    const json = encodeContent(questionContent(text, files, draft, { at: 0, after: null }));
-    const parts = JSON.parse(json) as { value: QuestionForm }[];
-    if (new TextEncoder().encode(json).length + CONTEXT_BYTES > CONTENT_MAX.bytes)
-      throw new ConclaveError("content-invalid", "the text and the input may have 32 KB together: send more as a file");
-    if (depthOf(parts) > CONTENT_MAX.depth)
-      throw new ConclaveError("content-invalid", "the input is nested too deeply");
+    requireFits(draft(text, input as JsonValue | undefined, files));
     this.text = text;
-    this.input = parts.at(-2)?.value.input;
+    this.input = input === undefined ? undefined : (JSON.parse(encodeContent([{ input }])) as [Shown])[0].input;
     this.#blobs = [...blobs];
   }
 

@@ -1,7 +1,16 @@
 /** An agent that lives in a Durable Object. See `docs/decisions/0063-an-agent-in-an-object.md`. */
 import { DurableObject } from "cloudflare:workers";
-import type { ApprovalOptions } from "../approvals/request.js";
-import type { ApprovalResult } from "../approvals/result.js";
+import {
+  findApproval,
+  type ListApprovalsOptions,
+  listFrom,
+  submitApproval,
+  withdrawApproval,
+  type WithdrawOptions,
+} from "../approvals/request.js";
+import type { ApprovalResult, AskedApproval } from "../approvals/result.js";
+import type { ApprovalOptions } from "../approvals/terms.js";
+import type { Party } from "../../rules/content/statement.js";
 import wasm from "../../conclave_web_client_bg.wasm";
 import {
   delay,
@@ -12,7 +21,7 @@ import {
   type OpenOptions,
 } from "../../endpoint/index.js";
 import { ConclaveError } from "../../rules/errors.js";
-import type { AgentAddress, Message, UserAddress } from "../../rules/types.js";
+import type { AgentAddress, Message } from "../../rules/types.js";
 import { describeError } from "../../rules/util/foreign_error.js";
 import { isUrl } from "../../rules/util/kinds.js";
 import type { Reply } from "../serve/reply.js";
@@ -27,6 +36,9 @@ const SIGNING_KEY_BYTES = 32;
 
 /** The runtime ends an alarm's handler after 15 minutes. The next alarm takes over before that. */
 const ALARM_MS_MAX = 300_000;
+
+/** How many approvals one opening lists at a time. */
+const LIST_PAGE = 32;
 
 /** Stored at the first opening. */
 interface Identity {
@@ -93,10 +105,10 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
   protected onMessage?(message: Message, context: MessageContext): Reply | Promise<Reply>;
 
   /**
-   * Handles the result of {@link AgentObject.requestApproval}, and returns a reply for the devices that were asked, if there is one.
-   * With this method, `onMessage` gets no decisions and no refusals.
+   * Handles the result of every approval, also of one that was withdrawn or has expired. Returns a reply for the devices that were
+   * asked, if there is one.
    *
-   * A result comes again if this method throws, or if the object is reset before it has ended. So act only once for each `key`.
+   * A result comes again, with `wasStored`, if this method throws or the object is reset in it. So act only once for each `key`.
    */
   protected onApproval?(result: ApprovalResult): Reply | Promise<Reply>;
 
@@ -131,8 +143,43 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
    *
    * @throws the errors of `Endpoint.open` and of that function.
    */
-  protected requestApproval(to: AgentAddress | UserAddress, options: ApprovalOptions): Promise<void> {
-    return this.#whenAwake((agent) => agent.use((_, approvals) => approvals.request(to, options)));
+  protected async requestApproval(to: Party | readonly Party[], options: ApprovalOptions): Promise<void> {
+    await this.use((endpoint) => submitApproval(endpoint, to, options));
+  }
+
+  /** Like `withdrawApproval` of `@conclave/client/app`. {@link AgentObject.onApproval} gets the result too. */
+  protected async withdrawApproval(key: string, options?: WithdrawOptions): Promise<ApprovalResult> {
+    return this.#lasting(await this.use((endpoint) => withdrawApproval(endpoint, key, options)));
+  }
+
+  /** Like `findApproval` of `@conclave/client/app`. */
+  protected async findApproval(key: string): Promise<AskedApproval | undefined> {
+    const found = await this.use((endpoint) => findApproval(endpoint, key));
+    return found && { ...found, result: found.result && this.#lasting(found.result) };
+  }
+
+  /** Like `listApprovals` of `@conclave/client/app`. The agent may sleep while your loop does other work. */
+  protected async *listApprovals(options: ListApprovalsOptions = {}): AsyncIterableIterator<AskedApproval> {
+    for (let after: string | undefined; ; ) {
+      const page: AskedApproval[] = [];
+      await this.use(async (endpoint) => {
+        for await (const [place, approval] of listFrom(endpoint, options, after)) {
+          after = place;
+          if (page.push(approval) === LIST_PAGE) break;
+        }
+      });
+      for (const found of page) yield { ...found, result: found.result && this.#lasting(found.result) };
+      if (page.length < LIST_PAGE) return;
+    }
+  }
+
+  /** The endpoint of a result may have closed when the app wants the receipt. */
+  #lasting(result: ApprovalResult): ApprovalResult {
+    const again = (endpoint: Endpoint) => findApproval(endpoint, result.key);
+    return {
+      ...result,
+      receipt: () => this.use(async (endpoint) => ((await again(endpoint))?.result ?? result).receipt()),
+    };
   }
 
   /** Answers the deployment's webhook. Any other request changes nothing, and gets the status 401 or 404. */
@@ -175,7 +222,6 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
     const agent = new AwakeAgent(() => this.#open(), this.#schedule, {
       onMessage: (message, context) => this.onMessage?.(message, context),
       onApproval: (result) => this.onApproval?.(result),
-      asksForApprovals: this.onApproval !== undefined,
       // In a task of its own, so that an error in it cannot stop the agent.
       onError: (error) => void Promise.resolve().then(() => this.onError(error)),
     });

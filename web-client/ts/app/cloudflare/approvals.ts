@@ -1,137 +1,85 @@
 /**
- * Follows an object's approvals during one opening, and hands each result to the app (decision 0068).
+ * Hands the results of an object's approvals to the app, during one opening (decision 0068).
  *
- * Stored values list the approvals that need an opening. Nobody waits for a decision: its post wakes the object, and an alarm does the rest.
+ * Nobody waits for a decision: its post wakes the object, and an alarm does the rest. An opening reads only what is due.
  */
-import { Asker } from "../approvals/asker.js";
-import type { Follower } from "../approvals/follower.js";
-import { LedgerEntry } from "../approvals/ledger.js";
-import { type ApprovalOptions, storeRequest } from "../approvals/request.js";
-import { type ApprovalResult, resultOf } from "../approvals/result.js";
 import type { Endpoint } from "../../endpoint/index.js";
-import type { AgentAddress, UserAddress } from "../../rules/types.js";
-import { abortable } from "../../rules/util/abort.js";
+import { type Asked, handingOver, INDEX } from "../../rules/approvals/asked.js";
+import { withContext } from "../../rules/content/context.js";
+import type { Content } from "../../rules/types.js";
 import { Deferred } from "../../rules/util/deferred.js";
+import { Asker } from "../approvals/asker.js";
+import { Ledger } from "../approvals/ledger.js";
+import { type ApprovalResult, resultOf } from "../approvals/result.js";
+import { storeOnce } from "../approvals/store_once.js";
+import { timeIn } from "../approvals/table.js";
 import { limited } from "../serve/limited.js";
 import type { Reply } from "../serve/reply.js";
+import { deviceOf } from "../users/devices.js";
 
-const FOLLOWED = "approvals/followed/";
-const HANDLED = "approvals/handled/";
-
-/** The longest time between two looks for new devices. Each look keeps the object awake for ten seconds. */
-const LOOK_MS_MAX = 900_000;
-
-/** The shortest and the longest wait after the app has failed. In between, it is a quarter of the result's age. */
-const RETRY_MS = { first: 10_000, longest: 86_400_000 };
+/** Work that is still due when the agent closes has met a store that fails. It must not keep the object awake. */
+const OVERDUE_WAIT_MS = 10_000;
 
 export interface ApprovalHandlers {
   onApproval(result: ApprovalResult): Reply | Promise<Reply>;
   onError(error: unknown): void;
 }
 
-interface Followed {
-  readonly follower: Follower;
-  /** `ended` has a result that the app has not handled. It is handed over from `dueAt` on. */
-  phase: { readonly kind: "open" | "handled" } | { readonly kind: "ended"; readonly dueAt: number };
-}
-
 export class ObjectApprovals {
   readonly #endpoint: Endpoint;
   readonly #handlers: ApprovalHandlers;
-  readonly #followed = new Map<string, Followed>();
-  #ended = new Deferred();
+  readonly #ledger: Ledger;
+  #changed = new Deferred();
 
-  private constructor(endpoint: Endpoint, handlers: ApprovalHandlers) {
+  constructor(endpoint: Endpoint, handlers: ApprovalHandlers) {
     this.#endpoint = endpoint;
     this.#handlers = handlers;
-  }
-
-  /** Follows the approvals that earlier openings have left. */
-  static async resume(endpoint: Endpoint, handlers: ApprovalHandlers): Promise<ObjectApprovals> {
-    const approvals = new ObjectApprovals(endpoint, handlers);
-    for (const [key] of await endpoint.values.list(FOLLOWED))
-      await approvals.#follow(new LedgerEntry(endpoint, key.slice(FOLLOWED.length)));
-    return approvals;
-  }
-
-  /** Resolves when the request is stored, and recorded for the devices that can be found now. */
-  async request(to: AgentAddress | UserAddress, options: ApprovalOptions): Promise<void> {
-    const [entry] = await storeRequest(this.#endpoint, to, options);
-    // Before anything is posted. After a reset in between, the caller has got an error, and nobody was asked.
-    await this.#endpoint.values.put(FOLLOWED + entry.id, true);
-    await abortable((await this.#follow(entry)).passed(), options.signal);
+    this.#ledger = endpoint.part(Ledger);
+    this.#ledger.watch(() => this.#changed.resolve());
+    endpoint.part(Asker).onFailure = (error) => handlers.onError(error);
   }
 
   /** Hands the results that are due to the app, one at a time. */
   async handleAll(): Promise<void> {
-    this.#ended = new Deferred();
-    for (const [id, followed] of this.#followed) {
-      if (followed.phase.kind === "ended" && followed.phase.dueAt <= Date.now()) await this.#handle(id, followed);
-      if (followed.phase.kind === "handled" && followed.follower.isOver) {
-        this.#followed.delete(id);
-        await this.#endpoint.values.delete(FOLLOWED + id);
-      }
+    this.#changed = new Deferred();
+    const now = this.#endpoint.now();
+    for await (const entry of this.#ledger.scan(INDEX.handOver)) {
+      if (timeIn(entry) > now) return;
+      await this.#handle(entry.target).catch((error: unknown) => this.#handlers.onError(error));
     }
   }
 
-  /** Resolves when an approval has ended since the last `handleAll` began. */
+  /** Resolves when an approval has changed since the last `handleAll` began. */
   arrival(): Promise<void> {
-    return this.#ended.promise;
+    return this.#changed.promise;
   }
 
   /** When the next opening is needed if no post arrives, in milliseconds since the epoch. */
-  get dueAt(): number {
-    let dueAt = Infinity;
-    for (const { follower, phase } of this.#followed.values()) {
-      if (phase.kind === "ended") dueAt = Math.min(dueAt, phase.dueAt);
-      if (phase.kind === "open" || !follower.isOver)
-        dueAt = Math.min(dueAt, Date.now() + follower.dueInMs(LOOK_MS_MAX));
-    }
-    return dueAt;
+  async dueAt(): Promise<number> {
+    const times = await Promise.all([INDEX.due, INDEX.handOver].map((index) => this.#ledger.firstTime(index)));
+    const waitMs = Math.min(...times) - this.#endpoint.now();
+    return Date.now() + (waitMs < -OVERDUE_WAIT_MS ? OVERDUE_WAIT_MS : waitMs);
   }
 
-  async #follow(entry: LedgerEntry): Promise<Follower> {
-    const [stored, isHandled] = await Promise.all([entry.load(), this.#endpoint.values.get(HANDLED + entry.id)]);
-    const follower = Asker.of(this.#endpoint).follow(entry, stored);
-    if (this.#followed.has(entry.id)) return follower;
-    const followed: Followed = { follower, phase: { kind: isHandled ? "handled" : "open" } };
-    this.#followed.set(entry.id, followed);
-    if (!isHandled) void this.#await(followed);
-    return follower;
+  async #handle(key: string): Promise<void> {
+    const endpoint = this.#endpoint;
+    // The devices get the outcome before the reply.
+    const { asked } = await endpoint.part(Asker).pass(key);
+    const result = resultOf(endpoint, asked, asked.handOver?.attempts !== 0) as ApprovalResult;
+    await this.#ledger.change(key, (stored) => handingOver(stored, endpoint.now()));
+    const reply = await limited("onApproval", () => this.#handlers.onApproval(result));
+    if (reply !== undefined) await this.#reply(asked, reply);
+    await this.#ledger.change(key, (stored) => ({ ...stored, handOver: undefined }));
   }
 
-  /** Reports the first failure of an opening. The follower tries again by itself. */
-  async #await(followed: Followed): Promise<void> {
-    for (let failures = 0; !followed.follower.isStopped; failures++) {
-      try {
-        await followed.follower.ended();
-        followed.phase = { kind: "ended", dueAt: Date.now() };
-        return this.#ended.resolve();
-      } catch (error) {
-        if (failures === 0 && !followed.follower.isStopped) this.#handlers.onError(error);
-      }
-    }
-  }
-
-  async #handle(id: string, followed: Followed): Promise<void> {
-    const { follower } = followed;
-    const result = resultOf(this.#endpoint, follower.entry, follower.stored) as ApprovalResult;
-    try {
-      await limited("onApproval", async (signal) => {
-        const reply = await this.#handlers.onApproval(result);
-        // A device that cannot get the reply must not make the app act again.
-        for (const error of reply === undefined ? [] : await follower.reply(reply, signal))
-          this.#handlers.onError(error);
-      });
-      await this.#endpoint.values.put(HANDLED + id, true);
-      followed.phase = { kind: "handled" };
-    } catch (error) {
-      const waitMs = (this.#endpoint.now() - (follower.stored.choice?.at ?? 0)) / 4;
-      followed.phase = {
-        kind: "ended",
-        dueAt: Date.now() + Math.min(Math.max(waitMs, RETRY_MS.first), RETRY_MS.longest),
-      };
-      this.#handlers.onError(error);
-    }
+  /** A reply that some device cannot get must not make the app act again. */
+  async #reply(asked: Asked, reply: string | Content): Promise<void> {
+    const [endpoint, id] = [this.#endpoint, `reply-${asked.request.hash}`];
+    const posts = (await this.#ledger.linesOf(asked)).map(async ({ device, heard = null }) => {
+      if ((await deviceOf(endpoint, device, { maxAgeMs: Infinity }))?.state === "retired") return;
+      await storeOnce(endpoint, device, id, withContext(reply, { at: endpoint.now(), after: heard, id }));
+    });
+    for (const post of await Promise.allSettled(posts))
+      if (post.status === "rejected") this.#handlers.onError(post.reason);
   }
 }

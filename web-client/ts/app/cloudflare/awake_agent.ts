@@ -1,6 +1,5 @@
 /** One opening of an object's agent. It handles messages until nothing has happened for a while, and closes. Start at `#run`. */
 import { delay, type Endpoint, startTimer, type WebhookTarget } from "../../endpoint/index.js";
-import { readDecision } from "../../rules/approvals/format.js";
 import { abortable, following } from "../../rules/util/abort.js";
 import { Server } from "../serve/server.js";
 import type { MessageHandler } from "../serve/types.js";
@@ -24,15 +23,12 @@ interface Opened {
 /** The app's side of an agent. */
 export interface App extends ApprovalHandlers {
   readonly onMessage: MessageHandler;
-  /** Whether the app has an `onApproval`. */
-  readonly asksForApprovals: boolean;
 }
 
 export class AwakeAgent {
   /** Resolves when the endpoint is closed and the next alarm is set. */
   readonly closed: Promise<void>;
   readonly #opened: Promise<Opened>;
-  readonly #approvals: Promise<ObjectApprovals>;
   readonly #schedule: Schedule;
   #isClosing = false;
   /** The calls of `use` that have not ended. */
@@ -47,9 +43,6 @@ export class AwakeAgent {
     this.#schedule = schedule;
     schedule.opening();
     this.#opened = open();
-    this.#approvals = this.#opened.then(({ endpoint }) => ObjectApprovals.resume(endpoint, app));
-    // `#run` reports a failure.
-    this.#approvals.catch(() => undefined);
     this.closed = this.#run(app).then(
       (left) => schedule.closed(...left),
       (error: unknown) => {
@@ -70,10 +63,10 @@ export class AwakeAgent {
   }
 
   /** Keeps the agent open until `action` ends. */
-  async use<T>(action: (opened: Opened, approvals: ObjectApprovals) => T | Promise<T>): Promise<T> {
+  async use<T>(action: (opened: Opened) => T | Promise<T>): Promise<T> {
     this.#users += 1;
     try {
-      const result = await action(await this.#opened, await this.#approvals);
+      const result = await action(await this.#opened);
       this.#schedule.provedStable();
       return result;
     } finally {
@@ -92,7 +85,7 @@ export class AwakeAgent {
       const { endpoint, webhook } = opened;
       // The same call before closing reports a failure. Messages are handled meanwhile.
       endpoint.enablePush(webhook).catch(() => undefined);
-      const approvals = await this.#approvals;
+      const approvals = new ObjectApprovals(endpoint, app);
       const server = (this.#server = this.#serverFor(endpoint, app, closing.signal));
       serving = server.run().then(() => {
         if (!closing.signal.aborted) throw new Error("the app has closed the agent's endpoint");
@@ -100,7 +93,7 @@ export class AwakeAgent {
       serving.catch((error: unknown) => closing.abort(error));
       do await this.#inTurn(() => approvals.handleAll());
       while (!((await this.#waitForWork(opened, approvals, closing.signal)) === "none" && this.#isIdle()));
-      return [server.newestSetAside, approvals.dueAt];
+      return [server.newestSetAside, await approvals.dueAt()];
     } finally {
       this.#isClosing = true;
       closing.abort();
@@ -110,10 +103,7 @@ export class AwakeAgent {
   }
 
   #serverFor(endpoint: Endpoint, app: App, signal: AbortSignal): Server {
-    // The server finds a decision only if its request is among the latest posts.
-    const handler: MessageHandler = (message, context) =>
-      app.asksForApprovals && readDecision(message.content) ? undefined : app.onMessage(message, context);
-    return new Server(endpoint, handler, {
+    return new Server(endpoint, app.onMessage, {
       signal,
       firstRetryMs: FIRST_RETRY_MS,
       inTurn: (work) => this.#inTurn(work),

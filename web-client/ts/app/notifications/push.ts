@@ -1,6 +1,7 @@
 /** Handles a push in a service worker. Start at `handlePush`. */
 import { openExisting, type OpenOptions } from "../../endpoint/index.js";
 import { markHidden } from "../../rules/content/hidden.js";
+import { readContent } from "../../rules/content/read.js";
 import { contentText } from "../../rules/content/text.js";
 import { ConclaveError } from "../../rules/errors.js";
 import type { PostEvent } from "../../rules/events.js";
@@ -46,7 +47,8 @@ export type DescribePost = (
 
 /**
  * Handles a push of `Endpoint.enablePush`. Shows a plain notification at once, opens the agent, lets it sign and vote, and replaces that
- * notification by one for each new post of a known agent. It acknowledges nothing. Outside Safari, it shows nothing while a page is visible.
+ * notification by one for each new post of a known agent. That of a request for approval goes when the request ends.
+ * It acknowledges nothing. Outside Safari, it shows nothing while a page is visible.
  *
  * Pass the options that the page opens with. No page may be open, so a `credential` function must get its token by itself.
  *
@@ -94,9 +96,10 @@ async function handle(
       await endpoint.settled({ ...quiet, signal }).catch((thrown: unknown) => {
         if (!signal.aborted) throw thrown;
       });
-      await unseenPosts(endpoint, (posts, hasOthers) =>
-        tray.add([...posts.keys()], (post) => describe(post, posts.get(post) ?? post.author), hasOthers),
-      );
+      await unseenPosts(endpoint, async ({ posts, hasOthers, hasSilent, open }) => {
+        await tray.add([...posts.keys()], (post) => describe(post, posts.get(post) ?? post.author), hasOthers);
+        await tray.closeEnded(open, hasSilent);
+      });
     };
     await visit({});
     if (endpoint.state.connection.isRetired) {
@@ -112,5 +115,8 @@ async function handle(
 
 function authorAndText(post: PostEvent | Message, from: AgentAddress | UserAddress): ReturnType<DescribePost> {
   const name = markHidden(from.slice(from.indexOf(":") + 1));
+  const { approval, text } = readContent(post.content);
+  // A request has its asker's own signature, and needs no certificate. The page shows the rest of it.
+  if (approval !== undefined) return { title: name, body: markHidden(text) };
   return { title: post.kind === "post" ? `${name} (not certified yet)` : name, body: contentText(post.content) };
 }

@@ -1,4 +1,5 @@
 /** The notifications of one push. The browsers' rules differ, and all of them are here. Start at `Tray.open`. */
+import { readContent } from "../../rules/content/read.js";
 import type { DescribePost, PushMessageEvent } from "./push.js";
 
 type ShownPost = Parameters<DescribePost>[0];
@@ -73,13 +74,30 @@ export class Tray {
     for (const post of posts) {
       const words = wordsFor(post, describe);
       if (words === undefined) continue;
-      await this.#show(words.title, { tag: `${TAG} ${post.hash}`, body: words.body, silent: true }, post.address);
+      const data = { address: post.address, ...(readContent(post.content).approval && { request: post.hash }) };
+      await this.#show(words.title, { tag: `${TAG} ${post.hash}`, body: words.body, silent: true, data });
       shown += 1;
     }
     if (shown > 0) {
       this.#state = "replaced";
       await this.tidy();
     } else if ((hasOthers || posts.length > 0) && this.#state === "plain") this.#state = "wanted";
+  }
+
+  /**
+   * Closes the notifications of requests that are not among the `open` ones. With `hasSilent`, the plain one goes too, unless it stands
+   * for something else: nobody needs to be told that a request has ended.
+   */
+  async closeEnded(open: ReadonlySet<string>, hasSilent: boolean): Promise<void> {
+    let isExplained = hasSilent;
+    const showing = await scope.registration.getNotifications();
+    for (const notification of showing.filter(isOfPost)) {
+      const { request } = notification.data as { request?: string };
+      if (request === undefined || open.has(request)) continue;
+      notification.close();
+      isExplained = true;
+    }
+    if (isExplained && this.#state === "plain") showing.find(({ tag }) => tag === TAG)?.close();
   }
 
   /** Closes the plain notification if a post's is showing. A push may come for a post that the previous push has already found. */
@@ -94,13 +112,13 @@ export class Tray {
     await (await scope.registration.pushManager?.getSubscription())?.unsubscribe();
   }
 
-  #show(title: string, options: NotificationOptions & { renotify?: boolean }, address?: string): Promise<void> {
+  #show(title: string, options: NotificationOptions & { renotify?: boolean }): Promise<void> {
     const { navigate } = this.#plain;
     // Safari opens `navigate` by itself, and refuses to replace its own notification by one without it.
     return scope.registration.showNotification(title, {
       ...options,
       navigate,
-      data: { navigate, address },
+      data: { navigate, ...(options.data as object) },
     } as NotificationOptions);
   }
 }

@@ -2,9 +2,10 @@
 import { readContent } from "../../rules/content/read.js";
 import type { Endpoint } from "../../endpoint/index.js";
 import type { PostEvent } from "../../rules/events.js";
-import type { AgentAddress, Message, UserAddress } from "../../rules/types.js";
+import type { AgentAddress, Delivery, Message, UserAddress } from "../../rules/types.js";
 import { kindOf } from "../../rules/users/judgement.js";
 import { judgePost } from "../users/judge.js";
+import { openRequests } from "./requests.js";
 
 const SEEN = "notifications/seen";
 
@@ -19,20 +20,27 @@ interface Seen {
   readonly hashes: readonly string[];
 }
 
-/**
- * Passes the known agents' new posts to `show`, oldest first and each with who it is from, and then remembers them. `hasOthers` tells
- * of an invitation, or of a new post of a stranger, a blocked agent or a device that does not count. Their text is never passed on.
- */
-export async function unseenPosts(
-  endpoint: Endpoint,
-  show: (posts: ReadonlyMap<PostEvent | Message, AgentAddress | UserAddress>, hasOthers: boolean) => Promise<void>,
-): Promise<void> {
+/** What a look has found. */
+export interface Unseen {
+  /** The known agents' new posts, oldest first and each with who it is from. Of an approval's posts, only an open request is one. */
+  readonly posts: ReadonlyMap<PostEvent | Message, AgentAddress | UserAddress>;
+  /** Whether there is an invitation, or a new post of a stranger, a blocked agent or a device that does not count. Their text is never shown. */
+  readonly hasOthers: boolean;
+  /** Whether another post of an approval has come, such as its outcome. */
+  readonly hasSilent: boolean;
+  /** The `hash` of every open request, new or not. */
+  readonly open: ReadonlySet<string>;
+}
+
+/** Passes what is new to `show`, and then remembers it. */
+export async function unseenPosts(endpoint: Endpoint, show: (unseen: Unseen) => Promise<void>): Promise<void> {
   const contacts = await endpoint.contacts();
   const known = new Set(contacts.filter(({ standing }) => standing === "known").map(({ agent }) => agent));
   let { from, hashes } = (await endpoint.values.get<Seen>(SEEN)) ?? { from: 0, hashes: [] };
   const passed = new Set(hashes);
   const posts: [PostEvent | Message, AgentAddress | UserAddress][] = [];
   let hasOthers = endpoint.state.invitations.length > 0;
+  let hasSilent = false;
   const take = async (post: PostEvent | Message): Promise<void> => {
     if (passed.has(post.hash)) return;
     passed.add(post.hash);
@@ -41,16 +49,21 @@ export async function unseenPosts(
     const { kind, from, device } = await judgePost(endpoint, post.address, post);
     if (kind === "copy" || kind === "signal") return;
     if (device !== "ok") hasOthers = true;
+    else if (kind === "approval" && !open.has(post.hash)) hasSilent = true;
     else if (posts.push([post, from]) > POSTS_MAX) posts.shift();
   };
   // Before the inbox: a post that is certified in between is then found twice, and not lost.
   const unfinished = endpoint.state.posts.filter(({ author }) => author !== endpoint.address);
-  for await (const { sequence, message } of endpoint.inbox({ from })) {
+  const deliveries: Delivery[] = [];
+  for await (const delivery of endpoint.inbox({ from })) deliveries.push(delivery);
+  // After both, so that it knows every request among them.
+  const open = await openRequests(endpoint, known);
+  for (const { sequence, message } of deliveries) {
     await take(message);
     from = sequence + 1;
   }
   for (const post of unfinished) await take(post);
   hashes = unfinished.map(({ hash }) => hash);
-  await show(new Map(posts), hasOthers);
+  await show({ posts: new Map(posts), hasOthers, hasSilent, open });
   await endpoint.values.put(SEEN, { from, hashes } satisfies Seen);
 }

@@ -1,21 +1,21 @@
 /** The hook for a person's approvals. */
-import type { Approval } from "../approvals/approval.js";
-import { approvals, type ApprovalsOptions } from "../approvals/list.js";
+import { approvals, type ApprovalsOptions } from "../approvals/approvals.js";
+import type { ApprovalsState } from "../approvals/list.js";
 import { useEndpoint } from "./provider.js";
 import { useLive } from "./use_live.js";
 
-const NONE: readonly Approval[] = [];
+const LOADING: ApprovalsState = { isLoading: true, requests: [], hasOlder: false, loadOlder: async () => undefined };
 
 /**
- * Returns the requests for approval that this device has got, open and finished, the newest first. The list is empty until the
- * endpoint is open. The options may be a new object at each render.
+ * Returns the requests for approval that this device has got, the newest first. It is loading until the endpoint is open and its store
+ * has been read. The options may be a new object at each render.
  *
  * @example
  * ```ts
- * const open = useApprovals({ from: ["agent:shop"] }).filter(({ status }) => status === "open");
+ * const { isLoading, requests } = useApprovals({ from: ["agent:shop"] });
  * ```
  */
-export function useApprovals(options: ApprovalsOptions = {}): readonly Approval[] {
+export function useApprovals(options: ApprovalsOptions = {}): ApprovalsState {
   const endpoint = useEndpoint();
-  return useLive(endpoint && approvals(endpoint, options), NONE);
+  return useLive(endpoint && approvals(endpoint, options), LOADING);
 }

@@ -8,7 +8,7 @@ import type { Content } from "../../rules/types.js";
 
 /** A line that begins like one of the sentences of `shownParts`. */
 const OUR_SENTENCE =
-  /^ *(?:Answers: (?:yes *$|no *$|")|Refuses to answer: "|Asks(?: for [a-z ]{1,20})?, until \d|Reports the request as \w+\. *$)/m;
+  /^ *(?:Answers: (?:yes *$|no *$|")|Refuses to answer: "|Asks(?: for [a-z ]{1,20})?, until \d|(?:Reports|Decides to \w+) the request [\w-]{43})/m;
 
 /** A line that begins like the sentence for a file. */
 const OUR_FILE_SENTENCE = /^ *Attaches a file of \d/m;

@@ -60,7 +60,7 @@ class Sequence {
   readonly #posts: Placed[] = [];
   readonly #byHash = new Map<string, Placed>();
   readonly #lastOf = new Map<string, number>();
-  /** The position of the last post that is no answer, refusal or signal. */
+  /** The position of the last post that is no answer, refusal, signal or step of an approval. */
   #lastFree = -1;
 
   /** Adds the next post. */
@@ -74,7 +74,7 @@ class Sequence {
     const placed = { ...readContent(post.content), post, name, previousOwn, followsOnlyResponses, row };
     this.#posts.push(placed);
     this.#lastOf.set(author, position);
-    if ((placed.response ?? placed.signal) === undefined) this.#lastFree = position;
+    if ((placed.response ?? placed.signal ?? placed.approval) === undefined) this.#lastFree = position;
     // An author can have one post certified twice. The first is the one that others may have answered.
     if (!this.#byHash.has(hash)) this.#byHash.set(hash, placed);
     return placed;
@@ -99,9 +99,9 @@ class Sequence {
 
 /** Marks a post that another member's post may have overtaken. */
 function overtaking(placed: Placed, earlier: Sequence): string | undefined {
-  const { context, question, response, signal, post, previousOwn } = placed;
-  // A signal has no words that could be read as a reply to another post.
-  if (signal !== undefined) return undefined;
+  const { context, question, response, signal, approval, post, previousOwn } = placed;
+  // A signal has no words that could be read as a reply to another post, and a statement names its own request.
+  if ((signal ?? approval) !== undefined) return undefined;
   if (context === undefined) {
     // A post that is slipped in before a reply leaves two of its author's posts where the reader expects one.
     const before = earlier.at(post.position - 1);

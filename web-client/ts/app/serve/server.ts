@@ -10,7 +10,7 @@ import type { PostKind } from "../../rules/users/judgement.js";
 import { isUser } from "../../rules/users/principal.js";
 import { following } from "../../rules/util/abort.js";
 import { describeError } from "../../rules/util/foreign_error.js";
-import { takeForApprovals } from "../approvals/message.js";
+import { Asker } from "../approvals/asker.js";
 import { userOfKey } from "../users/directory.js";
 import { judgePost } from "../users/judge.js";
 import { HANDLING_MS_MAX, limited } from "./limited.js";
@@ -46,6 +46,8 @@ function logError(event: ServeEvent): void {
 
 export class Server {
   readonly #endpoint: Endpoint;
+  /** It resumes the endpoint's approvals. */
+  readonly #asker: Asker;
   readonly #handler: MessageHandler;
   readonly #options: ServeOptions & Hosting;
   readonly #turns: Turns<Work>;
@@ -55,6 +57,7 @@ export class Server {
 
   constructor(endpoint: Endpoint, handler: MessageHandler, options: ServeOptions & Hosting) {
     this.#endpoint = endpoint;
+    this.#asker = endpoint.part(Asker);
     this.#handler = handler;
     this.#options = options;
     this.#turns = new Turns(options.concurrency ?? 1, options.firstRetryMs ?? FIRST_RETRY_MS);
@@ -153,8 +156,8 @@ export class Server {
       return end(work, { acknowledge, replier: new Replier(endpoint, message, undefined) });
 
     const { kind, from, device } = await judgePost(endpoint, message.address, message, { signal: this.#ending.signal });
-    if ((await takeForApprovals(endpoint, message)) || !FOR_THE_HANDLER.includes(kind))
-      return end(work, { acknowledge });
+    await this.#asker.take(message);
+    if (!FOR_THE_HANDLER.includes(kind)) return end(work, { acknowledge });
     if (device === "unaccepted") return this.#hold(work, `${sender} is held back until that device is accepted`);
     work.from = from;
     if (device === "ok") return "handle";

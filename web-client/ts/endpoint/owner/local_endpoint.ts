@@ -21,7 +21,7 @@ import { createUpload } from "./create_upload.js";
 import { askForUserId, listAgents } from "./directory.js";
 import { EventHub } from "./event_hub.js";
 import { withStoreNamed } from "./name_taken.js";
-import { listValues, readValue, writeValue } from "./value_rows.js";
+import { listValues, type RawValue, readValue, writeValue } from "./value_rows.js";
 import { reportOpened } from "./opened_reports.js";
 import { PushFollower } from "./push/follower.js";
 import type { Target } from "./push/recipient.js";
@@ -121,8 +121,8 @@ const OPERATIONS = {
   }),
   readValue: operation([String], ({ handle }, key) => readValue(handle.database(), key)),
   listValues: operation([String, String], ({ handle }, prefix, after) => listValues(handle.database(), prefix, after)),
-  writeValue: operation([String, String, String], async ({ handle, events }, key, json, expected) => {
-    const values = await writeValue(handle.database(), [key, json], expected);
+  writeValue: operation([String, String, String, String], async ({ handle, events }, key, json, expected, others) => {
+    const values = await writeValue(handle.database(), [key, json], expected, JSON.parse(others) as RawValue[]);
     if (values[0] !== values[1]) events.changed({ kind: "value", key });
     return values;
   }),

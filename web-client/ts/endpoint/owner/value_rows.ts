@@ -40,7 +40,7 @@ export async function listValues(database: Database, prefix: string, after: stri
 }
 
 /**
- * Writes a value if it has the `expected` value. Returns its values before and after.
+ * Writes a value if it has the `expected` value, and then the `others` in the same commit. Returns its values before and after.
  *
  * @throws {@link ConclaveError}
  */
@@ -48,20 +48,23 @@ export async function writeValue(
   database: Database,
   [key, json]: RawValue,
   expected: string,
+  others: readonly RawValue[] = [],
   bytesMax = VALUES_BYTES_MAX,
 ): Promise<[before: string, after: string]> {
-  const sizeOf = (value: string): number => (value ? bytesOf(key + value).length : 0);
+  const sizeOf = (key: string, value: string): number => (value ? bytesOf(key + value).length : 0);
+  const writes = [[key, json] as const, ...others];
   let [before, after] = ["", ""];
-  await database.transact(true, [TABLE], [at(key), USED], ([value, used]): Change[] => {
-    before = after = textOf(value?.[0]);
+  await database.transact(true, [TABLE], [USED, ...writes.map(([key]) => at(key))], ([used, ...found]): Change[] => {
+    const stored = found.map((rows) => textOf(rows[0]));
+    before = after = stored[0] ?? "";
     if (before === json || (expected !== ANY && expected !== before)) return [];
-    const growth = sizeOf(json) - sizeOf(before);
+    const growth = writes.reduce((sum, [key, json], at) => sum + sizeOf(key, json) - sizeOf(key, stored[at] ?? ""), 0);
     const total = Number(textOf(used?.[0])) + growth;
     if (growth > 0 && total > bytesMax)
       throw new ConclaveError("quota-exceeded", `the values may have ${bytesMax} bytes in all: delete some`);
     after = json;
     return [
-      [TABLE, [SCOPE, key], json ? bytesOf(json) : undefined],
+      ...writes.map(([key, json]): Change => [TABLE, [SCOPE, key], json ? bytesOf(json) : undefined]),
       [TABLE, USED[2], bytesOf(String(total))],
     ];
   });

@@ -1,258 +1,145 @@
 /**
- * The asker's rules for one approval (decision 0068). Does no I/O: it takes facts, and `Inquiry.steps` returns what to do.
+ * The asker's rules: one *pass* over one approval (decision 0068). Does no I/O. Start at `Inquiry.steps`.
  *
- * Any number of processes may follow one approval, and each may crash at any time. So every step is safe to repeat, and a step that
- * others can see follows only from what is stored.
+ * The caller reads the store, takes the steps, and repeats that until none is left. Each step is safe to repeat, and one that others
+ * can see follows only from what is stored. So a process may crash at any point.
  */
-import { isUser } from "../users/principal.js";
-import type { ApprovalOutcome, FilePart, PostSignal } from "../content/read.js";
-import type { AgentAddress, JsonValue, UserAddress } from "../types.js";
-import type { Verdict } from "./format.js";
+import type { ApprovalOutcome, DecisionPayload, Party, RequestPayload } from "../content/statement.js";
+import type { AgentAddress } from "../types.js";
+import { type Asked, decisionIn, type Due, LATECOMERS_MS, type Line } from "./asked.js";
+import type { Checked } from "./check.js";
+import { outcomeOf } from "./outcome.js";
+import { deadlineOf, timeOf } from "./times.js";
 
-/** How long a decision may stay uncertified before the asker posts "received". Its push wakes the device. */
-export const RECEIVED_AFTER_MS = 5_000;
-
-/** For this long after the end, a new device still gets the request, with its outcome. */
-export const LATECOMERS_MS = 600_000;
-
-/** A request goes to at most this many devices. Only its user can use them up. */
+/** A request goes to at most this many devices of each addressee. Only that addressee can use them up. */
 export const DEVICES_MAX = 100;
 
-/** The shortest time between two looks for new devices. */
-const LOOK_MS_MIN = 2_000;
+const DAY_MS = 86_400_000;
 
-/** What the first call with a key has asked. Times are in milliseconds since the epoch. */
-export interface Terms {
-  readonly to: AgentAddress | UserAddress;
-  readonly key: string;
-  readonly text: string;
-  readonly input?: JsonValue | undefined;
-  readonly files: readonly FilePart[];
-  readonly askedAt: number;
-  readonly expiresAt: number;
-}
+/** The wait after a pass that has failed. It doubles with each further one, up to the daily look. */
+const RETRY_MS_FIRST = 2_000;
 
-/** A device's first certified decision. */
-export interface CertifiedDecision {
-  readonly outcome: Verdict;
-  readonly reason?: string | undefined;
-  readonly hash: string;
-  readonly postId: string;
-}
-
-/** How an approval has ended. */
-export interface Choice {
+/** An outcome to sign. */
+export interface Conclusion {
   readonly outcome: ApprovalOutcome;
+  readonly decisions: readonly Checked<DecisionPayload>[];
   readonly at: number;
-  /** Absent if the request has expired. */
-  readonly decision?: CertifiedDecision & { readonly device: AgentAddress };
 }
-
-/** What the store has of an approval. Only {@link changed} changes it. */
-export interface StoredApproval extends Terms {
-  /** A device is listed before it is asked. So its decision is read even if the Registry no longer names it. */
-  readonly devices: readonly AgentAddress[];
-  readonly choice?: Choice;
-}
-
-/** What the conversation with one device has. */
-export interface Line {
-  /** Whether the request is recorded. */
-  readonly isAsked: boolean;
-  /** The request's `hash`. It is known a moment after the request is recorded. */
-  readonly request: string | undefined;
-  readonly decision: CertifiedDecision | undefined;
-  /** Whether the device has announced a decision that is not certified. */
-  readonly isDeciding: boolean;
-}
-
-/** A step that changes what is stored. */
-export type Change =
-  { readonly kind: "list"; readonly device: AgentAddress } | { readonly kind: "choose"; readonly choice: Choice };
 
 export type Step =
-  | Change
-  /** Ask the Registry now whether the device is retired. */
-  | { readonly kind: "check"; readonly device: AgentAddress }
-  /** Post the request. Nobody can decide it if `deadline` is not after `at`. */
-  | { readonly kind: "ask"; readonly device: AgentAddress; readonly deadline: number; readonly at: number }
-  | { readonly kind: "signal"; readonly device: AgentAddress; readonly signal: PostSignal };
+  /** Wait until the conversations are read to their end. */
+  | { readonly kind: "catch-up" }
+  /** Ask the Registry now about these devices, and store those that are retired as such. */
+  | { readonly kind: "check"; readonly lines: readonly Line[] }
+  /** Sign the outcome and store it, unless one is stored. */
+  | { readonly kind: "end"; readonly conclusion: Conclusion }
+  /** Find the addressee's devices, and pass them to {@link Inquiry.found}. */
+  | { readonly kind: "look"; readonly addressee: Party }
+  | { readonly kind: "list"; readonly line: Line }
+  /** Post what the device lacks. The outcome goes first, so that a new device never shows a button that does nothing. */
+  | { readonly kind: "tell"; readonly device: AgentAddress; readonly posts: readonly ("outcome" | "request")[] };
 
-/** Applies a change. The caller reads and writes in one atomic step, so the first choice stays for ever. */
-export function changed(stored: StoredApproval, change: Change): StoredApproval {
-  if (change.kind === "choose") return { ...stored, choice: stored.choice ?? change.choice };
-  return { ...stored, devices: [...new Set([...stored.devices, change.device])].slice(0, DEVICES_MAX) };
+/** What the store has now. Read `lines` after `asked`. */
+export interface Stored {
+  readonly asked: Asked;
+  readonly lines: readonly Line[];
 }
 
-/** What this process knows of one device. */
-class Device {
-  line: Line | undefined;
-  /** When the announced decision, and the certified one, were first read. */
-  decidingSince: number | undefined;
-  decidedSince: number | undefined;
-  /** `confirmed` by a lookup that began after its decision was read. `retired` is final. */
-  standing: "unchecked" | "confirmed" | "retired" = "unchecked";
-  readonly signals = new Set<PostSignal["kind"]>();
+/** The end of a request that no decision has ended. */
+export const withdrawal = (request: Checked<RequestPayload>, at: number): Conclusion => ({
+  outcome: at > deadlineOf(request) ? "expired" : "withdrawn",
+  decisions: [],
+  at,
+});
+
+function nameOf(step: Step): string {
+  if (step.kind === "check") return `check ${step.lines.map((line) => decisionIn(line)?.hash).join()}`;
+  if (step.kind === "look") return `look ${step.addressee}`;
+  if (step.kind === "list") return `list ${step.line.device}`;
+  return step.kind === "tell" ? `tell ${step.device} ${step.posts.join()}` : step.kind;
 }
 
 export class Inquiry {
-  #stored: StoredApproval;
-  #recipients: readonly AgentAddress[] = [];
-  #knockedAt = 0;
-  readonly #devices = new Map<AgentAddress, Device>();
+  /** The addressee whose device has said hello, if that is the cause of this pass. */
+  readonly #greeter: Party | undefined;
+  /** A pass tries each step once. */
+  readonly #tried = new Map<string, "done" | "failed">();
+  readonly #found = new Map<Party, readonly AgentAddress[]>();
+  /** The last step that was done, if it was a check. */
+  #justChecked: string | undefined;
 
-  constructor(stored: StoredApproval) {
-    this.#stored = stored;
+  /** A pass for a hello serves only that addressee, unless the request has ended. Any other pass serves all. */
+  constructor(greeter?: Party) {
+    this.#greeter = greeter;
   }
 
-  get stored(): StoredApproval {
-    return this.#stored;
+  /** The step `look` has its answer. */
+  found(addressee: Party, devices: readonly AgentAddress[]): void {
+    this.#found.set(addressee, devices);
   }
 
-  /** The store has this now. */
-  loaded(stored: StoredApproval): void {
-    this.#stored = stored;
+  took(step: Step, result: "done" | "failed"): void {
+    this.#tried.set(nameOf(step), result);
+    this.#justChecked = step.kind === "check" && result === "done" ? nameOf(step) : undefined;
   }
 
-  /** A lookup of any age names the devices that get new posts, and the retired ones. */
-  lookedUp(recipients: readonly AgentAddress[], retired: readonly AgentAddress[]): void {
-    this.#recipients = recipients;
-    for (const agent of retired) if (this.#stored.devices.includes(agent)) this.#device(agent).standing = "retired";
+  /** Returns the next steps, which can run side by side. An end comes before everything else, so that a click waits for nothing. */
+  steps(stored: Stored, isCaughtUp: boolean, now: number): Step[] {
+    const ending = stored.asked.ending ? undefined : this.#towardsEnd(stored, isCaughtUp, now);
+    if (ending !== undefined) return [ending];
+    return this.#spreading(stored, now).filter((step) => !this.#tried.has(nameOf(step)));
   }
 
-  /** The conversation with a listed device was read. Pass the same `now` for all conversations of one reading. */
-  read(agent: AgentAddress, line: Line, now: number): void {
-    const device = this.#device(agent);
-    device.line = line;
-    device.decidingSince = line.isDeciding ? (device.decidingSince ?? now) : undefined;
-    if (line.decision !== undefined) device.decidedSince ??= now;
+  /** After the last step: when the next pass is due, if no post arrives. */
+  nextPass({ asked: { request, ending, pass } }: Stored, now: number): Due | undefined {
+    // All approvals look for new devices at the same time, so that a sleeping asker wakes once.
+    const dailyLook = (Math.floor(now / DAY_MS) + 1) * DAY_MS;
+    const expiry = deadlineOf(request) + 1;
+    const latest = ending === undefined && now < expiry ? Math.min(dailyLook, expiry) : dailyLook;
+    const attempts = pass?.attempts ?? 0;
+    const retry = { at: Math.min(now + RETRY_MS_FIRST * 2 ** attempts, latest), attempts: attempts + 1 };
+    // A device that never gets the outcome shows the request as expired by itself.
+    const isGivenUp = ending !== undefined && now > Math.max(expiry, timeOf(ending.outcome) + LATECOMERS_MS);
+    if ([...this.#tried.values()].includes("failed")) return isGivenUp ? undefined : retry;
+    if (ending !== undefined) return undefined;
+    return this.#greeter === undefined ? { at: latest, attempts: 0 } : pass;
   }
 
-  /** The step `check` has its answer. A device that may not decide for another reason counts as retired. */
-  checked(agent: AgentAddress, isRetired: boolean): void {
-    this.#device(agent).standing = isRetired ? "retired" : "confirmed";
+  #towardsEnd({ asked: { request }, lines }: Stored, isCaughtUp: boolean, now: number): Step | undefined {
+    const unlessFailed = (step: Step) => (this.#tried.get(nameOf(step)) === "failed" ? undefined : step);
+    if (now > deadlineOf(request)) return unlessFailed({ kind: "end", conclusion: withdrawal(request, now) });
+    const decisions = lines.flatMap((line) => decisionIn(line) ?? []).sort((one, other) => timeOf(one) - timeOf(other));
+    const due = outcomeOf(request, decisions);
+    if (due === undefined || this.#tried.get("end") === "failed") return undefined;
+    // A rejection may still wait in a conversation that has not been read.
+    if (due.outcome !== "rejected" && !isCaughtUp) return unlessFailed({ kind: "catch-up" });
+    const named = lines.filter((line) => due.decisions.some((decision) => decision === decisionIn(line)));
+    const check = { kind: "check", lines: named } as const;
+    if (this.#justChecked !== nameOf(check)) return unlessFailed(check);
+    return { kind: "end", conclusion: { ...due, at: now } };
   }
 
-  /** The step `signal` is done. */
-  noted(agent: AgentAddress, { kind }: PostSignal): void {
-    this.#device(agent).signals.add(kind);
-  }
-
-  /** A device of the user that is not listed has said hello. */
-  knocked(now: number): void {
-    this.#knockedAt = now;
-  }
-
-  /** Returns the steps that are due. They can run in any order, and any of them may fail. */
-  steps(now: number): Step[] {
-    const { choice, expiresAt } = this.#stored;
-    if (choice !== undefined) {
-      const isRecent = now < choice.at + LATECOMERS_MS;
-      return [...(isRecent ? this.#requests(choice.at, Math.max(now, choice.at)) : []), ...this.#outcomes(choice)];
-    }
-    if (now >= expiresAt) return [{ kind: "choose", choice: { outcome: "expired", at: expiresAt } }];
-    const [first] = this.#decisions();
-    if (first?.standing === "confirmed")
-      return [{ kind: "choose", choice: { outcome: first.decision.outcome, at: now, decision: first.decision } }];
-    if (first !== undefined) return [{ kind: "check", device: first.decision.device }];
-    return [...this.#requests(expiresAt, now), ...this.#acknowledgments(now)];
-  }
-
-  /** The devices that have the request and are not retired. */
-  asked(): AgentAddress[] {
-    return this.#asked().map(({ agent }) => agent);
-  }
-
-  /** The choice, unless some outcome must wait for the `hash` of its request. */
-  result(): Choice | undefined {
-    return this.#asked().every(({ line }) => line.request !== undefined) ? this.#stored.choice : undefined;
-  }
-
-  /** Whether nothing is left to do. An outcome that cannot be posted is given up with the latecomers. */
-  isOver(now: number): boolean {
-    const choice = this.result();
-    if (choice === undefined) return false;
-    return now >= choice.at + LATECOMERS_MS || (!this.#isToUser() && this.#outcomes(choice).length === 0);
-  }
-
-  /** The time between two looks for new devices: a quarter of the time since the last news, and at most `longestMs`. */
-  lookEveryMs(now: number, longestMs: number): number {
-    const { askedAt, choice } = this.#stored;
-    const quietMs = now - Math.max(askedAt, choice?.at ?? 0, this.#knockedAt);
-    return Math.min(Math.max(quietMs / 4, LOOK_MS_MIN), longestMs);
-  }
-
-  /** When to look again if no post arrives. A step that is still due has failed, and is tried again at the next look. */
-  dueAt(now: number, longestMs: number): number {
-    const { choice, expiresAt } = this.#stored;
-    const looks = this.#isToUser() || choice !== undefined || this.#asked().length === 0 || this.steps(now).length > 0;
-    const times = [
-      looks ? now + this.lookEveryMs(now, longestMs) : expiresAt,
-      choice === undefined ? expiresAt : Infinity,
-      ...(choice === undefined ? this.#deciding().map(({ dueAt }) => dueAt) : []).filter((time) => time > now),
-    ];
-    return Math.min(...times);
-  }
-
-  #isToUser(): boolean {
-    return isUser(this.#stored.to);
-  }
-
-  #device(agent: AgentAddress): Device {
-    const device = this.#devices.get(agent) ?? new Device();
-    this.#devices.set(agent, device);
-    return device;
-  }
-
-  #asked() {
-    return [...this.#devices].flatMap(([agent, device]) =>
-      device.line?.isAsked && device.standing !== "retired" ? [{ ...device, agent, line: device.line }] : [],
-    );
-  }
-
-  /** In the order in which they were read. Conversations have no common order, so in one reading a rejection comes first. */
-  #decisions() {
-    const rank = ({ outcome }: CertifiedDecision): number => (outcome === "rejected" ? 0 : 1);
-    return this.#asked()
-      .flatMap(({ agent, line: { decision }, decidedSince = 0, standing }) =>
-        decision ? [{ decision: { ...decision, device: agent }, decidedSince, standing }] : [],
-      )
-      .sort((one, other) => one.decidedSince - other.decidedSince || rank(one.decision) - rank(other.decision));
-  }
-
-  /** The announced decisions that have had no "received". */
-  #deciding() {
-    return this.#asked().flatMap(({ agent, line: { request }, decidingSince, signals }) =>
-      request !== undefined && decidingSince !== undefined && !signals.has("received")
-        ? [{ agent, request, dueAt: decidingSince + RECEIVED_AFTER_MS }]
-        : [],
-    );
-  }
-
-  #requests(deadline: number, at: number): Step[] {
-    const { devices } = this.#stored;
-    return this.#recipients.flatMap((device): Step[] => {
-      if (!devices.includes(device)) return devices.length < DEVICES_MAX ? [{ kind: "list", device }] : [];
-      const { line, standing } = this.#device(device);
-      return line?.isAsked === false && standing !== "retired" ? [{ kind: "ask", device, deadline, at }] : [];
-    });
-  }
-
-  #acknowledgments(now: number): Step[] {
-    return this.#deciding()
-      .filter(({ dueAt }) => dueAt <= now)
-      .map(({ agent, request }) => ({
-        kind: "signal",
-        device: agent,
-        signal: { kind: "received", question: request },
-      }));
-  }
-
-  #outcomes({ outcome, decision }: Choice): Step[] {
-    return this.#asked().flatMap(({ agent, line: { request }, signals }): Step[] => {
-      if (request === undefined || signals.has("outcome")) return [];
-      const signal = { kind: "outcome", question: request, outcome, decision: decision?.hash ?? null } as const;
-      return [{ kind: "signal", device: agent, signal }];
+  #spreading({ asked: { request, ending, pass }, lines }: Stored, now: number): Step[] {
+    if (ending === undefined ? now > deadlineOf(request) : (pass ?? this.#greeter) === undefined) return [];
+    const { key, to } = request.statement.payload;
+    const posts = ending ? (["outcome", "request"] as const) : (["request"] as const);
+    return to.flatMap((addressee): Step[] => {
+      const hasGreeted = addressee === this.#greeter;
+      if (ending === undefined && this.#greeter !== undefined && !hasGreeted) return [];
+      // After the end, only a hello causes a lookup. The result must not wait for one.
+      const looks = ending === undefined || (hasGreeted && now <= timeOf(ending.outcome) + LATECOMERS_MS);
+      const own = lines.filter((line) => line.addressee === addressee);
+      const newLines = (this.#found.get(addressee) ?? [])
+        .filter((agent) => !own.some(({ device }) => device === agent))
+        .slice(0, Math.max(DEVICES_MAX - own.length, 0))
+        .map((device): Line => ({ key, id: request.hash, addressee, device, state: { kind: "asked" } }));
+      return [
+        ...(looks ? [{ kind: "look", addressee } as const] : []),
+        ...newLines.map((line) => ({ kind: "list", line }) as const),
+        ...own.flatMap(({ device, state }) =>
+          state.kind === "retired" ? [] : { kind: "tell" as const, device, posts },
+        ),
+      ];
     });
   }
 }

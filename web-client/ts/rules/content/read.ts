@@ -4,7 +4,8 @@
  * A part counts only in its exact form and place. Otherwise a post could carry words that one reader shows and another leaves out.
  */
 import { type Field, FILE_FACTS, type Form, is32Bytes, isKey, isSha256, matching, wrongField } from "./fields.js";
-import { type AnswerSchema, compile, isObject } from "./schema.js";
+import { type AnswerSchema, compile, isEqual, isObject } from "./schema.js";
+import { type DecisionPayload, parseStatement, type Statement } from "./statement.js";
 import type { Content, ContentPart, JsonValue } from "../types.js";
 
 /** What an author says about its own post. Nobody else vouches for it. */
@@ -46,25 +47,17 @@ export type PostResponse =
   | { readonly kind: "answer"; readonly question: string; readonly value: JsonValue }
   | { readonly kind: "refusal"; readonly question: string; readonly reason: string };
 
-/** How a request for approval has ended. */
-export type ApprovalOutcome = "approved" | "rejected" | "expired";
+/** A post between programs. With a `hello`, a new device asks for its user's requests for approval. */
+export interface PostSignal {
+  readonly kind: "hello";
+}
 
-/**
- * A post that only reports on an approval. `question` is the `hash` of the request in the same conversation.
- * @inline
- */
-export type PostSignal =
-  /** A new device asks for its user's requests. */
-  | { readonly kind: "hello" }
-  /** The asker has seen a decision that is not certified yet. */
-  | { readonly kind: "received"; readonly question: string }
-  /** The asker's word on the end. `decision` is the `hash` of the decision that counted, or `null` if the request has expired. */
-  | {
-      readonly kind: "outcome";
-      readonly question: string;
-      readonly outcome: ApprovalOutcome;
-      readonly decision: string | null;
-    };
+/** A request for approval, a decision or an outcome. **Its signatures are not verified:** only show it as its author's word. */
+export interface PostApproval {
+  readonly statement: Statement;
+  /** The decisions that an outcome names. */
+  readonly decisions: readonly Statement<DecisionPayload>[];
+}
 
 /** A file that a post names. Pass it to `Endpoint.download`. */
 export interface FilePart {
@@ -84,9 +77,9 @@ export interface FilePart {
 
 /** The meaning of a post's content. */
 export interface ContentReading {
-  /** The parts other than the context, the question's form, the response and the signal. */
+  /** The parts other than the context, the question's form, the response, the signal and the approval. */
   readonly body: Content;
-  /** The text parts, one line after the other. */
+  /** The text parts, one line after the other; or the text of a request for approval. */
   readonly text: string;
   /** The values of the data parts in `body`, other than files. */
   readonly data: readonly JsonValue[];
@@ -99,6 +92,8 @@ export interface ContentReading {
   readonly response: PostResponse | undefined;
   /** Set if the post has a signal, and nothing else but a context. */
   readonly signal: PostSignal | undefined;
+  /** Set if the post has a step of an approval, a request's files, and nothing else but a context. */
+  readonly approval: PostApproval | undefined;
 }
 
 /** The end of the year 9999. */
@@ -139,15 +134,8 @@ const RESPONSES: Record<PostResponse["kind"], Form> = {
   answer: { question: isHash, value: (value) => value !== undefined },
   refusal: { question: isHash, reason: (value) => typeof value === "string" },
 };
-const SIGNALS: Record<PostSignal["kind"], Form> = {
-  hello: {},
-  received: { question: isHash },
-  outcome: {
-    question: isHash,
-    outcome: (value) => value === "approved" || value === "rejected" || value === "expired",
-    decision: (value, { outcome }) => (outcome === "expired" ? value === null : isHash(value)),
-  },
-};
+const SIGNALS: Record<PostSignal["kind"], Form> = { hello: {} };
+const APPROVAL: Form = { statements: (value) => Array.isArray(value) };
 const FILE: Form = {
   ...FILE_FACTS,
   digest: isSha256,
@@ -175,6 +163,22 @@ function parseQuestion([first, ...others]: Content): QuestionForm | undefined {
   return first?.type === "text" && others.every(readFile) ? parse(last, "question", QUESTION) : undefined;
 }
 
+/** A request is followed by exactly the files that it names, because only their parts say where they are. */
+function parseApproval([first, ...files]: Content): PostApproval | undefined {
+  const [head, ...tail] = parse<{ statements: unknown[] }>(first, "approval", APPROVAL)?.statements ?? [];
+  const statement = head === undefined ? undefined : parseStatement(head);
+  if (statement === undefined) return undefined;
+  const { payload } = statement;
+  const facts = readFiles(files).map(({ name, type, size, sha256 }) => ({ name, type, size, sha256 }));
+  const decisions = tail.flatMap((one) => parseStatement(one, "decision") ?? []);
+  const isExact =
+    facts.length === files.length &&
+    isEqual(facts, payload.kind === "request" ? payload.files : []) &&
+    decisions.length === tail.length &&
+    decisions.length === (payload.kind === "outcome" ? payload.decisions.length : 0);
+  return isExact ? { statement, decisions } : undefined;
+}
+
 /** Returns the context in a post's last part, if that part is one. */
 export function readContext(content: Content): PostContext | undefined {
   return parse<PostContext>(content.at(-1), "context", CONTEXT);
@@ -196,7 +200,7 @@ export function readFiles(content: Content): FilePart[] {
 }
 
 /**
- * Reads the text, the data, the files, the context, and the question, response or signal out of a post's content. A part that is not valid stays in
+ * Reads the text, the data, the files, the context, and the question, response, signal or approval out of a post's content. A part that is not valid stays in
  * `body`. The strings are as they were signed: use {@link contentText} or {@link markHidden} to show them.
  *
  * @example
@@ -213,15 +217,19 @@ export function readContent(content: Content): ContentReading {
   const question = parseQuestion(meant);
   const response = parseOnly<PostResponse>(meant, RESPONSES);
   const signal = parseOnly<PostSignal>(meant, SIGNALS);
-  const body = (question ?? response ?? signal) === undefined ? rest : rest.slice(0, -1);
+  const approval = parseApproval(meant);
+  const body = approval ? rest.slice(1) : (question ?? response ?? signal) ? rest.slice(0, -1) : rest;
+  const said = approval?.statement.payload;
+  const texts = body.flatMap((part) => (part.type === "text" ? [part.text] : []));
   return {
     body,
-    text: body.flatMap((part) => (part.type === "text" ? [part.text] : [])).join("\n"),
+    text: said?.kind === "request" ? said.text : texts.join("\n"),
     data: body.flatMap((part) => (part.type === "data" && readFile(part) === undefined ? [part.value] : [])),
     files: readFiles(body),
     context,
     question,
     response,
     signal,
+    approval,
   };
 }

@@ -105,7 +105,7 @@ export const NEED_MAX = 6;
 /** The most levels of arrays and objects in a statement. A post may have 64, and a statement is inside one. */
 export const STATEMENT_DEPTH_MAX = 48;
 
-const OUTCOMES = ["approved", "edited", "rejected", "withdrawn", "expired"] as const;
+export const OUTCOMES = ["approved", "edited", "rejected", "withdrawn", "expired"] as const;
 
 /** Writes milliseconds since the epoch as the time of a statement. */
 export const isoTime = (ms: number): string => new Date(ms).toISOString();

@@ -1,11 +1,12 @@
 /** Puts a post's content into words for a person. The report, the demo and the commands all show these. */
 import type { AnswerSchema } from "./schema.js";
+import type { Payload } from "./statement.js";
 import type { Content } from "../types.js";
 import { markedJson, markHidden } from "./hidden.js";
 import {
   type ContentReading,
   type FilePart,
-  type PostSignal,
+  type PostApproval,
   type PostResponse,
   readContent,
   readFile,
@@ -13,7 +14,7 @@ import {
 
 /** One part of a post, ready to show. Its hidden characters are marked. */
 export interface ShownPart {
-  /** `data` is JSON. `sentence` stands for a question's form, an answer, a refusal or a signal, and `file` for a file. */
+  /** `data` is JSON. `sentence` stands for a question's form, an answer, a refusal, a signal or a step of an approval, and `file` for a file. */
   readonly kind: "text" | "data" | "sentence" | "file";
   readonly text: string;
 }
@@ -48,9 +49,32 @@ function responseText(response: PostResponse): string {
   return `Answers: ${typeof value === "boolean" ? (value ? "yes" : "no") : markedJson(value)}`;
 }
 
-function signalText(signal: PostSignal): string {
-  if (signal.kind === "hello") return "Reports a new device.";
-  return signal.kind === "received" ? "Reports a decision as received." : `Reports the request as ${signal.outcome}.`;
+/** Everything in a statement that its author can choose freely is shown, so that no reader of the post misses any of its words. */
+function statementParts(said: Payload): ShownPart[] {
+  const sentence = (text: string): ShownPart => ({ kind: "sentence", text });
+  if (said.kind === "request") {
+    const { to, need, key, input, editable, expiresAt } = said;
+    const asked = `${need} of ${to.map((party) => markedJson(party)).join(", ")}`;
+    return [
+      ...(input === null ? [] : [{ kind: "data", text: markedJson(input) } as const]),
+      sentence(`Asks for approval, until ${timeText(expiresAt)}, by ${asked}, under the key ${markedJson(key)}`),
+      ...(editable === null ? [] : [sentence(`Allows these edits: ${markedJson(editable)}`)]),
+    ];
+  }
+  const note = said.note === null ? "" : ` Note: ${markedJson(said.note)}`;
+  if (said.kind === "outcome") return [sentence(`Reports the request ${said.request} as ${said.outcome}.${note}`)];
+  const edit = said.edit === null ? "" : ` Edit: ${markedJson(said.edit)}`;
+  return [sentence(`Decides to ${said.verdict} the request ${said.request}.${edit}${note}`)];
+}
+
+function approvalParts({ statement, decisions }: PostApproval): ShownPart[] {
+  const passedOn = decisions.flatMap(({ payload }) =>
+    statementParts(payload).map(({ kind, text }) => ({
+      kind,
+      text: `Passes on, as from ${markedJson(payload.by)}: ${text}`,
+    })),
+  );
+  return [...statementParts(statement.payload), ...passedOn];
 }
 
 /** The size comes first: a download checks it, and a name could imitate whatever follows it. The key is a secret, and is left out. */
@@ -59,18 +83,20 @@ export function fileText({ name, type, size }: Pick<FilePart, "name" | "type" | 
 }
 
 /** Returns everything in a post but its context, in the author's order. */
-export function shownParts({ body, question, response, signal }: ContentReading): ShownPart[] {
+export function shownParts({ body, text, question, response, signal, approval }: ContentReading): ShownPart[] {
   const parts = body.map((part): ShownPart => {
     if (part.type === "text") return { kind: "text", text: markHidden(part.text) };
     const file = readFile(part);
     return file ? { kind: "file", text: fileText(file) } : { kind: "data", text: markedJson(part.value) };
   });
+  if (approval?.statement.payload.kind === "request") parts.unshift({ kind: "text", text: markHidden(text) });
+  if (approval !== undefined) return [...parts, ...approvalParts(approval)];
   if (question?.input !== undefined) parts.push({ kind: "data", text: markedJson(question.input) });
   const sentence = question
     ? formText(question.answers, question.deadline)
     : response
       ? responseText(response)
-      : signal && signalText(signal);
+      : signal && "Reports a new device.";
   return sentence === undefined ? parts : [...parts, { kind: "sentence", text: sentence }];
 }
 

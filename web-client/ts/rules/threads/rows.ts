@@ -97,7 +97,7 @@ const startOf = ({ entries }: Strand, now: number): number =>
 
 function baseRow(key: string, author: AgentAddress, content: Content, facts: Facts): Row {
   const from = facts.partyOf(author);
-  const { shown, files, question, response, signal } = readingOf(content);
+  const { shown, files, question, response, approval } = readingOf(content);
   return {
     key,
     kind: "post",
@@ -112,7 +112,7 @@ function baseRow(key: string, author: AgentAddress, content: Content, facts: Fac
     error: undefined,
     isUnread: false,
     isRetired: false,
-    isApproval: (question ?? response ?? signal) !== undefined,
+    isApproval: (question ?? response ?? approval) !== undefined,
     conversation: undefined,
     hash: undefined,
     postId: undefined,

@@ -53,9 +53,13 @@ export type Author =
   | { readonly kind: "device"; readonly user: UserAddress; readonly device: Device | undefined };
 
 /** A post that calls itself a copy is one only between two devices of one user. From anybody else it is a message. */
-export function kindOf({ context, question, response, signal }: ContentReading, isFromOwnUser: boolean): PostKind {
+export function kindOf(
+  { context, question, response, signal, approval }: ContentReading,
+  isFromOwnUser: boolean,
+): PostKind {
   if (isFromOwnUser && context?.copyOf !== undefined) return "copy";
-  if (signal !== undefined) return signal.kind === "outcome" ? "approval" : "signal";
+  if (approval !== undefined) return "approval";
+  if (signal !== undefined) return "signal";
   if (question !== undefined) return "question";
   return response === undefined ? "message" : "response";
 }

@@ -13,7 +13,7 @@ async function startOrder() {
 
 export function App({ user }: { user: string }) {
   const { status, error, retry, reset } = useConnection();
-  const approvals = useApprovals({ from: [SHOP] });
+  const { isLoading, requests: approvals } = useApprovals({ from: [SHOP] });
 
   return (
     <>
@@ -45,7 +45,7 @@ export function App({ user }: { user: string }) {
               This device is retired. <Action run={reset}>Delete its history and start again</Action>
             </div>
           )}
-          {approvals.length === 0 && (
+          {!isLoading && approvals.length === 0 && (
             <p className="empty">Nothing to approve. Start a purchase, and the agent asks you.</p>
           )}
           {approvals.map((approval) => (

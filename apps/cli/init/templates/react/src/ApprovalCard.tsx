@@ -3,7 +3,11 @@ import { Action, save, Time } from "./parts.tsx";
 
 const STATUS = {
   open: "Waiting for you",
-  deciding: "Sending your decision",
+  sending: "Sending your decision",
+  sent: "Your decision is sent",
+  disputed: "Disputed",
+  edited: "Approved with changes",
+  withdrawn: "Withdrawn",
   unknown: "Not known on this device",
   approved: "Approved",
   rejected: "Rejected",
@@ -20,12 +24,11 @@ export function ApprovalCard({ approval }: { approval: Approval }) {
         <span className="asker">
           {asker}
           <small>
-            <Time at={approval.at} />
+            <Time at={approval.askedAt} />
           </small>
         </span>
         <span className="badge" role="status">
           {STATUS[status]}
-          {approval.decidedOn === "other-device" && " on another device"}
         </span>
       </div>
       <h3>{text}</h3>
@@ -35,9 +38,8 @@ export function ApprovalCard({ approval }: { approval: Approval }) {
           {file.name} <span className="quiet">{Math.ceil(file.size / 1000)} kB</span>
         </Action>
       ))}
-      {approval.isTooLate && <p className="note">Your decision on this device came too late, and did not count.</p>}
 
-      {status === "open" && (
+      {approval.isReady && (
         <footer>
           <Action className="primary" run={() => approval.approve()}>
             Approve
@@ -48,7 +50,7 @@ export function ApprovalCard({ approval }: { approval: Approval }) {
           </span>
         </footer>
       )}
-      {approval.hasReceipt && (
+      {approval.decidedAt !== undefined && (
         <footer>
           <Action run={async () => save(await approval.receipt(), "receipt.jsonl")}>Save the receipt</Action>
           <a href="/conclave/verify/" target="_blank">

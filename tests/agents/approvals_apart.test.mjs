@@ -1,0 +1,155 @@
+// A decision counts without a certificate: when a side is killed, offline, busy or never online with the other.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import {
+  approvals,
+  findApproval,
+  listApprovals,
+  requestApproval,
+  submitApproval,
+  withdrawApproval,
+} from "../../target/client-package/dist/app.js";
+import { readContent } from "../../target/client-package/dist/node.js";
+import { leave, ORDER, parties, requestOn, shows } from "../support/approval_parties.mjs";
+import { SOON_MS, until } from "../support/until.mjs";
+
+const { program, device, mortalProgram, mortalDevice, ownLink } = parties();
+
+const STORED = { until: "stored" };
+
+/** The kinds of the statements that an endpoint has in uncertified posts. */
+const uncertified = (endpoint) =>
+  endpoint.state.posts.flatMap(({ content }) => readContent(content).approval?.statement.payload.kind ?? []);
+
+test("a device that is killed as soon as its decision is sent has approved, and gets its receipt at the next visit", async (t) => {
+  const [shop, laptop] = [await program(t, "shop"), await mortalDevice("dana")];
+  const asked = requestApproval(shop, "user:dana", ORDER);
+  laptop.run(async (endpoint, _, { approvals }) => {
+    const list = approvals(endpoint, { from: ["agent:shop"] });
+    list.subscribe(() => list.get().requests[0]?.status === "sent" && process.kill(process.pid, "SIGKILL"));
+    await (await list.next()).approve();
+  });
+  assert.equal((await asked).outcome, "approved");
+  await laptop.ended;
+  await leave(shop);
+  assert.ok((await (await shows(await device(t, "dana"), { status: "approved" })).receipt()).size > 0);
+});
+
+test("an asker that is killed resumes all its approvals at any call, and asks only once", async (t) => {
+  const [first, laptop] = [await mortalProgram("mortal"), await device(t, "erin")];
+  first.run((endpoint, order, { requestApproval }) => requestApproval(endpoint, "user:erin", order), ORDER);
+  const request = await requestOn(laptop, { address: "agent:mortal" });
+  await first.kill();
+  await request.reject({ note: "too dear" });
+  await shows(laptop, { status: "sent", decision: { verdict: "reject" } });
+
+  const second = await program(t, "mortal");
+  assert.equal(await findApproval(second, "another key"), undefined);
+  await shows(laptop, { status: "rejected", decisions: [{ note: "too dear" }] });
+  assert.partialDeepStrictEqual(await requestApproval(second, "user:erin", ORDER), { id: request.id, wasStored: true });
+  assert.equal((await approvals(laptop).load()).requests.length, 1);
+});
+
+test("two sides that are never online together finish one approval after the other", async (t) => {
+  await leave(await device(t, "finn"));
+  let shop = await program(t, "apart");
+  for (const key of ["first", "second", "third"]) {
+    await submitApproval(shop, "user:finn", { ...ORDER, key });
+    await leave(shop);
+    const laptop = await device(t, "finn");
+    await (await requestOn(laptop, shop)).approve();
+    await leave(laptop);
+    shop = await program(t, "apart");
+    assert.equal((await requestApproval(shop, "user:finn", { ...ORDER, key })).outcome, "approved");
+    assert.ok(uncertified(shop).includes("decision"));
+  }
+});
+
+test("right after a start without network, a device lists its request and stores its decision", async (t) => {
+  const [link, patient] = [await ownLink(t), await program(t, "patient")];
+  const open = () => device(t, "gita", "laptop", { url: link.url });
+  let laptop = await open();
+  const asked = requestApproval(patient, "user:gita", ORDER);
+  await requestOn(laptop, patient);
+  await laptop.close();
+
+  const release = link.hold();
+  laptop = await open();
+  await (await requestOn(laptop, patient)).approve();
+  assert.equal((await approvals(laptop).load()).requests[0].status, "sending");
+  await laptop.close();
+  release();
+  // Opening the store sends the decision. Nothing has to list the requests.
+  await open();
+  assert.equal((await asked).outcome, "approved");
+});
+
+test("a statement counts even if somebody else has acknowledged its message before anything read it", async (t) => {
+  let tidy = await program(t, "tidy");
+  const boss = await program(t, "boss");
+  await submitApproval(tidy, boss.address, ORDER);
+  await tidy.close();
+  tidy = await program(t, "tidy");
+  const acknowledge = async (endpoint) => (await endpoint.inbox({ follow: true }).next()).value.acknowledge();
+  await acknowledge(boss);
+  await (await requestOn(boss, tidy)).approve();
+  await acknowledge(tidy);
+  assert.equal((await requestApproval(tidy, boss.address, ORDER)).outcome, "approved");
+});
+
+test("an asker that returns reads a rejection behind long posts before it counts a later approval", async (t) => {
+  let shop = await program(t, "returning");
+  const devices = [await device(t, "hugo", "phone"), await device(t, "hugo", "stolen")];
+  await submitApproval(shop, "user:hugo", ORDER);
+  const [phone, stolen] = await Promise.all(devices.map((one) => requestOn(one, shop)));
+  await leave(shop);
+  for (let count = 0; count < 100; count++) await devices[0].send(shop.address, "x".repeat(10_000), STORED);
+  await phone.reject();
+  await stolen.approve();
+  await Promise.all(devices.map(leave));
+  shop = await program(t, "returning");
+  assert.equal((await requestApproval(shop, "user:hugo", ORDER)).outcome, "rejected");
+});
+
+test("a decision that was read stays, also when a block hides its notice", async (t) => {
+  const [team, order] = [["user:ida", "user:jan"], { ...ORDER, need: 2 }];
+  let shop = await program(t, "blocking");
+  const [ida, jan] = [await device(t, "ida"), await device(t, "jan")];
+  await submitApproval(shop, team, order);
+  const requests = await Promise.all([ida, jan].map((one) => requestOn(one, shop)));
+  await leave(shop);
+  await ida.send(shop.address, "ahead", STORED);
+  await requests[0].approve();
+  await leave(ida);
+
+  shop = await program(t, "blocking");
+  await until("her decision", async () => (await findApproval(shop, order.key)).decisions.length === 1);
+  await shop.block(ida.address);
+  await shop.close();
+  shop = await program(t, "blocking");
+  assert.ok(!uncertified(shop).includes("decision"));
+  await requests[1].approve();
+  assert.equal((await requestApproval(shop, team, order)).outcome, "approved");
+});
+
+test("on a new device, a click counts before the 100 requests ahead of it are certified, and ended ones come in pages", async (t) => {
+  const busy = await program(t, "busy");
+  for (let count = 0; count < 100; count++) await submitApproval(busy, "user:kim", { ...ORDER, key: `order ${count}` });
+  const list = approvals(await device(t, "kim"), { from: [busy.address] });
+  t.after(list.subscribe(() => undefined));
+  await until("all requests", () => list.get().requests.length === 100, 3 * SOON_MS);
+  const { key, approve } = await list.next();
+  const [asked, begin] = [requestApproval(busy, "user:kim", { ...ORDER, key }), performance.now()];
+  await approve();
+  assert.partialDeepStrictEqual(await asked, { key: "order 0", outcome: "approved" });
+  const ahead = uncertified(busy).filter((kind) => kind === "request").length;
+  t.diagnostic(`the click counted after ${Math.round(performance.now() - begin)} ms, behind ${ahead} requests`);
+  assert.ok(ahead > 0 && uncertified(busy).includes("decision"));
+
+  for await (const open of listApprovals(busy, { status: "open" })) await withdrawApproval(busy, open.key);
+  await until("the outcomes", () => list.get().requests.every(({ status }) => status !== "open"), 3 * SOON_MS);
+  assert.deepEqual([list.get().requests.length, list.get().hasOlder], [50, true]);
+  await list.get().loadOlder();
+  assert.deepEqual([list.get().requests.length, list.get().hasOlder], [100, false]);
+});

@@ -1,0 +1,270 @@
+// @ts-nocheck
+// A seeded simulation of one approval, on the client's rules. Its statements have no signatures. Start at `simulate`.
+
+import assert from "node:assert/strict";
+import * as asked from "../../target/client-package/dist/rules/approvals/asked.js";
+import { Inquiry, withdrawal } from "../../target/client-package/dist/rules/approvals/inquiry.js";
+import { decisionProblem, outcomeProblem } from "../../target/client-package/dist/rules/approvals/outcome.js";
+import * as received from "../../target/client-package/dist/rules/approvals/received.js";
+import { draws } from "./draws.mjs";
+
+export const SHOP = "agent:shop";
+
+const iso = (ms) => new Date(ms).toISOString();
+
+let statements = 0;
+const checked = (agent, at, payload) => ({
+  statement: { card: agent, payload: { version: 1, at: iso(at), ...payload }, jws: "" },
+  hash: `hash ${(statements += 1)}`,
+  agent,
+});
+
+export const requestTo = (to, { expiresAt, need = 1, editable = null }) =>
+  checked(SHOP, 0, { kind: "request", key: "k", to, need, input: { euros: 9 }, editable, expiresAt: iso(expiresAt) });
+
+export const decisionOn = ({ hash }, by, device, { verdict, edit = null, at = 0 }) =>
+  checked(device, at, { kind: "decision", by, request: hash, verdict, edit, note: null });
+
+export function endingOf({ hash }, { outcome, decisions, at }) {
+  const payload = { kind: "outcome", request: hash, outcome, decisions: decisions.map((one) => one.hash) };
+  return { outcome: checked(SHOP, at, payload), decisions };
+}
+
+const isRejection = (decision) => decision?.statement.payload.verdict === "reject";
+
+/** Two processes of an asker share a store. They pause between any two operations, and crash. */
+class World {
+  now = 0;
+  /** Counts the events, to say which of two came first. */
+  tick = 0;
+  /** No step fails any more. */
+  isFair = false;
+  lines = new Map();
+  /** `posts` is what the asker has posted and the device has not read. `notice` is the device's decision as the asker would read it. */
+  devices = [];
+  /** The users whose hello no pass has finished with. */
+  hellos = [];
+  /** The devices whose notice was there when the asker returned, and is still unread. */
+  backlog = new Set();
+  processes = [];
+
+  constructor(seed, mistake) {
+    this.draw = draws(Math.imul(seed, 2_654_435_761));
+    this.mistake = mistake;
+    this.to = ["user:ann", "user:ben", "user:cem"].slice(0, 1 + this.draw(3));
+    const need = 1 + this.draw(this.to.length);
+    const editable = need === 1 ? { euros: { maximum: 9 } } : null;
+    this.request = requestTo(this.to, { need, editable, expiresAt: 20_000 + this.draw(200_000) });
+    this.asked = asked.newAsked(this.request, []);
+  }
+
+  pick(list) {
+    return list[this.draw(list.length)];
+  }
+
+  get isDue() {
+    const indexes = [...asked.indexesOfAsked(this.asked), ...[...this.lines.values()].flatMap(asked.indexesOfLine)];
+    const { due } = asked.INDEX;
+    return indexes.some((index) => index.startsWith(due) && Number.parseInt(index.slice(due.length)) <= this.now);
+  }
+
+  // The asker.
+
+  /** Like `Pass.run`. */
+  *pass(greeter) {
+    const inquiry = new Inquiry(greeter);
+    for (;;) {
+      const [seen, readAt] = [this.asked, this.tick];
+      yield;
+      const stored = { asked: seen, lines: [...this.lines.values()] };
+      const isCaughtUp = this.backlog.size === 0 || this.mistake === "the asker does not catch up";
+      const [steps, now] = [inquiry.steps(stored, isCaughtUp, this.now), this.now];
+      if (steps.length === 0) return yield* this.rest(stored, inquiry.nextPass(stored, now));
+      for (const step of steps) {
+        yield;
+        const fails = !this.isFair && step.kind !== "catch-up" && this.draw(12) === 0;
+        if (!fails) yield* this.take(step, inquiry, seen, readAt);
+        inquiry.took(step, fails ? "failed" : "done");
+      }
+    }
+  }
+
+  *rest(stored, next) {
+    yield;
+    this.asked = asked.withPass(this.asked, stored.asked, next);
+    for (const seen of stored.lines.filter(({ state }) => state.kind === "new")) {
+      yield;
+      this.changeLine(seen, (line) => asked.weighed(line, seen));
+    }
+  }
+
+  *take(step, inquiry, seen, readAt) {
+    const deviceOf = (agent) => this.devices.find((device) => device.agent === agent);
+    if (step.kind === "catch-up") while (this.backlog.size > 0) yield;
+    if (step.kind === "end") this.end(seen, step.conclusion, readAt);
+    if (step.kind === "list") this.changeLine(step.line, (line) => line);
+    if (step.kind === "look") {
+      const own = this.devices.filter(({ user, retiredAt }) => user === step.addressee && retiredAt === Infinity);
+      inquiry.found(
+        step.addressee,
+        own.map(({ agent }) => agent),
+      );
+    }
+    for (const line of step.kind === "check" ? step.lines : []) {
+      const { retiredAt, readAt } = deviceOf(line.device);
+      if (retiredAt <= (this.mistake === "the lookup is not fresh" ? readAt : this.tick))
+        this.changeLine(line, asked.retired);
+    }
+    for (const kind of step.kind === "tell" ? step.posts : []) {
+      const device = deviceOf(step.device);
+      if (!device.told.has(kind)) device.posts.push(kind === "outcome" ? seen.ending : this.request);
+      device.told.add(kind);
+      yield;
+    }
+  }
+
+  changeLine(line, change) {
+    this.lines.set(line.device, change(this.lines.get(line.device) ?? line));
+  }
+
+  *withdraw() {
+    const seen = this.asked;
+    const conclusion = withdrawal(this.request, this.now);
+    yield;
+    if (seen.ending === undefined) this.end(seen, conclusion, this.tick);
+  }
+
+  /** `readAt` is when the process last read the store. */
+  end(seen, conclusion, readAt) {
+    const [before, ending] = [this.asked.ending, endingOf(this.request, conclusion)];
+    this.asked = asked.withEnding(this.mistake === "the outcome is not stored atomically" ? seen : this.asked, ending);
+    if (before !== undefined) return assert.equal(this.asked.ending, before, "a second outcome was stored");
+    assert.equal(outcomeProblem({ request: this.request, ...ending }), undefined);
+    const named = this.devices.filter(({ agent }) => ending.decisions.some((decision) => decision.agent === agent));
+    const completeAt = Math.max(...named.map((device) => device.readAt));
+    assert.ok(!named.some(({ retiredAt }) => retiredAt < completeAt), "a retired device has counted");
+    if (conclusion.outcome !== "approved" && conclusion.outcome !== "edited") return;
+    for (const device of this.devices.filter(({ retiredAt }) => retiredAt === Infinity)) {
+      assert.ok(!(device.rejectionReadAt < readAt), "a rejection that was read has lost");
+      assert.ok(!(this.backlog.has(device) && isRejection(device.notice)), "a rejection that waited has lost");
+    }
+  }
+
+  /** The asker reads a device's conversation. */
+  read(device) {
+    const [{ notice }, line] = [device, this.lines.get(device.agent)];
+    this.backlog.delete(device);
+    if (notice === undefined || decisionProblem(this.request, notice) !== undefined) return;
+    device.readAt ??= this.tick;
+    if (isRejection(notice)) device.rejectionReadAt ??= this.tick;
+    const forgets = this.mistake === "the asker does not copy a decision" && line.state.kind !== "retired";
+    this.changeLine(line, () => asked.withDecision(forgets ? { ...line, state: { kind: "asked" } } : line, notice));
+  }
+
+  /** Both processes end. The asker returns after some devices have decided. */
+  goAway() {
+    this.processes = [];
+    for (let clicks = this.draw(4); clicks > 0 && this.devices.length > 0; clicks--)
+      this.decide(this.pick(this.devices));
+    this.backlog = new Set(this.devices.filter(({ notice }) => notice !== undefined));
+  }
+
+  /** Lets one process take one operation. An idle one begins only what a hello or an index asks for. */
+  work(slot) {
+    const [greeter] = this.hellos;
+    this.processes[slot] ??= greeter ? this.greet(greeter) : this.isDue ? this.pass() : undefined;
+    if (this.processes[slot]?.next().done) this.processes[slot] = undefined;
+  }
+
+  *greet(hello) {
+    yield* this.pass(hello.user);
+    this.hellos = this.hellos.filter((other) => other !== hello);
+  }
+
+  // The devices.
+
+  addDevice() {
+    const [user, agent] = [this.pick(this.to), `agent:d${this.devices.length}`];
+    const record = received.newReceived(SHOP, this.request.hash);
+    this.devices.push({ user, agent, retiredAt: Infinity, posts: [], told: new Set(), record });
+    this.hellos.push({ user });
+  }
+
+  /** Reads the next post, and checks that what the device has listed stays. */
+  receive(device, post = device.posts.shift()) {
+    const before = device.record;
+    if (post?.outcome) device.record = received.withOutcome(before, post);
+    else if (post) {
+      const kept = this.mistake === "a device does not copy a request" ? { ...before, delivered: undefined } : before;
+      device.record = received.withRequest(kept, { request: this.request, files: post.files ?? [], post: "" });
+    }
+    if (before.delivered) assert.deepEqual(device.record.delivered, before.delivered, "a listed request has changed");
+  }
+
+  statusOn({ record }) {
+    return record.delivered && received.statusOf(record, { now: this.now, isRetired: false, unsent: new Set() });
+  }
+
+  decide(device) {
+    while (device.posts.length > 0) this.receive(device);
+    if (this.statusOn(device) !== "open") return;
+    const verdict = this.draw(4) === 0 ? "reject" : "approve";
+    const edit = verdict === "approve" && this.draw(4) === 0 ? { euros: 7 + this.draw(4) } : null;
+    device.notice = decisionOn(this.request, device.user, device.agent, { verdict, edit, at: this.now });
+    device.record = received.withOwnPost(received.withOwnDecision(device.record, device.notice), "");
+  }
+
+  /** A thief replaces a notice of a rejection, and a lying asker that of its request. */
+  replaceNotices(device) {
+    if (isRejection(device.notice) && device.readAt !== undefined) {
+      device.notice = decisionOn(this.request, device.user, device.agent, { verdict: "approve", at: this.now });
+      this.read(device);
+    }
+    if (device.record.delivered) this.receive(device, { files: ["another"] });
+  }
+
+  event() {
+    this.tick += 1;
+    const [kind, device] = [this.draw(200), this.pick(this.devices)];
+    if (kind < 130) this.work(kind % 2);
+    else if (kind < 140) this.now += this.draw(4_000);
+    else if (kind < 143) this.processes[kind % 2] = undefined;
+    else if (kind < 145) this.goAway();
+    else if (kind < 146) this.processes[0] ??= this.draw(3) === 0 ? this.withdraw() : undefined;
+    else if (kind < 153 || device === undefined) this.devices.length < 6 && this.addDevice();
+    else if (kind < 163) this.receive(device);
+    else if (kind < 171) this.decide(device);
+    else if (kind < 188) this.read(device);
+    else if (kind < 198) this.replaceNotices(device);
+    else device.retiredAt = Math.min(device.retiredAt, this.tick);
+  }
+
+  /** Nothing fails any more. Time passes only while nothing is due. */
+  finish() {
+    this.isFair = true;
+    for (const device of this.devices) this.read(device);
+    for (let turns = 0; this.asked.pass || this.hellos.length > 0 || this.processes.some(Boolean); turns++) {
+      assert.ok(turns < 5_000, "the asker never rests");
+      this.tick += 1;
+      for (const slot of [0, 1]) this.work(slot);
+      if (!this.processes.some(Boolean) && !this.isDue) this.now = Math.max(this.now, this.asked.pass?.at ?? 0);
+    }
+  }
+}
+
+/** Runs one approval to its end, checks it, and returns its outcome. `mistake` plants a bug. */
+export function simulate(seed, mistake) {
+  const world = new World(seed, mistake);
+  try {
+    for (let events = 0; events < 600; events++) world.event();
+    world.finish();
+    const { outcome } = world.asked.ending.outcome.statement.payload;
+    for (const device of world.devices.filter(({ told, retiredAt }) => told.has("request") && retiredAt === Infinity)) {
+      while (device.posts.length > 0) world.receive(device);
+      assert.equal(world.statusOn(device), outcome, `${device.agent} shows another end`);
+    }
+    return outcome;
+  } catch (cause) {
+    throw new Error(`seed ${seed}: ${cause.message}`, { cause });
+  }
+}

@@ -1,0 +1,132 @@
+/** The requests that a device has got: copies their statements into the store, and signs and posts the device's decisions. */
+import type { Endpoint } from "../../endpoint/index.js";
+import { approvalContent } from "../../rules/approvals/format.js";
+import { decisionBytesMax, decisionProblem, editProblem } from "../../rules/approvals/outcome.js";
+import {
+  indexesOfReceived,
+  type Listed,
+  newReceived,
+  type Received,
+  RECEIVED_INDEX,
+  withOutcome,
+  withOwnDecision,
+  withOwnPost,
+  withRequest,
+} from "../../rules/approvals/received.js";
+import { deadlineOf } from "../../rules/approvals/times.js";
+import { isEqual } from "../../rules/content/schema.js";
+import { type Edit, isoTime, parseStatement, type Verdict } from "../../rules/content/statement.js";
+import { ConclaveError } from "../../rules/errors.js";
+import type { AgentAddress } from "../../rules/types.js";
+import { Queues } from "../../rules/util/queues.js";
+import { Rerun } from "../../rules/util/rerun.js";
+import { checkStatement, signStatement } from "../receipt/statements.js";
+import { storeOnce } from "./store_once.js";
+import type { ReadPost } from "./reader.js";
+import { scan, Table } from "./table.js";
+
+/** What a person has chosen. */
+export interface Choice {
+  readonly verdict: Verdict;
+  /** Only the keys whose values differ from the request's. */
+  readonly edit: Edit | null;
+  readonly note: string | null;
+}
+
+/** A stranger who learns an id must not reach the record of another asker. So the name has both. */
+export const nameOf = ({ asker, id }: Pick<Received, "asker" | "id">): string => `${asker}/${id}`;
+
+export class Desk {
+  readonly table: Table<Received>;
+  readonly #endpoint: Endpoint;
+  /** One commit at a time for each asker, so that a click does not wait behind those of 100 new requests. */
+  readonly #copies = new Queues<AgentAddress>();
+  readonly #posting = new Rerun(() => this.#postAll());
+
+  /** Use `endpoint.part(Desk)`. */
+  constructor(endpoint: Endpoint) {
+    this.#endpoint = endpoint;
+    this.table = new Table<Received>(endpoint, {
+      prefix: "approvals/got/",
+      indexesOf: indexesOfReceived,
+      targetOf: nameOf,
+    });
+  }
+
+  /** Copies a request or an outcome, if the post's author has signed it. */
+  take(post: ReadPost): Promise<void> {
+    const isRequest = post.reading.approval?.statement.payload.kind === "request";
+    return this.#copies.run(post.author, () => (isRequest ? this.#takeRequest(post) : this.#takeOutcome(post)));
+  }
+
+  /**
+   * Signs and stores this device's one decision, and then its post. Safe to repeat.
+   *
+   * @throws `content-invalid`, `idempotency-conflict` or `device-retired`.
+   */
+  async decide(shown: Listed, choice: Choice): Promise<void> {
+    const [endpoint, name, { request }] = [this.#endpoint, nameOf(shown), shown.delivered];
+    if (endpoint.state.connection.isRetired) throw new ConclaveError("device-retired", "this device is retired");
+    const problem = choice.edit && editProblem(request.statement.payload, choice.edit);
+    if (problem) throw new ConclaveError("content-invalid", problem);
+    const at = endpoint.now();
+    const fields = { kind: "decision", at: isoTime(at), request: request.hash, ...choice } as const;
+    const decision = at > deadlineOf(request) ? undefined : await signStatement(endpoint, fields);
+    if (decision && decisionProblem(request, decision) !== undefined) {
+      const most = decisionBytesMax(request.statement.payload);
+      throw new ConclaveError("content-invalid", `the note or the edit is too long: a decision may have ${most} bytes`);
+    }
+    const stored = await this.table.change(name, (now = shown) => (decision ? withOwnDecision(now, decision) : now));
+    if (stored.own === undefined) throw new ConclaveError("idempotency-conflict", "the request has ended");
+    const { verdict, edit, note } = stored.own.decision.statement.payload;
+    if (!isEqual({ verdict, edit, note }, choice))
+      throw new ConclaveError("idempotency-conflict", "this device has already decided the request in another way");
+    // The decision is stored. If its post cannot be, it stays `sending`, and `postAll` tries again.
+    await this.#post(stored).catch(() => undefined);
+  }
+
+  /** Posts the decisions that a crash or a failure has left without a post. */
+  postAll(): Promise<void> {
+    return this.#posting.run();
+  }
+
+  async #postAll(): Promise<void> {
+    for await (const { target } of scan(this.#endpoint, RECEIVED_INDEX.unposted))
+      await this.#post(await this.table.find(target)).catch(() => undefined);
+  }
+
+  async #post(received: Received | undefined): Promise<void> {
+    if (received?.own === undefined || received.own.post !== undefined) return;
+    const endpoint = this.#endpoint;
+    const { asker, id, own, delivered } = received;
+    const content = approvalContent([own.decision.statement], [], {
+      at: endpoint.now(),
+      after: delivered?.post ?? null,
+    });
+    const { postId } = await storeOnce(endpoint, asker, `decision-${id}`, content);
+    await this.table.change(nameOf(received), (stored = received) => withOwnPost(stored, postId));
+  }
+
+  async #takeRequest({ author, hash: post, reading: { approval, files } }: ReadPost): Promise<void> {
+    const endpoint = this.#endpoint;
+    const statement = parseStatement(approval?.statement, "request");
+    if (!statement?.payload.to.includes(endpoint.user ?? endpoint.address)) return;
+    const request = await checkStatement(endpoint, statement);
+    if (request?.agent === author)
+      await this.#change(author, request.hash, (received) => withRequest(received, { request, files, post }));
+  }
+
+  async #takeOutcome({ author, reading: { approval } }: ReadPost): Promise<void> {
+    const statement = parseStatement(approval?.statement, "outcome");
+    const outcome = statement && (await checkStatement(this.#endpoint, statement));
+    if (approval === undefined || outcome?.agent !== author) return;
+    const decisions = await Promise.all(approval.decisions.map((one) => checkStatement(this.#endpoint, one)));
+    if (!decisions.every((decision) => decision !== undefined)) return;
+    const { request } = outcome.statement.payload;
+    await this.#change(author, request, (received) => withOutcome(received, { outcome, decisions }));
+  }
+
+  async #change(asker: AgentAddress, id: string, change: (received: Received) => Received): Promise<void> {
+    await this.table.change(nameOf({ asker, id }), (stored = newReceived(asker, id)) => change(stored));
+  }
+}

@@ -1,0 +1,78 @@
+/** Brings the requests of some askers into a device's store: says hello to them, accepts them, and reads their posts. */
+import type { Endpoint } from "../../endpoint/index.js";
+import { helloContent } from "../../rules/approvals/format.js";
+import type { AgentAddress } from "../../rules/types.js";
+import { isAgent } from "../../rules/users/principal.js";
+import { Desk } from "./desk.js";
+import { storeOnce } from "./store_once.js";
+import { Reader } from "./reader.js";
+
+/** A device that was not opened for this long is idle, and gets no requests. So it says hello once in each such period. */
+const HELLO_EVERY_MS = 30 * 86_400_000;
+
+const ignore = (): void => undefined;
+
+export class Intake {
+  readonly #endpoint: Endpoint;
+  readonly #from: ReadonlySet<AgentAddress> | undefined;
+  readonly #desk: Desk;
+  readonly #reader: Reader;
+  /** `current` while it watches and has missed nothing. */
+  #phase: "unwatched" | "behind" | "current" = "unwatched";
+
+  constructor(endpoint: Endpoint, from: ReadonlySet<AgentAddress> | undefined) {
+    this.#endpoint = endpoint;
+    this.#from = from;
+    this.#desk = endpoint.part(Desk);
+    this.#reader = new Reader(endpoint, {
+      cursors: "approvals/taken/requests/",
+      readsNewHistories: true,
+      includes: (asker) => this.includes(asker),
+      wants: ({ approval }) => approval !== undefined && approval.statement.payload.kind !== "decision",
+      take: (post) => this.#desk.take(post),
+    });
+  }
+
+  includes(address: string): boolean {
+    return isAgent(address) && (this.#from?.has(address) ?? true);
+  }
+
+  /** Copies the statements that came while nobody watched. It needs no network. */
+  async catchUp(): Promise<void> {
+    if (this.#phase === "current") return;
+    if (this.#phase === "behind") this.#phase = "current";
+    this.#desk.postAll().catch(ignore);
+    await this.#reader.catchUp();
+  }
+
+  /** Copies each new statement until `signal` aborts. `refresh` is called when a status may have changed without a write. */
+  async watch(refresh: () => void, signal: AbortSignal): Promise<void> {
+    const endpoint = this.#endpoint;
+    this.#phase = "behind";
+    signal.addEventListener("abort", () => (this.#phase = "unwatched"));
+    this.#reader.acknowledge(signal).catch(ignore);
+    for await (const event of endpoint.events({ signal })) {
+      if (event.kind === "post" && this.includes(event.address)) {
+        this.#reader.take(event, event.stage === "certified").catch(ignore);
+        if (event.author === endpoint.address) refresh();
+      }
+      const isOnline = event.kind === "connection" && event.state === "online";
+      if (isOnline) this.#sayHello();
+      // With the network, what has failed may succeed.
+      if ((isOnline || event.kind === "missed") && !signal.aborted) this.#phase = "behind";
+      if (event.kind === "connection" || event.kind === "missed") refresh();
+      // An invitation that cannot be accepted now keeps waiting, and `Endpoint.invitations` lists it.
+      if (event.kind === "invitation" && event.isWaiting && this.#from && this.includes(event.address))
+        endpoint.accept(event.address).catch(ignore);
+    }
+  }
+
+  /** An agent that is not registered has asked nothing yet, and finds this device when it does. */
+  #sayHello(): void {
+    const endpoint = this.#endpoint;
+    if (endpoint.user === undefined) return;
+    const now = endpoint.now();
+    const key = `approvals hello ${Math.floor(now / HELLO_EVERY_MS)}`;
+    for (const asker of this.#from ?? []) storeOnce(endpoint, asker, key, helloContent(now)).catch(ignore);
+  }
+}

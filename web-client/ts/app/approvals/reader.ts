@@ -1,0 +1,101 @@
+/**
+ * Finds the posts of approvals for one side, as early as they can be read: from a notice, without waiting for a certificate.
+ *
+ * While it runs, the events and the inbox have every post. The history has those that somebody else acknowledged before it ran.
+ */
+import type { Endpoint } from "../../endpoint/index.js";
+import { type ContentReading, readContent } from "../../rules/content/read.js";
+import type { Address, AgentAddress, Post } from "../../rules/types.js";
+import { isAgent } from "../../rules/users/principal.js";
+import { Rerun } from "../../rules/util/rerun.js";
+
+/** A post that another agent has written in its direct conversation. */
+export type ReadPost = Post & { readonly reading: ContentReading };
+
+/** The asker, or a list of a device. */
+export interface Side {
+  /** The beginning of the keys under which the reader stores how much of each history it has read. */
+  readonly cursors: string;
+  /** Whether to read a history from which nothing was read yet. Otherwise see {@link Reader.include}. */
+  readonly readsNewHistories: boolean;
+  includes(author: AgentAddress): boolean;
+  wants(reading: ContentReading): boolean;
+  /** Stores what the post says. It may get a post more than once, and gets it again later if it throws. */
+  take(post: ReadPost): Promise<void>;
+}
+
+export class Reader {
+  readonly #endpoint: Endpoint;
+  readonly #side: Side;
+  /** The uncertified posts that were taken, by hash. Each has an event for every stage. */
+  readonly #taken = new Map<string, Promise<void>>();
+  readonly #catchingUp = new Rerun(() => this.#readStore());
+
+  constructor(endpoint: Endpoint, side: Side) {
+    this.#endpoint = endpoint;
+    this.#side = side;
+  }
+
+  /** Makes later readers read the history of a conversation. */
+  async include(agent: AgentAddress): Promise<void> {
+    await this.#endpoint.values.putIfAbsent(this.#side.cursors + agent, 0);
+  }
+
+  /** Takes a post, unless it is not for this side. Resolves with whether it was. */
+  async take(post: Post & { readonly address: Address }, isCertified: boolean): Promise<boolean> {
+    const { address, author, hash, content } = post;
+    const reading = address === author && this.#side.includes(author) ? readContent(content) : undefined;
+    if (reading === undefined || !this.#side.wants(reading)) return false;
+    const taking = this.#taken.get(hash) ?? this.#side.take({ ...post, reading });
+    this.#taken.set(hash, taking);
+    try {
+      await taking;
+    } catch (thrown) {
+      this.#taken.delete(hash);
+      throw thrown;
+    }
+    if (isCertified) this.#taken.delete(hash);
+    return true;
+  }
+
+  /** Takes every post that the store has now. It needs no network. */
+  catchUp(): Promise<void> {
+    return this.#catchingUp.run();
+  }
+
+  /** Acknowledges this side's posts once they are taken, until `signal` aborts. Otherwise they would stay in the inbox for ever. */
+  async acknowledge(signal: AbortSignal): Promise<void> {
+    for await (const { message, acknowledge } of this.#endpoint.inbox({ follow: true, signal }))
+      if (await this.take(message, true).catch(() => false)) await acknowledge();
+  }
+
+  async #readStore(): Promise<void> {
+    const [endpoint, { cursors, readsNewHistories }] = [this.#endpoint, this.#side];
+    // Before the histories: a post that is certified in between is then found twice, and not lost.
+    await Promise.allSettled(endpoint.state.posts.map((post) => this.#takeStatement(post, false)));
+    const [conversations, stored] = await Promise.all([
+      endpoint.conversations(),
+      endpoint.values.list<number>(cursors),
+    ]);
+    const counts = new Map(stored);
+    for (const { address, posts } of conversations) {
+      const read = counts.get(cursors + address) ?? (readsNewHistories ? 0 : posts);
+      if (read < posts && isAgent(address) && this.#side.includes(address)) await this.#readHistory(address, read);
+    }
+  }
+
+  /** The cursor stays before a post that could not be taken. The posts after it are taken all the same. */
+  async #readHistory(address: AgentAddress, from: number): Promise<void> {
+    let read = from;
+    for await (const post of this.#endpoint.history(address, { after: from })) {
+      const [taken] = await Promise.allSettled([this.#takeStatement({ ...post, address }, true)]);
+      if (taken.status === "fulfilled" && post.position === read) read += 1;
+    }
+    await this.#endpoint.values.update<number>(this.#side.cursors + address, (other = 0) => Math.max(other, read));
+  }
+
+  /** Leaves out a hello. The work that it causes waits until the reader has caught up. */
+  async #takeStatement(post: Post & { readonly address: Address }, isCertified: boolean): Promise<void> {
+    if (post.author === post.address && readContent(post.content).approval) await this.take(post, isCertified);
+  }
+}

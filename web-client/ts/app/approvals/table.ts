@@ -1,0 +1,68 @@
+/** Records in an endpoint's values, with indexes that change in the same commit. */
+import type { Endpoint, Values } from "../../endpoint/index.js";
+
+/** It sorts after the records, because a read of one page also touches the rows that follow it. */
+const INDEXES = "approvals/sorted/";
+
+/** An entry of an index. */
+export interface Entry {
+  /** What follows the index's prefix in the entry's key. */
+  readonly place: string;
+  /** What the entry points to. */
+  readonly target: string;
+}
+
+/** How one kind of record is stored. */
+export interface Layout<Row> {
+  readonly prefix: string;
+  /** The keys of the entries that a record has. */
+  indexesOf(row: Row): readonly string[];
+  targetOf(row: Row): string;
+}
+
+export class Table<Row> {
+  readonly #values: Values;
+  readonly #layout: Layout<Row>;
+
+  constructor(endpoint: Endpoint, layout: Layout<Row>) {
+    this.#values = endpoint.values;
+    this.#layout = layout;
+  }
+
+  /** Returns the name of the record that has a value's key, if it is one of this table. */
+  nameOf(key: string): string | undefined {
+    return key.startsWith(this.#layout.prefix) ? key.slice(this.#layout.prefix.length) : undefined;
+  }
+
+  find(name: string): Promise<Row | undefined> {
+    return this.#values.get<Row>(this.#layout.prefix + name);
+  }
+
+  /** The records whose names begin with `start`. */
+  async list(start: string): Promise<Row[]> {
+    return (await this.#values.list<Row>(this.#layout.prefix + start)).map(([, row]) => row);
+  }
+
+  /** Like `Values.update`. */
+  change<Changed extends Row | undefined>(name: string, change: (row: Row | undefined) => Changed): Promise<Changed> {
+    const { prefix, indexesOf, targetOf } = this.#layout;
+    const entriesOf = (row: Row) => new Map(indexesOf(row).map((index) => [INDEXES + index, targetOf(row)]));
+    return this.#values.updateIndexed<Row>(prefix + name, change, entriesOf) as Promise<Changed>;
+  }
+}
+
+/** Yields the entries of an index in order, one page at a time, from the first whose place sorts after `after`. */
+export async function* scan(endpoint: Endpoint, index: string, after = ""): AsyncGenerator<Entry, undefined> {
+  const prefix = INDEXES + index;
+  for (let last = prefix + after; ; ) {
+    const page = await endpoint.values.page<string>(prefix, last);
+    if (page.length === 0) return;
+    for (const [key, target] of page) {
+      last = key;
+      yield { place: key.slice(prefix.length), target };
+    }
+  }
+}
+
+/** The time with which an entry's place begins. */
+export const timeIn = ({ place }: Entry): number => Number.parseInt(place, 10);

@@ -1,0 +1,160 @@
+/** Parses what a caller asks for, and makes the signed request of it. Start at `Terms`. */
+import type { Endpoint } from "../../endpoint/index.js";
+import { type Asked, newAsked } from "../../rules/approvals/asked.js";
+import { approvalContent, partOf } from "../../rules/approvals/format.js";
+import { isTime } from "../../rules/content/read.js";
+import { type AnswerSchema, compile, isEqual, isObject } from "../../rules/content/schema.js";
+import { ADDRESSEES_MAX, isoTime, isParty, NEED_MAX, type Party } from "../../rules/content/statement.js";
+import { ConclaveError } from "../../rules/errors.js";
+import { isAgent } from "../../rules/users/principal.js";
+import { toBase64url } from "../../rules/util/base64url.js";
+import { describeError } from "../../rules/util/foreign_error.js";
+import { tagOf } from "../../rules/util/kinds.js";
+import { optionCheck } from "../../rules/util/options.js";
+import { signStatement } from "../receipt/statements.js";
+import { userOf } from "../users/devices.js";
+import { conflict, parseKey, requireFits, Subject } from "./subject.js";
+
+const OPEN_MS_DEFAULT = 7 * 86_400_000;
+const SALT_BYTES = 16;
+
+/** `Endpoint.now` follows the local clock unless the two differ by seconds. A smaller difference is the time between two readings. */
+const SAME_CLOCK_MS = 1_000;
+
+/** What to approve. */
+export interface ApprovalOptions {
+  /**
+   * Names the approval for ever, whoever is asked: 1 to 128 characters. Use your own id of the thing that is approved, such as
+   * `refund-4711`. **Never use a model's id of a tool call:** providers repeat those, and a repeated key gets the earlier result.
+   */
+  readonly key: string;
+  /** What the person is asked. */
+  readonly text: string;
+  /** The JSON data that is approved, such as the arguments of a tool. With the text, it may have about 30 KB. */
+  readonly input?: unknown;
+  /** Files of up to 25 MiB each. A `File` gives its name. */
+  readonly files?: readonly Blob[] | undefined;
+  /** How many addressees must approve: 1 to 6. The default is 1. One rejection always ends the request. */
+  readonly need?: number | undefined;
+  /** The keys of `input` that the approver may change, each with the schema that its new value must fit. Only with a `need` of 1. */
+  readonly editable?: { readonly [key: string]: AnswerSchema } | undefined;
+  /**
+   * Nothing is approved after this time: a `Date`, or milliseconds since the epoch. The default is in seven days. The first call with
+   * a key sets it. It is read on this machine's clock, so `Date.now() + 600_000` means ten minutes even if that clock is wrong.
+   */
+  readonly expiresAt?: number | Date | undefined;
+  /** Stops waiting. A request that is already stored stays open. */
+  readonly signal?: AbortSignal | undefined;
+}
+
+export const refuse = (message: string) => new ConclaveError("invalid-options", message);
+
+const checkOptions = /* @__PURE__ */ optionCheck<ApprovalOptions>(
+  { key: true, text: true, input: true, files: true, need: true, editable: true, expiresAt: true, signal: true },
+  refuse,
+);
+
+/** @throws `invalid-options` */
+export function parseTime(name: string, given: unknown): number {
+  const time = tagOf(given) === "Date" ? Number(given) : given;
+  if (isTime(time)) return time;
+  throw refuse(`\`${name}\` is a \`Date\` before the year 10000, or milliseconds since the epoch`);
+}
+
+function parseAddressees(given: unknown, self: Party): Party[] {
+  const to: unknown[] = Array.isArray(given) ? [...new Set(given)] : [given];
+  if (to.length >= 1 && to.length <= ADDRESSEES_MAX && to.every(isParty) && !to.includes(self)) return to.sort();
+  throw new ConclaveError(
+    "invalid-address",
+    `an approval is asked of 1 to ${ADDRESSEES_MAX} others, each as \`user:ID\` or \`agent:NAME\`; an id has 1 to 256 bytes`,
+  );
+}
+
+function parseEditable(editable: unknown, input: unknown, need: number): ApprovalOptions["editable"] | null {
+  if (editable === undefined) return null;
+  if (!isObject(editable)) throw refuse("`editable` is an object with a schema for each key that may change");
+  for (const [key, schema] of Object.entries(editable)) {
+    if (need > 1) throw refuse("`editable` needs a `need` of 1: several approvers could make different edits");
+    if (!isObject(input) || !Object.hasOwn(input, key))
+      throw refuse(`\`editable\` has \`${key}\`, and \`input\` has not`);
+    try {
+      compile(isObject(schema) ? schema : undefined);
+    } catch (thrown) {
+      throw refuse(`\`editable.${key}\`: ${describeError(thrown)}`);
+    }
+  }
+  return Object.keys(editable).length === 0 ? null : (structuredClone(editable) as ApprovalOptions["editable"]);
+}
+
+export class Terms {
+  readonly key: string;
+  readonly #endpoint: Endpoint;
+  readonly #to: readonly Party[];
+  readonly #need: number;
+  readonly #editable: ApprovalOptions["editable"] | null;
+  readonly #subject: Subject;
+  /** On the local clock. */
+  readonly #expiresAt: number;
+
+  /** @throws `invalid-address`, `invalid-options`, `invalid-options` or `content-invalid`. */
+  constructor(endpoint: Endpoint, to: unknown, options: ApprovalOptions) {
+    checkOptions(options);
+    this.#endpoint = endpoint;
+    this.key = parseKey(options?.key);
+    this.#to = parseAddressees(to, endpoint.user ?? endpoint.address);
+    const { need = 1, expiresAt = Date.now() + OPEN_MS_DEFAULT } = options;
+    if (!Number.isInteger(need) || need < 1 || need > Math.min(NEED_MAX, this.#to.length))
+      throw refuse(`\`need\` is a whole number from 1 to ${NEED_MAX}, and at most the number of different addressees`);
+    this.#need = need;
+    // This refuses most requests that are too large before their files are uploaded. `sign` has the exact size.
+    this.#subject = new Subject(options.text, options.input, options.files, (text, input, files) => [
+      partOf("approval", { text, input, files }),
+    ]);
+    this.#editable = parseEditable(options.editable, this.#subject.input, need);
+    this.#expiresAt = parseTime("expiresAt", expiresAt);
+  }
+
+  /** Uploads the files, and signs the request. It stores nothing. */
+  async sign(signal: AbortSignal | undefined): Promise<Asked> {
+    const [endpoint, subject] = [this.#endpoint, this.#subject];
+    if (this.#expiresAt <= Date.now())
+      throw refuse(
+        `\`expiresAt\` has passed: it is a time, not a duration, and this machine's clock says ${isoTime(Date.now())}`,
+      );
+    for (const agent of this.#to.filter(isAgent)) {
+      // A user may open the app later. But an agent that nobody knows is a mistake in its name.
+      if (!(await endpoint.isRegistered(agent, signal && { signal })))
+        throw new ConclaveError("unknown-agent", `the Registry does not know ${agent}`);
+      const user = await userOf(endpoint, agent, { signal });
+      if (user !== undefined) throw new ConclaveError("invalid-address", `${agent} is a device: ask ${user}`);
+    }
+    const files = await subject.attach(endpoint, signal);
+    const at = endpoint.now();
+    const offsetMs = at - Date.now();
+    const request = await signStatement(endpoint, {
+      kind: "request",
+      at: isoTime(at),
+      key: this.key,
+      to: this.#to,
+      need: this.#need,
+      text: subject.text,
+      input: subject.input ?? null,
+      editable: this.#editable ?? null,
+      files: files.map(({ name, type, size, sha256 }) => ({ name, type, size, sha256 })),
+      expiresAt: isoTime(this.#expiresAt + (Math.abs(offsetMs) < SAME_CLOCK_MS ? 0 : offsetMs)),
+      salt: toBase64url(crypto.getRandomValues(new Uint8Array(SALT_BYTES))),
+    });
+    requireFits(approvalContent([request.statement], files, { at, after: null }));
+    return newAsked(request, files);
+  }
+
+  /** @throws `idempotency-conflict` if a stored request differs in anything but its deadline. */
+  async requireSame({ request, files }: Asked): Promise<void> {
+    const { to, need, editable, text, input } = request.statement.payload;
+    if (!isEqual(to, this.#to)) throw conflict("other addressees");
+    if (need !== this.#need) throw conflict("another `need`");
+    // A request has `null` for an absent input.
+    await this.#subject.requireSame({ text, files, input: input ?? (this.#subject.input === null ? null : undefined) });
+    if (!isEqual(editable, this.#editable)) throw conflict("another `editable`");
+  }
+}

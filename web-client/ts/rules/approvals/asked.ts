@@ -1,0 +1,127 @@
+/**
+ * What an asker stores of an approval, how that changes, and the indexes by which it is found (decision 0068).
+ *
+ * The store applies each change in one atomic step with its indexes. So any number of processes may work on one approval.
+ */
+import type { FilePart } from "../content/read.js";
+import type { DecisionPayload, OutcomePayload, Party, RequestPayload } from "../content/statement.js";
+import type { AgentAddress } from "../types.js";
+import type { Checked } from "./check.js";
+import { deadlineOf, sortable, timeOf } from "./times.js";
+
+/** For this long after the end, a new device still gets the request, with its outcome. */
+export const LATECOMERS_MS = 600_000;
+
+const HAND_OVER_RETRY_MS = { first: 10_000, longest: 86_400_000 };
+
+/** An outcome, with the decisions that it names. */
+export interface Ending {
+  readonly outcome: Checked<OutcomePayload>;
+  readonly decisions: readonly Checked<DecisionPayload>[];
+}
+
+/** Work that waits for a time. */
+export interface Due {
+  readonly at: number;
+  /** The attempts in a row that have not finished it. */
+  readonly attempts: number;
+}
+
+/** One approval. It is never deleted, because its key must stay used. */
+export interface Asked {
+  readonly request: Checked<RequestPayload>;
+  /** The request's files, with their places and keys. */
+  readonly files: readonly FilePart[];
+  readonly ending?: Ending;
+  /** The next pass that no post has to cause. Absent once every device has the outcome. */
+  readonly pass?: Due | undefined;
+  /** Present from the end until an `AgentObject` has handed the result to its app. */
+  readonly handOver?: Due | undefined;
+}
+
+/** One device of an addressee, in one approval. It is stored before anything is posted to the device, so a crash leaves none out. */
+export interface Line {
+  /** The approval's key. */
+  readonly key: string;
+  readonly id: string;
+  readonly addressee: Party;
+  readonly device: AgentAddress;
+  /** The `hash` of the post with its decision, for the context of a reply. */
+  readonly heard?: string;
+  readonly state:
+    | { readonly kind: "asked" | "retired" }
+    /** A `new` decision makes a pass due, also after a crash. It is `weighed` when a pass has seen it. */
+    | { readonly kind: "new" | "weighed"; readonly decision: Checked<DecisionPayload> };
+}
+
+export const newAsked = (request: Checked<RequestPayload>, files: readonly FilePart[]): Asked => ({
+  request,
+  files,
+  pass: { at: 0, attempts: 0 },
+});
+
+/** The first ending stays for ever. */
+export function withEnding(asked: Asked, ending: Ending): Asked {
+  const now = { at: 0, attempts: 0 };
+  return asked.ending === undefined ? { ...asked, ending, pass: now, handOver: now } : asked;
+}
+
+/** Sets the next pass. If another process has changed the approval since `seen` was read, its earlier time stands. */
+export function withPass(asked: Asked, seen: Asked, pass: Due | undefined): Asked {
+  const isAsSeen = asked.pass?.at === seen.pass?.at && (asked.ending === undefined) === (seen.ending === undefined);
+  return isAsSeen || (pass?.at ?? Infinity) < (asked.pass?.at ?? Infinity) ? { ...asked, pass } : asked;
+}
+
+/** Counts an attempt before it begins, and sets the next. So a handler that crashes its object also runs ever more rarely. */
+export function handingOver(asked: Asked, now: number): Asked {
+  const attempts = asked.handOver?.attempts ?? 0;
+  const waitMs = Math.min(HAND_OVER_RETRY_MS.first * 2 ** attempts, HAND_OVER_RETRY_MS.longest);
+  return { ...asked, handOver: { at: now + waitMs, attempts: attempts + 1 } };
+}
+
+export const decisionIn = ({ state }: Line): Checked<DecisionPayload> | undefined =>
+  "decision" in state ? state.decision : undefined;
+
+/** A device's first decision stays. Only a modified device signs a second, and then a rejection comes before its approval. */
+export function withDecision(line: Line, decision: Checked<DecisionPayload>, heard: string): Line {
+  const [earlier, later] = [decisionIn(line), decision].map((one) => one?.statement.payload.verdict);
+  const counts = line.state.kind === "asked" || (earlier === "approve" && later === "reject");
+  return counts ? { ...line, heard, state: { kind: "new", decision } } : line;
+}
+
+/** `seen` is the line as the pass has read it. */
+export function weighed(line: Line, seen: Line): Line {
+  const decision = decisionIn(line);
+  return decision && decision.hash === decisionIn(seen)?.hash
+    ? { ...line, state: { kind: "weighed", decision } }
+    : line;
+}
+
+export const retired = (line: Line): Line => ({ ...line, state: { kind: "retired" } });
+
+/** The beginnings of the indexes' keys. A {@link sortable} time follows each. */
+export const INDEX = {
+  /** By the time of the request. */
+  all: "all/",
+  open: "open/",
+  /** By the last time at which a new device of this addressee gets the request. */
+  to: (addressee: Party) => `to/${encodeURIComponent(addressee)}/`,
+  due: "due/",
+  handOver: "hand-over/",
+} as const;
+
+export function indexesOfAsked({ request, ending, pass, handOver }: Asked): string[] {
+  const entry = (index: string, time: number | undefined): string[] =>
+    time === undefined ? [] : [`${index}${sortable(time)}/${request.hash}`];
+  const sentUntil = ending ? timeOf(ending.outcome) + LATECOMERS_MS : deadlineOf(request);
+  return [
+    ...entry(INDEX.all, timeOf(request)),
+    ...entry(INDEX.open, ending ? undefined : timeOf(request)),
+    ...request.statement.payload.to.flatMap((addressee) => entry(INDEX.to(addressee), sentUntil)),
+    ...entry(INDEX.due, pass?.at),
+    ...entry(INDEX.handOver, handOver?.at),
+  ];
+}
+
+export const indexesOfLine = ({ id, device, state }: Line): string[] =>
+  state.kind === "new" ? [`${INDEX.due}${sortable(0)}/${id}/${device}`] : [];

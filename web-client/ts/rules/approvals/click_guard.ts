@@ -1,0 +1,35 @@
+/**
+ * Decides from when a request's buttons work. An asker chooses when a request appears or ends, so it could slide one under a finger
+ * that is on its way to another. Does no I/O.
+ */
+import type { ApprovalStatus } from "./received.js";
+
+/** How long a request must have stood still. */
+export const STEADY_MS = 1_000;
+
+interface Row {
+  readonly id: string;
+  readonly status: ApprovalStatus;
+}
+
+/** Changes when a page would draw the row at another size. */
+const shapeOf = ({ id, status }: Row): string => `${id} ${status === "sent" ? "sending" : status}`;
+
+export class ClickGuard {
+  #rows: readonly { readonly id: string; readonly shape: string; readonly readyAt: number }[] = [];
+
+  /** The page shows these rows now, from the top. A row has moved if any above it has come, gone or changed its status. */
+  shows(rows: readonly Row[], now: number): void {
+    let hasMoved = false;
+    this.#rows = rows.map((row, index) => {
+      const [before, shape] = [this.#rows[index], shapeOf(row)];
+      hasMoved ||= before?.shape !== shape;
+      return hasMoved || before === undefined ? { id: row.id, shape, readyAt: now + STEADY_MS } : before;
+    });
+  }
+
+  /** `Infinity` for a request that is not shown. */
+  readyAt(id: string): number {
+    return this.#rows.find((row) => row.id === id)?.readyAt ?? Infinity;
+  }
+}

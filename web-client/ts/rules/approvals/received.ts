@@ -1,0 +1,112 @@
+/**
+ * What a device stores of a request, and what it shows (decision 0068). Does no I/O.
+ *
+ * A notice can be replaced or hidden, so the device keeps its own copy of each statement. The asker chooses the order of its posts,
+ * so what the device shows does not depend on whether the request or the outcome came first.
+ */
+import type { FilePart } from "../content/read.js";
+import type { ApprovalOutcome, DecisionPayload, RequestPayload } from "../content/statement.js";
+import type { AgentAddress } from "../types.js";
+import type { Ending } from "./asked.js";
+import type { Checked } from "./check.js";
+import { outcomeProblem } from "./outcome.js";
+import { deadlineOf, END_OF_TIME, sortable, timeOf } from "./times.js";
+
+/**
+ * - `open`: this device can decide.
+ * - `sending`: its decision is stored, and has not left yet. **Warn before the tab closes.**
+ * - `sent`: the deployment has the decision. The request waits for the asker, or for other addressees.
+ * - An outcome is the asker's signed word. A request that this device has not decided is also `expired` by its own clock.
+ * - `disputed`: the asker has signed two different outcomes.
+ * - `unknown`: this device was retired before it learned the outcome.
+ */
+export type ApprovalStatus = "open" | "sending" | "sent" | ApprovalOutcome | "disputed" | "unknown";
+
+/** A request, with what travelled beside it. */
+export interface Delivered {
+  readonly request: Checked<RequestPayload>;
+  readonly files: readonly FilePart[];
+  /** The `hash` of its post. */
+  readonly post: string;
+}
+
+export interface Received {
+  readonly asker: AgentAddress;
+  readonly id: string;
+  /** Absent while only an outcome has come. */
+  readonly delivered?: Delivered;
+  /** This device's one decision. `post` is the id of its post, once that is stored. */
+  readonly own?: { readonly decision: Checked<DecisionPayload>; readonly post?: string };
+  /** At most two, which already prove a lie. With `delivered`, each follows from its decisions. */
+  readonly endings: readonly Ending[];
+}
+
+/** One that can be shown. */
+export type Listed = Received & { readonly delivered: Delivered };
+
+export const newReceived = (asker: AgentAddress, id: string): Received => ({ asker, id, endings: [] });
+
+const isTrue = ({ request }: Delivered, ending: Ending): boolean =>
+  outcomeProblem({ request, ...ending }) === undefined;
+
+/** The first post of a request stays, with its files. */
+export function withRequest(received: Received, delivered: Delivered): Received {
+  if (received.delivered !== undefined) return received;
+  return { ...received, delivered, endings: received.endings.filter((ending) => isTrue(delivered, ending)) };
+}
+
+/** A false outcome changes nothing. */
+export function withOutcome(received: Received, ending: Ending): Received {
+  const { delivered, endings } = received;
+  const isNew = endings.length < 2 && endings[0]?.outcome.hash !== ending.outcome.hash;
+  return isNew && (!delivered || isTrue(delivered, ending)) ? { ...received, endings: [...endings, ending] } : received;
+}
+
+/** The first decision stays, whatever the device's tabs do. None is made after the outcome. */
+export const withOwnDecision = (received: Received, decision: Checked<DecisionPayload>): Received =>
+  received.own !== undefined || received.endings.length > 0 ? received : { ...received, own: { decision } };
+
+export const withOwnPost = (received: Received, post: string): Received =>
+  received.own === undefined ? received : { ...received, own: { ...received.own, post } };
+
+/** What only the running endpoint knows. */
+export interface Circumstances {
+  readonly now: number;
+  readonly isRetired: boolean;
+  /** The ids of this device's posts that have not left. */
+  readonly unsent: ReadonlySet<string>;
+}
+
+export function statusOf(
+  { delivered, own, endings }: Listed,
+  { now, isRetired, unsent }: Circumstances,
+): ApprovalStatus {
+  const [first, second] = endings;
+  if (first !== undefined) return second ? "disputed" : first.outcome.statement.payload.outcome;
+  if (isRetired) return "unknown";
+  // The asker may have counted a decision just before the deadline, so only the asker can say that it was late.
+  if (own !== undefined) return own.post === undefined || unsent.has(own.post) ? "sending" : "sent";
+  return now > deadlineOf(delivered.request) ? "expired" : "open";
+}
+
+/** When a request has ended, or will end at the latest. */
+export const endOf = ({ delivered, endings: [first] }: Listed): number =>
+  Math.min(deadlineOf(delivered.request), first ? timeOf(first.outcome) : Infinity);
+
+/** The beginnings of the indexes' keys. */
+export const RECEIVED_INDEX = {
+  /** The latest end first. So the open requests come before all that have ended. */
+  byEnd: "received/",
+  /** The decisions that have no post yet. */
+  unposted: "unposted/",
+} as const;
+
+export function indexesOfReceived(received: Received): string[] {
+  const { asker, id, delivered, own, endings } = received;
+  if (delivered === undefined) return [];
+  const isUnposted = own !== undefined && own.post === undefined && endings.length === 0;
+  return [
+    `${RECEIVED_INDEX.byEnd}${sortable(END_OF_TIME - endOf({ ...received, delivered }))}/${asker}/${id}`,
+    ...(isUnposted ? [`${RECEIVED_INDEX.unposted}${asker}/${id}`] : []),
+  ];
+}

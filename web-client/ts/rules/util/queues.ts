@@ -1,0 +1,17 @@
+/** Runs the jobs of one name one after the other, and those of different names side by side. */
+export class Queues<Name> {
+  readonly #last = new Map<Name, Promise<unknown>>();
+
+  run<T>(name: Name, job: () => Promise<T>): Promise<T> {
+    const result = (this.#last.get(name) ?? Promise.resolve()).then(job);
+    const forget = (): void => void (this.#last.get(name) === last && this.#last.delete(name));
+    const last = result.then(forget, forget);
+    this.#last.set(name, last);
+    return result;
+  }
+
+  /** Resolves when the jobs that these names have now are over. */
+  async drained(names: readonly Name[]): Promise<void> {
+    for (const name of names) await this.#last.get(name);
+  }
+}
