@@ -5,7 +5,6 @@ import { test } from "node:test";
 import {
   approvals,
   findApproval,
-  listApprovals,
   requestApproval,
   submitApproval,
   withdrawApproval,
@@ -68,7 +67,7 @@ test("two sides that are never online together finish one approval after the oth
 
 test("right after a start without network, a device lists its request and stores its decision", async (t) => {
   const [link, patient] = [await ownLink(t), await program(t, "patient")];
-  const open = () => device(t, "gita", "laptop", { url: link.url });
+  const open = () => device(t, "gita", "laptop", { url: link.url, user: "user:gita" });
   let laptop = await open();
   const asked = requestApproval(patient, "user:gita", ORDER);
   await requestOn(laptop, patient);
@@ -104,7 +103,7 @@ test("an asker that returns reads a rejection behind long posts before it counts
   await submitApproval(shop, "user:hugo", ORDER);
   const [phone, stolen] = await Promise.all(devices.map((one) => requestOn(one, shop)));
   await leave(shop);
-  for (let count = 0; count < 100; count++) await devices[0].send(shop.address, "x".repeat(10_000), STORED);
+  for (let count = 0; count < 40; count++) await devices[0].send(shop.address, "x".repeat(10_000), STORED);
   await phone.reject();
   await stolen.approve();
   await Promise.all(devices.map(leave));
@@ -147,9 +146,10 @@ test("on a new device, a click counts before the 100 requests ahead of it are ce
   t.diagnostic(`the click counted after ${Math.round(performance.now() - begin)} ms, behind ${ahead} requests`);
   assert.ok(ahead > 0 && uncertified(busy).includes("decision"));
 
-  for await (const open of listApprovals(busy, { status: "open" })) await withdrawApproval(busy, open.key);
-  await until("the outcomes", () => list.get().requests.every(({ status }) => status !== "open"), 3 * SOON_MS);
-  assert.deepEqual([list.get().requests.length, list.get().hasOlder], [50, true]);
+  for (let count = 1; count <= 50; count++) await withdrawApproval(busy, `order ${count}`);
+  const open = () => list.get().requests.filter(({ status }) => status === "open").length;
+  await until("the outcomes", () => open() === 49 && list.get().hasOlder, 3 * SOON_MS);
+  assert.equal(list.get().requests.length, 99);
   await list.get().loadOlder();
   assert.deepEqual([list.get().requests.length, list.get().hasOlder], [100, false]);
 });

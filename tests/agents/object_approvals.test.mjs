@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import path from "node:path";
 import { after, before, describe, test } from "node:test";
-import { approvals, retireDevice } from "../../target/client-package/dist/app.js";
+import { approvals, retireDevice, verifyApproval } from "../../target/client-package/dist/app.js";
 import { contentText, Endpoint } from "../../target/client-package/dist/node.js";
 import { AgentObjects } from "../support/agent_objects.mjs";
 import { Deployment, temporaryFolder } from "../support/deployment.mjs";
@@ -37,7 +37,8 @@ describe("approvals in a Durable Object", { concurrency: true, timeout: 8 * SOON
       const stored = await killed.call("shop", "stored");
       return stored.unclosed === 0 && stored;
     });
-    assert.ok(asleep.alarm < asleep.dailyAt, "it does not look for new devices");
+    // The daily look is at midnight. The alarm adds the moment between two readings of the clock.
+    assert.ok(asleep.alarm % 86_400_000 < 1_000, "it polls for new devices");
     await killed.restart();
 
     const dana = await open(t, { credential: await loginOf("dana") });
@@ -49,6 +50,27 @@ describe("approvals in a Durable Object", { concurrency: true, timeout: 8 * SOON
     await killed.call("shop", "order", "user:dana", "chairs");
     const { results, handled, errors } = await killed.call("shop", "log");
     assert.deepEqual({ results, handled, errors }, { results: ["chairs approved"], handled: [], errors: [] });
+  });
+
+  test("the notice of a decision wakes the object, which also withdraws, lists and makes receipts", async (t) => {
+    const openIda = async () => open(t, { credential: await loginOf("ida"), store: path.join(folder.path, "ida") });
+    let ida = await openIda();
+    for (const key of ["paid", "cancelled"]) await objects.call("till", "order", ida.user, key);
+    assert.equal(await objects.call("till", "cancel", "cancelled"), "withdrawn");
+    const list = () => approvals(ida, { from: ["agent:till"] });
+    await list().next();
+    await ida.close();
+    await eventually("its sleep", async () => (await objects.call("till", "stored")).unclosed === 0);
+
+    ida = await openIda();
+    const registryKey = await ida.registryKey();
+    await (await list().next()).approve();
+    await ida.close();
+    await eventually("the results", async () => (await objects.call("till", "log")).results.length === 2);
+    assert.deepEqual((await objects.call("till", "log")).results, ["cancelled withdrawn", "paid approved"]);
+    const [paid, cancelled] = await objects.call("till", "receipts");
+    await verifyApproval(paid, { registryKey, expect: { key: "paid" } });
+    await verifyApproval(cancelled, { registryKey, expect: { key: "cancelled", outcome: "withdrawn" } });
   });
 
   test("a new device's message waits until the device is accepted, and is dropped if the device is retired", async (t) => {

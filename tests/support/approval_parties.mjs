@@ -33,6 +33,7 @@ export function parties() {
     return endpoint;
   }
   return {
+    placeOf,
     program: (t, name, options) => open(t, name, { name, credential: PROGRAM_KEY, ...options }),
     device: async (t, user, name = "laptop", options = {}) =>
       open(t, `${user}-${name}`, { credential: await loginOf(user), ...options }),

@@ -62,6 +62,14 @@ export class Agent extends AgentObject {
     return this.requestApproval(to, { key, text: "Buy?", expiresAt: openMs && Date.now() + openMs });
   }
 
+  async cancel(key) {
+    return (await this.withdrawApproval(key)).outcome;
+  }
+
+  receipts() {
+    return Array.fromAsync(this.listApprovals(), async ({ result }) => (await result.receipt()).text());
+  }
+
   onApproval({ key, outcome }) {
     const isFirst = this.#log.results.push(`${key} ${outcome}`) === 1;
     if (key === "urgent") this.#log.handled.push(key);
