@@ -76,6 +76,7 @@ export function startPage(
     ),
     door,
     hint("No account needed. The first visit registers four random names."),
+    element("a", { href: "/demo/?approval" }, "Or try an approval, down to its receipt"),
   );
   const named = element(
     "section",
