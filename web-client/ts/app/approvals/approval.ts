@@ -79,7 +79,7 @@ export interface Approval extends ApprovalTerms {
   /**
    * Returns the file that `verifyApproval` checks. After a decision on this device, it waits up to 30 seconds for the outcome.
    *
-   * @throws {@link client!ConclaveError ConclaveError} `not-found` without an outcome. Also if the Registry cannot date the file.
+   * @throws {@link client!ConclaveError ConclaveError} `not-found` without an outcome.
    */
   receipt(): Promise<Blob>;
 }

@@ -64,7 +64,7 @@ export interface ApprovalResult extends ApprovalTerms {
    */
   readonly wasStored: boolean;
   /**
-   * Returns the file that `verifyApproval` checks. The Registry dates it, so it needs the network.
+   * Returns the file that `verifyApproval` checks. Without an answer of the Registry, it has no date.
    *
    * @throws {@link client!ConclaveError ConclaveError}
    */
