@@ -58,7 +58,7 @@ test("a file reaches a member with progress, the server sees only ciphertext, an
   assert.deepEqual([served.length, served.includes("secret")], [bytes.length + 16, false]);
 
   const blob = await bob.download(named, { onProgress: (progress) => down.push(progress) });
-  assert.deepEqual([blob.type, sha256(await blob.bytes())], ["text/plain", named.sha256]);
+  assert.deepEqual([blob.type, sha256(await blob.bytes())], ["text/plain;charset=utf-8", named.sha256]);
   for (const reports of [up, down]) {
     assert.ok(reports.length > 2);
     assert.deepEqual(reports.at(-1), { bytes: bytes.length, total: bytes.length });

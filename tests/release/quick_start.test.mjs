@@ -1,16 +1,21 @@
 // Follows docs/quick-start.md on a machine without Rust, and tests the app that it makes. The commands, addresses and buttons come
-// from the page. Only the port differs. There is one install, so each test continues where the one before ended.
+// from the page. Only the port differs, and a slow link is in front of it. There is one install, so each test continues where the one
+// before ended.
 
 import assert from "node:assert/strict";
 import fs from "node:fs";
 import path from "node:path";
 import { after, before, describe, test } from "node:test";
+import { chromium } from "playwright-core";
 import { assertAccessible } from "../support/accessibility.mjs";
 import { ApprovalApp, USER, approveAfterLosingData } from "../support/approval_app.mjs";
-import { launch } from "../support/browser.mjs";
+import { LAUNCH, launch } from "../support/browser.mjs";
 import { root } from "../support/project.mjs";
+import { PushReceiver } from "../support/push.mjs";
 import { request } from "../support/raw.mjs";
+import { Relay } from "../support/relay.mjs";
 import { RELEASE, UserMachine, finished, pressCtrlC, ready, serving } from "../support/release.mjs";
+import { SOON_MS, until } from "../support/until.mjs";
 
 const guide = fs.readFileSync(path.join(root, "docs/quick-start.md"), "utf8");
 
@@ -27,6 +32,8 @@ const WRANGLER_DEV = "npx wrangler dev --ip 127.0.0.1 --port 0 --inspector-port 
 const COOKIE = { cookie: `stand-in-user=${USER}` };
 
 const press = (page, name) => page.getByRole("button", { name }).click();
+const shows = (page, status) => page.getByRole("status").filter({ hasText: status }).first().waitFor();
+const newest = (page) => page.getByRole("region", { name: "History" }).getByRole("article").first();
 
 async function assertAccessibleInBothSchemes(page) {
   for (const colorScheme of ["dark", "light"]) {
@@ -37,7 +44,15 @@ async function assertAccessibleInBothSchemes(page) {
 
 describe("the quick start", () => {
   const user = new UserMachine();
-  let browser, server, app, story;
+  const links = [];
+  let browser, server, origin, app, story, pushService;
+
+  /** The running app, behind a new link. */
+  async function appBehindLink(tripMs = 50) {
+    const link = Object.assign(await Relay.start(origin), { tripMs });
+    links.push(link);
+    return Object.assign(new ApprovalApp(browser, link.url), { link });
+  }
 
   before(async () => {
     Object.assign(user.env, { WRANGLER_SEND_METRICS: "false", CLOUDFLARE_CF_FETCH_ENABLED: "false", NO_COLOR: "1" });
@@ -45,13 +60,15 @@ describe("the quick start", () => {
     const [init, ...start] = blocks.start.trim().split("\n");
     await finished(user.install(init));
     server = user.shell(`${start.join("\n")} -- --port 0`);
-    const origin = await serving(server);
+    origin = await serving(server);
     user.folder = user.file("my-app");
     browser = await launch();
-    app = new ApprovalApp(browser, origin);
+    app = await appBehindLink();
+    pushService = await PushReceiver.start();
   });
   after(async () => {
-    await browser?.close();
+    await Promise.all([browser?.close(), pushService?.stop()]);
+    for (const link of links) link.stop();
     await user.stop();
   });
 
@@ -60,7 +77,8 @@ describe("the quick start", () => {
     for (const context of browser.contexts()) await context.close();
     await pressCtrlC(server);
     server = user.shell(command);
-    app = new ApprovalApp(browser, await serving(server));
+    origin = await serving(server);
+    app = await appBehindLink();
   }
 
   /** Stops the server, and continues in a new app from the plain template. It takes over the packages, so it must need no others. */
@@ -89,7 +107,7 @@ describe("the quick start", () => {
       await press(page, label);
       if (download) downloads.push((await download).suggestedFilename());
     }
-    assert.deepEqual(downloads, ["quote.pdf", "receipt.jsonl"]);
+    assert.deepEqual(downloads, ["quote.pdf", "receipt.json"]);
     assert.equal(await page.getByRole("link", { name: "Check a receipt" }).getAttribute("href"), VERIFY);
 
     await page.getByRole("log").getByText("I have ordered the chairs").waitFor();
@@ -97,11 +115,13 @@ describe("the quick start", () => {
     await press(page, "Send");
     await page.getByRole("log").getByText("all I can buy is chairs").waitFor();
     assert.equal(await page.getByRole("log").getByRole("listitem").count(), 3, "the approval's own posts are left out");
+    await newest(page).locator("summary").click();
+    assert.doesNotMatch(await page.locator("body").innerText(), /agent:|user:|certified/);
     assert.deepEqual(app.errors, []);
   });
 
   test("with plain wrangler dev, a person who has cleared the site's data approves, a second device shows it, and an outsider checks it", async () => {
-    await restart(WRANGLER_DEV);
+    await restart(`${WRANGLER_DEV} --var CONCLAVE_PUSH_LOCAL_ORIGINS:${pushService.origin}`);
     story = await approveAfterLosingData(app, user.folder);
     for (const page of [story.laptop, story.phone]) await assertAccessibleInBothSchemes(page);
     assert.deepEqual(app.errors, []);
@@ -117,7 +137,136 @@ describe("the quick start", () => {
 
     await press(laptop, "Start a purchase");
     await press(phone, "Reject");
-    await laptop.getByRole("status").filter({ hasText: "Rejected on another device" }).waitFor();
+    await shows(laptop, "Rejected");
+  });
+
+  test("the person lowers the quantity, and the shop orders only that", async () => {
+    const { phone } = story;
+    await press(phone, "Start a purchase");
+    await phone.getByRole("spinbutton", { name: "quantity" }).fill("4");
+    await press(phone, "Approve");
+    await phone.getByRole("alert").filter({ hasText: "quantity" }).waitFor();
+    await phone.getByRole("spinbutton", { name: "quantity" }).fill("2");
+    await press(phone, "Approve");
+    await shows(phone, "Approved with changes");
+    await newest(phone).locator("summary").click();
+    await newest(phone).getByText("3 → 2").waitFor();
+    await phone.getByRole("log").getByText("2 for 820 EUR").waitFor();
+  });
+
+  test("an order that is repeated after a lost answer is asked once, and only its user can cancel it", async () => {
+    const { laptop, phone } = story;
+    const orders = [];
+    laptop.on("request", (call) => call.url().includes("/api/orders") && orders.push(call.url()));
+    await laptop.route(/api\/orders/, (route) => route.fetch().then(() => route.abort()), { times: 1 });
+    await press(laptop, "Start a purchase");
+    await laptop.getByRole("alert").waitFor();
+    await Promise.all([laptop.waitForResponse(/api\/orders/), press(laptop, "Start a purchase")]);
+    assert.deepEqual(orders, [orders[0], orders[0]]);
+
+    const headers = { cookie: "stand-in-user=erin@example.org" };
+    assert.equal((await fetch(orders[0], { method: "DELETE", headers })).status, 404);
+    await press(laptop, "Cancel the order");
+    await shows(phone, "Withdrawn");
+    await phone.getByText("Nothing to approve").waitFor();
+  });
+
+  test("a tab warns before it closes with a decision that has not left", async () => {
+    const { laptop } = story;
+    await press(laptop, "Start a purchase");
+    await laptop.getByRole("button", { name: "Reject" }).click({ trial: true });
+    const release = app.link.hold();
+    try {
+      await press(laptop, "Reject");
+      await shows(laptop, "Sending your decision");
+      const [dialog] = await Promise.all([laptop.waitForEvent("dialog"), laptop.close({ runBeforeUnload: true })]);
+      assert.equal(dialog.type(), "beforeunload");
+      await dialog.dismiss();
+    } finally {
+      release();
+    }
+    await laptop.getByText("Nothing to approve").waitFor();
+  });
+
+  // A busy machine may need more than 100 ms to sign. So the tab closes at the first fact: its link has got the call with the decision.
+  test("on a link of 100 ms, a tab that closes as soon as its decision leaves has approved, with a whole receipt", async (t) => {
+    const { phone } = story;
+    const slow = await appBehindLink(100);
+    const tab = await slow.signIn(await slow.newDevice());
+    await slow.ask(tab.context());
+    await tab.getByRole("button", { name: "Approve" }).click({ trial: true });
+    await slow.link.idle();
+    await tab.evaluate(() => addEventListener("click", () => console.log(Date.now())));
+    const clicked = tab.waitForEvent("console");
+    slow.link.events = [];
+    await slow.approve(tab);
+    const left = await until("the call", () => slow.link.events.find(({ call }) => /Publish/.test(call)), SOON_MS, 1);
+    const clickedAt = Number((await clicked).text());
+    await tab.context().close();
+    t.diagnostic(`the decision left ${Math.round(performance.timeOrigin + left.atMs - clickedAt)} ms after the click`);
+
+    await newest(phone)
+      .getByRole("status")
+      .filter({ hasText: /^Approved$/ })
+      .waitFor();
+    const files = await app.saveEvidence(phone, user.file("closed-tab"));
+    assert.match(await user.run(0, "verify", ...files, "--key", await app.serverKey()), /approved/);
+  });
+
+  // Chromium cannot reach its push service here. So the page subscribes at a local one, and DevTools delivers its payloads.
+  test("with no tab open, a notification shows the question alone, and goes when the request is withdrawn", async (t) => {
+    const subscription = pushService.subscription();
+    // Neither a private profile nor the headless shell has notifications.
+    const options = { ...LAUNCH, baseURL: app.origin, permissions: ["notifications"] };
+    const device = await chromium.launchPersistentContext(user.file("profile"), options);
+    t.after(() => device.close());
+    device.setDefaultTimeout(2 * SOON_MS);
+    await device.addInitScript(({ endpoint, keys }) => {
+      const getKey = (name) => Uint8Array.fromBase64(keys[name], { alphabet: "base64url" }).buffer;
+      if (isSecureContext) PushManager.prototype.subscribe = async () => ({ endpoint, getKey });
+    }, subscription.toJSON());
+    const devtools = await device.newCDPSession(device.pages()[0]);
+    let registrationId;
+    devtools.on(
+      "ServiceWorker.workerVersionUpdated",
+      ({ versions }) => (registrationId ??= versions[0]?.registrationId),
+    );
+    await devtools.send("ServiceWorker.enable");
+
+    const person = new ApprovalApp(browser, app.origin);
+    const page = await person.signIn(device, "away@example.org");
+    await press(page, "Notify me");
+    await page.getByRole("button", { name: "Stop notifying me" }).waitFor();
+    // A device is notified only in a conversation that it knows.
+    await person.ask(device);
+    await press(page, "Reject");
+    await page.getByText("I have ordered nothing").waitFor();
+    await page.close();
+
+    const [worker] = device.serviceWorkers();
+    const shown = () =>
+      worker.evaluate(async () =>
+        (await self.registration.getNotifications()).map((one) => `${one.title}: ${one.body}`),
+      );
+    let delivered = subscription.payloads.length;
+    async function pushUntil(what, isDone) {
+      const deliver = (payload) =>
+        devtools.send("ServiceWorker.deliverPushMessage", {
+          origin: app.origin,
+          registrationId,
+          data: JSON.stringify(payload),
+        });
+      const probe = async () => {
+        while (delivered < subscription.payloads.length) await deliver(subscription.payloads[delivered++]);
+        return isDone(await shown());
+      };
+      await until(what, probe, 2 * SOON_MS, 200);
+    }
+    const QUESTION = "shop: Buy up to 3 office chairs for 410 EUR each?";
+    await device.request.post("/api/orders?id=while-away");
+    await pushUntil("the question", (texts) => texts.includes(QUESTION));
+    await device.request.delete("/api/orders?id=while-away");
+    await pushUntil("the question to go", (texts) => !texts.includes(QUESTION));
   });
 
   test("the built page runs no injected script, and another site cannot start an order", async () => {
@@ -129,7 +278,7 @@ describe("the quick start", () => {
   test("the command checks the receipt, and notices a changed price", async () => {
     assert.ok((await finished(user.shell(blocks.check), 4)).includes(`${USER} approved`));
     await user.run(0, "verify", ...story.files, "--key", await app.serverKey());
-    user.write("receipt.jsonl", user.read("receipt.jsonl").replaceAll("1,240", "1,249"));
+    user.write("receipt.json", user.read("receipt.json").replaceAll("410 EUR", "419 EUR"));
     await finished(user.shell(blocks.check), 1);
   });
 
@@ -158,7 +307,7 @@ describe("the quick start", () => {
   });
 
   test("the code on the page is in the app", () => {
-    const files = ["worker/shop.ts", "src/App.tsx"];
+    const files = ["worker/shop.ts", "src/Approvals.tsx"];
     assert.deepEqual(Object.keys(blocks), ["start", "check", ...files, "test", "backend"]);
     for (const file of files) {
       for (const line of blocks[file].split("\n")) assert.ok(user.read(file).includes(line.trim()), line);

@@ -97,6 +97,9 @@ export class ApprovalApp {
   async saveEvidence(page, folder) {
     const files = [];
     for (const name of [/(save|download).* receipt|^receipt/i, /\.pdf/i]) {
+      // An app may fold the details of a request that has ended.
+      for (const folded of await page.locator("article").first().locator("details:not([open]) > summary").all())
+        await folded.click();
       const [download] = await Promise.all([page.waitForEvent("download"), control(page, name).click()]);
       files.push(path.join(folder, download.suggestedFilename()));
       await download.saveAs(files[files.length - 1]);

@@ -30,6 +30,7 @@ try {
   const app = new ApprovalApp(browser, process.argv[2]);
   const page = await app.signIn(await app.newDevice(WINDOW));
   await app.ask(page.context());
+  await page.getByRole("button", { name: "Approve" }).click({ trial: true });
   await takePicture("approval", page.getByRole("article").filter({ hasText: "Waiting for you" }));
   await app.approve(page);
   await app.showsApproved(page);

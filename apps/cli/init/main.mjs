@@ -40,7 +40,7 @@ const IGNORED = [
   "/*.db.lock",
   "/*.db.owner",
   "/history.jsonl",
-  "/receipt.jsonl",
+  "/receipt.json",
 ];
 
 /** The package manager that has started this command, as `bunx` and `pnpm dlx` do. */

@@ -148,6 +148,28 @@ export function inEngine(start) {
       assert.deepEqual([verified, posts.length], [true, 4]);
     });
 
+    test("an agent in a tab approves a request, and gets a receipt that verifies", async () => {
+      /** @type {typeof import("/client/app.js")} */
+      const { requestApproval, verifyApproval } = await import(path.join(project.path, DIST, "app.js"));
+      const tab = await newTab();
+      await open(tab, "approver");
+      const terms = { key: "refund-1", text: "Refund 80 EUR?", input: { euros: 80 } };
+      const [{ outcome }, receipt] = await Promise.all([
+        requestApproval(peer, "agent:approver", terms),
+        tab.evaluate(async () => {
+          const { approvals } = await import("/client/app.js");
+          const request = await approvals(window.endpoint, { from: ["agent:peer"] }).next();
+          await request.approve();
+          return (await request.receipt()).text();
+        }),
+      ]);
+      assert.equal(outcome, "approved");
+      await verifyApproval(receipt, {
+        registryKey: await peer.registryKey(),
+        expect: { asker: "agent:peer", to: "agent:approver", ...terms },
+      });
+    });
+
     test('the worker "shared" creates an agent, and opens it again', async () => {
       const tab = await newTab();
       await open(tab, "sharer", "shared");

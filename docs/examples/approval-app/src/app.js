@@ -4,7 +4,8 @@ import { approvals } from "@conclave/client/app";
 const byId = (id) => document.getElementById(id);
 const element = (tag, properties) => Object.assign(document.createElement(tag), properties);
 const showProblem = (error) => byId("problem").replaceChildren(error.message);
-const button = (textContent, act) => element("button", { textContent, onclick: () => act().catch(showProblem) });
+const button = (textContent, act, disabled = false) =>
+  element("button", { textContent, disabled, onclick: () => act().catch(showProblem) });
 const save = (blob, name) => element("a", { href: URL.createObjectURL(blob), download: safeFileName(name) }).click();
 
 function card({ asker, text, input, files, warnings, status, isReady, decidedAt, approve, reject, receipt }) {
@@ -13,9 +14,10 @@ function card({ asker, text, input, files, warnings, status, isReady, decidedAt,
     element("h2", { textContent: `${asker} asks: ${text}` }),
     element("pre", { textContent: JSON.stringify(input, null, 2) }),
     ...files.map((file) => button(file.name, async () => save(await file.blob(), file.name))),
-    element("p", { role: "status", textContent: [status, ...warnings].join(" ") }),
+    element("p", { role: "status", textContent: status }),
+    ...warnings.map((textContent) => element("p", { role: "alert", textContent })),
   );
-  if (isReady) article.append(button("Approve", approve), button("Reject", reject));
+  if (status === "open") article.append(button("Approve", approve, !isReady), button("Reject", reject, !isReady));
   if (decidedAt) article.append(button("Save the receipt", async () => save(await receipt(), "receipt.json")));
   return article;
 }
@@ -29,6 +31,9 @@ try {
   const endpoint = await Endpoint.open({ url: "/conclave" });
   const list = approvals(endpoint, { from: ["agent:shop"] });
   list.subscribe(() => byId("requests").replaceChildren(...list.get().requests.map(card)));
+  addEventListener("beforeunload", (event) => {
+    if (list.get().requests.some(({ status }) => status === "sending")) event.preventDefault();
+  });
   byId("requests").before(button("Start a purchase", order));
   for await (const { kind, state } of endpoint.events()) {
     if (kind === "connection") byId("connection").textContent = state;

@@ -51,6 +51,10 @@ const TRANSFERS_AT_ONCE = 4;
 const PASSIVE_TYPE =
   /^(?:image\/(?:avif|gif|jpeg|png|webp)|(?:audio|video)\/(?:aac|flac|mp4|mpeg|ogg|quicktime|wav|webm)|text\/plain|application\/pdf)$/;
 
+/** A post names no charset, and without one a browser opens a text in the old charset of its language. */
+const blobTypeOf = (type: string): string =>
+  type === "text/plain" ? "text/plain;charset=utf-8" : PASSIVE_TYPE.test(type) ? type : UNKNOWN_TYPE;
+
 const partOf = ({ name, type, size, sha256, digest, key }: FilePart): ContentPart => ({
   type: "data",
   value: { conclave: "file", name, type, size, sha256, digest, key },
@@ -116,7 +120,7 @@ export class Files {
       if (plain === undefined || (await sha256(plain)) !== file.sha256)
         throw new ConclaveError("invalid-file", "the author has uploaded another file than the post describes");
       if (kept === undefined) await this.#kept.write(digest, sealed, transfer.signal);
-      return new Blob([plain], { type: PASSIVE_TYPE.test(type) ? type : UNKNOWN_TYPE });
+      return new Blob([plain], { type: blobTypeOf(type) });
     });
   }
 

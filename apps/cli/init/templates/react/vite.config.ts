@@ -5,20 +5,20 @@ import { defineConfig, type Plugin } from "vite";
 const POLICY =
   "default-src 'self'; script-src 'self' 'wasm-unsafe-eval'; object-src 'none'; base-uri 'none'; form-action 'self'; frame-ancestors 'none'";
 
-/** Adds the policy to the built page. Hot reloading needs inline scripts, so `npm run dev` has none. */
-const contentSecurityPolicy: Plugin = {
-  name: "content-security-policy",
+/** Adds the built page's headers. Hot reloading needs inline scripts, so `npm run dev` has no policy. */
+const headers: Plugin = {
+  name: "headers",
   generateBundle() {
-    this.emitFile({ type: "asset", fileName: "_headers", source: `/*\n  Content-Security-Policy: ${POLICY}\n` });
+    const source = `/*\n  Content-Security-Policy: ${POLICY}\n  Service-Worker-Allowed: /\n`;
+    this.emitFile({ type: "asset", fileName: "_headers", source });
   },
 };
 
 // `vite` runs the Worker beside the page. `vite build` builds only the page: wrangler calls it, and then bundles the Worker.
 // Cloudflare's plugin takes longer to load than the page takes to build, so only `vite` loads it.
 export default defineConfig(async ({ command }) => ({
-  plugins: [
-    react(),
-    command === "serve" ? (await import("@cloudflare/vite-plugin")).cloudflare() : contentSecurityPolicy,
-  ],
-  server: { host: "127.0.0.1", port: 8787, strictPort: true },
+  plugins: [react(), command === "serve" ? (await import("@cloudflare/vite-plugin")).cloudflare() : headers],
+  server: { host: "127.0.0.1", port: 8787, strictPort: true, headers: { "Service-Worker-Allowed": "/" } },
+  // Vite would find the service worker's import only when it first runs, and then reload the page.
+  optimizeDeps: { include: ["@conclave/client/service-worker"] },
 }));

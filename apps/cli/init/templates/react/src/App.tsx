@@ -1,19 +1,23 @@
-import { useApprovals, useConnection } from "@conclave/client/react";
-import { ApprovalCard } from "./ApprovalCard.tsx";
+import { useConnection, useEndpoint } from "@conclave/client/react";
+import type { SubmitEvent } from "react";
+import { Approvals } from "./Approvals.tsx";
 import { Devices } from "./Devices.tsx";
 import { Messages } from "./Messages.tsx";
 import { Action } from "./parts.tsx";
-
-const SHOP = "agent:shop";
-
-async function startOrder() {
-  const response = await fetch("/api/orders", { method: "POST" });
-  if (!response.ok) throw new Error(`The order failed with the status ${response.status}.`);
-}
+import { SHOP } from "./shop.ts";
 
 export function App({ user }: { user: string }) {
   const { status, error, retry, reset } = useConnection();
-  const { isLoading, requests: approvals } = useApprovals({ from: [SHOP] });
+  const endpoint = useEndpoint();
+
+  /** The next person at this browser must not get this user's notifications. */
+  async function signOut(event: SubmitEvent<HTMLFormElement>) {
+    if (!endpoint?.state.push) return;
+    const form = event.currentTarget;
+    event.preventDefault();
+    await endpoint.disablePush().catch(console.warn);
+    form.submit();
+  }
 
   return (
     <>
@@ -23,18 +27,14 @@ export function App({ user }: { user: string }) {
         <span className="connection" role="status" data-status={status}>
           {status}
         </span>
-        <form method="post" action="/api/logout">
+        <form method="post" action="/api/logout" onSubmit={signOut}>
           <span className="quiet">{user}</span>
           <button>Sign out</button>
         </form>
       </header>
 
       <main className="columns">
-        <section aria-labelledby="approvals">
-          <div className="row">
-            <h2 id="approvals">Approvals</h2>
-            <Action run={startOrder}>Start a purchase</Action>
-          </div>
+        <div>
           {status === "failed" && (
             <div role="alert" className="row">
               {error?.message} <Action run={retry}>Try again</Action>
@@ -45,13 +45,8 @@ export function App({ user }: { user: string }) {
               This device is retired. <Action run={reset}>Delete its history and start again</Action>
             </div>
           )}
-          {!isLoading && approvals.length === 0 && (
-            <p className="empty">Nothing to approve. Start a purchase, and the agent asks you.</p>
-          )}
-          {approvals.map((approval) => (
-            <ApprovalCard key={approval.id} approval={approval} />
-          ))}
-        </section>
+          <Approvals />
+        </div>
 
         <aside>
           <Messages address={SHOP} />

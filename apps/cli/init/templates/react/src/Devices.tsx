@@ -1,4 +1,5 @@
 import { useDevices } from "@conclave/client/react";
+import { Notifications } from "./Notifications.tsx";
 import { Action, Time } from "./parts.tsx";
 
 /** Each browser in which the user has signed in is a device, with a key of its own. */
@@ -26,6 +27,7 @@ export function Devices() {
           </li>
         ))}
       </ul>
+      <Notifications />
       {error && <p role="alert">{error.message}</p>}
     </section>
   );

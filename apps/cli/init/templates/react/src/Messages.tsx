@@ -1,7 +1,10 @@
 import { useThread } from "@conclave/client/react";
 import type { ThreadAddress } from "@conclave/client/app";
 import { useState } from "react";
+import { nameOf } from "./names.ts";
 import { Action, Time, useAction } from "./parts.tsx";
+
+const STATUS = { waiting: " · sending", sent: "", certified: "", failed: " · not sent" };
 
 /** The chat with the agent. Its requests and your decisions are in the same thread, but have cards of their own. */
 export function Messages({ address }: { address: ThreadAddress }) {
@@ -38,7 +41,8 @@ export function Messages({ address }: { address: ThreadAddress }) {
             <li key={row.key} className={row.mine ? "mine" : undefined} data-status={row.status}>
               <p>{row.text}</p>
               <small>
-                {row.mine ? "you" : row.from} · {row.isRetired ? "retired device" : row.status} <Time at={row.at} />
+                {row.mine ? "you" : nameOf(row.from)}
+                {row.isRetired ? " · retired device" : STATUS[row.status]} <Time at={row.at} />
               </small>
             </li>
           ))}
@@ -54,7 +58,7 @@ export function Messages({ address }: { address: ThreadAddress }) {
       >
         <input
           aria-label="Message"
-          placeholder="Write to the agent"
+          placeholder="Write to the shop"
           value={text}
           onChange={({ target }) => setText(target.value)}
           required

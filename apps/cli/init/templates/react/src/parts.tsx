@@ -1,6 +1,7 @@
-// Small parts that know nothing of Conclave.
+// Small parts that all components use.
 
-import { type ReactNode, useState } from "react";
+import { safeFileName } from "@conclave/client";
+import { type ComponentProps, useState } from "react";
 
 /** Runs `run` once at a time. `problem` shows its last error. */
 export function useAction(run: () => unknown) {
@@ -20,7 +21,7 @@ export function useAction(run: () => unknown) {
 }
 
 /** A button for something that takes time and can fail. */
-export function Action({ run, ...rest }: { run: () => unknown; className?: string; children: ReactNode }) {
+export function Action({ run, ...rest }: { run: () => unknown } & ComponentProps<"button">) {
   const { start, isRunning, problem } = useAction(run);
   return (
     <>
@@ -38,7 +39,9 @@ export function Time({ at }: { at: number | undefined }) {
 
 /** Downloads a file. Never open another's file at your own origin: an HTML file could then use this device's key. */
 export function save(file: Blob, name: string) {
-  const link = Object.assign(document.createElement("a"), { href: URL.createObjectURL(file), download: name });
+  const link = document.createElement("a");
+  link.href = URL.createObjectURL(file);
+  link.download = safeFileName(name);
   link.click();
   setTimeout(() => URL.revokeObjectURL(link.href), 60_000);
 }

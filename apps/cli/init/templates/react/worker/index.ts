@@ -17,11 +17,21 @@ async function routeApp(request: Request, env: Env): Promise<Response> {
   // Another site can make a browser send a form here, with the user's cookie.
   if ((request.headers.get("origin") ?? origin) !== origin) return new Response(null, { status: 403 });
 
-  if (request.method === "POST" && pathname === "/api/orders") {
-    const login = authenticate(request);
-    if (login === null) return new Response("Sign in first.", { status: 401 });
-    await env.Shop.getByName("shop").order(login.user, crypto.randomUUID());
-    return new Response(null, { status: 202 });
-  }
+  if (pathname === "/api/orders") return routeOrders(request, env);
   return (await routeLogin(request)) ?? new Response(null, { status: 404 });
+}
+
+/** POST starts the order `id`, and DELETE cancels it. With an `id`, both are safe to repeat. */
+async function routeOrders(request: Request, env: Env): Promise<Response> {
+  const answer = (status: number) => new Response(null, { status });
+  const login = await authenticate(request);
+  if (login === null) return answer(401);
+  const id = new URL(request.url).searchParams.get("id") ?? crypto.randomUUID();
+  if (!/^[\w-]{1,64}$/.test(id)) return answer(400);
+
+  const shop = env.Shop.getByName("shop");
+  if (request.method === "DELETE") return answer((await shop.cancel(login.user, id)) ? 204 : 404);
+  if (request.method !== "POST") return answer(405);
+  await shop.order(login.user, id);
+  return answer(202);
 }

@@ -7,18 +7,31 @@ import { makePdf } from "./pdf.ts";
 export class Shop extends AgentObject<Env> {
   /** Asks a user to approve a purchase. A second call with the same `orderId` asks nothing new. */
   async order(user: string, orderId: string): Promise<void> {
-    const quote = makePdf(["Quote from Oak & Iron", "3 office chairs: 1,240 EUR", `Order ${orderId}`]);
+    const quote = makePdf(["Quote from Oak & Iron", "Office chairs: 410 EUR each", `Order ${orderId}`]);
+    // To ask a team, pass a list of users. With `need: 2` in place of `editable`, two of them must approve.
     await this.requestApproval(`user:${user}`, {
       key: orderId,
-      text: "Buy 3 office chairs for 1,240 EUR?",
-      input: { supplier: "Oak & Iron", quantity: 3, total: "1,240 EUR" },
+      text: "Buy up to 3 office chairs for 410 EUR each?",
+      input: { supplier: "Oak & Iron", quantity: 3 },
+      editable: { quantity: { type: "integer", minimum: 1, maximum: 3 } },
       files: [new File([quote], "quote.pdf", { type: "application/pdf" })],
     });
   }
 
-  /** Runs when the user has decided, even days later. After a crash it can run again, so act only once for each `key`. */
-  protected onApproval({ outcome }: ApprovalResult) {
-    return outcome === "approved" ? "Thank you. I have ordered the chairs." : "I have ordered nothing.";
+  /** Withdraws the request, unless it has already ended. Returns false if this user has no such order. */
+  async cancel(user: string, orderId: string): Promise<boolean> {
+    if (!(await this.findApproval(orderId))?.to.includes(`user:${user}`)) return false;
+    await this.withdrawApproval(orderId, { note: "The order was cancelled." });
+    return true;
+  }
+
+  /** Runs when the request has ended, even days later. `input` has the person's edit. */
+  protected onApproval({ key, outcome, input }: ApprovalResult) {
+    if (outcome !== "approved" && outcome !== "edited") return "I have ordered nothing.";
+    const { quantity } = input as { quantity: number };
+    // After a crash this runs again. Give your supplier `key` as its idempotency key, so that it delivers once.
+    this.ctx.storage.kv.put(`order/${key}`, { quantity });
+    return `Thank you. I have ordered the chairs: ${quantity} for ${quantity * 410} EUR.`;
   }
 
   /** Answers a chat message. This is where a model would go. */

@@ -1,0 +1,21 @@
+// Runs for a push, also while no tab is open. It shows a request's question, and closes that notification when the request ends.
+
+import { markHidden, readContent } from "@conclave/client";
+import { handleNotificationClick, handlePush } from "@conclave/client/service-worker";
+import type { DescribePost, NotificationClickEvent, PushMessageEvent } from "@conclave/client/service-worker";
+import { nameOf } from "./names.ts";
+
+/** TypeScript cannot load the types of a page and of a service worker together. */
+declare const self: {
+  addEventListener(type: "push", listener: (event: PushMessageEvent) => void): void;
+  addEventListener(type: "notificationclick", listener: (event: NotificationClickEvent) => void): void;
+};
+
+const describe: DescribePost = ({ content }, from) => ({
+  title: nameOf(from),
+  body: markHidden(readContent(content).text),
+});
+
+// The options are those of the provider in main.tsx. If that gets a `credential`, pass one here too.
+self.addEventListener("push", (event) => handlePush(event, { url: "/conclave" }, describe));
+self.addEventListener("notificationclick", handleNotificationClick);

@@ -1,0 +1,18 @@
+// What the page asks of the app's own routes, in worker/index.ts.
+
+export const SHOP = "agent:shop";
+
+/** It changes only after a success. So a second try after a lost answer makes no second order. */
+let nextOrderId = crypto.randomUUID();
+
+export async function startOrder() {
+  await callOrders("POST", nextOrderId);
+  nextOrderId = crypto.randomUUID();
+}
+
+export const cancelOrder = (orderId: string) => callOrders("DELETE", orderId);
+
+async function callOrders(method: string, id: string) {
+  const response = await fetch(`/api/orders?${new URLSearchParams({ id })}`, { method });
+  if (!response.ok) throw new Error(`The shop answered with the status ${response.status}.`);
+}
