@@ -285,6 +285,8 @@ pub(crate) enum Family {
     Strangers,
     /// Network trips of posts and of opening, in Chromium on a slow link. Set CONCLAVE_TIMELINE=1 to see every call.
     Trips,
+    /// An approval on a slow link: the trips from the click to the result, and the size of its receipt.
+    Approvals,
     /// Endpoints in Node: the CPU time and bytes of a post, missed posts, a broadcast, and the start with a long history.
     Node,
     /// Opening an agent in a Durable Object with up to ten thousand posts. Linux only; takes several minutes.

@@ -50,6 +50,7 @@ impl Family {
             Self::Verification => "verification",
             Self::Strangers => "strangers",
             Self::Trips => "trips",
+            Self::Approvals => "approvals",
             Self::Node => "node",
             Self::Objects => "objects",
             Self::Start => "start",
@@ -75,7 +76,7 @@ impl Family {
             | Self::Streams
             | Self::Sockets
             | Self::Attacks => &[Part::Worker],
-            Self::Objects => &[Part::Worker, Part::Client],
+            Self::Approvals | Self::Objects => &[Part::Worker, Part::Client],
             Self::Browser | Self::Strangers | Self::Trips | Self::Node => {
                 &[Part::Worker, Part::Client, Part::Site]
             }
