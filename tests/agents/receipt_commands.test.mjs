@@ -61,6 +61,10 @@ test("a folder gets one row for each receipt, and two outcomes under one key are
   // Another copy of the same outcome is no conflict. This one only warns, because it has no date.
   project.write("month/copy.json", registry.receipt(approval, { isDated: false }));
   assert.equal((await verify(CLI, "month", ...KEY)).exit, 5);
+  // Nor can an approver accuse the asker, by signing the same decision on another device.
+  const again = decide(registry.device("ann@example.org", "phone"), request);
+  project.write("month/copy.json", registry.receipt({ ...approval, decisions: [again] }));
+  assert.equal((await verify(CLI, "month", ...KEY)).exit, 0);
 
   for (const lie of [
     registry.receipt(end(request, "withdrawn", [])),

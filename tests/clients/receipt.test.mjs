@@ -4,16 +4,19 @@ import assert from "node:assert/strict";
 import fs from "node:fs";
 import { describe, test } from "node:test";
 import { checkExport, checkFile, reportText, verifyApproval } from "../../target/client-package/dist/verify.js";
+import { changesOf } from "../support/json_changes.mjs";
 import {
   ann,
   ask,
   ben,
   canonical,
   cem,
+  claimsOf,
   DEADLINE,
   decide,
   EDITABLE,
   end,
+  FakeRegistry,
   hashOf,
   LATE,
   minute,
@@ -40,25 +43,6 @@ async function warning(receipt) {
   assert.equal(verdict, "partial", headline);
   assert.notDeepEqual(approval.warnings, []);
   return headline;
-}
-
-/** Yields copies of a JSON value. In each, one field is changed, has another type, is missing, or has a new neighbour. */
-function* changesOf(value) {
-  yield* [null, true, 2, "", [], {}].filter((other) => canonical(other) !== canonical(value));
-  if (typeof value === "number") yield value + 1;
-  if (typeof value === "string") {
-    yield `${value}A`;
-    for (const at of [0, value.length >> 1, value.length - 1])
-      yield value.slice(0, at) + (value[at] === "A" ? "B" : "A") + value.slice(at + 1);
-  }
-  if (typeof value !== "object" || value === null) return;
-  const isList = Array.isArray(value);
-  yield isList ? [...value, value[0] ?? 1] : { ...value, spare: 1 };
-  for (const [name, member] of Object.entries(value)) {
-    const { [name]: _, ...rest } = value;
-    yield isList ? Object.values(rest) : rest;
-    for (const changed of changesOf(member)) yield isList ? value.with(name, changed) : { ...value, [name]: changed };
-  }
 }
 
 describe("the format", () => {
@@ -164,6 +148,20 @@ describe("verifyApproval", () => {
     }
   });
 
+  test("does not take the asker's `{}` for an expected value that is not JSON", async () => {
+    const receipt = receiptOf({ input: { due: {} } }, "approved", [ann]);
+    await verified(receipt, { input: { due: {} } });
+    for (const due of [new Date(0), new Map([["euros", 4]]), Promise.resolve(4), new URL("https://example.org")])
+      await assert.rejects(verified(receipt, { input: { due } }), { code: "unexpected-receipt" });
+  });
+
+  test("compares the Registry and the files, whatever other option is `undefined`", async () => {
+    const options = { registryKey: new FakeRegistry("another").key, expect, key: undefined, files: undefined };
+    await assert.rejects(verifyApproval(withQuote, options), { code: "invalid-file" });
+    const withFile = { ...options, registryKey: registry.key, expect: { files: [QUOTE] } };
+    await assert.rejects(verifyApproval(honest, withFile), { code: "unexpected-receipt" });
+  });
+
   test("accepts only `approved` unless it is told otherwise, and compares the input after an edit", async () => {
     for (const file of ["edit", "rejection", "expiry", "second-outcome"])
       await assert.rejects(verified(vector(`${file}.json`)), { code: "unexpected-receipt" });
@@ -246,6 +244,12 @@ describe("the report", () => {
     assert.match(await warning(receiptOf({ at: minute(-10_000) }, "approved", [ann])), /the asker's time is wrong$/);
   });
 
+  test("warns of a decision whose device was registered after the request had ended", async () => {
+    const registered = (issuedAt) => receiptOf({}, "approved", [registry.reissue(ann, { ...claimsOf(ann), issuedAt })]);
+    assert.match(await warning(registered("2026-11-03T09:08:01Z")), /but a signature is newer than the outcome$/);
+    assert.equal((await check(registered("2026-11-03T09:08:00Z"))).verdict, "verified");
+  });
+
   test("warns of hidden text in the request, its input, a file's name and an edit", async () => {
     const hidden = "\u{e0041}\u202e";
     for (const receipt of [
@@ -265,6 +269,8 @@ describe("the report", () => {
     for (const text of [
       "Tea” and “a yacht",
       "Tea'' and a yacht",
+      "Tea\ua78c\ua78c and \ua78c\ua78ca yacht",
+      "\ufdfc",
       "Tea\nServer fingerprint: 0000",
       "שלם",
       "x".repeat(81),

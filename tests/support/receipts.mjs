@@ -42,19 +42,60 @@ function keysOf(name) {
   return { seed, jwk: { crv: "Ed25519", kty: "OKP", x }, sign: (message) => sign(null, message, key) };
 }
 
-/** The same signer, whose signatures have the neutral point as `R`. OpenSSL accepts them, and libsodium does not. @param {Signer} signer */
-export function withSmallOrderR(signer) {
-  const { seed, jwk } = signer.keys;
-  const order = 2n ** 252n + 27742317777372353535851937790883648493n;
-  const number = (/** @type {Buffer} */ data) =>
-    BigInt(`0x${createHash("sha512").update(data).digest().reverse().toString("hex")}`);
-  const littleEndian = (/** @type {bigint} */ value) =>
-    Buffer.from(value.toString(16).padStart(64, "0"), "hex").reverse();
-  const [point, secret] = [littleEndian(1n), (number(seed) & (2n ** 254n - 8n)) | (2n ** 254n)];
-  const sign = (/** @type {Buffer} */ message) =>
-    bytes(point, littleEndian((number(bytes(point, Buffer.from(jwk.x, "base64url"), message)) * secret) % order));
-  return { ...signer, keys: { seed, jwk, sign } };
+const ORDER = 2n ** 252n + 27742317777372353535851937790883648493n;
+/** @param {Buffer} data */
+const numberOf = (data) => BigInt(`0x${bytes(data).reverse().toString("hex")}`);
+/** @param {bigint} value */
+const littleEndian = (value) => Buffer.from(value.toString(16).padStart(64, "0"), "hex").reverse();
+/** @param {Buffer[]} parts */
+const wideHash = (...parts) =>
+  numberOf(
+    createHash("sha512")
+      .update(bytes(...parts))
+      .digest(),
+  );
+/** @param {Keys} keys */
+const secretOf = ({ seed }) => (wideHash(seed) & (2n ** 254n - 8n)) | (2n ** 254n);
+/** @param {Keys} keys */
+const pointOf = ({ jwk }) => Buffer.from(jwk.x, "base64url");
+
+/** Adds the point of order 2, which negates both coordinates. @param {Buffer} point */
+function mixed(point) {
+  const [sign, y] = [numberOf(point) >> 255n, numberOf(point) % 2n ** 255n];
+  return littleEndian(((1n - sign) << 255n) + 2n ** 255n - 19n - y);
 }
+
+/** Signs with a chosen `R`. @param {Keys} keys @param {Buffer} message @param {Buffer} point @param {bigint} nonce */
+const signWith = (keys, message, point, nonce) =>
+  bytes(point, littleEndian((nonce + wideHash(point, pointOf(keys), message) * secretOf(keys)) % ORDER));
+
+/** @param {Signer} signer @param {Keys["sign"]} sign */
+const signingBy = (signer, sign) => ({ ...signer, keys: { ...signer.keys, sign } });
+
+/** The same signer, whose signatures have the neutral point as `R`. OpenSSL accepts them, and libsodium does not. @param {Signer} signer */
+export const withSmallOrderR = (signer) =>
+  signingBy(signer, (message) => signWith(signer.keys, message, littleEndian(1n), 0n));
+
+/** The same signer, whose signatures pass only the equation with the cofactor. @param {Signer} signer */
+export function withMixedOrderR(signer) {
+  const nonce = keysOf("nonce");
+  return signingBy(signer, (message) => signWith(signer.keys, message, mixed(pointOf(nonce)), secretOf(nonce)));
+}
+
+/** The same signer with a key of mixed order. Its signatures pass only if `k` is reduced. @param {Signer} signer @returns {Signer} */
+export function withMixedOrderKey(signer) {
+  const keys = { ...signer.keys, jwk: { ...signer.keys.jwk, x: base64url(mixed(pointOf(signer.keys))) } };
+  return signingBy({ ...registry.reissue(signer, { ...claimsOf(signer), publicKey: keys.jwk }), keys }, (message) => {
+    for (let attempt = 0; ; attempt += 1) {
+      const nonce = keysOf(`nonce ${attempt}`);
+      const k = wideHash(pointOf(nonce), pointOf(keys), message);
+      if (k % 2n === 1n && (k % ORDER) % 2n === 0n) return signWith(keys, message, pointOf(nonce), secretOf(nonce));
+    }
+  });
+}
+
+/** @param {Signer} signer @returns {Record<string, unknown>} */
+export const claimsOf = ({ card }) => JSON.parse(Buffer.from(Reflect.get(card, "payload"), "base64url").toString());
 
 /** @param {Keys} keys @param {string} typ @param {object} claims */
 function jws({ jwk, sign }, typ, claims) {
@@ -96,7 +137,7 @@ export class FakeRegistry {
   /** @param {string} agentName @returns {Signer} */
   program(agentName, principalId = `prn_${"A".repeat(22)}`, id = sha256(agentName).subarray(0, 16)) {
     const [keys, address] = [keysOf(`${this.#name} ${base64url(id)}`), `agent:${agentName}`];
-    const { header, payload, signature } = jws(this.#keys, "application/vnd.sharness.agent-card+jws", {
+    const card = this.#card({
       agentId: `agt_${base64url(id)}`,
       agentName,
       issuedAt: registryTime(0),
@@ -105,7 +146,18 @@ export class FakeRegistry {
       publicKey: keys.jwk,
       sharnessVersion: "2026.1021.3",
     });
-    return { by: address, address, keys, card: { payload, signatures: [{ protected: header, signature }] } };
+    return { by: address, address, keys, card };
+  }
+
+  /** The same signer, with a card that has these claims. @param {Signer} signer @param {object} claims @returns {Signer} */
+  reissue(signer, claims) {
+    return { ...signer, card: this.#card(claims) };
+  }
+
+  /** @param {object} claims */
+  #card(claims) {
+    const { header, payload, signature } = jws(this.#keys, "application/vnd.sharness.agent-card+jws", claims);
+    return { payload, signatures: [{ protected: header, signature }] };
   }
 
   /** @param {string} user @returns {Signer} */
@@ -120,20 +172,22 @@ export class FakeRegistry {
   receipt(statements, { isDated = true } = {}) {
     const undated = { ...statements, registryKey: this.key.x, rotations: base64url(this.#rotations) };
     const time = registryTime(60);
-    const signed = bytes("conclave/registry/v1/timestamp\0", sha256(canonical(undated)), time);
+    const message = bytes("conclave/registry/v1/timestamp\0", sha256(canonical(undated)), time);
     return canonical({
       ...undated,
-      timestamp: isDated ? { signature: base64url(this.#keys.sign(signed)), time } : null,
+      timestamp: isDated ? { signature: base64url(this.#keys.sign(message)), time } : null,
     });
   }
 }
 
-/** @param {Signer} signer @param {object} fields @returns {Statement} */
-function statement({ by, keys, card }, fields, typ = "application/conclave-approval+jws") {
-  const payload = { version: 1, by, ...fields };
+/** Signs exactly this payload. @param {Signer} signer @param {Statement["payload"]} payload @returns {Statement} */
+export function signed({ keys, card }, payload, typ = "application/conclave-approval+jws") {
   const { header, signature } = jws(keys, typ, payload);
   return { card, payload, jws: `${header}..${signature}` };
 }
+
+/** @param {Signer} signer @param {object} fields @param {string} [typ] */
+const statement = (signer, fields, typ) => signed(signer, { version: 1, by: signer.by, ...fields }, typ);
 
 export const registry = new FakeRegistry();
 export const shop = registry.program("shop");

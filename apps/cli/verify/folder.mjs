@@ -33,9 +33,12 @@ function conflictsIn(entries) {
     const name = JSON.stringify([fingerprint, approval.asker, approval.key]);
     sets.set(name, [...(sets.get(name) ?? []), entry]);
   }
-  // Two copies of one receipt differ in their timestamps.
-  const said = (/** @type {Entry} */ { report }) =>
-    JSON.stringify({ ...report.approval, existedBefore: undefined, warnings: undefined });
+  // Compare only what the asker signed. Anybody can change a copy's timestamp, and an approver can sign again on another device.
+  const unsigned = { device: undefined, deviceRegistered: undefined };
+  const said = (/** @type {Entry} */ { report: { approval } }) => {
+    const decisions = approval?.decisions.map((decision) => ({ ...decision, ...unsigned }));
+    return JSON.stringify({ ...approval, decisions, existedBefore: undefined, warnings: undefined });
+  };
   return [...sets.values()].filter((set) => new Set(set.map(said)).size > 1).map((set) => set.map(({ file }) => file));
 }
 
@@ -59,7 +62,8 @@ export async function checkFolder(folder, key) {
         await checkFile(await openBlob(file), { key, files: await Promise.all(attached.map(openBlob)) })
       );
     const alone = await check([]);
-    const attached = alone.files.flatMap(({ sha256 }) => attachments.get(sha256) ?? []);
+    // A request can name one large file hundreds of times.
+    const attached = [...new Set(alone.files.flatMap(({ sha256 }) => attachments.get(sha256) ?? []))];
     for (const used of attached) unused.delete(used);
     entries.push({ file: path.relative(folder, file), report: attached.length === 0 ? alone : await check(attached) });
   }

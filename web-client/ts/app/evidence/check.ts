@@ -3,6 +3,7 @@
  * A program that only needs the facts uses `verify`.
  */
 import { type CheckOptions, type Report, verdictOf } from "../report/report.js";
+import { RECEIPT_BYTES_MAX } from "../../rules/approvals/receipt.js";
 import { ConclaveError } from "../../rules/errors.js";
 import { checkReceipt, type Quotation, type ReceiptReport } from "../receipt/report.js";
 import { filesIn, matchFiles } from "../report/files.js";
@@ -80,8 +81,8 @@ export async function checkExport(file: Blob, options: CheckOptions = {}): Promi
 
 /** Whether a file begins like the receipt of an approval. Nothing is verified. */
 export async function isReceipt(file: Blob): Promise<boolean> {
-  // The second start finds a receipt that was indented, so that its report can say what is wrong.
-  const starts = [(await restore(file)).start, await file.slice(0, 64).text()];
+  // The second start finds a receipt that follows many blanks, or was indented: then its report can say what is wrong.
+  const starts = [(await restore(file)).start, await file.slice(0, RECEIPT_BYTES_MAX).text()];
   return starts.some((start) => /^\s*\{\s*"decisions"\s*:/.test(start));
 }
 

@@ -21,7 +21,7 @@ export interface ExpectedApproval {
   readonly need?: number | undefined;
   readonly key?: string;
   readonly text?: string;
-  /** The input that you are about to act on. After an edit, it must have the new values. */
+  /** The input that you are about to act on. After an edit, it must have the new values. What is not JSON, such as a `Date`, matches nothing. */
   readonly input?: unknown;
   /** Exactly the files that the request names, in any order. Only their contents are compared. */
   readonly files?: readonly Blob[] | undefined;
@@ -92,7 +92,7 @@ export async function verifyApproval(
   options: VerifyApprovalOptions,
 ): Promise<VerifiedApproval> {
   checkOptions(options);
-  const { registryKey: key, expect, ...verifying } = options ?? {};
+  const { registryKey: key, expect, signal, wasm } = options ?? {};
   if (key === undefined) throw invalid("`registryKey` is missing: without it, anybody could have made the receipt");
   if (expect === undefined) throw invalid("`expect` is missing: without it, anybody's receipt for anything would pass");
   checkExpected(expect);
@@ -101,7 +101,7 @@ export async function verifyApproval(
   if (!isBlob(receipt) && !isBytes(receipt) && !isArrayBuffer(receipt) && typeof receipt !== "string")
     throw invalid("the receipt is not a Blob, a text or bytes");
   const file = isBlob(receipt) ? receipt : new Blob([receipt as BlobPart]);
-  const report = await checkReceipt(file, { key, files, ...verifying });
+  const report = await checkReceipt(file, { key, files, wasm, ...(signal && { signal }) });
   const { approval, headline, technical } = report;
   if (approval === undefined) throw new ConclaveError("invalid-file", `${headline} (${technical})`);
   const different = differences(approval, report, expect).join(", ");

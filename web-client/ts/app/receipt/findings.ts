@@ -48,7 +48,22 @@ function confusions(signers: readonly Party[]): string[] {
   ].filter((sentence) => sentence !== false);
 }
 
-function deciders({ request, decisions }: VerifiedReceipt): Doubted {
+/**
+ * The outcome names the payloads of decisions, not their cards. So a user can sign a counted decision again on a later device, and
+ * the sentence must not blame the asker alone.
+ */
+function lateSigners({ decisions, outcome }: VerifiedReceipt): string[] {
+  const endedMs = Date.parse(outcome.statement.payload.at);
+  return decisions
+    .filter(({ registered }) => Date.parse(registered) - endedMs > TIME_GAP_MS_MAX)
+    .map(
+      ({ agent }) =>
+        `The server registered ${agent} only after the request had ended. Either the asker's time is wrong, or this is not the signature that it counted.`,
+    );
+}
+
+function deciders(receipt: VerifiedReceipt): Doubted {
+  const { request, decisions } = receipt;
   const { by: asker, to, need } = request.statement.payload;
   const deciders = decisions.map(({ statement }) => statement.payload.by);
   const silent = to.filter((party) => !deciders.includes(party));
@@ -56,7 +71,8 @@ function deciders({ request, decisions }: VerifiedReceipt): Doubted {
     const signer = isUser(payload.by) ? `The device ${agent} of ${partyText(payload.by)}` : `The program ${agent}`;
     return `${signer} signed a decision on exactly this request, and gives its time as ${timeText(payload.at)}. It was registered on ${timeText(registered)}.`;
   });
-  const warnings = confusions([asker, ...deciders]);
+  const late = lateSigners(receipt);
+  const warnings = [...late, ...confusions([asker, ...deciders])];
   return {
     topic: "decider",
     question: "Who decided?",
@@ -70,7 +86,7 @@ function deciders({ request, decisions }: VerifiedReceipt): Doubted {
         : []),
       ...warnings,
     ],
-    doubt: "check who that is",
+    doubt: late.length > 0 ? "a signature is newer than the outcome" : "check who that is",
   };
 }
 

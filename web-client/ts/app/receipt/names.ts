@@ -3,8 +3,12 @@ import type { Edit, Party, RequestPayload } from "../../rules/content/statement.
 import { idOf, isUser } from "../../rules/users/principal.js";
 import { listText, userText } from "../report/names.js";
 
-/** One short line of Latin letters, without anything that could close our quotation marks or reorder the sentence. */
-const QUOTABLE = /^(?:[\p{sc=Latn}\p{Sc}\d.,:;?!%&()/+#@_-]|(?<=\S) (?=\S)|(?<=\p{L})['’](?=\p{L})){1,80}$/u;
+/**
+ * One short line of Latin letters, without anything that could close our quotation marks or reorder the sentence. It lists ranges,
+ * because Unicode's Latin script has letters that look like quotation marks, and some currency signs are written from right to left.
+ */
+const QUOTABLE =
+  /^(?:[A-Za-zÀ-ÖØ-öø-ưǍ-ȳəḀ-ỹ$¢£¥฿₠-₿\d.,:;?!%&()/+#@_-]|(?<=\S) (?=\S)|(?<=\p{L})['’](?=\p{L})){1,80}$/u;
 
 /** The most changed keys that a sentence lists. */
 const CHANGES_MAX = 3;

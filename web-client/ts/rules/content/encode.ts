@@ -95,7 +95,7 @@ function writeScalar(value: unknown, place: string): string {
 }
 
 /** Whether an object inherits no data. Another frame has another `Object.prototype`, so that is recognised by its shape. */
-function isPlain(value: object): boolean {
+export function isPlain(value: object): boolean {
   const prototype = Reflect.getPrototypeOf(value);
   return (
     prototype === null || (Reflect.getPrototypeOf(prototype) === null && Object.hasOwn(prototype, "isPrototypeOf"))

@@ -3,6 +3,7 @@
  * `pattern` and no `$ref`: with those, a short schema can take any amount of time.
  */
 import type { JsonValue } from "../types.js";
+import { isPlain } from "./encode.js";
 
 /**
  * A JSON Schema with only these keywords: `type`, `enum`, `const`, `anyOf`, `properties`, `required`, `additionalProperties`,
@@ -113,9 +114,10 @@ function firstProblem<T>(items: readonly T[], check: (item: T) => string | undef
   return items.reduce<string | undefined>((problem, item) => problem ?? check(item), undefined);
 }
 
-/** Whether two JSON values are equal, whatever the order of their keys. */
+/** Whether two JSON values are equal, whatever the order of their keys. A `Date` or a promise has no keys, but does not equal `{}`. */
 export function isEqual(one: unknown, other: unknown): boolean {
   if (typeof one !== "object" || one === null || typeOf(one) !== typeOf(other)) return one === other;
+  if (!isList(one) && ![one, other as object].every(isPlain)) return false;
   const theirs = new Map(Object.entries(other as object));
   return (
     Object.keys(one).length === theirs.size &&
