@@ -20,6 +20,8 @@ import {
   receiptOf,
   registry,
   shop,
+  withMixedOrderKey,
+  withMixedOrderR,
   withSmallOrderR,
 } from "../support/receipts.mjs";
 
@@ -84,7 +86,34 @@ valid(
   registry.receipt(end(one, "approved", [yes]), { isDated: false }),
 );
 
+// Odd receipts, on which libraries and languages differ.
+valid(
+  "approved",
+  "mixed-order-key",
+  "Ann's key has mixed order, so `k` must be reduced.",
+  receiptOf({}, "approved", [withMixedOrderKey(ann)]),
+);
+const proto = (value) => ({ ["__proto__"]: value });
+valid(
+  "edited",
+  "proto-key",
+  "`__proto__` is a key like any other.",
+  receiptOf({ input: proto(1), editable: proto({}) }, "edited", [ann, { edit: proto({ euros: 4 }) }]),
+);
+valid(
+  "approved",
+  "blanks-around",
+  "Many blanks come before the receipt, and some after it.",
+  `${" \t\r\n".repeat(1_100)}${honest} \r\n`,
+);
+
 // Lies that no checker of one receipt can find.
+valid(
+  "approved",
+  "signed-again",
+  "Ann's phone has signed the decision in one-approval.json again.",
+  registry.receipt({ ...end(one, "approved", [yes]), decisions: [decide(phone, one)] }),
+);
 valid(
   "withdrawn",
   "second-outcome",
@@ -178,6 +207,20 @@ invalid(
   "A signature's `R` is the neutral point.",
   ended(one, "approved", [decide(withSmallOrderR(ann), one)]),
 );
+invalid(
+  "signature",
+  "mixed-order-r",
+  "A signature passes only the equation with the cofactor.",
+  receiptOf({}, "approved", [withMixedOrderR(ann)]),
+);
+// The last character of a signature has four spare bits.
+const respelt = { ...yes, jws: yes.jws.replace(/.$/, (last) => String.fromCharCode(last.charCodeAt(0) + 1)) };
+invalid(
+  "signature",
+  "spare-bits",
+  "A signature has a second spelling in base64url.",
+  ended(one, "approved", [respelt]),
+);
 invalid("signer", "stranger-as-ann", "A stranger approves as Ann.", receiptOf({}, "approved", [eve, { by: ann.by }]));
 const impostor = registry.program(phone.address.slice("agent:".length), principalOf("ann@example.org"));
 invalid(
@@ -220,6 +263,12 @@ invalid(
   "fixed-key",
   "Ann edits a key that is not editable.",
   ended(one, "edited", [decide(ann, one, { edit: { iban: "XX" } })]),
+);
+invalid(
+  "edit",
+  "inherited-key",
+  "Ann edits `constructor`, which every object of JavaScript inherits.",
+  ended(one, "edited", [decide(ann, one, { edit: { constructor: 1 } })]),
 );
 invalid("outcome", "one-of-two", "One approval where two are needed.", ended(two, "approved", both.slice(1)));
 invalid("outcome", "two-of-one", "Two approvals where one is needed.", receiptOf({}, "approved", [ann], [ben]));

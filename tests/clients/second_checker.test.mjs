@@ -1,0 +1,160 @@
+// Compares our checker of receipts with one that was written from docs/receipt-format.md alone. If they differ, the page or our checker is wrong.
+
+import assert from "node:assert/strict";
+import fs from "node:fs";
+import { test } from "node:test";
+import { checkFile, reportText } from "../../target/client-package/dist/verify.js";
+import { changesOf } from "../support/json_changes.mjs";
+import {
+  ann,
+  ask,
+  ben,
+  canonical,
+  claimsOf,
+  DEADLINE,
+  decide,
+  EDITABLE,
+  end,
+  LATE,
+  NAMED_QUOTE,
+  receiptOf,
+  registry,
+  shop,
+  signed,
+} from "../support/receipts.mjs";
+import { secondCheck } from "../vectors/second_checker.mjs";
+
+const vector = (file) => fs.readFileSync(new URL(`../vectors/receipts/${file}`, import.meta.url));
+
+/** Returns the verdict of both checkers. Our report must also have a text, whatever was signed. */
+async function agreed(file, fingerprint = registry.fingerprint) {
+  const report = await checkFile(new Blob([file]), { key: fingerprint });
+  const verdict = report.approval?.outcome ?? "invalid";
+  assert.equal(secondCheck(file, fingerprint).verdict, verdict, `${reportText(report)}\n${file}`);
+  return verdict;
+}
+
+/** Returns the different verdicts on some files, sorted. */
+async function verdictsOn(files) {
+  const verdicts = new Set();
+  for (const file of files) verdicts.add(await agreed(file));
+  return [...verdicts].sort();
+}
+
+const nested = (levels) => (levels === 0 ? 1 : [nested(levels - 1)]);
+const TIMES = [
+  ...[DEADLINE, LATE, "1970-01-01T00:00:00.000Z", "1969-12-31T23:59:59.999Z", "9999-12-31T23:59:59.999Z"],
+  ...[
+    "+010000-01-01T00:00:00.000Z",
+    "2026-11-02T24:00:00.000Z",
+    "2016-12-31T23:59:60.000Z",
+    "2026-02-29T00:00:00.000Z",
+  ],
+  ...["2026-11-03T09:00:00.000+00:00", "2026-11-03t09:00:00.000Z"],
+];
+const WORDS = [
+  ["approve", "reject"],
+  ["approved", "edited", "rejected", "withdrawn", "expired"],
+  ["request", "decision", "outcome"],
+];
+
+/** Values at the limits that the page gives for a field like this one. */
+function edgesOf(value) {
+  if (typeof value === "number") return [0, -1, 1.5, 7, 26_214_400, 26_214_401, 1e20, "1"];
+  if (typeof value !== "string") return [nested(45), nested(46), nested(47), { ["__proto__"]: {} }, { "\ud800": {} }];
+  if (/^\d{4}-.*Z$/.test(value)) return TIMES.flatMap((time) => [time, time.replace(/\.\d+/, "")]);
+  if (/^(user|agent):/.test(value))
+    return [
+      ben.by,
+      shop.by,
+      ann.address,
+      "user:",
+      "user:\n",
+      "agent:",
+      "agent:-",
+      "agent:a\n",
+      "group:a",
+      ...["", "a"].map((end) => `user:${"é".repeat(128)}${end}`),
+    ];
+  // The next character differs only in the spare bits of base64url.
+  const respelt = value.replace(/.$/, (last) => String.fromCharCode(last.charCodeAt(0) + 1));
+  const long = [128, 129, 255, 256].map((length) => "\u{1F600}".repeat(length));
+  return (
+    WORDS.find((words) => words.includes(value)) ?? [
+      respelt,
+      `${value}=`,
+      `${value}\n`,
+      value.toUpperCase(),
+      "\u009f",
+      "\ud800",
+      "\uffff",
+      ...long,
+    ]
+  );
+}
+
+test("both checkers give each recorded file its recorded verdict", async () => {
+  for (const { file, fingerprint, verdict, problem } of JSON.parse(vector("cases.json"))) {
+    assert.equal(await agreed(vector(file), fingerprint), verdict, file);
+    assert.equal(secondCheck(vector(file), fingerprint).problem, problem, file);
+  }
+});
+
+test("both refuse every change of a field that nobody signs", async () => {
+  // A timestamp would hide a check that is missing.
+  const undated = { ...JSON.parse(vector("rotation.json")), timestamp: null };
+  const dated = JSON.parse(vector("edit.json"));
+  const timestamps = [...changesOf(dated.timestamp, edgesOf)].filter((timestamp) => timestamp !== null);
+  const changed = [...changesOf(undated), ...timestamps.map((timestamp) => ({ ...dated, timestamp }))];
+  assert.deepEqual(await verdictsOn(changed.map(canonical)), ["invalid"]);
+});
+
+test("both agree on every change of a payload that its author signs", async () => {
+  const changed = (signer, { payload }) => Array.from(changesOf(payload, edgesOf), (other) => signed(signer, other));
+  const request = ask({ editable: EDITABLE, files: [NAMED_QUOTE] });
+  const requests = changed(shop, request).map((other) => end(other, "approved", [decide(ann, other)]));
+  assert.deepEqual(await verdictsOn(requests.map((statements) => registry.receipt(statements))), [
+    "approved",
+    "invalid",
+  ]);
+
+  const two = ask({ need: 2 });
+  for (const [outcome, asked, decisions, ending] of [
+    ["approved", two, [decide(ann, two), decide(ben, two)]],
+    ["edited", request, [decide(ann, request, { edit: { euros: 250 } })]],
+    ["rejected", request, [decide(ann, request, { verdict: "reject", note: "No" })]],
+    ["withdrawn", request, []],
+    ["expired", request, [], { at: LATE }],
+  ]) {
+    const honest = end(asked, outcome, decisions, ending);
+    const lies = [
+      ...(decisions.length === 0 ? [] : changed(ann, decisions[0])).map((other) =>
+        end(asked, outcome, decisions.with(0, other)),
+      ),
+      ...changed(shop, honest.outcome).map((other) => ({ ...honest, outcome: other })),
+    ];
+    assert.deepEqual(
+      await verdictsOn(lies.map((statements) => registry.receipt(statements))),
+      [outcome, "invalid"].sort(),
+    );
+  }
+});
+
+test("both agree on every change of a card that the Registry signs", async () => {
+  for (const signer of [ann, registry.program("audit")]) {
+    const signers = Array.from(changesOf(claimsOf(signer), edgesOf), (claims) => registry.reissue(signer, claims));
+    const receipts = signers.map((other) => receiptOf({ to: [signer.by] }, "approved", [other]));
+    assert.deepEqual(await verdictsOn(receipts), ["approved", "invalid"]);
+  }
+});
+
+test("both agree on the largest statement and file, and on what may surround a receipt", async () => {
+  const room = 32_768 - canonical(ask({ text: "" })).length;
+  const withText = (bytes) => receiptOf({ text: "x".repeat(bytes) }, "approved", [ann]);
+  const honest = withText(1);
+  assert.deepEqual(await verdictsOn([withText(room), honest.padStart(131_072), honest.padEnd(131_072, "\r")]), [
+    "approved",
+  ]);
+  const surrounded = ["\f", "\v", "\0", "\u00a0", "\u2028"].flatMap((blank) => [blank + honest, honest + blank]);
+  assert.deepEqual(await verdictsOn([withText(room + 1), honest.padEnd(131_073), ...surrounded]), ["invalid"]);
+});
