@@ -66,7 +66,7 @@ export type ErrorCode =
    * credential.
    */
   | "unauthenticated"
-  /** The `credential` function failed, or returned no token. Retryable: the message has the function's error. */
+  /** The `credential` function gave no token, or the token or cookie is refused for now. Retryable: the message has the reason. */
   | "credential-failed"
   /**
    * The credential does not allow this call, or the user has not allowed notifications. Final: ask for a credential

@@ -21,6 +21,7 @@ enum Need {
     Python,
     XmtpSdk,
     ModelSdks,
+    Logins,
     Gateway,
     Agent,
     StoreSuite,
@@ -35,8 +36,8 @@ const CHROMIUM: Need = Need::Browser(Browser::Chromium);
 /// The needs of a layer's main paths, and the further needs of its other files.
 fn needs_of(layer: Layer) -> (&'static [Need], &'static [Need]) {
     use Need::{
-        Agent, Gateway, HistoryChecker, ModelSdks, Python, Release, StoreSuite, TestWorker, TonicClient,
-        XmtpSdk,
+        Agent, Gateway, HistoryChecker, Logins, ModelSdks, Python, Release, StoreSuite, TestWorker,
+        TonicClient, XmtpSdk,
     };
     match layer {
         Layer::Unit | Layer::Rules => (&[], &[]),
@@ -45,7 +46,7 @@ fn needs_of(layer: Layer) -> (&'static [Need], &'static [Need]) {
         Layer::Browser => (&[Gateway, CHROMIUM], &[TestWorker, StoreSuite]),
         Layer::Agents => (&[Gateway, Agent], &[CHROMIUM, Python, ModelSdks, StoreSuite]),
         Layer::Xmtp => (&[], &[Gateway, XmtpSdk]),
-        Layer::Release => (&[], &[Gateway, CHROMIUM, Release]),
+        Layer::Release => (&[], &[Gateway, CHROMIUM, Logins, Release]),
     }
 }
 
@@ -64,6 +65,7 @@ impl Need {
             Self::Python => "installing Python packages",
             Self::XmtpSdk => "installing XMTP's SDK",
             Self::ModelSdks => "installing the model SDKs",
+            Self::Logins => "installing the login libraries",
             Self::Gateway => "building the gateway",
             Self::Agent => "building the agent",
             Self::StoreSuite => "building the store suite",
@@ -82,6 +84,7 @@ impl Need {
             Self::Python => python::install(workspace),
             Self::XmtpSdk => tools.install_apart(workspace, "tests/xmtp"),
             Self::ModelSdks => tools.install_apart(workspace, "tests/sdks"),
+            Self::Logins => tools.install_apart(workspace, "tests/logins"),
             Self::Gateway => gateway::for_tests(workspace),
             Self::Agent => build(Part::Agent, options),
             Self::StoreSuite => build(Part::StoreSuite, options),

@@ -18,7 +18,7 @@ async function routeApp(request: Request, env: Env): Promise<Response> {
   if ((request.headers.get("origin") ?? origin) !== origin) return new Response(null, { status: 403 });
 
   if (request.method === "POST" && pathname === "/api/orders") {
-    const login = authenticate(request);
+    const login = await authenticate(request);
     if (login === null) return new Response("Sign in first.", { status: 401 });
     await env.Shop.getByName("shop").order(login.user, crypto.randomUUID());
     return new Response(null, { status: 202 });

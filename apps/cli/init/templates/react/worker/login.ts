@@ -20,7 +20,7 @@ const EMAIL = /^[\w.+-]{1,64}@[\w.-]{1,128}$/;
 const isLocal = (request: Request) => LOCAL_HOSTS.includes(new URL(request.url).hostname);
 
 /** Says who sent a request. */
-export function authenticate(request: Request): { user: string } | null {
+export async function authenticate(request: Request): Promise<{ user: string } | null> {
   const cookie = request.headers
     .get("cookie")
     ?.split("; ")
@@ -34,7 +34,7 @@ export async function routeLogin(request: Request): Promise<Response | null> {
   if (!isLocal(request)) return new Response("The stand-in login works only on localhost.", { status: 403 });
   switch (`${request.method} ${new URL(request.url).pathname}`) {
     case "GET /api/me":
-      return Response.json(authenticate(request));
+      return Response.json(await authenticate(request));
     case "POST /api/login": {
       const email = new URLSearchParams(await request.text()).get("email")?.toLowerCase() ?? "";
       return EMAIL.test(email) ? goHome(email, 30 * 86_400) : new Response("That is no address.", { status: 400 });

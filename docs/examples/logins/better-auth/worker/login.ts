@@ -1,0 +1,31 @@
+// The starter's login with Better Auth: a session cookie, and users in a D1 database.
+
+import { env } from "cloudflare:workers";
+import { betterAuth } from "better-auth";
+
+const SESSION_SECONDS = 7 * 86_400;
+
+const auth = betterAuth({
+  database: env.DB,
+  baseURL: env.BETTER_AUTH_URL,
+  secret: env.BETTER_AUTH_SECRET,
+  emailAndPassword: { enabled: true },
+  session: { expiresIn: SESSION_SECONDS, updateAge: SESSION_SECONDS / 7 },
+});
+
+/** Says who sent a request. It returns the id, because nobody has verified the address. */
+export async function authenticate({ headers }: Request): Promise<{ user: string } | null> {
+  // Conclave's answer cannot set a cookie, so leave the renewal to the page.
+  const session = await auth.api.getSession({ headers, query: { disableRefresh: true } });
+  return session && { user: session.user.id };
+}
+
+/** Answers the page's requests about the login. Returns null for all others. */
+export async function routeLogin(request: Request): Promise<Response | null> {
+  const { pathname } = new URL(request.url);
+  if (pathname.startsWith("/api/auth/")) return auth.handler(request);
+  if (request.method !== "POST" || pathname !== "/api/logout") return null;
+  const { headers } = await auth.api.signOut({ headers: request.headers, returnHeaders: true });
+  headers.set("location", "/");
+  return new Response(null, { status: 303, headers });
+}

@@ -1,0 +1,38 @@
+// The page's side of an OpenID Connect login: it signs in with a code and PKCE, and renews its token.
+
+/// <reference types="vite/client" />
+import { UserManager, WebStorageStateStore } from "oidc-client-ts";
+
+const users = new UserManager({
+  authority: import.meta.env.VITE_ISSUER,
+  client_id: "purchases",
+  redirect_uri: `${location.origin}/`,
+  // All tabs share one device, so they must share one login.
+  userStore: new WebStorageStateStore({ store: localStorage }),
+  automaticSilentRenew: false,
+});
+
+/** Returns the stored token, and renews it shortly before it expires. A refresh token works once, so tabs take turns. */
+export function accessToken(): Promise<string> {
+  return navigator.locks.request("access-token", async () => {
+    const stored = await users.getUser();
+    const user = stored && (stored.expires_in ?? 0) <= 1 ? await users.signinSilent() : stored;
+    if (user === null) throw new Error("nobody is signed in");
+    return user.access_token;
+  });
+}
+
+/** Returns the user's id. If nobody is signed in, it leaves for the issuer's page and never returns. */
+export async function currentUser(): Promise<string> {
+  const query = new URLSearchParams(location.search);
+  if (query.has("code")) await users.signinCallback();
+  if (query.has("signed-out")) await users.removeUser();
+  history.replaceState(null, "", location.pathname);
+  const user = await accessToken().then(
+    () => users.getUser(),
+    () => null,
+  );
+  if (user !== null) return user.profile.sub;
+  await users.signinRedirect({ prompt: "login" });
+  return new Promise(() => {});
+}

@@ -1,0 +1,284 @@
+// Runs the starter with real logins, in Chromium, over a delayed link, and with lifetimes of seconds. The logins are the files of
+// docs/examples/logins, set up as docs/login.md says. Each group has one app, and its tests continue one story.
+
+import assert from "node:assert/strict";
+import fs from "node:fs";
+import net from "node:net";
+import path from "node:path";
+import { after, before, describe, test } from "node:test";
+import { ApprovalApp } from "../support/approval_app.mjs";
+import { launch } from "../support/browser.mjs";
+import { listen } from "../support/listen.mjs";
+import { root, tool } from "../support/project.mjs";
+import { Relay } from "../support/relay.mjs";
+import { RELEASE, UserMachine, finished, ready, serving } from "../support/release.mjs";
+import { SOON_MS, until } from "../support/until.mjs";
+
+const EXAMPLES = path.join(root, "docs/examples/logins");
+const LIFETIME_SECONDS = 7;
+const TRIP_MS = 50;
+const [DANA, ERIN] = ["dana@example.org", "erin@example.org"];
+
+const source = (name) => fs.readFileSync(path.join(root, name), "utf8");
+
+const PINNED = Object.keys(JSON.parse(source("tests/logins/package.json")).devDependencies);
+
+/** The guide's code blocks, by the name in their fence, as in `ts oidc/src/login.ts`. */
+const blocks = Object.fromEntries(
+  [...source("docs/login.md").matchAll(/^```\w+ (\S+)\n([^]*?)^```$/gm)].map(([, name, text]) => [name, text]),
+);
+
+/** An origin on which nothing listens yet. An app and its issuer must know each other's before they start. */
+async function freeOrigin() {
+  const server = net.createServer();
+  const origin = await listen(server);
+  await new Promise((resolve) => server.close(resolve));
+  return origin;
+}
+
+const press = (page, name) => page.getByRole("button", { name }).click();
+const shows = (page, status) => page.getByRole("status").filter({ hasText: status }).first().waitFor();
+
+let browser;
+before(async () => (browser = await launch()));
+after(() => browser?.close());
+
+/** The starter on a machine of its own. Its packages are links, because an install would take longer than the tests. */
+class Starter {
+  user = new UserMachine();
+
+  async create(example) {
+    const { user } = this;
+    Object.assign(user.env, { WRANGLER_SEND_METRICS: "false", CLOUDFLARE_CF_FETCH_ENABLED: "false", NO_COLOR: "1" });
+    await user.unpack("conclave").unpack("@conclave/client").run(0, "init", "app", "--from", RELEASE, "--no-install");
+    fs.renameSync(user.file("node_modules"), user.file("app/node_modules"));
+    user.folder = user.file("app");
+    for (const name of PINNED) {
+      const link = user.file(`node_modules/${name}`);
+      fs.mkdirSync(path.dirname(link), { recursive: true });
+      fs.symlinkSync(path.join(root, "tests/logins/node_modules", name), link);
+    }
+    const { dependencies, devDependencies } = JSON.parse(user.read("package.json"));
+    for (const name in { ...dependencies, ...devDependencies })
+      if (fs.existsSync(path.join(root, "node_modules", name))) user.link(name);
+    fs.symlinkSync(path.join(root, "node_modules/.bin"), user.file("node_modules/.bin"));
+    if (example) fs.cpSync(path.join(EXAMPLES, example), user.folder, { recursive: true });
+
+    this.direct = await freeOrigin();
+    this.relay = await Relay.start(this.direct);
+    this.relay.tripMs = TRIP_MS;
+    this.app = new ApprovalApp(browser, this.relay.url);
+  }
+
+  edit(name, from, to) {
+    const edited = this.user.read(name).replace(from, to);
+    assert.notEqual(edited, this.user.read(name), `${name} has no ${from}`);
+    this.user.write(name, edited);
+  }
+
+  /** Adds a block of the guide to `wrangler.jsonc`, with this machine's origins. */
+  configure(block, issuer = "") {
+    const added = JSON.parse(
+      block.replaceAll("http://127.0.0.1:8787", this.relay.url).replaceAll("http://127.0.0.1:8790", issuer),
+    );
+    const settings = JSON.parse(this.user.read("wrangler.jsonc").replace(/^ *\/\/.*$/gm, ""));
+    const vars = { ...settings.vars, ...added.vars };
+    this.user.write("wrangler.jsonc", JSON.stringify({ ...settings, ...added, vars }));
+  }
+
+  async checkTypes() {
+    // vite.config.ts needs Cloudflare's plugin, which only an installed starter has.
+    this.user.write("src/tsconfig.json", JSON.stringify({ extends: "../tsconfig.json", include: ["."] }));
+    for (const project of ["src", "worker"]) await finished(this.user.spawn([tool("tsc"), "--project", project]));
+  }
+
+  async serve() {
+    const flags = `--ip 127.0.0.1 --port ${new URL(this.direct).port} --inspector-port 0`;
+    await serving(this.user.shell(`npx wrangler dev ${flags}`));
+    this.device = await this.app.newDevice();
+  }
+
+  /** The agent asks, and the person approves on `page`. Waits for the agent's answer, which shows that the decision has arrived. */
+  async approveOn(page, headers = {}) {
+    const answers = page.getByText("I have ordered the chairs");
+    const earlier = await answers.count();
+    assert.ok((await this.device.request.post("/api/orders", { headers })).ok());
+    await this.app.approve(page);
+    await answers.nth(earlier).waitFor();
+  }
+
+  async stop() {
+    await this.device?.close();
+    this.relay?.stop();
+    await this.user.stop();
+  }
+}
+
+test("the guide's code is cut from the examples, and it names the packages that are tested", () => {
+  const files = Object.keys(blocks).filter((name) => /\.tsx?$/.test(name));
+  assert.equal(new Set(files.map((name) => name.split("/")[0])).size, 2);
+  const flat = (text) => text.replace(/^ +/gm, "");
+  for (const name of files) assert.ok(flat(source(`docs/examples/logins/${name}`)).includes(flat(blocks[name])), name);
+  for (const name of PINNED.filter((name) => !name.startsWith("@types/")))
+    assert.match(source("docs/login.md"), new RegExp(`npm install [\\w -]*${name}`));
+});
+
+describe("the starter with a cookie that holds the user and its own expiry", () => {
+  const starter = new Starter();
+  let page;
+  /** As a page's script would, this renews the cookie while the user is signed in. */
+  const renew = (email) => starter.device.request.post("/api/login", { form: { email }, maxRedirects: 0 });
+
+  before(async () => {
+    await starter.create();
+    const expiry = `\${Date.now() + ${LIFETIME_SECONDS * 1_000}}`;
+    starter.edit("worker/login.ts", "=${user};", `=\${user}~${expiry};`);
+    starter.edit(
+      "worker/login.ts",
+      /const user = (cookie.*);/,
+      'const [name = "", expiry] = ($1).split("~");\nconst user = Number(expiry) > Date.now() ? name : "";',
+    );
+    await starter.serve();
+  });
+  after(() => starter.stop());
+
+  /** Runs `story` while the cookie of `email` is renewed every second. */
+  async function signedInAs(email, story) {
+    let renewal = renew(email);
+    await renewal;
+    const timer = setInterval(() => (renewal = renewal.then(() => renew(email))), 1_000);
+    await story().finally(() => clearInterval(timer));
+    await renewal;
+  }
+
+  test("a person approves after the cookie with which the page connected has expired", () =>
+    signedInAs(DANA, async () => {
+      page = await starter.app.open(starter.device);
+      await starter.app.isReady(page);
+      const [{ name, value }] = await starter.device.cookies();
+      const me = async () =>
+        (await fetch(`${starter.direct}/api/me`, { headers: { cookie: `${name}=${value}` } })).json();
+      await until("that cookie to expire", async () => (await me()) === null, SOON_MS, 500);
+      await starter.approveOn(page);
+    }));
+
+  test("a tab ends when another user has signed in, and approves nothing with the cookie that is still valid", async () => {
+    await signedInAs(DANA, async () => {
+      await page.reload();
+      await starter.app.isReady(page);
+      await starter.app.ask(starter.device);
+      await page.getByRole("button", { name: /^approve$/i }).click({ trial: true });
+      // Nothing is on its way that would notice the other user before the click.
+      await starter.relay.idle();
+    });
+    await signedInAs(ERIN, async () => {
+      await Promise.race([starter.app.approve(page), shows(page, "failed")]);
+      await shows(page, "failed");
+      await page.getByText("belongs to another user").first().waitFor();
+    });
+  });
+});
+
+describe("the starter with Better Auth", () => {
+  const starter = new Starter();
+  let page;
+
+  before(async () => {
+    await starter.create("better-auth");
+    starter.configure(blocks["better-auth/wrangler.jsonc"]);
+    starter.edit("worker/login.ts", /SESSION_SECONDS = .*;/, `SESSION_SECONDS = ${LIFETIME_SECONDS};`);
+    starter.edit("src/main.tsx", /RENEW_SECONDS = .*;/, "RENEW_SECONDS = 1;");
+    await finished(starter.user.shell(blocks["better-auth/setup"].replace(/^npm install .*/, "")));
+    await starter.serve();
+  });
+  after(() => starter.stop());
+
+  async function enter(tab, email, button) {
+    await tab.getByLabel("Email").fill(email);
+    await tab.getByLabel("Password").fill("a long password");
+    await press(tab, button);
+    await starter.app.isReady(tab);
+  }
+
+  test("has the right types", () => starter.checkTypes());
+
+  test("a person approves after the session's first lifetime", async () => {
+    page = await starter.app.open(starter.device);
+    await enter(page, DANA, "Create an account");
+    const [{ expires }] = await starter.device.cookies();
+    await until("the first expiry", () => Date.now() > expires * 1_000, SOON_MS, 500);
+    await starter.approveOn(page);
+  });
+
+  test("a sign-out on a second tab empties the first, and the next user has a device without the old history", async () => {
+    const second = await starter.app.open(starter.device);
+    await press(second, "Sign out");
+    await page.getByLabel("Password").waitFor();
+    await enter(second, ERIN, "Create an account");
+    assert.equal(await second.getByText("I have ordered the chairs").count(), 0);
+    await starter.approveOn(second);
+  });
+});
+
+describe("the starter with oidc-provider", () => {
+  const starter = new Starter();
+  let issuer, page;
+
+  before(async () => {
+    await starter.create("oidc");
+    issuer = await freeOrigin();
+    starter.configure(blocks["oidc/wrangler.jsonc"], issuer);
+    starter.edit("wrangler.jsonc", '"vars":{', '"vars":{"CONCLAVE_AUTH_LEEWAY_SECONDS":"0",');
+    starter.edit("issuer.mjs", /TOKEN_SECONDS = .*;/, `TOKEN_SECONDS = ${LIFETIME_SECONDS};`);
+    starter.edit("worker/index.ts", ", { authenticate })", ")");
+    starter.edit("vite.config.ts", "default-src 'self';", `default-src 'self'; connect-src 'self' ${issuer};`);
+    starter.user.write(".env", `VITE_ISSUER=${issuer}`);
+    await ready(starter.user.spawn([process.execPath, "issuer.mjs", issuer, starter.app.origin]));
+    await starter.serve();
+    // The issuer's form asks for a font from the internet.
+    await starter.device.route(/^https:/, (route) => route.abort());
+  });
+  after(() => starter.stop());
+
+  async function signIn(tab, name) {
+    await tab.locator("[name=login]").fill(name);
+    await tab.locator("[name=password]").fill("any");
+    await press(tab, "Sign-in");
+    await press(tab, "Continue");
+    await starter.app.isReady(tab);
+  }
+
+  /** The header of the token that the page has stored. */
+  async function authorization() {
+    const stored = await page.evaluate(() => Object.entries(localStorage).find(([key]) => key.startsWith("oidc.user")));
+    return { authorization: `Bearer ${JSON.parse(stored[1]).access_token}` };
+  }
+
+  test("has the right types", () => starter.checkTypes());
+
+  test("a person reconnects and approves after the first token has expired, under a key set without alg", async () => {
+    const { keys } = await (await fetch(`${issuer}/jwks`)).json();
+    assert.deepEqual([keys[0].kty, keys[0].alg], ["RSA", undefined]);
+    page = await starter.app.open(starter.device);
+    await signIn(page, "dana");
+    const first = await authorization();
+    const call = { method: "POST", headers: first };
+    const statusOfFirst = async () =>
+      (await fetch(`${starter.direct}/conclave/conclave.router.v1.RouterService/GetInstance`, call)).status;
+    await until("the first token to expire", async () => (await statusOfFirst()) === 401, SOON_MS, 500);
+    const expired = await authorization();
+    starter.relay.closeConnections();
+    await until("a new token", async () => (await authorization()).authorization !== expired.authorization);
+    await starter.approveOn(page, await authorization());
+  });
+
+  test("a tab ends when another user has signed in on a second one", async () => {
+    const second = await starter.app.open(starter.device);
+    await press(second, "Sign out");
+    await signIn(second, "erin");
+    // A headless tab is always visible, so it gets the event by hand.
+    await page.evaluate(() => document.dispatchEvent(new Event("visibilitychange")));
+    await shows(page, "failed");
+    await page.getByText("belongs to another user").first().waitFor();
+  });
+});
