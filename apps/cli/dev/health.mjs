@@ -52,8 +52,11 @@ export async function whyNotServing(origin, signal, token) {
   return "its health check fails";
 }
 
-/** Makes a call with an empty request. `message` is the text of an error status. */
-async function call(/** @type {string} */ url, /** @type {AbortSignal=} */ signal, /** @type {string=} */ token) {
+/**
+ * Makes a call with an empty request. `message` is the text of an error status.
+ * @param {string} url @param {AbortSignal} [signal] @param {string} [token]
+ */
+async function call(url, signal, token) {
   const headers = { "content-type": "application/grpc-web+proto", ...(token && { authorization: `Bearer ${token}` }) };
   const request = http.request(url, { method: "POST", headers, agent: false, signal }).end(EMPTY);
   // An error after the response has begun also ends the response, and is reported there.
