@@ -81,8 +81,7 @@ pub struct Invitation {
     pub salt: [u8; 16],
     /// The conversation.
     pub conversation_id: ConversationId,
-    /// The conversation's secret. It counts only if the sender is one of the first two.
-    pub secret: Option<ConversationSecret>,
+    secret: Option<ConversationSecret>,
     /// The sender's key.
     pub sender_key: PublicKey,
     /// The sender's signature over the receiver's id and all other fields.
@@ -138,6 +137,12 @@ impl Invitation {
             .strip_prefix(&[INVITATION])
             .and_then(fields)
             .ok_or(InvitationError::Malformed)
+    }
+
+    /// The secret that the invitation names. Anybody may have written it: it counts only once the signature is verified,
+    /// and only if the sender is one of the first two.
+    pub fn unverified_secret(&self) -> Option<ConversationSecret> {
+        self.secret
     }
 
     /// Encodes the invitation as the content of an envelope.

@@ -87,10 +87,8 @@ fn an_invitation_that_does_not_verify_causes_no_commit_and_the_feed_moves_on() {
         &card.agent_id(),
         &mut randomness,
     );
-    let stolen_name = Invitation {
-        sender_key: Agent::new(50).key.public_key(),
-        ..own_key.clone()
-    };
+    let mut stolen_name = own_key.clone();
+    stolen_name.sender_key = Agent::new(50).key.public_key();
     let forger = Agent::new(50);
     let mut cards = named.descriptor().members.clone();
     let index = cards
@@ -104,10 +102,8 @@ fn an_invitation_that_does_not_verify_causes_no_commit_and_the_feed_moves_on() {
     let (_, signature) = other.split_once("\"signature\"").unwrap();
     let forged = format!("{claims}\"signature\"{signature}");
     cards[index] = EncodedAgentCard::from_canonical_bytes(forged.as_bytes()).unwrap();
-    let mut own_card = Invitation {
-        cards: canonical_json::encode(&cards),
-        ..stolen_name.clone()
-    };
+    let mut own_card = stolen_name.clone();
+    own_card.cards = canonical_json::encode(&cards);
     own_card.signature = forger.key.sign(&own_card.signed_bytes(&card.agent_id()));
     let mut seal =
         |invitation: Invitation| seal_invitation(&invitation.encode(), &card, &mut randomness).unwrap();

@@ -116,7 +116,9 @@ fn a_signed_invitation_is_refused_unless_its_cards_are_the_membership() {
     let conversation = Conversation::new(3);
     let (sender, receiver) = (conversation.agent(0), conversation.agent(1));
     let proper = invite(&conversation, sender, receiver, 1);
-    let refusal = |mut invitation: Invitation| {
+    let refusal = |change: &dyn Fn(&mut Invitation)| {
+        let mut invitation = proper.clone();
+        change(&mut invitation);
         invitation.signature = sender.key.sign(&invitation.signed_bytes(&receiver.id()));
         invitation
             .verify(
@@ -130,10 +132,7 @@ fn a_signed_invitation_is_refused_unless_its_cards_are_the_membership() {
     let with_cards = |change: &dyn Fn(&mut Vec<EncodedAgentCard>)| {
         let mut cards = conversation.membership.descriptor().members.clone();
         change(&mut cards);
-        refusal(Invitation {
-            cards: canonical_json::encode(&cards),
-            ..proper.clone()
-        })
+        refusal(&|invitation| invitation.cards = canonical_json::encode(&cards))
     };
     assert_eq!(
         with_cards(&|cards| cards.reverse()),
@@ -149,17 +148,11 @@ fn a_signed_invitation_is_refused_unless_its_cards_are_the_membership() {
     }
     let conversation_id = ConversationId::from_bytes([1; 32]);
     assert_eq!(
-        refusal(Invitation {
-            conversation_id,
-            ..proper.clone()
-        }),
+        refusal(&|invitation| invitation.conversation_id = conversation_id),
         MembershipError::ForeignConversation.into()
     );
     assert!(matches!(
-        refusal(Invitation {
-            cards: b"{}".to_vec(),
-            ..proper
-        }),
+        refusal(&|invitation| invitation.cards = b"{}".to_vec()),
         InvitationError::Cards(_)
     ));
 }

@@ -177,10 +177,11 @@ impl Strangers {
         let secret = Some(ConversationSecret::from_bytes(random_array(&mut self.randomness)));
         let invitation = match world.random.below(3) {
             // In the name of one of the first two.
-            0 => Invitation {
-                sender_key: other.public_key(),
-                ..self.sign(0, &group, secret, &target)
-            },
+            0 => {
+                let mut forged = self.sign(0, &group, secret, &target);
+                forged.sender_key = other.public_key();
+                forged
+            }
             // Signed for another receiver.
             1 => self.sign(1, &group, secret, &other),
             // Well signed, but by no member.
@@ -247,7 +248,7 @@ impl World {
             && let Some(owner) = invitation_topic::owner(&envelope.topic)
             && let Some(agent) = strangers.agents.iter().find(|agent| agent.id() == owner)
             && let Ok(invitation) = open_invitation(&envelope.data, &owner, &agent.key)
-            && let Some(secret) = invitation.secret
+            && let Some(secret) = invitation.unverified_secret()
         {
             self.guess_topics(secret.as_bytes());
         }

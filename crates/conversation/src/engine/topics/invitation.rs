@@ -49,7 +49,7 @@ impl News {
         let (membership, begins) = (watched.membership(), !invitation.cards.is_empty());
         let own = watched.keys().map(TopicKeys::secret);
         let named = invitation
-            .secret
+            .unverified_secret()
             .filter(|_| membership.is_among_first_two(&sender));
         // The secret under which a GENESIS was signed never changes.
         let is_final = watched.row().has_signed && own.is_some();
