@@ -107,7 +107,7 @@ impl Engine {
         watched.add_signature(signature, &self.shared.local_id())?;
         self.save(id, builder);
         if let Some((conversation, shared)) = self.update_topic_facts(id) {
-            conversation.evaluate_locked(shared, builder);
+            conversation.evaluate(shared, builder);
         }
         Ok(())
     }

@@ -1,4 +1,5 @@
-//! Tests that the engine's parts stay layered, which Rust's visibility cannot express (decision 0041).
+//! Tests that the engine's parts stay layered, which Rust's visibility cannot express, and that the parts of a
+//! conversation keep their state private (decision 0041).
 
 use std::fs;
 use std::path::Path;
@@ -19,6 +20,39 @@ const FOREIGN_TO_PROTOCOL: [&str; 8] = [
     "topic_keys",
     "conversationsecret",
 ];
+
+/// The structs of the conversation's parts that only carry values, so that their fields may be visible.
+const PLAIN_VALUES: [&str; 4] = ["Hold", "KeyedPost", "Link", "Page"];
+
+/// Lists the rules that a part of the conversation breaks. It must keep its state private, and leave signing and sending
+/// to the conversation.
+fn conversation_part_violations(path: &str, shipped: &str) -> Vec<String> {
+    let mut found = Vec::new();
+    let mut private_struct = None;
+    for line in shipped
+        .lines()
+        .filter(|line| !line.trim_start().starts_with("//"))
+    {
+        let words: Vec<_> = line.split(|c: char| !c.is_alphanumeric() && c != '_').collect();
+        for parent in ["Conversation", "Shared"] {
+            if words.contains(&parent) {
+                found.push(format!("{path}: names `{parent}`"));
+            }
+        }
+        let mut fields = &words[..];
+        if let Some(at) = words.iter().position(|word| *word == "struct") {
+            private_struct = Some(words[at + 1]).filter(|name| !PLAIN_VALUES.contains(name));
+            fields = &words[at..];
+        }
+        if let Some(name) = private_struct.filter(|_| fields.contains(&"pub")) {
+            found.push(format!("{path}: `{name}` has a visible field"));
+        }
+        if line == "}" || line.ends_with(';') {
+            private_struct = None;
+        }
+    }
+    found
+}
 
 /// Lists the rules that a part's file breaks. `path` is relative to the engine's folder.
 fn violations(path: &str, text: &str) -> Vec<String> {
@@ -55,6 +89,10 @@ fn violations(path: &str, text: &str) -> Vec<String> {
         let text = text.to_lowercase().replace("shared", "");
         let named = FOREIGN_TO_PROTOCOL.iter().filter(|word| text.contains(*word));
         found.extend(named.map(|word| format!("{path}: names `{word}`")));
+        let joins_parts = ["protocol/mod.rs", "protocol/conversation/", "protocol/stored/"];
+        if !joins_parts.iter().any(|prefix| path.starts_with(prefix)) {
+            found.extend(conversation_part_violations(path, shipped));
+        }
     }
     found
 }
@@ -87,15 +125,25 @@ fn a_part_imports_only_lower_parts_and_the_protocol_names_no_contact_share_or_to
 #[test]
 fn each_way_around_the_layers_is_found() {
     for (path, text) in [
-        ("protocol/vote.rs", "use crate::engine::topics::Watched;"),
+        ("protocol/voting.rs", "use crate::engine::topics::Watched;"),
         (
-            "protocol/vote.rs",
+            "protocol/voting.rs",
             "use crate::engine::{io::Step, topics::Watched};",
         ),
-        ("protocol/vote.rs", "use super::super::topics::Watched;"),
+        ("protocol/voting.rs", "use super::super::topics::Watched;"),
         ("protocol/mod.rs", "use super::topics::Watched;"),
-        ("protocol/vote.rs", "use crate::binding::TopicKeys;"),
-        ("protocol/vote.rs", "// The contact's post waits."),
+        ("protocol/voting.rs", "use crate::binding::TopicKeys;"),
+        ("protocol/voting.rs", "// The contact's post waits."),
+        ("protocol/voting.rs", "impl Conversation {}"),
+        ("protocol/voting.rs", "fn sign(shared: &mut Shared) {}"),
+        (
+            "protocol/voting.rs",
+            "pub(super) struct Voting {\n    pub(super) phase: Phase,\n}",
+        ),
+        (
+            "protocol/early.rs",
+            "struct EarlyRecords(pub(super) Vec<RecordHash>);",
+        ),
         ("feeds/pace.rs", "impl crate::engine::Engine {}"),
         ("unlisted/mod.rs", ""),
     ] {

@@ -1,9 +1,12 @@
-//! The in-memory index of the certified chain: the order of records and anchors. Record contents stay in the store.
+//! The in-memory index of the certified history: its records, anchors and posts. Record contents stay in the store.
 
 use std::collections::BTreeMap;
 
-use crate::values::{AnchorHash, RecordHash, RouterAnchor};
-use crate::verification::{Position, VerifiedRouterAnchor};
+use conclave_crypto::{AgentId, RouterInstanceId};
+
+use crate::membership::Membership;
+use crate::values::{ActionCore, AnchorHash, PostId, ReanchorBody, RecordHash, RouterAnchor};
+use crate::verification::{CertifiedPost, Position, VerifiedRouterAnchor};
 
 /// One certified record.
 #[derive(Clone, Copy, Debug)]
@@ -26,28 +29,109 @@ pub(crate) enum Next {
 pub(crate) struct Chain {
     links: Vec<Link>,
     ordinals: BTreeMap<RecordHash, u64>,
+    /// Never empty. The last one is the current anchor.
     anchors: Vec<VerifiedRouterAnchor>,
+    posts: BTreeMap<(AgentId, PostId), CertifiedPost>,
+    /// The estimated unpacked bytes of each member's posts, in the membership's order.
+    stored_bytes: Vec<u64>,
 }
 
 impl Chain {
-    pub(super) fn new(genesis: VerifiedRouterAnchor) -> Self {
+    pub(super) fn new(genesis: VerifiedRouterAnchor, membership: &Membership) -> Self {
         Chain {
             links: Vec::new(),
             ordinals: BTreeMap::new(),
             anchors: vec![genesis],
+            posts: BTreeMap::new(),
+            stored_bytes: vec![0; membership.len()],
         }
     }
 
-    pub(super) fn push_record(&mut self, record_hash: RecordHash, anchor_hash: AnchorHash) {
-        self.ordinals.insert(record_hash, self.links.len() as u64);
+    /// Appends the certified record of `action`.
+    pub(super) fn push_record(
+        &mut self,
+        action: &ActionCore,
+        record_hash: RecordHash,
+        anchor_hash: AnchorHash,
+        membership: &Membership,
+    ) {
+        let (post, ordinal) = (action.post_intent(), self.records());
+        self.ordinals.insert(record_hash, ordinal);
         self.links.push(Link {
             record_hash,
             anchor_hash,
         });
+        let intent = *action.post_intent_hash();
+        self.posts.insert(
+            (post.author_agent_id, post.post_id),
+            CertifiedPost { intent, ordinal },
+        );
+        if let Some(place) = membership.index_of(&post.author_agent_id) {
+            self.stored_bytes[place] += record_bytes(post.content.encode().len(), membership.len());
+        }
     }
 
+    /// Makes a completed re-anchor the current anchor.
     pub(super) fn push_anchor(&mut self, anchor: VerifiedRouterAnchor) {
         self.anchors.push(anchor);
+    }
+
+    /// The number of records, which is also the next record's ordinal.
+    pub(super) fn records(&self) -> u64 {
+        self.links.len() as u64
+    }
+
+    /// Whether no GENESIS is certified yet.
+    pub(super) fn is_empty(&self) -> bool {
+        self.links.is_empty()
+    }
+
+    /// The last record.
+    pub(super) fn head(&self) -> Option<&RecordHash> {
+        self.links.last().map(|link| &link.record_hash)
+    }
+
+    pub(super) fn current_anchor(&self) -> &VerifiedRouterAnchor {
+        &self.anchors[self.anchors.len() - 1]
+    }
+
+    /// The Router instance of the current anchor.
+    pub(super) fn instance(&self) -> RouterInstanceId {
+        *self.current_anchor().value().to_body().router_instance_id()
+    }
+
+    /// The position that the next record must extend.
+    pub(super) fn position(&self) -> Position {
+        Position {
+            record_hash: self.head().copied(),
+            anchor_hash: *self.current_anchor().hash(),
+        }
+    }
+
+    /// Whether a requested position (`None`: before GENESIS) is the end of this chain.
+    pub(super) fn ends_at(&self, position: Option<&Position>) -> bool {
+        position.map_or(self.is_empty(), |position| *position == self.position())
+    }
+
+    /// Whether a re-anchor replaces the current anchor and selects the head.
+    pub(super) fn is_extended_by(&self, body: &ReanchorBody) -> bool {
+        body.previous_anchor_hash == *self.current_anchor().hash()
+            && self.head() == Some(&body.selected_record_hash)
+    }
+
+    pub(super) fn post(&self, author: AgentId, post_id: PostId) -> Option<&CertifiedPost> {
+        self.posts.get(&(author, post_id))
+    }
+
+    /// The ids of one member's posts.
+    pub(super) fn post_ids(&self, member: AgentId) -> impl Iterator<Item = PostId> {
+        let posts = self.posts.keys().filter(move |(author, _)| *author == member);
+        posts.map(|(_, post_id)| *post_id)
+    }
+
+    /// The estimated unpacked bytes of each member's posts, in the membership's order.
+    pub(super) fn stored_bytes(&self) -> &[u64] {
+        &self.stored_bytes
     }
 
     pub(crate) fn link(&self, ordinal: u64) -> Option<&Link> {
@@ -145,4 +229,10 @@ impl Chain {
                 .copied(),
         }
     }
+}
+
+/// Estimates the bytes of a record before it is packed: three copies of its post, and a signature and a vote of each member.
+/// Packing saves space, but not the time to verify the record at each start, so the limits count these bytes.
+pub(crate) const fn record_bytes(content_bytes: usize, members: usize) -> u64 {
+    (3_500 + 3 * content_bytes + 2_600 * members) as u64
 }

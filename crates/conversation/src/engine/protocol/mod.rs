@@ -1,57 +1,42 @@
-//! One conversation, as the specification describes it. Start at `Conversation::on_message`.
+//! One conversation, as the specification describes it. Start at `conversation/`.
 //!
-//! This part knows members and their messages. It does not know who may write to the owner, or how a topic is found
+//! The protocol knows members and their messages. It does not know who may write to the owner, or how a topic is found
 //! and encrypted. [`TopicFacts`] is all that it learns about the topic, and [`Hold`] about other members' notices.
 //!
-//! | file | purpose |
-//! | - | - |
-//! | `conversation`, `chain`, `action_progress` | the state of one conversation |
-//! | `shared`, `deliveries` | the state that all conversations use |
-//! | `facts` | what a step did, for the other parts |
-//! | `messages` | passes a member's message to its handler |
-//! | `intents` | stores the local agent's posts, and answers their callers |
-//! | `send_keys`, `post_ids` | find a local post by the key or the id that the host gave it |
-//! | `author` | proposes a post, resends it, and proposes it again at a new head |
-//! | `vote` | decides which action to lock and sign |
-//! | `durability` | stages, votes for and certifies records |
-//! | `early` | applies missed records without signing or voting |
-//! | `recovery` | catches up and re-anchors |
-//! | `answer_budget` | limits the bytes of catch-up answers that each agent gets |
-//! | `dormancy` | puts off the work after a restart until the conversation is needed |
-//! | `stall`, `views` | report what a conversation waits for, and its state |
-//! | `heads` | signs where the history ends, when another member asks |
-//! | `key_use` | detects that another endpoint uses the agent's key |
-//! | `stored` | verifies stored rows, and builds a conversation from them |
+//! A [`Conversation`] is made of parts (decision 0041). Each part keeps its state private, takes facts, and returns a
+//! decision. Only the conversation signs messages, sends them, and carries a decision from one part to another.
+//!
+//! | part | main type | decides |
+//! | - | - | - |
+//! | `authoring` | `Authoring`, `Intents` | which local post is proposed, and when the proposal is sent again |
+//! | `voting` | `Voting` | which action is locked at the head, and whether the lock may move |
+//! | `durability` | `ActionProgress` | when a record is staged, and when it is certified |
+//! | `answering` | `Answering` | whether a member's catch-up request is answered now, later or never, and with what |
+//! | `recovery` | `Recovery`, `Candidates`, `Dormancy` | when to catch up, and whether to vote for a re-anchor |
+//! | `early` | `EarlyRecords` | which missed records are applied without signing or voting |
+//! | `heads` | `Heads` | when to sign where the history ends, for another member |
+//! | `stall` | `Reported` | when the owner learns what a conversation waits for |
+//! | `chain` | `Chain` | nothing: it is the certified history, which the other parts read |
+//!
+//! `stored` verifies stored rows and builds the parts from them. `deliveries` serves all conversations together.
 
-mod action_progress;
-mod answer_budget;
-mod author;
+mod answering;
+mod authoring;
 mod chain;
 mod conversation;
 mod deliveries;
-mod dormancy;
 mod durability;
 mod early;
-mod facts;
 mod heads;
-mod intents;
-mod key_use;
-mod messages;
-mod post_ids;
 mod recovery;
-mod send_keys;
-mod shared;
 mod stall;
 pub(crate) mod stored;
-mod views;
-mod vote;
+mod voting;
 
-pub(crate) use action_progress::record_bytes;
-pub(crate) use chain::{Chain, Next};
-pub(crate) use conversation::{Conversation, Conversations, Hold, TopicFacts, sealable};
+pub(crate) use authoring::Hold;
+pub(crate) use chain::{Chain, Next, record_bytes};
+pub(crate) use conversation::{
+    Conversation, Conversations, Fact, Numbers, OwnPostIds, Shared, TopicFacts, proves_other_use, sealable,
+};
+pub use conversation::{ConversationView, LockedPost};
 pub(crate) use deliveries::Deliveries;
-pub(crate) use facts::Fact;
-pub(crate) use key_use::proves_other_use;
-pub(crate) use post_ids::OwnPostIds;
-pub(crate) use shared::{Numbers, Shared};
-pub use views::{ConversationView, LockedPost};

@@ -19,7 +19,7 @@ struct Successor {
 
 /// The messages that one run keeps for later.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Kept {
+pub(crate) struct Kept {
     successor: Successor,
     /// The latest re-anchor vote of each other member that cannot be counted yet.
     reanchor_votes: LiteMap<AgentId, VerifiedEvidence>,
@@ -37,7 +37,7 @@ impl Kept {
     }
 
     /// Keeps the first successor at this position.
-    pub(super) fn keep_successor(&mut self, record: VerifiedActionCertifiedRecord) -> Result<(), Ignored> {
+    pub(crate) fn keep_successor(&mut self, record: VerifiedActionCertifiedRecord) -> Result<(), Ignored> {
         if self.successor.record.is_some() {
             return Err(Ignored::Duplicate);
         }
@@ -46,7 +46,7 @@ impl Kept {
     }
 
     /// Keeps a member's latest vote. A vote for the kept successor stays, so a relayed old vote cannot replace it.
-    pub(super) fn keep_successor_vote(&mut self, vote: VerifiedEvidence) -> Result<(), Ignored> {
+    pub(crate) fn keep_successor_vote(&mut self, vote: VerifiedEvidence) -> Result<(), Ignored> {
         let Successor { record, votes, .. } = &mut self.successor;
         let wanted = record.as_ref().map(|held| held.record().durability_subject());
         if votes
@@ -60,7 +60,7 @@ impl Kept {
     }
 
     /// Returns the successor and its votes as soon as it has `needed` of them, and only once at a position.
-    pub(super) fn take_voted_successor(
+    pub(crate) fn take_voted_successor(
         &mut self,
         needed: usize,
     ) -> Option<(VerifiedActionCertifiedRecord, Vec<VerifiedEvidence>)> {
@@ -78,16 +78,16 @@ impl Kept {
         self.successor = Successor::default();
     }
 
-    pub(super) fn keep_reanchor_vote(&mut self, vote: VerifiedEvidence) {
+    pub(crate) fn keep_reanchor_vote(&mut self, vote: VerifiedEvidence) {
         self.reanchor_votes.insert(*vote.signer(), vote);
     }
 
-    pub(super) fn take_reanchor_votes(&mut self) -> LiteMap<AgentId, VerifiedEvidence> {
+    pub(crate) fn take_reanchor_votes(&mut self) -> LiteMap<AgentId, VerifiedEvidence> {
         std::mem::take(&mut self.reanchor_votes)
     }
 
     /// Keeps a member's latest proposal. A resend keeps the original's place in the order of arrival.
-    pub(super) fn keep_proposal(&mut self, sender: AgentId, proposal: ActionProposal) {
+    pub(crate) fn keep_proposal(&mut self, sender: AgentId, proposal: ActionProposal) {
         if self
             .proposals
             .get(&sender)
@@ -99,7 +99,7 @@ impl Kept {
     }
 
     /// Returns the proposals with their senders, in the order of arrival.
-    pub(super) fn take_proposals(&mut self) -> impl Iterator<Item = (AgentId, ActionProposal)> + use<> {
+    pub(crate) fn take_proposals(&mut self) -> impl Iterator<Item = (AgentId, ActionProposal)> + use<> {
         let mut proposals: Vec<_> = std::mem::take(&mut self.proposals).into_iter().collect();
         conclave_crypto::sort::by_key(&mut proposals, |(_, (arrival, _))| *arrival);
         proposals

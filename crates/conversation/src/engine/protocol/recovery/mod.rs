@@ -1,4 +1,5 @@
-//! Recovers one conversation ("Catch-up and Router restart", `harness-client.md` 4.5 to 4.8). Start at `begin_run`.
+//! Decides when a conversation recovers, and what it does next ("Catch-up and Router restart", `harness-client.md` 4.5
+//! to 4.8). Start at [`Recovery`].
 //!
 //! During a recovery run the conversation is fenced: it sends and processes only recovery traffic. It catches up,
 //! re-anchors if the Router instance changed, and then resumes by itself. A run begins when
@@ -13,228 +14,178 @@
 //! stored cursor, so nothing is missing. That is why a fenced conversation's cursor is stored only when its run ends.
 //! After a crash during a run, the gap is found again.
 //!
-//! | file | purpose |
+//! | file | decides |
 //! | - | - |
-//! | `run` | the phases of a run: counts answers and retries, and decides what to do next |
-//! | `request` | sends the catch-up requests that the run decides on, and verifies the answers |
-//! | `kept` | keeps the members' messages that cannot be used yet |
-//! | `answer` | answers other members' requests |
-//! | `successor` | decides which records to stage during a re-anchor |
-//! | `reanchor` | votes for a re-anchor and completes it |
-//! | `anchor` | switches the anchor and drops the old anchor's state |
-//! | `picture` | reports the state of a run |
+//! | `run` | when a run asks, asks again, pauses, and has found the end of the history |
+//! | `kept` | which of the members' messages are kept until they can be used |
+//! | `candidates` | whether the local agent votes for a re-anchor, and which votes count |
+//! | `dormancy` | what is put off until the conversation is needed, after a restart or at a new instance |
 
-mod anchor;
-mod answer;
+mod candidates;
+mod dormancy;
 mod kept;
-mod picture;
-mod reanchor;
-mod request;
 mod run;
-mod successor;
 
 use std::collections::BTreeSet;
 
 use conclave_crypto::AgentId;
 
-use super::conversation::Conversation;
-use super::dormancy::Resume;
-use super::early::EarlyRecords;
-use super::facts::Fact;
-use super::shared::Shared;
-use crate::certificates::{Subject, VerifiedEvidence, verify_evidence};
-use crate::engine::io::{Effect, Ignored, RecoveryReason, StepBuilder, TimerId};
-use crate::values::{DirectPacket, EvidenceStatement, Plaintext, RecordHash};
+use self::kept::Kept;
+use crate::engine::io::{ConversationStatus, Ignored, RecoveryReason};
+use crate::values::{CatchUpRequest, RecordHash};
 
-pub(super) use self::answer::{Answering, Asked};
-pub(super) use self::reanchor::{Candidate, reanchor_row};
-pub(super) use self::run::Run;
+pub(super) use self::candidates::{Candidates, Settlement, VoteUse, reanchor_row};
+pub(super) use self::dormancy::{Dormancy, Resume, Work};
+pub(super) use self::run::{Run, Task};
 
-impl Conversation {
-    /// Fences the conversation and requests the missing history. Replaces any earlier run.
-    pub(super) fn begin_run(
-        &mut self,
-        reason: RecoveryReason,
-        resume: Option<Resume>,
-        shared: &mut Shared,
-        builder: &mut StepBuilder<'_>,
-    ) {
-        let conversation_id = *self.membership.conversation_id();
-        builder.cancel_timer(TimerId::Resend(conversation_id));
-        shared.outbox.fence(conversation_id, builder);
-        shared.tell(&self.membership, Fact::Lost);
-        let resume = resume.or_else(|| self.run_mut()?.take_resume());
-        let run = Run::new(
-            reason,
-            self.catch_up_request(shared),
-            self.membership.len(),
-            resume,
-        );
-        let is_reanchoring = run.is_reanchoring();
-        if is_reanchoring {
-            // These messages belong to a previous Router instance. Those still needed are created again.
-            shared.outbox.discard(conversation_id, builder);
-        }
-        self.recovery = Some(Box::new(run));
-        // The head's successor may be among the lost messages.
-        self.early = EarlyRecords::default();
-        if is_reanchoring && self.head.is_none() && self.locked.is_none() {
-            // No GENESIS can be certified without the local signature, so there is nothing to request.
-            return self.settle(shared, builder);
-        }
-        self.ask(shared, builder);
-    }
+#[derive(Clone, Debug, Default)]
+enum Phase {
+    #[default]
+    Recovered,
+    /// The conversation is fenced until this run ends.
+    Running(Box<Run>),
+}
 
-    pub(super) fn run(&self) -> Option<&Run> {
-        self.recovery.as_deref()
-    }
+/// Whether one conversation is recovering. Without a run, no timer or message causes a [`Task`].
+#[derive(Clone, Debug, Default)]
+pub(super) struct Recovery {
+    phase: Phase,
+    /// The last record that started a run by revealing missing history.
+    missed: Option<RecordHash>,
+    /// The members whose votes have already started a run of this empty conversation.
+    missed_by: BTreeSet<AgentId>,
+}
 
-    fn run_mut(&mut self) -> Option<&mut Run> {
-        self.recovery.as_deref_mut()
-    }
-
-    /// Handles a member's message during recovery.
-    pub(super) fn on_fenced(
-        &mut self,
-        sender: AgentId,
-        plaintext: Plaintext,
-        shared: &mut Shared,
-        builder: &mut StepBuilder<'_>,
-    ) -> Result<(), Ignored> {
-        // At a settled position only a catch-up request restarts the retries: its sender may lack our vote.
-        let asks = matches!(plaintext, Plaintext::Packet(DirectPacket::CatchUpRequest(_)));
-        if sender != shared.local_id && (asks || self.run().is_some_and(|run| !run.is_settled())) {
-            self.rearm(shared, builder);
-        }
-        match plaintext {
-            Plaintext::Evidence(message) => {
-                let evidence = verify_evidence(&message, &self.membership, &mut shared.memory)?;
-                match evidence.subject() {
-                    Subject::Action(_) => Err(Ignored::NotRecovered),
-                    Subject::Record { record_hash, .. } => {
-                        self.on_successor_vote(record_hash, evidence, shared, builder)
-                    }
-                    Subject::Reanchor(_) => self.on_reanchor_vote(evidence, shared, builder),
-                    Subject::CatchUp => Err(Ignored::NoSubject),
-                }
-            }
-            Plaintext::Packet(DirectPacket::ActionProposal(proposal)) => {
-                if let Some(run) = self.run_mut() {
-                    run.kept_mut().keep_proposal(sender, *proposal);
-                }
-                Err(Ignored::NotRecovered)
-            }
-            Plaintext::Packet(DirectPacket::ActionCertifiedRecord(record)) => {
-                self.on_successor(*record, shared, builder)
-            }
-            Plaintext::Packet(DirectPacket::CertifiedRecord(record)) => {
-                self.on_certified(*record, shared, builder)
-            }
-            Plaintext::Packet(DirectPacket::CatchUpRequest(request)) => {
-                self.on_catch_up_request(sender, *request, shared, builder)
-            }
-            Plaintext::Packet(DirectPacket::CatchUpPage(page)) => {
-                self.on_page(sender, *page, shared, builder)
-            }
-            Plaintext::Packet(DirectPacket::CatchUpIncomplete(incomplete)) => {
-                self.on_incomplete(sender, *incomplete, shared, builder)
-            }
-            Plaintext::Packet(DirectPacket::CompletedReanchor(completed)) => {
-                self.on_completed_reanchor(sender, *completed, shared, builder)
-            }
-            // A notice is no message of the protocol.
-            Plaintext::Notice(_) => Err(Ignored::NoSubject),
-        }
-    }
-
-    /// Starts recovery because a valid certified record shows that history is missing.
+impl Recovery {
+    /// Decides whether a valid certified record that does not extend the head starts a run.
     ///
     /// The same record does not start two runs in a row. Otherwise one record of a fork (which needs more than `f`
     /// faulty members) would restart recovery forever.
-    pub(super) fn on_missed(
+    pub(super) fn on_missed(&mut self, record: RecordHash) -> bool {
+        self.is_recovered() && self.missed.replace(record) != Some(record)
+    }
+
+    /// Decides whether a member's re-anchor vote starts a run of an empty conversation. The vote implies that the voter
+    /// has a record. Each voter starts one run at most.
+    pub(super) fn on_vote_while_empty(&mut self, voter: AgentId) -> bool {
+        self.missed_by.insert(voter)
+    }
+
+    /// Begins a run in place of any other, and inherits that one's messages to resend. Returns whether it re-anchors.
+    pub(super) fn begin(
         &mut self,
-        record: RecordHash,
-        shared: &mut Shared,
-        builder: &mut StepBuilder<'_>,
-    ) {
-        if self.is_recovered() && self.missed != Some(record) {
-            self.missed = Some(record);
-            self.begin_run(RecoveryReason::HistoryMissing, None, shared, builder);
-            self.show_status(builder);
+        reason: RecoveryReason,
+        request: CatchUpRequest,
+        members: usize,
+        resume: Option<Resume>,
+    ) -> bool {
+        let resume = resume.or_else(|| self.run_mut()?.take_resume());
+        self.phase = Phase::Running(Box::new(Run::new(reason, request, members, resume)));
+        self.is_reanchoring()
+    }
+
+    /// Ends the run, and returns it with all that it kept for this moment.
+    pub(super) fn end(&mut self) -> Option<Box<Run>> {
+        match std::mem::take(&mut self.phase) {
+            Phase::Recovered => None,
+            Phase::Running(run) => Some(run),
         }
     }
 
-    /// Handles a re-anchor vote outside recovery. The vote is not counted. But it implies that the voter has a record,
-    /// so an empty conversation catches up again, once per voter.
-    pub(super) fn on_vote_after_recovery(
-        &mut self,
-        vote: &VerifiedEvidence,
-        shared: &mut Shared,
-        builder: &mut StepBuilder<'_>,
-    ) -> Result<(), Ignored> {
-        let EvidenceStatement::ReanchorVote(statement) = vote.statement() else {
-            return Err(Ignored::NotRecovering);
-        };
-        let of_it = statement.reanchor.membership_hash == *self.membership.hash();
-        let is_new = of_it && self.head.is_none() && *vote.signer() != shared.local_id;
-        if !is_new || !self.missed_by.insert(*vote.signer()) {
-            return Err(Ignored::NotRecovering);
+    /// Begins to ask about a position. Earlier answers no longer count.
+    pub(super) fn ask(&mut self, request: CatchUpRequest, needs_everyone: bool) -> Task {
+        self.run_mut()
+            .map_or(Task::Wait, |run| run.ask(request, needs_everyone))
+    }
+
+    /// Handles the retry timer. `is_empty` says whether the conversation has no record yet.
+    pub(super) fn on_timer(&mut self, is_empty: bool) -> Task {
+        self.run_mut().map_or(Task::Wait, |run| run.on_timer(is_empty))
+    }
+
+    /// Restarts a paused run's retries, after activity from the host or the transport.
+    pub(super) fn on_activity(&mut self) -> Task {
+        self.run_mut().map_or(Task::Wait, Run::on_activity)
+    }
+
+    /// Takes another member's message as activity. At a settled position only a catch-up request counts: its sender may
+    /// lack our vote.
+    pub(super) fn on_message(&mut self, is_request: bool) -> Task {
+        let run = self.run_mut().filter(|run| is_request || !run.is_settled());
+        run.map_or(Task::Wait, Run::on_activity)
+    }
+
+    /// Checks that an answer is another member's, and is for the latest request.
+    pub(super) fn require_asked(&self, sender: AgentId, request: &CatchUpRequest) -> Result<(), Ignored> {
+        let asked = self.run().ok_or(Ignored::NotRecovering)?.request();
+        if sender == asked.requester_agent_id || request != asked {
+            return Err(Ignored::NotAsked);
         }
-        self.begin_run(RecoveryReason::HistoryMissing, None, shared, builder);
-        self.show_status(builder);
         Ok(())
     }
 
-    /// After the head or anchor changed, drops the old position's buffered messages and requests the next item.
-    pub(super) fn move_on(&mut self, shared: &mut Shared, builder: &mut StepBuilder<'_>) {
+    /// Counts a member's verified answer that it has no next item.
+    pub(super) fn on_incomplete(&mut self, sender: AgentId) -> Result<Task, Ignored> {
+        self.run_mut()
+            .ok_or(Ignored::NotRecovering)?
+            .on_incomplete(sender)
+    }
+
+    /// Notes that a member voted at this position to re-anchor to another instance.
+    pub(super) fn on_vote_for_other_instance(&mut self) -> Result<(), Ignored> {
+        self.run_mut()
+            .ok_or(Ignored::NotRecovering)?
+            .on_vote_for_other_instance()
+    }
+
+    /// Notes that a member seems to have more history. Returns whether that is worth a new request.
+    pub(super) fn on_hint(&mut self, member: AgentId) -> bool {
+        self.run_mut().is_some_and(|run| run.on_hint(member))
+    }
+
+    /// Notes that the head or the anchor changed. Returns whether a run must ask about the new position.
+    pub(super) fn on_moved(&mut self) -> bool {
+        self.run_mut().map(Run::on_moved).is_some()
+    }
+
+    pub(super) fn on_anchor_left(&mut self) {
         if let Some(run) = self.run_mut() {
-            run.on_moved();
-            self.ask(shared, builder);
+            run.on_anchor_left();
         }
     }
 
-    /// Ends the run and resumes normal traffic.
-    fn recovered(&mut self, shared: &mut Shared, builder: &mut StepBuilder<'_>) {
-        let conversation_id = *self.membership.conversation_id();
-        let Some(mut run) = self.recovery.take() else {
-            return;
-        };
-        builder.cancel_timer(TimerId::CatchUp(conversation_id));
-        shared.outbox.release(conversation_id);
-        shared.recovered.push(conversation_id);
-        self.show_status(builder);
-        if self.staged_successor().is_some() {
-            self.show_successor(None, shared, builder);
-        }
-        let pending = match run.take_resume() {
-            Some(Resume { owed, pending }) => {
-                for action_hash in owed {
-                    if self.actions.contains_key(&action_hash) {
-                        self.send_copy(action_hash, shared, builder);
-                    }
-                }
-                self.resend_evidence(&pending, shared, builder);
-                pending
-            }
-            None => BTreeSet::new(),
-        };
-        self.evaluate_locked(shared, builder);
-        for (sender, proposal) in run.kept_mut().take_proposals() {
-            if self.is_recovered() && self.locked.is_none() {
-                // Ignore a proposal that is still not acceptable.
-                let _ = self.on_proposal(sender, proposal, shared, builder);
-            }
-        }
-        if self.is_recovered() {
-            self.resume_open_proposal(&pending, shared, builder);
+    /// The messages that the run keeps for later.
+    pub(super) fn kept_mut(&mut self) -> Option<&mut Kept> {
+        self.run_mut().map(Run::kept_mut)
+    }
+
+    pub(super) fn is_recovered(&self) -> bool {
+        self.run().is_none()
+    }
+
+    /// Whether a run began because the conversation is anchored to another instance.
+    pub(super) fn is_reanchoring(&self) -> bool {
+        self.run().is_some_and(Run::is_reanchoring)
+    }
+
+    pub(super) fn status(&self) -> ConversationStatus {
+        match &self.phase {
+            Phase::Recovered => ConversationStatus::Recovered,
+            Phase::Running(run) => ConversationStatus::Recovering { reason: run.reason() },
         }
     }
 
-    /// Reports the conversation's status.
-    pub(crate) fn show_status(&self, builder: &mut StepBuilder<'_>) {
-        builder.effect(Effect::ConversationState {
-            conversation_id: *self.membership.conversation_id(),
-            status: self.status(),
-        });
+    pub(super) fn run(&self) -> Option<&Run> {
+        match &self.phase {
+            Phase::Recovered => None,
+            Phase::Running(run) => Some(run),
+        }
+    }
+
+    fn run_mut(&mut self) -> Option<&mut Run> {
+        match &mut self.phase {
+            Phase::Recovered => None,
+            Phase::Running(run) => Some(run),
+        }
     }
 }

@@ -12,11 +12,11 @@ use std::collections::BTreeSet;
 
 use conclave_crypto::{AgentId, Randomness};
 
+use super::dormancy::Resume;
 use super::kept::Kept;
 use crate::certificates::readiness_answers;
 use crate::engine::io::timing::{CATCH_UP_BASE_MS, CATCH_UP_RETRIES_MAX, jittered};
 use crate::engine::io::{Ignored, RecoveryPhase, RecoveryReason};
-use crate::engine::protocol::dormancy::Resume;
 use crate::values::CatchUpRequest;
 
 /// Whose "incomplete" answers settle the requested position as the end of the history.
@@ -45,7 +45,7 @@ enum Phase {
 /// What the conversation must do next for its run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[must_use]
-pub(super) enum Task {
+pub(crate) enum Task {
     Wait,
     /// Send the request, and set the retry timer.
     Request,
@@ -64,7 +64,7 @@ pub(super) enum Task {
 
 /// One recovery run of one conversation.
 #[derive(Clone, Debug)]
-pub(in crate::engine::protocol) struct Run {
+pub(crate) struct Run {
     reason: RecoveryReason,
     members: usize,
     phase: Phase,
@@ -105,7 +105,7 @@ impl Run {
         if run.is_reanchoring()
             && let Some(resume) = &mut run.resume
         {
-            resume.pending.clear();
+            resume.forget_pending();
         }
         run
     }
@@ -204,7 +204,7 @@ impl Run {
     }
 
     /// The phase to report and the number of answers that end it; `None` once the position is settled.
-    pub(super) fn answers_needed(&self) -> Option<(RecoveryPhase, usize)> {
+    pub(crate) fn answers_needed(&self) -> Option<(RecoveryPhase, usize)> {
         match self.phase {
             Phase::Asking {
                 needs: Needs::EveryMember,
@@ -224,12 +224,12 @@ impl Run {
         }
     }
 
-    pub(super) fn retries_left(&self) -> u32 {
+    pub(crate) fn retries_left(&self) -> u32 {
         CATCH_UP_RETRIES_MAX - self.retries()
     }
 
     /// Returns the delay until the next retry or, after the last retry, until the run pauses.
-    pub(super) fn retry_delay_ms(&self, randomness: &mut dyn Randomness) -> u64 {
+    pub(crate) fn retry_delay_ms(&self, randomness: &mut dyn Randomness) -> u64 {
         jittered(
             CATCH_UP_BASE_MS,
             self.retries().min(CATCH_UP_RETRIES_MAX - 1),
@@ -237,7 +237,7 @@ impl Run {
         )
     }
 
-    pub(in crate::engine::protocol) fn reason(&self) -> RecoveryReason {
+    pub(crate) fn reason(&self) -> RecoveryReason {
         self.reason
     }
 
@@ -247,39 +247,39 @@ impl Run {
     }
 
     /// Whether catch-up has found the end of the history.
-    pub(in crate::engine::protocol) fn is_settled(&self) -> bool {
+    pub(crate) fn is_settled(&self) -> bool {
         matches!(self.phase, Phase::Settled { .. } | Phase::Unfinished)
     }
 
     /// Whether the retries ran out. Nothing is sent until [activity](Self::on_activity) restarts them.
-    pub(in crate::engine::protocol) fn is_paused(&self) -> bool {
+    pub(crate) fn is_paused(&self) -> bool {
         matches!(self.phase, Phase::Unanswered | Phase::Unfinished)
     }
 
     /// Whether the anchor changed during this run.
-    pub(super) fn has_left_anchor(&self) -> bool {
+    pub(crate) fn has_left_anchor(&self) -> bool {
         self.has_left_anchor
     }
 
-    pub(super) fn request(&self) -> &CatchUpRequest {
+    pub(crate) fn request(&self) -> &CatchUpRequest {
         &self.request
     }
 
     /// The members that answered the request with "incomplete".
-    pub(in crate::engine::protocol) fn answered(&self) -> &BTreeSet<AgentId> {
+    pub(crate) fn answered(&self) -> &BTreeSet<AgentId> {
         &self.answered
     }
 
-    pub(super) fn kept_mut(&mut self) -> &mut Kept {
+    pub(crate) fn kept_mut(&mut self) -> &mut Kept {
         &mut self.kept
     }
 
     /// Counts the members' messages that are kept for later.
-    pub(in crate::engine::protocol) fn kept_for_later(&self) -> usize {
+    pub(crate) fn kept_for_later(&self) -> usize {
         self.kept.len()
     }
 
-    pub(super) fn take_resume(&mut self) -> Option<Resume> {
+    pub(crate) fn take_resume(&mut self) -> Option<Resume> {
         self.resume.take()
     }
 }

@@ -5,7 +5,9 @@ use conclave_crypto::AgentId;
 use super::{corrupt, require};
 use crate::engine::io::text::canonical;
 use crate::engine::io::{Corruption, Delivery};
-use crate::engine::protocol::{Conversation, Deliveries};
+use crate::engine::protocol::Deliveries;
+use crate::engine::protocol::authoring::Intents;
+use crate::membership::Membership;
 use crate::projection::Message;
 use crate::store::rows::{CertifiedRecordRow, Origin};
 use crate::values::ActionCore;
@@ -35,7 +37,8 @@ impl Completions {
         &mut self,
         row: &CertifiedRecordRow,
         action: &ActionCore,
-        conversation: &mut Conversation,
+        membership: &Membership,
+        intents: &mut Intents,
     ) -> Result<(), Corruption> {
         let intent = action.post_intent();
         let is_local = intent.author_agent_id == self.local_id;
@@ -43,9 +46,7 @@ impl Completions {
             Origin::Local(key) => {
                 require(row, is_local, "a certified remote post has no delivery")?;
                 self.local_posts += 1;
-                let is_unique = key
-                    .clone()
-                    .is_none_or(|key| conversation.send_keys.insert(key, intent));
+                let is_unique = intents.add_key(key.clone(), intent);
                 return require(row, is_unique, "another post of the conversation has its key");
             }
             Origin::Remote(state) => state,
@@ -55,7 +56,7 @@ impl Completions {
         let is_new = self.deliveries.insert(row.conversation_id, row.ordinal, state);
         require(row, is_new, "the token is another delivery's")?;
         if !state.acknowledged {
-            let message = Message::of_post(intent, &conversation.membership, &self.local_id)
+            let message = Message::of_post(intent, membership, &self.local_id)
                 .ok_or_else(|| corrupt(row, "the post has no projection"))?;
             self.pending.push(Delivery {
                 delivery_token: state.delivery_token,

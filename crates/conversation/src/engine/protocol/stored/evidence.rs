@@ -5,7 +5,7 @@ use conclave_crypto::EncodedSignedMessage;
 use super::{Trust, corrupt, require};
 use crate::certificates::{Merge, SignerMap, Subject, verify_evidence};
 use crate::engine::io::Corruption;
-use crate::engine::protocol::action_progress::subject_id;
+use crate::engine::protocol::durability::subject_id;
 use crate::membership::Membership;
 use crate::store::Snapshot;
 use crate::store::rows::EvidenceRow;

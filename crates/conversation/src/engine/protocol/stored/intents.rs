@@ -4,8 +4,9 @@ use litemap::LiteMap;
 
 use super::{corrupt, require};
 use crate::engine::io::{Corruption, Local};
-use crate::engine::protocol::Conversation;
-use crate::engine::protocol::intents::Intent;
+use crate::engine::protocol::Chain;
+use crate::engine::protocol::authoring::Intents;
+use crate::membership::Membership;
 use crate::store::Snapshot;
 use crate::store::rows::PostIntentRow;
 use crate::values::{ClosedValue, ConversationId, PostIntent};
@@ -21,10 +22,12 @@ pub(crate) fn posts_by_conversation(
     Ok(posts)
 }
 
-/// Gives a conversation its unfinished posts and their keys. It must know its certified posts already.
+/// Adds the unfinished posts and their keys to `intents`, which must have the keys of the certified posts already.
 pub(super) fn load_intents(
     mut posts: Vec<PostIntentRow>,
-    conversation: &mut Conversation,
+    intents: &mut Intents,
+    chain: &Chain,
+    membership: &Membership,
     local: &Local,
 ) -> Result<(), Corruption> {
     conclave_crypto::sort::by_key(&mut posts, |row| row.intent_sequence);
@@ -35,22 +38,14 @@ pub(super) fn load_intents(
             && row.post_id == intent.post_id
             && row.conversation_id == intent.conversation_id
             && row.membership_hash == intent.membership_hash
-            && intent.membership_hash == *conversation.membership.hash()
+            && intent.membership_hash == *membership.hash()
             && intent.author_agent_id == local.card.agent_id();
         require(&row, agrees, "a column disagrees with the intent")?;
-        let is_certified = conversation
-            .ordinal_of(row.author_agent_id, row.post_id)
-            .is_some();
+        let is_certified = chain.post(row.author_agent_id, row.post_id).is_some();
         require(&row, !is_certified, "a certified local post is not finished")?;
-        let is_unique = row
-            .send_key
-            .clone()
-            .is_none_or(|key| conversation.send_keys.insert(key, &intent));
+        let is_unique = intents.add_key(row.send_key.clone(), &intent);
         require(&row, is_unique, "another post of the conversation has its key")?;
-        conversation.intents.push_back(Intent {
-            intent,
-            waiting: Vec::new(),
-        });
+        intents.restore(intent);
     }
     Ok(())
 }

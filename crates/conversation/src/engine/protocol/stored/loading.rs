@@ -1,24 +1,22 @@
 //! Verifies one conversation's rows at startup: its chain, and then its lock, candidates and obligations.
 
-use std::collections::BTreeSet;
-
 use super::evidence::load_evidence;
 use super::intents::load_intents;
 use super::{ChainWalk, Completions, Foundations, Trust, corrupt, load_record, require, verify_row};
 use crate::certificates::Subject;
 use crate::engine::io::limits::RETAINED_ACTIONS_MAX;
 use crate::engine::io::{Corruption, Local};
-use crate::engine::protocol::Conversation;
-use crate::engine::protocol::action_progress::{ActionProgress, lock_row};
-use crate::engine::protocol::conversation::CertifiedFacts;
-use crate::engine::protocol::dormancy::Resume;
-use crate::engine::protocol::recovery::{Candidate, reanchor_row};
+use crate::engine::protocol::authoring::Intents;
+use crate::engine::protocol::durability::{ActionProgress, Recent};
+use crate::engine::protocol::recovery::{Candidates, Dormancy, reanchor_row};
+use crate::engine::protocol::voting::Voting;
+use crate::engine::protocol::{Chain, Conversation};
 use crate::membership::Membership;
 use crate::store::rows::{
     CertifiedRecordRow, ObligationRow, PostIntentRow, ProposalLockRow, ReanchorRow, StagedRecordRow,
 };
 use crate::store::{Key, Row, Snapshot, Table};
-use crate::values::{ActionCore, ActionHash, ClosedValue, ConversationId, ReanchorBody};
+use crate::values::{ActionCore, ClosedValue, ConversationId, ReanchorBody, RecordHash};
 use crate::verification::{VerifiedAction, VerifiedRecordCore};
 
 /// Who verifies the hashes and signatures of a certified record.
@@ -34,7 +32,9 @@ pub(crate) enum Verifier {
 pub(crate) struct Loading {
     foundations: Foundations,
     walk: ChainWalk,
-    conversation: Conversation,
+    chain: Chain,
+    recent: Recent,
+    intents: Intents,
 }
 
 impl Loading {
@@ -44,10 +44,11 @@ impl Loading {
         trust: &mut Trust<'_>,
     ) -> Result<Self, Corruption> {
         let foundations = Foundations::load(rows, &id, trust)?;
-        let membership = foundations.membership.clone();
         Ok(Loading {
             walk: ChainWalk::begin(&foundations),
-            conversation: Conversation::founded(membership, foundations.anchors[0].anchor.clone()),
+            chain: Chain::new(foundations.anchors[0].anchor.clone(), &foundations.membership),
+            recent: Recent::default(),
+            intents: Intents::default(),
             foundations,
         })
     }
@@ -66,25 +67,18 @@ impl Loading {
     ) -> Result<(), Corruption> {
         let membership = &self.foundations.membership;
         let action = self.walk.step(&self.foundations, row)?;
-        completions.add(row, &action, &mut self.conversation)?;
+        completions.add(row, &action, membership, &mut self.intents)?;
+        self.chain
+            .push_record(&action, row.record_hash, row.anchor_hash, membership);
         let records = self.foundations.state.records().unwrap_or_default();
-        if row.ordinal + (RETAINED_ACTIONS_MAX as u64) < records {
-            let facts = CertifiedFacts::new(&action, row.record_hash, row.anchor_hash);
-            if verifier == Verifier::Loader {
-                verify_row(row, action, membership, trust.memory)?;
-            }
-            self.conversation.index_record(&facts);
-            return Ok(());
+        if row.ordinal + (RETAINED_ACTIONS_MAX as u64) >= records {
+            let unpacked = verify_row(row, action, membership, trust.memory)?;
+            let progress =
+                ActionProgress::of_certificates(unpacked.record, unpacked.signatures, unpacked.votes);
+            self.recent.push(progress, row.ordinal);
+        } else if verifier == Verifier::Loader {
+            verify_row(row, action, membership, trust.memory)?;
         }
-        let unpacked = verify_row(row, action, membership, trust.memory)?;
-        let action_hash = *unpacked.record.action_hash();
-        let progress = ActionProgress {
-            signatures: unpacked.signatures,
-            votes: unpacked.votes,
-            ..ActionProgress::new(unpacked.record)
-        };
-        self.conversation.actions.insert(action_hash, progress);
-        self.conversation.advance_head(action_hash);
         Ok(())
     }
 
@@ -99,17 +93,21 @@ impl Loading {
         let Loading {
             foundations,
             walk,
-            mut conversation,
+            mut chain,
+            recent,
+            mut intents,
         } = self;
         walk.finish(&foundations)?;
-        let key = Key::of(foundations.membership.conversation_id());
-        for later in &foundations.anchors[1..] {
-            conversation.chain.push_anchor(later.anchor.clone());
+        let Foundations {
+            membership, anchors, ..
+        } = foundations;
+        let key = Key::of(membership.conversation_id());
+        for later in &anchors[1..] {
+            chain.push_anchor(later.anchor.clone());
         }
-        conversation.anchor = foundations.current().clone();
-        conversation.candidates = load_candidates(rows, &key, &conversation, trust)?;
-        let live = load_lock(rows, &key, &conversation, trust)?;
-        let staged = usize::from(live.as_ref().is_some_and(|progress| progress.staged));
+        let candidates = load_candidates(rows, &key, &chain, &membership, trust)?;
+        let voting = load_lock(rows, &key, &chain, &membership, trust)?;
+        let staged = usize::from(voting.staged().is_some());
         if rows.count_below(Table::StagedRecords, &key) != staged {
             return Err(Corruption::at(
                 Table::StagedRecords,
@@ -117,29 +115,21 @@ impl Loading {
                 "a staged record is not locked",
             ));
         }
-        let live_evidence = live
-            .as_ref()
-            .map_or(0, |progress| progress.signatures.len() + progress.votes.len());
-        let reanchor_votes: usize = conversation.candidates.iter().map(|held| held.votes.len()).sum();
-        if rows.count_below(Table::ProtocolEvidence, &key) != live_evidence + reanchor_votes {
+        let live_evidence = voting
+            .locked()
+            .map_or(0, |locked| locked.signatures().len() + locked.votes().len());
+        if rows.count_below(Table::ProtocolEvidence, &key) != live_evidence + candidates.vote_count() {
             return Err(Corruption::at(
                 Table::ProtocolEvidence,
                 &key,
                 "a statement is about nothing that is held",
             ));
         }
-        if let Some(progress) = live {
-            let action_hash = *progress.record.action_hash();
-            conversation.locked = Some(action_hash);
-            conversation.actions.insert(action_hash, progress);
-        }
-        load_intents(posts, &mut conversation, local)?;
-        let owed = load_obligations(rows, &key, &conversation)?;
-        conversation.resume = Some(Resume {
-            owed,
-            pending: BTreeSet::new(),
-        });
-        Ok(conversation)
+        load_intents(posts, &mut intents, &chain, &membership, local)?;
+        let dormancy = Dormancy::after_restart(load_obligations(rows, &key)?);
+        Ok(Conversation::of_parts(
+            membership, chain, recent, intents, voting, candidates, dormancy,
+        ))
     }
 }
 
@@ -147,10 +137,11 @@ impl Loading {
 fn load_candidates(
     rows: &Snapshot,
     key: &Key,
-    conversation: &Conversation,
+    chain: &Chain,
+    membership: &Membership,
     trust: &mut Trust<'_>,
-) -> Result<Vec<Candidate>, Corruption> {
-    let mut candidates: Vec<Candidate> = Vec::new();
+) -> Result<Candidates, Corruption> {
+    let mut candidates = Candidates::default();
     for row in rows.below::<ReanchorRow>(key)? {
         let body = ReanchorBody::decode_over(trust.history, row.canonical_body.as_bytes())
             .map_err(|error| corrupt(&row, error))?;
@@ -159,32 +150,28 @@ fn load_candidates(
             reanchor_row(&body, None) == row,
             "a column disagrees with the body",
         )?;
-        let of_it = body.membership_hash == *conversation.membership.hash()
-            && body.previous_anchor_hash == *conversation.anchor.hash()
-            && conversation.chain.holds(&body.selected_record_hash);
+        let of_it = body.membership_hash == *membership.hash()
+            && body.previous_anchor_hash == *chain.current_anchor().hash()
+            && chain.holds(&body.selected_record_hash);
         require(&row, of_it, "it does not leave the conversation's anchor")?;
-        let claimed = candidates
-            .iter()
-            .any(|held| held.body.router_instance_id == body.router_instance_id);
+        let claimed = candidates.votes(body.router_instance_id).is_some();
         require(&row, !claimed, "another candidate is for the same instance")?;
-        let mut candidate = Candidate::new(body);
-        let (subject, membership) = (Subject::Reanchor(row.anchor_hash), &conversation.membership);
-        candidate.votes = load_evidence(rows, subject, membership, trust)?;
-        candidates.push(candidate);
+        let votes = load_evidence(rows, Subject::Reanchor(row.anchor_hash), membership, trust)?;
+        candidates.add(body, votes);
     }
     Ok(candidates)
 }
 
-/// Verifies the lock at the head and returns its action's progress. There must be no other lock.
+/// Verifies the lock at the head with its action's progress. There must be no other lock.
 fn load_lock(
     rows: &Snapshot,
     key: &Key,
-    conversation: &Conversation,
+    chain: &Chain,
+    membership: &Membership,
     trust: &mut Trust<'_>,
-) -> Result<Option<ActionProgress>, Corruption> {
-    let membership = &conversation.membership;
+) -> Result<Voting, Corruption> {
     let id = *membership.conversation_id();
-    let head = conversation.head_record().copied();
+    let head = chain.head().copied();
     let row: Option<ProposalLockRow> = rows.row(&ProposalLockRow::key_of(id, head))?;
     if rows.count_below(Table::ProposalLocks, key) != usize::from(row.is_some()) {
         return Err(Corruption::at(
@@ -193,32 +180,32 @@ fn load_lock(
             "a lock is not at the head",
         ));
     }
-    let Some(row) = row else { return Ok(None) };
+    let Some(row) = row else {
+        return Ok(Voting::default());
+    };
     let core = ActionCore::decode_over(trust.history, row.canonical_action_core.as_bytes())
         .map_err(|error| corrupt(&row, error))?;
     let action = VerifiedAction::verify(core, membership).map_err(|error| corrupt(&row, error))?;
-    let record = VerifiedRecordCore::of_action(action);
+    let mut progress = ActionProgress::new(VerifiedRecordCore::of_action(action));
+    let record = progress.record();
     require(
         &row,
-        lock_row(&record) == row,
+        progress.lock_row() == row,
         "a column disagrees with the action",
     )?;
     require(
         &row,
-        record.position() == conversation.position(),
+        record.position() == chain.position(),
         "the lock is not at the head",
     )?;
     let post = record.core().post_intent();
     require(
         &row,
-        !conversation
-            .posts
-            .contains_key(&(post.author_agent_id, post.post_id)),
+        chain.post(post.author_agent_id, post.post_id).is_none(),
         "a certified record already has the post id of the locked action",
     )?;
-    let mut progress = ActionProgress::new(record);
-    progress.signatures = load_evidence(rows, progress.record.action_subject(), membership, trust)?;
-    let staged_key = key.clone().with(*progress.record.hash());
+    let (staged_key, about_record) = (key.clone().with(*record.hash()), record.durability_subject());
+    progress.set_signatures(load_evidence(rows, record.action_subject(), membership, trust)?);
     if let Some(staged) = rows.row::<StagedRecordRow>(&staged_key)? {
         load_record(&staged, membership)?;
         require(
@@ -226,18 +213,13 @@ fn load_lock(
             progress.action_complete(membership),
             "the action certificate is not complete",
         )?;
-        progress.votes = load_evidence(rows, progress.record.durability_subject(), membership, trust)?;
-        progress.staged = true;
+        progress.restore_staged(load_evidence(rows, about_record, membership, trust)?);
     }
-    Ok(Some(progress))
+    Ok(Voting::locked_on(progress))
 }
 
-/// Verifies the obligations, and returns the actions whose record copy has not been queued.
-fn load_obligations(
-    rows: &Snapshot,
-    key: &Key,
-    conversation: &Conversation,
-) -> Result<Vec<ActionHash>, Corruption> {
+/// Verifies the obligations, and returns the records whose copy has not been queued.
+fn load_obligations(rows: &Snapshot, key: &Key) -> Result<Vec<RecordHash>, Corruption> {
     let mut owed = Vec::new();
     let mut obligations = rows.below::<ObligationRow>(key)?;
     conclave_crypto::sort::by_key(&mut obligations, |row| row.obligation_sequence);
@@ -245,7 +227,7 @@ fn load_obligations(
         let staged = rows.bytes(Table::StagedRecords, &row.key()).is_some();
         require(&row, staged, "its record is not staged")?;
         if row.outbound_id.is_none() {
-            owed.extend(conversation.action_of(&row.record_hash));
+            owed.push(row.record_hash);
         }
     }
     Ok(owed)

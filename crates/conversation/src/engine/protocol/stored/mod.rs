@@ -4,6 +4,7 @@
 mod completions;
 mod evidence;
 mod intents;
+mod items;
 mod loading;
 mod packing;
 #[cfg(any(test, feature = "test-support"))]
@@ -11,7 +12,7 @@ mod unfolding;
 
 use conclave_crypto::{TrustedKeys, WireVersions};
 
-use super::action_progress::staged_row_of_text;
+use super::durability::staged_row_of_text;
 use crate::certificates::EvidenceMemory;
 use crate::engine::io::{Corruption, Local};
 use crate::membership::Membership;
@@ -126,10 +127,6 @@ impl Foundations {
         })
     }
 
-    fn current(&self) -> &VerifiedRouterAnchor {
-        &self.anchors[self.anchors.len() - 1].anchor
-    }
-
     /// Moves `position` to the anchor at index `place`, which must extend it.
     fn extend(&self, place: usize, position: &mut Position) -> Result<(), &'static str> {
         let next = self.anchors.get(place).ok_or("no anchor is the record's")?;
@@ -237,7 +234,7 @@ pub(crate) fn load_certified(
 }
 
 /// Reads and verifies the anchor at index `place`.
-pub(super) fn load_anchor_at(
+fn load_anchor_at(
     rows: &Snapshot,
     hash: &AnchorHash,
     place: u64,

@@ -2,7 +2,7 @@
 
 use super::{unpack_action, verify_row};
 use crate::certificates::EvidenceMemory;
-use crate::engine::protocol::action_progress::ActionProgress;
+use crate::engine::protocol::durability::ActionProgress;
 use crate::membership::Membership;
 use crate::store::rows::{CertifiedRecordRow, MembershipRow};
 use crate::store::{Key, Row, Snapshot};
@@ -23,11 +23,8 @@ pub fn unfold(mut rows: Snapshot) -> Snapshot {
             let action = unpack_action(&row, &membership).expect("an action");
             let unpacked =
                 verify_row(&row, action, &membership, &mut EvidenceMemory::new(0)).expect("a record");
-            let progress = ActionProgress {
-                signatures: unpacked.signatures,
-                votes: unpacked.votes,
-                ..ActionProgress::new(unpacked.record)
-            };
+            let progress =
+                ActionProgress::of_certificates(unpacked.record, unpacked.signatures, unpacked.votes);
             let mut writes = vec![progress.lock_row().put(), progress.staged_row().put()];
             writes.extend(progress.evidence_rows().iter().map(Row::put));
             rows.apply(&writes);

@@ -12,7 +12,7 @@ use crate::engine::io::limits::{
 
 /// The member that asked for an answer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Asker {
+pub(crate) enum Asker {
     /// It asks about this position for the first time. The history's length limits such requests.
     First(AgentId),
     /// Any other request.
@@ -20,7 +20,7 @@ pub(super) enum Asker {
 }
 
 impl Asker {
-    pub(super) fn agent(self) -> AgentId {
+    pub(crate) fn agent(self) -> AgentId {
         let (Asker::First(agent) | Asker::Again(agent)) = self;
         agent
     }
@@ -37,7 +37,7 @@ struct Account {
 /// The budget of each agent that has asked, their total, and the pool for first pages. Only members of stored
 /// conversations can ask.
 #[derive(Debug, Default)]
-pub(super) struct AnswerBudget {
+pub(crate) struct AnswerBudget {
     agents: LiteMap<AgentId, Account>,
     all_agents: Debt,
     first_pages: Debt,
@@ -58,7 +58,7 @@ impl AnswerBudget {
     }
 
     /// Charges for an answer: to the pool if that pays for it and has room, and otherwise to the agent.
-    pub(super) fn charge(&mut self, asker: Asker, bytes: u64, now_ms: u64) {
+    pub(crate) fn charge(&mut self, asker: Asker, bytes: u64, now_ms: u64) {
         if self.pool_wait_ms(asker, now_ms) == 0 {
             self.first_pages.add(FIRST_PAGES.cost_ms(bytes), now_ms);
             return;

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use conclave_crypto::AgentId;
 
-use super::conversation::Conversations;
+use super::Conversations;
 use crate::values::PostId;
 
 /// The first eight bytes of the id of each local post. Ids are random, so a false match is rare, and only costs a search.

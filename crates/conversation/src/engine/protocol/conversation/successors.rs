@@ -6,33 +6,26 @@
 
 use conclave_crypto::AgentId;
 
-use crate::certificates::{Merge, Subject, VerifiedEvidence, conversion_votes};
-use crate::engine::io::{Ignored, Stage, StepBuilder};
-use crate::engine::protocol::action_progress::ActionProgress;
-use crate::engine::protocol::answer_budget::Asker;
-use crate::engine::protocol::vote::keep;
-use crate::engine::protocol::{Conversation, Shared};
+use super::{Conversation, Shared};
+use crate::certificates::{Subject, VerifiedEvidence, conversion_votes};
+use crate::engine::io::{Ignored, StepBuilder};
+use crate::engine::protocol::answering::Asker;
 use crate::values::{ActionCertifiedRecord, DirectPacket, RecordHash};
 use crate::verification::VerifiedActionCertifiedRecord;
 
 impl Conversation {
-    /// Returns the locally staged, uncertified successor of the head.
-    pub(in crate::engine::protocol) fn staged_successor(&self) -> Option<&ActionProgress> {
-        self.locked_action().filter(|progress| progress.staged)
-    }
-
-    /// Sends the staged successor, then the local vote for it.
+    /// Sends the staged successor, if there is one, and then the local vote for it.
     pub(super) fn show_successor(
         &self,
         requester: Option<AgentId>,
         shared: &mut Shared,
         builder: &mut StepBuilder<'_>,
     ) {
-        let Some(progress) = self.staged_successor() else {
+        let Some(progress) = self.voting.staged() else {
             return;
         };
-        let copy = progress.action_certified(&self.anchor, &self.membership);
-        let vote = progress.votes.get(&shared.local_id);
+        let copy = progress.action_certified(self.chain.current_anchor(), &self.membership);
+        let vote = progress.votes().get(&shared.local_id);
         let (Some(copy), Some(vote)) = (copy, vote) else {
             return;
         };
@@ -55,26 +48,25 @@ impl Conversation {
         builder: &mut StepBuilder<'_>,
     ) -> Result<(), Ignored> {
         self.require_open(&value, &shared.local_id)?;
-        if self.has_candidate() {
+        if self.candidates.is_leaving() {
             return Err(Ignored::CandidateStaged);
         }
         let verified = VerifiedActionCertifiedRecord::verify(value, &self.membership, &mut shared.memory)?;
-        if self.head.is_none() {
+        if self.chain.is_empty() {
             // An empty conversation never re-anchors, so there is no need to wait for votes.
             return self.take_genesis(&verified, shared, builder);
         }
         let is_staged = self
-            .staged_successor()
-            .is_some_and(|progress| progress.record.hash() == verified.record().hash());
-        let Some(run) = self.run_mut() else {
-            return Err(Ignored::NotRecovering);
-        };
-        if is_staged || !run.is_reanchoring() {
-            let action_hash = self.lock_certified(verified.record(), verified.signatures(), builder)?;
-            self.evaluate(action_hash, shared, builder);
+            .voting
+            .staged()
+            .is_some_and(|progress| progress.record().hash() == verified.record().hash());
+        if is_staged || !self.recovery.is_reanchoring() {
+            self.lock_certified(verified.record(), verified.signatures(), builder)?;
+            self.evaluate(shared, builder);
             return Ok(());
         }
-        run.kept_mut().keep_successor(verified)?;
+        let kept = self.recovery.kept_mut().ok_or(Ignored::NotRecovering)?;
+        kept.keep_successor(verified)?;
         self.convert(shared, builder);
         Ok(())
     }
@@ -87,13 +79,11 @@ impl Conversation {
         shared: &mut Shared,
         builder: &mut StepBuilder<'_>,
     ) -> Result<(), Ignored> {
-        if let Some(action_hash) = self.action_of(&record_hash)
-            && self
-                .actions
-                .get(&action_hash)
-                .is_some_and(|progress| progress.staged)
+        if self
+            .actions()
+            .any(|action| action.is_staged() && *action.record().hash() == record_hash)
         {
-            return self.take_evidence(action_hash, vote, shared, builder);
+            return self.take_evidence(&vote, shared, builder);
         }
         if self.chain.holds(&record_hash) || *vote.signer() == shared.local_id {
             return Err(Ignored::Duplicate);
@@ -101,46 +91,40 @@ impl Conversation {
         if !self.is_about_this_conversation(&vote) {
             return Err(Ignored::NoSubject);
         }
-        if self.has_candidate() {
+        if self.candidates.is_leaving() {
             return Err(Ignored::CandidateStaged);
         }
-        match self.run_mut() {
-            Some(run) if run.is_reanchoring() => run.kept_mut().keep_successor_vote(vote)?,
-            _ => return Err(Ignored::NotStaged),
+        if !self.recovery.is_reanchoring() {
+            return Err(Ignored::NotStaged);
         }
+        let kept = self.recovery.kept_mut().ok_or(Ignored::NotRecovering)?;
+        kept.keep_successor_vote(vote)?;
         self.convert(shared, builder);
         Ok(())
     }
 
     fn is_about_this_conversation(&self, vote: &VerifiedEvidence) -> bool {
         matches!(vote.subject(), Subject::Record { conversation_id, membership_hash, .. }
-            if conversation_id == *self.membership.conversation_id() && membership_hash == *self.membership.hash())
+            if conversation_id == self.id() && membership_hash == *self.membership.hash())
     }
 
     /// Stages the buffered record once enough others have voted for it. Tries once per position.
     fn convert(&mut self, shared: &mut Shared, builder: &mut StepBuilder<'_>) {
         let needed = conversion_votes(self.membership.len());
-        let Some(run) = self.run_mut() else { return };
-        let Some((record, votes)) = run.kept_mut().take_voted_successor(needed) else {
+        let kept = self.recovery.kept_mut();
+        let Some((record, votes)) = kept.and_then(|kept| kept.take_voted_successor(needed)) else {
             return;
         };
-        let Ok(action_hash) = self.lock_certified(record.record(), record.signatures(), builder) else {
+        let Ok(()) = self.lock_certified(record.record(), record.signatures(), builder) else {
             return;
         };
-        self.evaluate(action_hash, shared, builder);
-        let Some(progress) = self
-            .actions
-            .get_mut(&action_hash)
-            .filter(|progress| progress.staged)
-        else {
-            return;
-        };
-        for vote in votes {
-            if progress.votes.merge(vote.clone()) == Ok(Merge::Added) {
-                keep(&progress.record, &vote, builder);
-                progress.report(Stage::Stored { by: *vote.signer() }, builder);
+        // Votes count only for a staged record, so the first evaluation stages it, and the second may certify it.
+        self.evaluate(shared, builder);
+        if let Some(locked) = self.voting.locked_mut() {
+            for vote in &votes {
+                locked.add_and_keep(vote, builder);
             }
         }
-        self.evaluate(action_hash, shared, builder);
+        self.evaluate(shared, builder);
     }
 }

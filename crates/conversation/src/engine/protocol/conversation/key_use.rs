@@ -4,8 +4,7 @@
 //! it and never deletes it, so no replay of old messages is such a proof. The signature is verified first, so no other
 //! member can forge one.
 
-use super::conversation::Conversation;
-use super::shared::Shared;
+use super::{Conversation, Shared};
 use crate::membership::Membership;
 use crate::outer_message::OuterMessage;
 use crate::values::{CatchUpItem, DirectPacket, Plaintext, PostIntent};
@@ -45,12 +44,4 @@ pub(crate) fn proves_other_use(
     is_foreign(record.record_core.post_intent())
         && VerifiedActionCertifiedRecord::verify(record.clone(), membership, &mut shared.memory)
             .is_ok_and(|verified| verified.signatures().contains(&local_id))
-}
-
-impl Conversation {
-    /// Whether a local post with this id is stored, certified or not.
-    fn has_post(&self, post: &PostIntent) -> bool {
-        self.posts.contains_key(&(post.author_agent_id, post.post_id))
-            || self.intents.iter().any(|own| own.intent.post_id == post.post_id)
-    }
 }

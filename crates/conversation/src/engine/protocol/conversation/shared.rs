@@ -4,14 +4,14 @@ use std::collections::VecDeque;
 
 use conclave_crypto::{AgentId, RegistryKeys, RouterInstanceId};
 
-use super::answer_budget::{AnswerBudget, Asker};
-use super::deliveries::Deliveries;
 use super::facts::Fact;
-use super::stored::Trust;
 use crate::binding::HintedMessage;
 use crate::certificates::{EvidenceMemory, VerifiedEvidence};
 use crate::engine::io::{Fatal, Local, StepBuilder};
 use crate::engine::outbox::{Outbox, Purpose};
+use crate::engine::protocol::Deliveries;
+use crate::engine::protocol::answering::{AnswerBudget, Asker};
+use crate::engine::protocol::stored::Trust;
 use crate::membership::Membership;
 use crate::outer_message::seal_and_sign;
 use crate::store::transition::{AttachObligation, Enqueue};

@@ -1,0 +1,224 @@
+//! The author's side of a post. [`Intents`] says which local post is next, and [`Authoring`] when its proposal is sent.
+//!
+//! The local agent has at most one open proposal per conversation, for its oldest unfinished post. A certificate needs
+//! the author's signature, and the author locks only one action per head, so later posts could not win that head.
+//!
+//! ```text
+//!     Idle ── open ──▶ Queued ─────── start_waiting ───────▶ Waiting ── close ──▶ Idle
+//!                         ▲                                     │
+//!                         └── the timer finds it in the outbox ─┘
+//! ```
+
+mod intents;
+mod send_keys;
+
+use super::chain::Chain;
+use crate::engine::io::timing::{RESEND_BASE_MS, RESEND_POSTPONED_MS_MAX, RESENDS_MAX, jittered};
+use crate::engine::io::{StepBuilder, TimerId};
+use crate::engine::outbox::Outbox;
+use crate::membership::Membership;
+use crate::values::{
+    ActionCore, ActionHash, ActionProposal, ActionProposalKind, ConversationId, DirectPacket,
+    GenesisActionCore, GenesisActionKind, Null, Plaintext, PostActionCore, PostActionKind, PostIntent,
+    RouterAnchor,
+};
+
+pub(crate) use self::intents::Hold;
+pub(super) use self::intents::Intents;
+pub(super) use self::send_keys::KeyedPost;
+
+#[derive(Clone, Debug)]
+struct Proposal {
+    action_hash: ActionHash,
+    /// Every resend carries exactly this.
+    plaintext: Plaintext,
+    resends: u32,
+    /// The latest copy's sequence in the outbox is lower than this.
+    queued_below: u64,
+}
+
+#[derive(Clone, Debug, Default)]
+enum Phase {
+    /// No proposal is open.
+    #[default]
+    Idle,
+    /// The proposal has not left yet. No timer runs before the Router's next receipt.
+    Queued(Box<Proposal>),
+    /// The proposal waits for signatures, and is sent again if they do not come.
+    Waiting { proposal: Box<Proposal>, since_ms: u64 },
+}
+
+/// What the conversation must do when the resend timer fires.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[must_use]
+pub(super) enum Resend {
+    No,
+    /// Set the timer again: the signatures may only be slow.
+    Later {
+        at_ms: u64,
+    },
+    Now,
+}
+
+/// The local agent's open proposal.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Authoring {
+    phase: Phase,
+}
+
+impl Authoring {
+    /// Opens the proposal of an action, in place of any other. Returns false if it is open already.
+    pub(super) fn open(&mut self, action: ActionCore, action_hash: ActionHash, outbox: &Outbox) -> bool {
+        if self.proposes(&action_hash) {
+            return false;
+        }
+        let packet: DirectPacket = ActionProposal {
+            sharness_version: action.sharness_version(),
+            kind: ActionProposalKind,
+            action,
+        }
+        .into();
+        self.phase = Phase::Queued(Box::new(Proposal {
+            action_hash,
+            plaintext: packet.into(),
+            resends: 0,
+            queued_below: outbox.next_sequence(),
+        }));
+        true
+    }
+
+    /// Notes that a copy of the proposal is the outbox's newest message.
+    pub(super) fn on_queued(&mut self, outbox: &Outbox) {
+        if let Some(open) = self.proposal_mut() {
+            open.queued_below = outbox.next_sequence();
+        }
+    }
+
+    /// Begins to wait for signatures. Sets the resend timer, unless the resends are used up.
+    pub(super) fn start_waiting(&mut self, id: ConversationId, builder: &mut StepBuilder<'_>) {
+        let Some(proposal) = self.take() else { return };
+        let since_ms = builder.now_ms;
+        if proposal.resends < RESENDS_MAX {
+            let at_ms = since_ms + jittered(RESEND_BASE_MS, proposal.resends, builder.randomness);
+            builder.set_timer(TimerId::Resend(id), at_ms);
+        }
+        self.phase = Phase::Waiting { proposal, since_ms };
+    }
+
+    /// Handles the resend timer. For `busy_ms` more milliseconds, missing signatures are no sign of a lost proposal.
+    pub(super) fn on_timer(
+        &mut self,
+        id: &ConversationId,
+        outbox: &Outbox,
+        busy_ms: u64,
+        now_ms: u64,
+    ) -> Resend {
+        let Some(open) = self.proposal().filter(|open| open.resends < RESENDS_MAX) else {
+            return Resend::No;
+        };
+        // A second copy could only queue behind the first.
+        if outbox.has_below(id, open.queued_below) {
+            self.phase = self.take().map_or(Phase::Idle, Phase::Queued);
+            return Resend::No;
+        }
+        if let Phase::Waiting { since_ms, .. } = self.phase {
+            let calm_ms = (now_ms + busy_ms).min(since_ms + RESEND_POSTPONED_MS_MAX);
+            let when_calm = (since_ms..calm_ms).contains(&now_ms).then_some(calm_ms);
+            if let Some(at_ms) = outbox.trip().postponed(since_ms, now_ms).max(when_calm) {
+                return Resend::Later { at_ms };
+            }
+        }
+        if let Some(open) = self.proposal_mut() {
+            open.resends += 1;
+        }
+        Resend::Now
+    }
+
+    /// Drops the open proposal and its timer, after its certificate completed or the position changed.
+    pub(super) fn close(&mut self, id: ConversationId, builder: &mut StepBuilder<'_>) {
+        if self.take().is_some() {
+            builder.cancel_timer(TimerId::Resend(id));
+        }
+    }
+
+    pub(super) fn is_open(&self) -> bool {
+        self.proposal().is_some()
+    }
+
+    /// Whether the timer fired while the proposal was still in the outbox, and has not been set again.
+    pub(super) fn awaits_receipt(&self) -> bool {
+        matches!(self.phase, Phase::Queued(_))
+    }
+
+    /// Whether the open proposal is of this action.
+    pub(super) fn proposes(&self, action_hash: &ActionHash) -> bool {
+        self.proposal()
+            .is_some_and(|open| open.action_hash == *action_hash)
+    }
+
+    /// The open proposal, as it is sent.
+    pub(super) fn plaintext(&self) -> Option<&Plaintext> {
+        self.proposal().map(|open| &open.plaintext)
+    }
+
+    fn proposal(&self) -> Option<&Proposal> {
+        match &self.phase {
+            Phase::Idle => None,
+            Phase::Queued(proposal) | Phase::Waiting { proposal, .. } => Some(proposal),
+        }
+    }
+
+    fn proposal_mut(&mut self) -> Option<&mut Proposal> {
+        match &mut self.phase {
+            Phase::Idle => None,
+            Phase::Queued(proposal) | Phase::Waiting { proposal, .. } => Some(proposal),
+        }
+    }
+
+    fn take(&mut self) -> Option<Box<Proposal>> {
+        match std::mem::take(&mut self.phase) {
+            Phase::Idle => None,
+            Phase::Queued(proposal) | Phase::Waiting { proposal, .. } => Some(proposal),
+        }
+    }
+}
+
+/// Builds the action for a post at the head. All fields but the intent come from state that all members have.
+///
+/// Returns `None` if an empty chain has no genesis anchor.
+pub(super) fn action_at_head(
+    intent: &PostIntent,
+    chain: &Chain,
+    membership: &Membership,
+) -> Option<ActionCore> {
+    let (post_intent_hash, anchor) = (intent.hash(), chain.current_anchor());
+    Some(match chain.head() {
+        None => {
+            let RouterAnchor::Genesis(anchor) = anchor.value() else {
+                return None;
+            };
+            GenesisActionCore {
+                sharness_version: intent.sharness_version,
+                kind: GenesisActionKind,
+                conversation_id: intent.conversation_id,
+                membership: membership.descriptor().clone(),
+                anchor: (**anchor).clone(),
+                previous_record_hash: Null,
+                post_intent: intent.clone(),
+                post_intent_hash,
+            }
+            .into()
+        }
+        Some(head) => PostActionCore {
+            sharness_version: intent.sharness_version,
+            kind: PostActionKind,
+            conversation_id: intent.conversation_id,
+            membership_hash: *membership.hash(),
+            anchor_hash: *anchor.hash(),
+            previous_record_hash: *head,
+            post_intent: intent.clone(),
+            post_intent_hash,
+        }
+        .into(),
+    })
+}

@@ -1,0 +1,277 @@
+//! Wakes a dormant conversation, and carries out a recovery run from `begin_run` to `end_run`.
+
+use conclave_crypto::AgentId;
+
+use super::{Conversation, Fact, Shared};
+use crate::engine::io::{Ignored, RecoveryReason, StepBuilder, TimerId};
+use crate::engine::protocol::recovery::{Resume, Run, Task, Work};
+use crate::values::{
+    CatchUpIncomplete, CatchUpItem, CatchUpPage, CatchUpRequest, CatchUpRequestKind, DirectPacket,
+};
+use crate::verification::{VerifiedCatchUpIncomplete, VerifiedCatchUpItem, VerifiedCatchUpPage};
+
+impl Conversation {
+    /// Notes at startup that a message is still in the outbox, so that waking does not queue it again.
+    pub(crate) fn restore_pending(&mut self, plaintext: Vec<u8>) {
+        self.dormancy.restore_pending(plaintext);
+    }
+
+    /// Becomes dormant, because the engine has reached a Router instance that is new to it. `may_have_missed` says
+    /// whether the engine has read from another instance.
+    pub(crate) fn suspend(
+        &mut self,
+        may_have_missed: bool,
+        shared: &mut Shared,
+        builder: &mut StepBuilder<'_>,
+    ) {
+        if !may_have_missed && Some(self.chain.instance()) == shared.instance {
+            return self.dormancy.put_off(Work::Resume);
+        }
+        self.dormancy.put_off(Work::Recover);
+        shared.outbox.fence(self.id(), builder);
+        builder.cancel_timer(TimerId::Resend(self.id()));
+        builder.cancel_timer(TimerId::CatchUp(self.id()));
+    }
+
+    /// Does the work that was put off, if there is any. Call this before the conversation handles anything.
+    pub(crate) fn wake(&mut self, shared: &mut Shared, builder: &mut StepBuilder<'_>) {
+        let Some(work) = shared.instance.and_then(|_| self.dormancy.wake()) else {
+            return;
+        };
+        let resume = self.dormancy.take_resume();
+        match work {
+            Work::Recover => {
+                let reason = self
+                    .instance_change(shared)
+                    .unwrap_or(RecoveryReason::HistoryMissing);
+                self.begin_run(reason, resume, shared, builder);
+            }
+            Work::Resume => {
+                self.show_status(builder);
+                let resume = resume.unwrap_or_default();
+                self.send_again(&resume, shared, builder);
+                self.evaluate(shared, builder);
+                self.resume_proposal(&resume, shared, builder);
+            }
+        }
+        self.show_wait(shared, builder);
+    }
+
+    /// Queues the copies that are owed, and the local signature and vote for the locked action unless they are queued.
+    fn send_again(&self, resume: &Resume, shared: &mut Shared, builder: &mut StepBuilder<'_>) {
+        for record_hash in resume.owed() {
+            self.send_copy(record_hash, shared, builder);
+        }
+        let Some(locked) = self.voting.locked() else {
+            return;
+        };
+        for signers in [locked.signatures(), locked.votes()] {
+            if let Some(own) = signers.get(&shared.local_id)
+                && !resume.is_pending(&own.encoded().to_canonical_bytes())
+            {
+                shared.enqueue(&self.membership, own.encoded().clone().into(), None, builder);
+            }
+        }
+    }
+
+    /// Recovers, because the Router may have dropped unread messages. A conversation that is dormant or not read puts
+    /// this off until it wakes.
+    pub(crate) fn on_gap(&mut self, is_read: bool, shared: &mut Shared, builder: &mut StepBuilder<'_>) {
+        if !self.dormancy.is_awake() || !is_read {
+            return self.dormancy.put_off(Work::Recover);
+        }
+        let reason = self
+            .recovery
+            .run()
+            .map_or(RecoveryReason::HistoryMissing, Run::reason);
+        let resume = self.dormancy.take_resume();
+        self.begin_run(reason, resume, shared, builder);
+    }
+
+    /// The reason to re-anchor, if the chain is anchored to another Router instance than the current one.
+    pub(super) fn instance_change(&self, shared: &Shared) -> Option<RecoveryReason> {
+        let (anchored, current) = (self.chain.instance(), shared.instance?);
+        (anchored != current).then_some(RecoveryReason::RouterInstanceChanged { anchored, current })
+    }
+
+    /// Fences the conversation and requests the missing history. Replaces any earlier run.
+    pub(super) fn begin_run(
+        &mut self,
+        reason: RecoveryReason,
+        resume: Option<Resume>,
+        shared: &mut Shared,
+        builder: &mut StepBuilder<'_>,
+    ) {
+        builder.cancel_timer(TimerId::Resend(self.id()));
+        shared.outbox.fence(self.id(), builder);
+        shared.tell(&self.membership, Fact::Lost);
+        let request = self.catch_up_request(shared);
+        let is_reanchoring = self
+            .recovery
+            .begin(reason, request, self.membership.len(), resume);
+        if is_reanchoring {
+            // These messages belong to a previous Router instance. Those still needed are created again.
+            shared.outbox.discard(self.id(), builder);
+        }
+        // The head's successor may be among the lost messages.
+        self.early.clear();
+        if is_reanchoring && self.chain.is_empty() && !self.is_locked() {
+            // No GENESIS can be certified without the local signature, so there is nothing to request.
+            self.settle(shared, builder);
+        } else {
+            self.ask(shared, builder);
+        }
+        self.show_status(builder);
+    }
+
+    /// Sends a new request for the local position.
+    pub(super) fn ask(&mut self, shared: &mut Shared, builder: &mut StepBuilder<'_>) {
+        let needs_everyone = self
+            .candidates
+            .earlier(shared.instance, &self.chain)
+            .next()
+            .is_some();
+        let task = self.recovery.ask(self.catch_up_request(shared), needs_everyone);
+        self.carry_out(task, shared, builder);
+    }
+
+    /// Builds the request for the local position. Both hashes are null before GENESIS.
+    fn catch_up_request(&self, shared: &Shared) -> CatchUpRequest {
+        let known_record_hash = self.chain.head().copied();
+        CatchUpRequest {
+            sharness_version: shared.local.wire_version,
+            kind: CatchUpRequestKind,
+            conversation_id: self.id(),
+            membership_hash: *self.membership.hash(),
+            requester_agent_id: shared.local_id,
+            known_record_hash,
+            known_anchor_hash: known_record_hash.map(|_| *self.chain.current_anchor().hash()),
+        }
+    }
+
+    /// Requests the next item, after the head or the anchor changed during a run.
+    pub(super) fn move_on(&mut self, shared: &mut Shared, builder: &mut StepBuilder<'_>) {
+        if self.recovery.on_moved() {
+            self.ask(shared, builder);
+        }
+    }
+
+    /// Restarts a paused recovery, because the transport has reached the same Router instance again.
+    pub(crate) fn on_reconnected(&mut self, shared: &mut Shared, builder: &mut StepBuilder<'_>) {
+        if self.dormancy.is_awake() {
+            self.rearm(shared, builder);
+        }
+    }
+
+    /// Restarts a paused run's retries, after activity from the host or the transport.
+    pub(super) fn rearm(&mut self, shared: &mut Shared, builder: &mut StepBuilder<'_>) {
+        let task = self.recovery.on_activity();
+        self.carry_out(task, shared, builder);
+    }
+
+    /// Handles the catch-up timer.
+    pub(crate) fn retry_catch_up(&mut self, shared: &mut Shared, builder: &mut StepBuilder<'_>) {
+        let task = self.recovery.on_timer(self.chain.is_empty());
+        self.carry_out(task, shared, builder);
+    }
+
+    /// Verifies and applies the item in a catch-up page.
+    pub(super) fn on_page(
+        &mut self,
+        sender: AgentId,
+        page: CatchUpPage,
+        shared: &mut Shared,
+        builder: &mut StepBuilder<'_>,
+    ) -> Result<(), Ignored> {
+        self.recovery.require_asked(sender, &page.request)?;
+        if let CatchUpItem::CertifiedRecord(record) = &page.item {
+            self.require_open(&record.action_certified_record, &shared.local_id)?;
+        }
+        let page = VerifiedCatchUpPage::verify(page, &sender, &self.membership, &mut shared.memory)?;
+        match page.into_item() {
+            VerifiedCatchUpItem::CertifiedRecord(record) => self.apply_certified(&record, shared, builder),
+            VerifiedCatchUpItem::CompletedReanchor(completed) => self.adopt(*completed, shared, builder),
+        }
+    }
+
+    /// Counts a member's answer that it has no next item.
+    pub(super) fn on_incomplete(
+        &mut self,
+        sender: AgentId,
+        incomplete: CatchUpIncomplete,
+        shared: &mut Shared,
+        builder: &mut StepBuilder<'_>,
+    ) -> Result<(), Ignored> {
+        self.recovery.require_asked(sender, &incomplete.request)?;
+        VerifiedCatchUpIncomplete::verify(incomplete, &sender, &self.membership, &mut shared.memory)?;
+        let task = self.recovery.on_incomplete(sender)?;
+        self.carry_out(task, shared, builder);
+        Ok(())
+    }
+
+    /// Does what the run decided.
+    pub(super) fn carry_out(&mut self, task: Task, shared: &mut Shared, builder: &mut StepBuilder<'_>) {
+        let Some(run) = self.recovery.run() else { return };
+        let timer = TimerId::CatchUp(self.id());
+        match task {
+            Task::Wait => {}
+            Task::Request => {
+                let packet: DirectPacket = run.request().clone().into();
+                let at_ms = builder.now_ms + run.retry_delay_ms(builder.randomness);
+                shared.enqueue(&self.membership, packet.into(), None, builder);
+                builder.set_timer(timer, at_ms);
+            }
+            Task::Settle => {
+                assert!(
+                    !run.answered().contains(&shared.local_id),
+                    "only other members answer"
+                );
+                builder.cancel_timer(timer);
+                self.settle(shared, builder);
+            }
+            Task::SettleEmpty => self.settle(shared, builder),
+            Task::Repeat => {
+                self.schedule_retry(builder);
+                self.show_settled(shared, builder);
+            }
+        }
+    }
+
+    /// Sets the timer for repeating the vote or successor that is sent at a settled position.
+    pub(super) fn schedule_retry(&self, builder: &mut StepBuilder<'_>) {
+        let Some(run) = self.recovery.run() else { return };
+        let at_ms = builder.now_ms + run.retry_delay_ms(builder.randomness);
+        builder.set_timer(TimerId::CatchUp(self.id()), at_ms);
+    }
+
+    /// Ends the run and resumes normal traffic.
+    pub(super) fn end_run(&mut self, shared: &mut Shared, builder: &mut StepBuilder<'_>) {
+        let Some(mut run) = self.recovery.end() else {
+            return;
+        };
+        builder.cancel_timer(TimerId::CatchUp(self.id()));
+        shared.outbox.release(self.id());
+        shared.recovered.push(self.id());
+        self.show_status(builder);
+        self.show_successor(None, shared, builder);
+        let resume = run.take_resume();
+        if let Some(resume) = &resume {
+            self.send_again(resume, shared, builder);
+        }
+        self.evaluate(shared, builder);
+        for (sender, proposal) in run.kept_mut().take_proposals() {
+            if self.is_recovered() && !self.is_locked() {
+                // Ignore a proposal that is still not acceptable.
+                let _ = self.on_proposal(sender, proposal, shared, builder);
+            }
+        }
+        if !self.is_recovered() {
+            return;
+        }
+        if self.authoring.is_open() {
+            self.authoring.start_waiting(self.id(), builder);
+        } else {
+            self.resume_proposal(&resume.unwrap_or_default(), shared, builder);
+        }
+    }
+}

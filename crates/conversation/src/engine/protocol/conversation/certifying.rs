@@ -1,0 +1,290 @@
+//! Stages the locked action's record, votes for it and certifies it. Start at `evaluate`.
+
+use super::{Conversation, Fact, Shared};
+use crate::binding::HintedMessage;
+use crate::certificates::VerifiedEvidence;
+use crate::engine::io::text::canonical;
+use crate::engine::io::{Delivery, Effect, Ignored, RecoveryReason, Stage, StepBuilder, take};
+use crate::engine::protocol::durability::Due;
+use crate::engine::protocol::stored::pack_record;
+use crate::projection::Message;
+use crate::store::rows::{DeliveryState, ObligationRow};
+use crate::store::transition::{CertifyRecord, Completion, StageRecord};
+use crate::values::{
+    CertifiedRecord, DeliveryToken, DirectPacket, DurabilityVoteKind, DurabilityVoteStatement, Plaintext,
+    RecordHash,
+};
+use crate::verification::VerifiedCertifiedRecord;
+
+impl Conversation {
+    /// Stages the locked action once it has enough signatures, and certifies it once it also has enough durability votes.
+    /// Call this after any change that may let the action go on.
+    pub(crate) fn evaluate(&mut self, shared: &mut Shared, builder: &mut StepBuilder<'_>) {
+        while let Some(locked) = self.voting.locked() {
+            match locked.due(self.may_stage(), &self.membership) {
+                Due::Nothing => return,
+                Due::Stage => self.stage(shared, builder),
+                Due::Certify => {
+                    return match locked.certified(self.chain.current_anchor(), &self.membership) {
+                        Some(certified) => self.certify(certified, false, shared, builder),
+                        None => shared.fail_own_value("a complete record does not assemble"),
+                    };
+                }
+            }
+        }
+    }
+
+    /// After voting to re-anchor, a member stages no more records under the old anchor. A GENESIS also waits for the topic
+    /// signatures.
+    fn may_stage(&self) -> bool {
+        !self.candidates.is_leaving() && (self.has_begun() || self.topic.unconfirmed.is_empty())
+    }
+
+    /// Stages a record for the first time, then sends its action-certified copy, then the durability vote.
+    fn stage(&mut self, shared: &mut Shared, builder: &mut StepBuilder<'_>) {
+        assert!(
+            !self.candidates.is_leaving(),
+            "nothing is staged after a vote to re-anchor"
+        );
+        let conversation_id = self.id();
+        let Some(locked) = self.voting.locked_mut() else {
+            return;
+        };
+        locked.report(Stage::ActionComplete, builder);
+        // The lock may have come with the certificate, and not from a proposal.
+        shared.tell(&self.membership, Fact::Locked);
+        let (action_hash, record_hash) = (*locked.record().action_hash(), *locked.record().hash());
+        builder.commit(StageRecord {
+            record: locked.staged_row(),
+            obligation: ObligationRow {
+                conversation_id,
+                record_hash,
+                obligation_sequence: take(&mut shared.numbers.obligation),
+                outbound_id: None,
+            },
+        });
+        locked.on_staged();
+        let vote = DurabilityVoteStatement {
+            sharness_version: locked.record().sharness_version(),
+            kind: DurabilityVoteKind,
+            signer_agent_id: shared.local_id,
+            conversation_id,
+            membership_hash: *locked.record().membership_hash(),
+            record_hash,
+        };
+        self.send_copy(&record_hash, shared, builder);
+        self.sign(vote.into(), shared, builder);
+        if self.authoring.proposes(&action_hash) {
+            self.authoring.close(conversation_id, builder);
+        }
+    }
+
+    /// Queues the action-certified copy that a member must send for each record it stages. A record that is no longer
+    /// in memory needs none: it was dropped with its anchor, or the history has moved on.
+    pub(super) fn send_copy(
+        &self,
+        record_hash: &RecordHash,
+        shared: &mut Shared,
+        builder: &mut StepBuilder<'_>,
+    ) {
+        let Some(staged) = self
+            .actions()
+            .find(|action| action.record().hash() == record_hash)
+        else {
+            return;
+        };
+        let anchor = self.chain.anchor(staged.record().anchor_hash());
+        let Some(copy) = anchor.and_then(|anchor| staged.action_certified(anchor, &self.membership)) else {
+            return shared.fail_own_value("a staged record does not assemble");
+        };
+        let packet: DirectPacket = copy.to_value().into();
+        shared.enqueue(&self.membership, packet.into(), Some(*record_hash), builder);
+    }
+
+    /// Certifies the locked action. One transition stores the new head, all evidence, and the completion or delivery.
+    fn certify(
+        &mut self,
+        certified: VerifiedCertifiedRecord,
+        received_whole: bool,
+        shared: &mut Shared,
+        builder: &mut StepBuilder<'_>,
+    ) {
+        let Some((completion, delivery)) = self.completion(&certified, shared, builder) else {
+            return shared.fail_own_value("a certified record has no projection");
+        };
+        let Some(action) = self.voting.release() else {
+            return;
+        };
+        assert!(
+            received_whole || action.is_staged(),
+            "only a staged record is promoted"
+        );
+        let (record, ordinal) = (certified.record(), self.chain.records());
+        builder.commit(CertifyRecord {
+            record: action.staged_row(),
+            ordinal,
+            evidence: action.evidence_rows(),
+            packed: pack_record(&certified, &self.membership),
+            completion,
+            received_whole,
+        });
+        action.report(Stage::Certified { ordinal }, builder);
+        builder.step.effects.extend(delivery);
+
+        let (post, record_hash) = (record.core().post_intent(), *record.hash());
+        self.chain.push_record(
+            &record.core().to_action(),
+            record_hash,
+            *record.anchor_hash(),
+            &self.membership,
+        );
+        self.recent.push(action, ordinal);
+        self.early.on_certified(&record_hash);
+        self.authoring.close(self.id(), builder);
+        self.intents.on_certified(post, record_hash, builder);
+        shared.advanced.push(self.id());
+        shared.tell(
+            &self.membership,
+            Fact::Certified(post.author_agent_id, post.post_id),
+        );
+        if self.is_recovered() {
+            self.propose(shared, builder);
+        } else {
+            self.move_on(shared, builder);
+        }
+    }
+
+    /// Builds the record's completion: a finished local post, or a pending delivery and its effect.
+    fn completion(
+        &self,
+        certified: &VerifiedCertifiedRecord,
+        shared: &mut Shared,
+        builder: &mut StepBuilder<'_>,
+    ) -> Option<(Completion, Option<Effect>)> {
+        let record = certified.record();
+        if *record.author() == shared.local_id {
+            return Some((Completion::LocalPost, None));
+        }
+        let message = Message::for_recipient(certified, &self.membership, &shared.local_id)?;
+        let delivery_token = DeliveryToken::mint(builder.randomness);
+        let delivery = Delivery {
+            delivery_token,
+            delivery_sequence: take(&mut shared.numbers.delivery),
+            conversation_id: self.id(),
+            record_hash: *record.hash(),
+            author_agent_id: *record.author(),
+            post_intent_hash: record.core().post_intent().hash(),
+            canonical_message: canonical(&message),
+        };
+        let state = DeliveryState {
+            delivery_token,
+            delivery_sequence: delivery.delivery_sequence,
+            acknowledged: false,
+        };
+        shared.deliveries.insert(self.id(), self.chain.records(), &state);
+        Some((Completion::Delivery(state), Some(Effect::Deliver(delivery))))
+    }
+
+    /// Handles a received certified record: applies it in one transition, without a local vote.
+    pub(super) fn on_certified(
+        &mut self,
+        value: CertifiedRecord,
+        shared: &mut Shared,
+        builder: &mut StepBuilder<'_>,
+    ) -> Result<(), Ignored> {
+        if let Err(reason) = self.require_open(&value.action_certified_record, &shared.local_id) {
+            if reason == Ignored::NotGapFree && self.is_recovered() {
+                let verified = VerifiedCertifiedRecord::verify(value, &self.membership, &mut shared.memory)?;
+                if self.recovery.on_missed(*verified.record().hash()) {
+                    self.begin_run(RecoveryReason::HistoryMissing, None, shared, builder);
+                }
+            }
+            return Err(reason);
+        }
+        let verified = VerifiedCertifiedRecord::verify(value, &self.membership, &mut shared.memory)?;
+        self.apply_certified(&verified, shared, builder)
+    }
+
+    /// Applies a verified record that was received whole, on its own or in a catch-up page.
+    pub(super) fn apply_certified(
+        &mut self,
+        verified: &VerifiedCertifiedRecord,
+        shared: &mut Shared,
+        builder: &mut StepBuilder<'_>,
+    ) -> Result<(), Ignored> {
+        // After voting to leave an anchor, store no local vote under it, not even one inside a certificate.
+        let is_allowed =
+            |vote: &&VerifiedEvidence| !self.candidates.is_leaving() || *vote.signer() != shared.local_id;
+        let votes: Vec<VerifiedEvidence> = verified.votes().iter().filter(is_allowed).cloned().collect();
+        if votes.len() < self.membership.quorum() {
+            return Err(Ignored::CandidateStaged);
+        }
+        self.take_foundation(verified, builder);
+        match self.lock_certified(verified.record(), verified.signatures(), builder) {
+            // If the record is staged and all its signatures are known, its votes must still be merged.
+            Ok(()) | Err(Ignored::Duplicate) => {}
+            Err(reason) => return Err(reason),
+        }
+        let locked = self.voting.locked_mut().ok_or(Ignored::NoSubject)?;
+        locked.add_certificate(votes);
+        let Some(certified) = locked.certified(self.chain.current_anchor(), &self.membership) else {
+            shared.fail_own_value("a verified record does not assemble");
+            return Ok(());
+        };
+        for vote in certified.votes().iter() {
+            locked.report(Stage::Stored { by: *vote.signer() }, builder);
+        }
+        self.certify(certified, true, shared, builder);
+        // The adopted foundation may be anchored to another Router instance.
+        if !self.recovery.is_reanchoring()
+            && let Some(reason) = self.instance_change(shared)
+        {
+            self.begin_run(reason, None, shared, builder);
+        }
+        Ok(())
+    }
+
+    /// Whether records may be applied early now. Where a quorum needs every member, none can have been missed.
+    pub(crate) fn may_apply_early(&self) -> bool {
+        self.membership.quorum() < self.membership.len()
+            && self.has_begun()
+            && self.dormancy.is_awake()
+            && self.is_recovered()
+    }
+
+    /// Opens a message, and returns its record if that is certified. Changes nothing.
+    pub(crate) fn open_certified(
+        &self,
+        message: &HintedMessage,
+        shared: &mut Shared,
+    ) -> Option<VerifiedCertifiedRecord> {
+        let local = &shared.local;
+        let outer = message.open(&self.membership, &local.card, &local.key, &local.live);
+        let Plaintext::Packet(DirectPacket::CertifiedRecord(record)) = outer.ok()?.plaintext else {
+            return None;
+        };
+        VerifiedCertifiedRecord::verify(*record, &self.membership, &mut shared.memory).ok()
+    }
+
+    /// Applies `record` if it extends the head and `successor` extends it. Returns whether it did.
+    pub(crate) fn apply_early(
+        &mut self,
+        record: &VerifiedCertifiedRecord,
+        successor: &VerifiedCertifiedRecord,
+        shared: &mut Shared,
+        builder: &mut StepBuilder<'_>,
+    ) -> bool {
+        assert!(self.may_apply_early(), "recovery fetches its own records");
+        let is_new = self
+            .require_new_post(record.record_core().post_intent(), &shared.local_id)
+            .is_ok();
+        if !is_new || !self.early.admit(record, successor, self.chain.position()) {
+            return false;
+        }
+        let is_applied = self.apply_certified(record, shared, builder).is_ok();
+        if !is_applied {
+            self.early.clear();
+        }
+        is_applied
+    }
+}

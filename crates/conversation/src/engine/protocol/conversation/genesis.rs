@@ -1,0 +1,211 @@
+//! Founds a conversation, and replaces its genesis anchor for as long as it has no record.
+
+use conclave_crypto::{AgentId, RouterInstanceId};
+
+use super::{Conversation, Shared, TopicFacts};
+use crate::engine::io::text::{canonical, utf8};
+use crate::engine::io::{Ignored, SendError, Stage, StepBuilder};
+use crate::engine::protocol::Chain;
+use crate::engine::protocol::authoring::Intents;
+use crate::engine::protocol::durability::{ActionProgress, Recent};
+use crate::engine::protocol::recovery::{Candidates, Dormancy};
+use crate::engine::protocol::voting::Voting;
+use crate::membership::Membership;
+use crate::store::rows::{AnchorRow, MembershipRow};
+use crate::store::transition::{Foundation, LockGenesis, RestartEmpty};
+use crate::values::{ActionCore, ActionProposal, ClosedValue, RouterAnchor};
+use crate::verification::{
+    VerifiedAction, VerifiedActionCertifiedRecord, VerifiedCertifiedRecord, VerifiedRecordCore,
+    VerifiedRouterAnchor,
+};
+
+impl Conversation {
+    /// Creates the conversation for a first local post. [`bind`](Self::bind) stores it.
+    pub(crate) fn for_first_post(
+        membership: &Membership,
+        instance: RouterInstanceId,
+        shared: &mut Shared,
+    ) -> Result<Self, SendError> {
+        if !sealable(membership) {
+            return Err(SendError::NotSealable);
+        }
+        let body = membership.genesis_anchor(instance);
+        let anchor = VerifiedRouterAnchor::verify(body.into(), membership, &mut shared.memory)
+            .map_err(|_| SendError::MembershipDiffers)?;
+        Ok(Conversation::founded(membership, anchor))
+    }
+
+    /// Creates a conversation from the first GENESIS proposal on its topic, and locks and signs it.
+    pub(crate) fn from_genesis(
+        sender: AgentId,
+        proposal: ActionProposal,
+        membership: &Membership,
+        topic: TopicFacts,
+        delivering: RouterInstanceId,
+        shared: &mut Shared,
+        builder: &mut StepBuilder<'_>,
+    ) -> Result<Self, Ignored> {
+        let ActionCore::Genesis(genesis) = &proposal.action else {
+            return Err(Ignored::UnknownConversation);
+        };
+        if genesis.post_intent.author_agent_id != sender {
+            return Err(Ignored::ForeignProposal);
+        }
+        // A local post is stored together with its conversation.
+        if sender == shared.local_id {
+            return Err(Ignored::NotOurPost);
+        }
+        if genesis.anchor.router_instance_id != delivering {
+            return Err(Ignored::NotGapFree);
+        }
+        if !sealable(membership) {
+            return Err(Ignored::NotSealable);
+        }
+        let anchor = RouterAnchor::from(genesis.anchor.clone());
+        let anchor = VerifiedRouterAnchor::verify(anchor, membership, &mut shared.memory)?;
+        let action = VerifiedAction::verify(proposal.action, membership)?;
+        let genesis = ActionProgress::new(VerifiedRecordCore::of_action(action));
+        let mut conversation = Conversation::founded(membership, anchor);
+        conversation.set_topic(topic);
+        builder.commit(LockGenesis {
+            foundation: conversation.foundation(),
+            lock: genesis.lock_row(),
+        });
+        conversation.show_status(builder);
+        genesis.report(Stage::Proposed, builder);
+        conversation.voting = Voting::locked_on(genesis);
+        conversation.sign_locked(shared, builder);
+        Ok(conversation)
+    }
+
+    /// Creates a conversation that has only its foundation: the membership and the genesis anchor.
+    fn founded(membership: &Membership, anchor: VerifiedRouterAnchor) -> Self {
+        Conversation::of_parts(
+            membership.clone(),
+            Chain::new(anchor, membership),
+            Recent::default(),
+            Intents::default(),
+            Voting::default(),
+            Candidates::default(),
+            Dormancy::default(),
+        )
+    }
+
+    /// Restarts an empty conversation under the new Router instance, and proposes its posts again.
+    pub(super) fn restart_empty(
+        &mut self,
+        instance: RouterInstanceId,
+        shared: &mut Shared,
+        builder: &mut StepBuilder<'_>,
+    ) {
+        assert!(!self.is_staged(), "a staged GENESIS is kept");
+        let body = self.membership.genesis_anchor(instance);
+        let verified = VerifiedRouterAnchor::verify(body.into(), &self.membership, &mut shared.memory);
+        let Ok(anchor) = verified else {
+            return shared.fail_own_value("an own genesis anchor does not verify");
+        };
+        self.found_again(anchor, builder);
+        self.end_run(shared, builder);
+    }
+
+    /// Stages and votes for a GENESIS that every member signed, unless another one is staged. The empty conversation's
+    /// own anchor does not matter: a member that has restarted returns to the anchor of this GENESIS.
+    ///
+    /// The signers may not know whether this GENESIS was certified under its Router instance. So an endpoint votes for
+    /// only one GENESIS across all instances, and signs no other after staging one. Two certificates would have an
+    /// honest voter in common, so at most one GENESIS is ever certified.
+    pub(super) fn take_genesis(
+        &mut self,
+        genesis: &VerifiedActionCertifiedRecord,
+        shared: &mut Shared,
+        builder: &mut StepBuilder<'_>,
+    ) -> Result<(), Ignored> {
+        let staged = self.voting.staged().map(|own| *own.record().hash());
+        if staged.is_some_and(|staged| staged != *genesis.record().hash()) {
+            return Err(Ignored::LockedAndStaged);
+        }
+        // Checked before the anchor changes: a member that drops its lock without staging could sign a second GENESIS.
+        if staged.is_none() && !self.topic.unconfirmed.is_empty() {
+            return Err(Ignored::TopicUnconfirmed);
+        }
+        let comes_back = genesis.record().anchor_hash() != self.chain.current_anchor().hash();
+        if comes_back {
+            self.found_again(genesis.verified_anchor(), builder);
+        }
+        self.lock_certified(genesis.record(), genesis.signatures(), builder)?;
+        shared.advanced.push(self.id());
+        if comes_back && let Some(reason) = self.instance_change(shared) {
+            self.begin_run(reason, None, shared, builder);
+        }
+        self.evaluate(shared, builder);
+        Ok(())
+    }
+
+    /// Switches an empty conversation to the anchor of a certified GENESIS, if that differs.
+    ///
+    /// No other GENESIS can be certified, not even one staged here; see [`take_genesis`](Self::take_genesis).
+    pub(super) fn take_foundation(
+        &mut self,
+        genesis: &VerifiedCertifiedRecord,
+        builder: &mut StepBuilder<'_>,
+    ) {
+        let RouterAnchor::Genesis(_) = genesis.action_certified().anchor() else {
+            return;
+        };
+        if self.has_begun() || genesis.record().anchor_hash() == self.chain.current_anchor().hash() {
+            return;
+        }
+        let anchor = genesis.action_certified().verified_anchor();
+        self.found_again(anchor, builder);
+    }
+
+    /// Replaces an empty conversation's genesis anchor, and drops all state under the old one.
+    fn found_again(&mut self, anchor: VerifiedRouterAnchor, builder: &mut StepBuilder<'_>) {
+        assert!(self.chain.is_empty(), "a certified GENESIS keeps its anchor");
+        let before = self.foundation();
+        self.chain = Chain::new(anchor, &self.membership);
+        builder.commit(RestartEmpty {
+            membership: before.membership,
+            expected: before.anchor,
+            anchor: self.foundation().anchor,
+        });
+        self.drop_old_anchor(builder);
+    }
+
+    /// Builds the rows of an empty conversation's foundation: its membership and genesis anchor.
+    pub(super) fn foundation(&self) -> Foundation {
+        let anchor = self.chain.current_anchor();
+        Foundation {
+            membership: self.membership_row(),
+            anchor: AnchorRow {
+                conversation_id: self.id(),
+                anchor_hash: *anchor.hash(),
+                position: 0,
+                previous_anchor_hash: None,
+                selected_record_hash: None,
+                canonical_anchor: utf8(anchor.value().encode()),
+            },
+        }
+    }
+
+    /// Whether a stored membership is byte for byte this conversation's.
+    pub(crate) fn has_membership_row(&self, row: &MembershipRow) -> bool {
+        self.membership_row() == *row
+    }
+
+    fn membership_row(&self) -> MembershipRow {
+        MembershipRow {
+            conversation_id: self.id(),
+            membership_hash: *self.membership.hash(),
+            canonical_membership: canonical(self.membership.descriptor()),
+        }
+    }
+}
+
+/// Whether messages can be sealed to every member. A card's key might not be a curve point.
+pub(crate) fn sealable(membership: &Membership) -> bool {
+    membership
+        .cards()
+        .iter()
+        .all(|card| card.public_key().x25519().is_some())
+}

@@ -1,0 +1,125 @@
+//! Proposes the oldest local post, resends the proposal, and proposes again at a new head. Start at `propose`.
+
+use super::{Conversation, Fact, Shared};
+use crate::engine::io::{StepBuilder, TimerId};
+use crate::engine::protocol::authoring::{Hold, Resend, action_at_head};
+use crate::engine::protocol::recovery::Resume;
+use crate::values::DirectPacket;
+
+impl Conversation {
+    /// Proposes the oldest unfinished post at the head, unless that is done already or cannot succeed.
+    pub(super) fn propose(&mut self, shared: &mut Shared, builder: &mut StepBuilder<'_>) {
+        if self.open_proposal(shared) {
+            self.send_proposal(shared, builder);
+            shared.tell(&self.membership, Fact::Made);
+        }
+    }
+
+    /// Like [`propose`](Self::propose), after a restart: does not queue a proposal that is still in the outbox.
+    pub(super) fn resume_proposal(
+        &mut self,
+        resume: &Resume,
+        shared: &mut Shared,
+        builder: &mut StepBuilder<'_>,
+    ) {
+        if !self.open_proposal(shared) {
+            return;
+        }
+        match self.authoring.plaintext() {
+            Some(proposal) if resume.is_pending(&proposal.encode()) => {
+                self.authoring.start_waiting(self.id(), builder)
+            }
+            _ => self.send_proposal(shared, builder),
+        }
+    }
+
+    /// Proposes the oldest post, or restarts the paused recovery that keeps it back.
+    pub(crate) fn try_proposing(&mut self, shared: &mut Shared, builder: &mut StepBuilder<'_>) {
+        self.rearm(shared, builder);
+        self.propose(shared, builder);
+    }
+
+    /// Proposes the oldest post again, because the conversation has moved to another topic.
+    pub(crate) fn propose_again(&mut self, shared: &mut Shared, builder: &mut StepBuilder<'_>) {
+        self.authoring.close(self.id(), builder);
+        shared.tell(&self.membership, Fact::Lost);
+        if self.dormancy.is_awake() {
+            self.try_proposing(shared, builder);
+        }
+    }
+
+    /// Replaces the post that must wait, and proposes the oldest post if that was released.
+    pub(crate) fn set_hold(
+        &mut self,
+        hold: Option<Hold>,
+        shared: &mut Shared,
+        builder: &mut StepBuilder<'_>,
+    ) {
+        let was_held = self.intents.set_hold(hold);
+        if was_held && self.dormancy.is_awake() {
+            self.propose(shared, builder);
+        }
+    }
+
+    /// Handles the resend timer. For `busy_ms` more milliseconds, missing signatures are no sign of a lost proposal.
+    pub(crate) fn resend(&mut self, busy_ms: u64, shared: &mut Shared, builder: &mut StepBuilder<'_>) {
+        if !self.is_recovered() || shared.instance.is_none() {
+            return;
+        }
+        let id = self.id();
+        match self
+            .authoring
+            .on_timer(&id, &shared.outbox, busy_ms, builder.now_ms)
+        {
+            Resend::No => {}
+            Resend::Later { at_ms } => builder.set_timer(TimerId::Resend(id), at_ms),
+            Resend::Now => self.send_proposal(shared, builder),
+        }
+    }
+
+    /// Sets the resend timer again if it fired while the proposal was still in the outbox.
+    pub(crate) fn resume_resends(&mut self, builder: &mut StepBuilder<'_>) {
+        if self.is_recovered() && self.authoring.awaits_receipt() {
+            self.authoring.start_waiting(self.id(), builder);
+        }
+    }
+
+    /// Opens the next post's proposal, if it can win the head and is not open yet. Returns whether it did.
+    fn open_proposal(&mut self, shared: &mut Shared) -> bool {
+        let can_send = self.is_recovered() && shared.instance.is_some() && self.topic.has_secret;
+        let Some(post) = self.intents.next().filter(|_| can_send && !self.early.has_head()) else {
+            return false;
+        };
+        let Some(action) = action_at_head(post, &self.chain, &self.membership) else {
+            shared.fail_own_value("an empty conversation without a genesis anchor");
+            return false;
+        };
+        let action_hash = action.hash();
+        self.voting.needs_proposal(&action_hash, &self.membership)
+            && self.authoring.open(action, action_hash, &shared.outbox)
+    }
+
+    fn send_proposal(&mut self, shared: &mut Shared, builder: &mut StepBuilder<'_>) {
+        self.queue_proposal(shared, builder);
+        self.authoring.on_queued(&shared.outbox);
+        self.authoring.start_waiting(self.id(), builder);
+    }
+
+    /// Queues the head's certified record, then the proposal. A GENESIS has no head and carries invitations.
+    fn queue_proposal(&self, shared: &mut Shared, builder: &mut StepBuilder<'_>) {
+        assert!(self.is_recovered(), "a fenced conversation proposes nothing");
+        let Some(proposal) = self.authoring.plaintext() else {
+            return;
+        };
+        let Some(head) = self.recent.head() else {
+            return shared.enqueue_genesis(&self.membership, proposal.clone(), builder);
+        };
+        let anchor = self.chain.anchor(head.record().anchor_hash());
+        let Some(record) = anchor.and_then(|anchor| head.certified(anchor, &self.membership)) else {
+            return shared.fail_own_value("the head does not assemble");
+        };
+        let packet: DirectPacket = record.to_value().into();
+        shared.enqueue(&self.membership, packet.into(), None, builder);
+        shared.enqueue(&self.membership, proposal.clone(), None, builder);
+    }
+}

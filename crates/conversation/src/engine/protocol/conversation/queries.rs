@@ -1,0 +1,231 @@
+//! Answers the questions of the engine and of the store's owner about a conversation. Nothing here changes it.
+
+use conclave_crypto::{AgentCard, AgentId};
+
+use super::Conversation;
+use crate::binding::{Head, HeadStatement, Pending};
+use crate::certificates::SignerMap;
+use crate::engine::io::{ConversationStatus, RequestId, SendKey};
+use crate::engine::protocol::Chain;
+use crate::engine::protocol::authoring::KeyedPost;
+use crate::engine::protocol::durability::ActionProgress;
+use crate::engine::protocol::recovery::Run;
+use crate::membership::Membership;
+use crate::values::{PostId, PostIntent, PostIntentHash, RecordCore, RecordHash};
+
+/// A summary of a conversation for the store's owner.
+#[derive(Clone, Copy, Debug)]
+pub struct ConversationView<'a> {
+    /// Its members.
+    pub membership: &'a Membership,
+    /// Whether it is recovering.
+    pub status: ConversationStatus,
+    /// How many certified records it has.
+    pub records: u64,
+    /// How many posts of the local agent are unfinished.
+    pub unfinished: usize,
+}
+
+/// The uncertified post that is locked at a conversation's head.
+#[derive(Clone, Debug)]
+pub struct LockedPost<'a> {
+    /// The post.
+    pub intent: &'a PostIntent,
+    /// Whether the post is a GENESIS, which every member must sign.
+    pub is_genesis: bool,
+    /// Whether its record is staged locally.
+    pub is_stored: bool,
+    /// The members known to have signed its action.
+    pub signed_by: Vec<AgentId>,
+    /// The members known to have stored its record.
+    pub stored_by: Vec<AgentId>,
+}
+
+/// Counts of the items that one conversation keeps in memory because of other members' messages.
+pub(crate) struct HeldItems {
+    pub(crate) actions: usize,
+    pub(crate) kept_for_later: usize,
+    pub(crate) answers: usize,
+}
+
+impl Conversation {
+    pub(crate) fn view(&self) -> ConversationView<'_> {
+        ConversationView {
+            membership: &self.membership,
+            status: self.recovery.status(),
+            records: self.chain.records(),
+            unfinished: self.intents.posts().len(),
+        }
+    }
+
+    pub(crate) fn locked_post(&self) -> Option<LockedPost<'_>> {
+        let progress = self.voting.locked()?;
+        let signers = |of: &SignerMap| of.iter().map(|held| *held.signer()).collect();
+        Some(LockedPost {
+            intent: progress.record().core().post_intent(),
+            is_genesis: matches!(progress.record().core(), RecordCore::Genesis(_)),
+            is_stored: progress.is_staged(),
+            signed_by: signers(progress.signatures()),
+            stored_by: signers(progress.votes()),
+        })
+    }
+
+    /// Whether a message will be queued without any other member's help: the signature on the local proposal once that
+    /// is read back, or an answer whose rows are being read.
+    pub(crate) fn is_about_to_send(&self) -> bool {
+        self.awaits_own_proposal() || self.answering.reads() > 0
+    }
+
+    pub(crate) fn held_items(&self) -> HeldItems {
+        HeldItems {
+            actions: self.actions().count(),
+            kept_for_later: self.recovery.run().map_or(0, Run::kept_for_later),
+            answers: self.answering.reads(),
+        }
+    }
+
+    /// The actions in memory: the recently certified ones, then the locked one.
+    pub(super) fn actions(&self) -> impl Iterator<Item = &ActionProgress> {
+        self.recent.actions().iter().chain(self.voting.locked())
+    }
+
+    pub(crate) fn is_recovered(&self) -> bool {
+        self.recovery.is_recovered()
+    }
+
+    pub(crate) fn membership(&self) -> &Membership {
+        &self.membership
+    }
+
+    pub(crate) fn chain(&self) -> &Chain {
+        &self.chain
+    }
+
+    /// The number of certified records.
+    pub(crate) fn records(&self) -> u64 {
+        self.chain.records()
+    }
+
+    /// The number of completed re-anchors.
+    pub(crate) fn reanchors(&self) -> u64 {
+        self.chain.anchors().len() as u64 - 1
+    }
+
+    /// Whether a GENESIS is certified.
+    pub(crate) fn has_begun(&self) -> bool {
+        !self.chain.is_empty()
+    }
+
+    /// Whether an action is locked at the head.
+    pub(crate) fn is_locked(&self) -> bool {
+        self.voting.is_locked()
+    }
+
+    /// The post that is locked at the head.
+    pub(crate) fn locked_intent(&self) -> Option<&PostIntent> {
+        Some(self.voting.locked()?.record().core().post_intent())
+    }
+
+    /// Whether the locked action's record is staged.
+    pub(crate) fn is_staged(&self) -> bool {
+        self.voting.staged().is_some()
+    }
+
+    /// The author of the last certified post.
+    pub(crate) fn head_author(&self) -> Option<AgentId> {
+        self.recent.head().map(|head| *head.record().author())
+    }
+
+    /// The index in the chain of a certified post.
+    pub(crate) fn ordinal_of(&self, author: AgentId, post_id: PostId) -> Option<u64> {
+        Some(self.chain.post(author, post_id)?.ordinal)
+    }
+
+    /// The PostIntentHash of a certified post.
+    pub(crate) fn hash_of(&self, author: AgentId, post_id: PostId) -> Option<PostIntentHash> {
+        Some(self.chain.post(author, post_id)?.intent)
+    }
+
+    /// The members whose signature on the locked action is missing; all members if none is locked.
+    pub(crate) fn missing_signers(&self) -> Vec<AgentId> {
+        self.missing(self.voting.locked().map(ActionProgress::signatures))
+    }
+
+    /// Each member, with the estimated unpacked bytes of its certified posts.
+    pub(crate) fn certified_bytes(&self) -> impl Iterator<Item = (AgentId, u64)> {
+        let members = self.membership.cards().iter().map(AgentCard::agent_id);
+        members.zip(self.chain.stored_bytes().iter().copied())
+    }
+
+    /// The locked post's author, with the estimated bytes that the post will take.
+    pub(crate) fn locked_bytes(&self) -> Option<(AgentId, u64)> {
+        let locked = self.voting.locked()?;
+        Some((
+            *locked.record().author(),
+            locked.record_bytes(self.membership.len()),
+        ))
+    }
+
+    /// The head's record.
+    pub(crate) fn head_record(&self) -> Option<&RecordHash> {
+        self.chain.head()
+    }
+
+    /// The end of the certified history.
+    pub(crate) fn certified_head(&self) -> Head {
+        self.chain.head().map_or(Head::EMPTY, |hash| Head {
+            records: self.chain.records(),
+            record_hash: *hash,
+        })
+    }
+
+    /// The posts beyond the certified head.
+    pub(crate) fn pending_posts(&self) -> Pending {
+        Pending {
+            unfinished: u32::try_from(self.intents.posts().len()).unwrap_or(u32::MAX),
+            is_staged: self.is_staged(),
+        }
+    }
+
+    /// The members' verified answers to our requests that were made at or after `since_ms`.
+    pub(crate) fn head_answers(&self, since_ms: u64) -> impl Iterator<Item = &HeadStatement> {
+        self.heads.answers(since_ms)
+    }
+
+    /// The local agent's posts that are stored but not yet certified, oldest first.
+    pub(crate) fn unfinished_posts(&self) -> impl Iterator<Item = &PostIntent> {
+        self.intents.posts()
+    }
+
+    /// The ids of the posts of the agent `local`, certified or not.
+    pub(crate) fn own_post_ids(&self, local: AgentId) -> impl Iterator<Item = PostId> {
+        let unfinished = self.unfinished_posts().map(|intent| intent.post_id);
+        self.chain.post_ids(local).chain(unfinished)
+    }
+
+    /// The unfinished local post with this id.
+    pub(crate) fn unfinished_post(&self, post_id: PostId) -> Option<&PostIntent> {
+        self.unfinished_posts().find(|post| post.post_id == post_id)
+    }
+
+    /// Whether a local post with this id is stored, certified or not.
+    pub(super) fn has_post(&self, post: &PostIntent) -> bool {
+        self.chain.post(post.author_agent_id, post.post_id).is_some()
+            || self.unfinished_post(post.post_id).is_some()
+    }
+
+    /// The local post that the host sent under this key.
+    pub(crate) fn keyed_post(&self, key: &SendKey) -> Option<KeyedPost> {
+        self.intents.keyed(key)
+    }
+
+    /// Whether this send waits for one of the conversation's posts.
+    pub(crate) fn is_awaited_by(&self, request_id: RequestId) -> bool {
+        self.intents.is_awaited_by(request_id)
+    }
+
+    /// Whether the local agent has proposed a post, and has not yet read that proposal or a competing one.
+    pub(crate) fn awaits_own_proposal(&self) -> bool {
+        self.authoring.is_open() && !self.is_locked() && self.is_recovered()
+    }
+}

@@ -1,0 +1,184 @@
+//! Signs the action that gets the lock, and takes the members' signatures and votes. Start at `on_proposal`.
+//!
+//! Each handler either changes nothing and returns the reason, or adds all its transitions to one step. So the lock,
+//! the signature and the envelope become durable together, before anything is sent.
+
+use conclave_crypto::{AgentId, EncodedSignedMessage};
+
+use super::{Conversation, Fact, Shared};
+use crate::certificates::{SignerMap, Subject, VerifiedEvidence, verify_evidence};
+use crate::engine::io::{Ignored, StepBuilder};
+use crate::engine::protocol::durability::ActionProgress;
+use crate::engine::protocol::stored::pack_statement;
+use crate::store::rows::EvidenceKind;
+use crate::store::transition::AddLateEvidence;
+use crate::values::{
+    ActionCertifiedRecord, ActionProposal, ActionSignatureKind, ActionSignatureStatement, EvidenceStatement,
+    PostIntent,
+};
+use crate::verification::{VerifiedActionCertifiedRecord, VerifiedRecordCore};
+
+impl Conversation {
+    /// Locks and signs a proposal if it is the first valid one at the head.
+    pub(super) fn on_proposal(
+        &mut self,
+        sender: AgentId,
+        proposal: ActionProposal,
+        shared: &mut Shared,
+        builder: &mut StepBuilder<'_>,
+    ) -> Result<(), Ignored> {
+        let intent = proposal.action.post_intent();
+        if intent.author_agent_id != sender {
+            return Err(Ignored::ForeignProposal);
+        }
+        self.require_new_post(intent, &shared.local_id)?;
+        self.voting
+            .on_proposal(proposal.action, &self.chain, &self.membership, builder)?;
+        self.sign_locked(shared, builder);
+        Ok(())
+    }
+
+    /// Signs the action whose lock is in the step being built.
+    pub(super) fn sign_locked(&mut self, shared: &mut Shared, builder: &mut StepBuilder<'_>) {
+        let Some(locked) = self.voting.locked() else {
+            return;
+        };
+        let statement = ActionSignatureStatement {
+            sharness_version: locked.record().sharness_version(),
+            kind: ActionSignatureKind,
+            signer_agent_id: shared.local_id,
+            action_hash: *locked.record().action_hash(),
+        };
+        self.sign(statement.into(), shared, builder);
+        shared.advanced.push(self.id());
+        shared.tell(&self.membership, Fact::Locked);
+        self.evaluate(shared, builder);
+    }
+
+    /// Signs a statement about the locked action. Counts it, stores it and queues it for sending.
+    pub(super) fn sign(
+        &mut self,
+        statement: EvidenceStatement,
+        shared: &mut Shared,
+        builder: &mut StepBuilder<'_>,
+    ) {
+        let (Some(locked), Some(signed)) = (self.voting.locked_mut(), shared.sign(statement)) else {
+            return;
+        };
+        locked.add_and_keep(&signed, builder);
+        shared.enqueue(&self.membership, signed.encoded().clone().into(), None, builder);
+        shared.tell(&self.membership, Fact::Made);
+    }
+
+    /// Handles a signed statement, which any member may relay.
+    pub(super) fn on_evidence(
+        &mut self,
+        message: &EncodedSignedMessage,
+        shared: &mut Shared,
+        builder: &mut StepBuilder<'_>,
+    ) -> Result<(), Ignored> {
+        let evidence = verify_evidence(message, &self.membership, &mut shared.memory)?;
+        match evidence.subject() {
+            Subject::Action(_) | Subject::Record { .. } => self.take_evidence(&evidence, shared, builder),
+            Subject::Reanchor(_) => self.on_vote_after_recovery(&evidence, shared, builder),
+            Subject::CatchUp => Err(Ignored::NoSubject),
+        }
+    }
+
+    /// Counts and stores a signature or vote, for the locked action or for a recently certified one.
+    pub(super) fn take_evidence(
+        &mut self,
+        evidence: &VerifiedEvidence,
+        shared: &mut Shared,
+        builder: &mut StepBuilder<'_>,
+    ) -> Result<(), Ignored> {
+        let subject = evidence.subject();
+        let action = self
+            .voting
+            .named_by(&subject)
+            .or_else(|| self.recent.named_by(&subject));
+        let action = action.ok_or(Ignored::NoSubject)?;
+        let stage = action.add(evidence.clone())?;
+        action.report(stage, builder);
+        match action.ordinal() {
+            None => {
+                action.keep(evidence, builder);
+                self.evaluate(shared, builder);
+            }
+            Some(ordinal) => builder.commit(AddLateEvidence {
+                conversation_id: *self.membership.conversation_id(),
+                ordinal,
+                record_hash: *action.record().hash(),
+                kind: match subject {
+                    Subject::Action(_) => EvidenceKind::Action,
+                    _ => EvidenceKind::Durability,
+                },
+                signer: *evidence.signer(),
+                statement: pack_statement(evidence, &self.membership),
+            }),
+        }
+        Ok(())
+    }
+
+    /// Handles an action-certified record from a member that staged it.
+    pub(super) fn on_action_certified(
+        &mut self,
+        value: ActionCertifiedRecord,
+        shared: &mut Shared,
+        builder: &mut StepBuilder<'_>,
+    ) -> Result<(), Ignored> {
+        self.require_open(&value, &shared.local_id)?;
+        // Every member sends a copy. Skip verification if the record is staged and the copy has no new signer.
+        let brings_nothing = |staged: &ActionProgress| {
+            let mut signatures = value.action_certificate.signatures.iter();
+            *staged.record().hash() == value.record_hash
+                && signatures.all(|signature| staged.signatures().contains(&signature.sender()))
+        };
+        if self.voting.staged().is_some_and(brings_nothing) {
+            return Err(Ignored::Duplicate);
+        }
+        let verified = VerifiedActionCertifiedRecord::verify(value, &self.membership, &mut shared.memory)?;
+        if self.chain.is_empty() {
+            return self.take_genesis(&verified, shared, builder);
+        }
+        self.lock_certified(verified.record(), verified.signatures(), builder)?;
+        self.evaluate(shared, builder);
+        Ok(())
+    }
+
+    /// Gives the lock to an action whose certificate is complete, if `voting` allows it.
+    pub(super) fn lock_certified(
+        &mut self,
+        record: &VerifiedRecordCore,
+        signatures: &SignerMap,
+        builder: &mut StepBuilder<'_>,
+    ) -> Result<(), Ignored> {
+        self.voting
+            .on_certificate(record, signatures, &self.chain, &self.membership, builder)
+    }
+
+    /// Checks that a record is new and extends the head, before its certificate is verified.
+    pub(super) fn require_open(&self, value: &ActionCertifiedRecord, local: &AgentId) -> Result<(), Ignored> {
+        if self.chain.holds(&value.record_hash) {
+            return Err(Ignored::Duplicate);
+        }
+        let core = &value.record_core;
+        // An empty conversation accepts a fully signed GENESIS under any anchor.
+        let of_anchor = core.anchor_hash() == self.chain.current_anchor().hash() || self.chain.is_empty();
+        if core.previous_record_hash() != self.chain.head() || !of_anchor {
+            return Err(Ignored::NotGapFree);
+        }
+        self.require_new_post(core.post_intent(), local)
+    }
+
+    /// Rejects a post id that is already certified, and a post in the local agent's name without a stored intent.
+    pub(super) fn require_new_post(&self, intent: &PostIntent, local: &AgentId) -> Result<(), Ignored> {
+        if self.chain.post(intent.author_agent_id, intent.post_id).is_some() {
+            return Err(Ignored::PostExists);
+        }
+        if intent.author_agent_id == *local && !self.intents.posts().any(|own| own == intent) {
+            return Err(Ignored::NotOurPost);
+        }
+        Ok(())
+    }
+}

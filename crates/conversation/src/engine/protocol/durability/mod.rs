@@ -1,0 +1,260 @@
+//! Decides when a record is staged, and when it is certified ("Action validity and storage durability"). Start at
+//! [`ActionProgress::due`].
+//!
+//! ```text
+//!     Signing ── enough signatures ──▶ Staged ── a quorum of votes ──▶ Certified
+//!        └────────────── the record arrives with both certificates ───────┘
+//! ```
+
+mod recent;
+mod rows;
+
+use super::chain::record_bytes;
+use crate::certificates::{CertificateRule, Merge, SignerMap, Subject, VerifiedEvidence};
+use crate::engine::io::text::canonical;
+use crate::engine::io::{Effect, Ignored, Stage, StepBuilder};
+use crate::membership::Membership;
+use crate::store::rows::{EvidenceRow, ProposalLockRow, StagedRecordRow};
+use crate::store::transition::MergeEvidence;
+use crate::verification::{
+    VerifiedActionCertifiedRecord, VerifiedCertifiedRecord, VerifiedRecordCore, VerifiedRouterAnchor,
+};
+
+pub(super) use self::recent::Recent;
+pub(super) use self::rows::{evidence_row, staged_row_of_text, subject_id};
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Phase {
+    /// The action collects signatures. No vote counts yet.
+    Signing,
+    /// The record is stored durably, and collects votes.
+    Staged,
+    /// The record has this index in the chain. Late signatures and votes are still stored.
+    Certified { ordinal: u64 },
+}
+
+/// What the conversation must do next for an action.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[must_use]
+pub(crate) enum Due {
+    Nothing,
+    /// Store the record, send a copy of it, and vote for it.
+    Stage,
+    /// Append the record to the history.
+    Certify,
+}
+
+/// The way of one action from its lock to a certified record.
+#[derive(Clone, Debug)]
+pub(crate) struct ActionProgress {
+    /// The record core that contains the action.
+    record: VerifiedRecordCore,
+    phase: Phase,
+    signatures: SignerMap,
+    /// The durability votes for the record.
+    votes: SignerMap,
+    /// The length of the post's encoded content.
+    content_bytes: usize,
+}
+
+impl ActionProgress {
+    /// Starts with no signatures or votes.
+    pub(crate) fn new(record: VerifiedRecordCore) -> Self {
+        let signatures = SignerMap::new(record.action_subject());
+        let votes = SignerMap::new(record.durability_subject());
+        ActionProgress::of_certificates(record, signatures, votes)
+    }
+
+    /// Starts with the signatures and votes of a stored record.
+    pub(crate) fn of_certificates(
+        record: VerifiedRecordCore,
+        signatures: SignerMap,
+        votes: SignerMap,
+    ) -> Self {
+        ActionProgress {
+            content_bytes: record.core().post_intent().content.encode().len(),
+            record,
+            phase: Phase::Signing,
+            signatures,
+            votes,
+        }
+    }
+
+    /// Decides the next step. `may_stage` says whether the local agent may vote for a record now.
+    pub(crate) fn due(&self, may_stage: bool, membership: &Membership) -> Due {
+        match self.phase {
+            Phase::Signing if may_stage && self.action_complete(membership) => Due::Stage,
+            Phase::Staged
+                if self
+                    .votes
+                    .satisfies(&CertificateRule::Durability, membership.len()) =>
+            {
+                Due::Certify
+            }
+            Phase::Signing | Phase::Staged | Phase::Certified { .. } => Due::Nothing,
+        }
+    }
+
+    /// Counts a member's signature or vote. Returns the stage to report.
+    pub(crate) fn add(&mut self, evidence: VerifiedEvidence) -> Result<Stage, Ignored> {
+        let by = *evidence.signer();
+        let (signers, stage) = match evidence.subject() {
+            Subject::Record { .. } if self.phase == Phase::Signing => return Err(Ignored::NotStaged),
+            Subject::Record { .. } => (&mut self.votes, Stage::Stored { by }),
+            _ => (&mut self.signatures, Stage::ActionSigned { by }),
+        };
+        add_signer(signers, evidence).map(|()| stage)
+    }
+
+    /// Counts, stores and reports a signature or vote before the record is certified. Returns whether it was new.
+    pub(crate) fn add_and_keep(
+        &mut self,
+        evidence: &VerifiedEvidence,
+        builder: &mut StepBuilder<'_>,
+    ) -> bool {
+        let Ok(stage) = self.add(evidence.clone()) else {
+            return false;
+        };
+        self.keep(evidence, builder);
+        self.report(stage, builder);
+        true
+    }
+
+    /// Counts the votes of a record that arrived with both certificates. Votes that are known already stay.
+    pub(crate) fn add_certificate(&mut self, votes: Vec<VerifiedEvidence>) {
+        for vote in votes {
+            let _ = self.votes.merge(vote);
+        }
+    }
+
+    /// Takes signatures that are stored already, or in one transition with the lock.
+    pub(crate) fn set_signatures(&mut self, signatures: SignerMap) {
+        self.signatures = signatures;
+    }
+
+    /// Notes that the record is stored. From now on votes count.
+    pub(crate) fn on_staged(&mut self) {
+        self.phase = Phase::Staged;
+    }
+
+    /// Notes at startup that the record is stored, with these votes.
+    pub(crate) fn restore_staged(&mut self, votes: SignerMap) {
+        (self.phase, self.votes) = (Phase::Staged, votes);
+    }
+
+    pub(crate) fn record(&self) -> &VerifiedRecordCore {
+        &self.record
+    }
+
+    pub(crate) fn signatures(&self) -> &SignerMap {
+        &self.signatures
+    }
+
+    pub(crate) fn votes(&self) -> &SignerMap {
+        &self.votes
+    }
+
+    /// Whether the record is stored durably. A certified record is, too.
+    pub(crate) fn is_staged(&self) -> bool {
+        self.phase != Phase::Signing
+    }
+
+    /// The record's index in the chain, once it is certified.
+    pub(crate) fn ordinal(&self) -> Option<u64> {
+        match self.phase {
+            Phase::Certified { ordinal } => Some(ordinal),
+            Phase::Signing | Phase::Staged => None,
+        }
+    }
+
+    /// Whether a statement names this action or its record.
+    pub(crate) fn is_named_by(&self, subject: &Subject) -> bool {
+        match subject {
+            Subject::Action(action_hash) => action_hash == self.record.action_hash(),
+            Subject::Record { record_hash, .. } => record_hash == self.record.hash(),
+            Subject::Reanchor(_) | Subject::CatchUp => false,
+        }
+    }
+
+    /// Whether the action's signatures complete its certificate.
+    pub(crate) fn action_complete(&self, membership: &Membership) -> bool {
+        self.signatures
+            .satisfies(&self.record.action_rule(), membership.len())
+    }
+
+    /// The record with its action certificate, once complete.
+    pub(crate) fn action_certified(
+        &self,
+        anchor: &VerifiedRouterAnchor,
+        membership: &Membership,
+    ) -> Option<VerifiedActionCertifiedRecord> {
+        VerifiedActionCertifiedRecord::assemble(
+            self.record.clone(),
+            anchor,
+            self.signatures.clone(),
+            membership,
+        )
+    }
+
+    /// The record with both certificates, once complete.
+    pub(crate) fn certified(
+        &self,
+        anchor: &VerifiedRouterAnchor,
+        membership: &Membership,
+    ) -> Option<VerifiedCertifiedRecord> {
+        let action_certified = self.action_certified(anchor, membership)?;
+        VerifiedCertifiedRecord::assemble(action_certified, self.votes.clone(), membership)
+    }
+
+    /// Estimates the bytes of the record before it is packed.
+    pub(crate) fn record_bytes(&self, members: usize) -> u64 {
+        record_bytes(self.content_bytes, members)
+    }
+
+    /// Reports that the post reached `stage`.
+    pub(crate) fn report(&self, stage: Stage, builder: &mut StepBuilder<'_>) {
+        builder.effect(Effect::Progress {
+            conversation_id: *self.record.core().conversation_id(),
+            author_agent_id: *self.record.author(),
+            post_id: self.record.core().post_intent().post_id,
+            stage,
+        });
+    }
+
+    /// Builds a row for each signature and vote.
+    pub(crate) fn evidence_rows(&self) -> Vec<EvidenceRow> {
+        self.signatures
+            .iter()
+            .chain(self.votes.iter())
+            .filter_map(|held| evidence_row(*self.record.core().conversation_id(), held))
+            .collect()
+    }
+
+    /// Stores a signature or vote before the record is certified.
+    pub(crate) fn keep(&self, evidence: &VerifiedEvidence, builder: &mut StepBuilder<'_>) {
+        let core = self.record.core();
+        if let Some(evidence) = evidence_row(*core.conversation_id(), evidence) {
+            builder.commit(MergeEvidence {
+                evidence,
+                previous_record_hash: core.previous_record_hash().copied(),
+            });
+        }
+    }
+
+    pub(crate) fn staged_row(&self) -> StagedRecordRow {
+        staged_row_of_text(&self.record, canonical(self.record.core()))
+    }
+
+    pub(crate) fn lock_row(&self) -> ProposalLockRow {
+        rows::lock_row(&self.record)
+    }
+}
+
+/// Adds a statement whose signer is new. Rejects a vote that names another conversation or membership.
+pub(super) fn add_signer(signers: &mut SignerMap, evidence: VerifiedEvidence) -> Result<(), Ignored> {
+    match signers.merge(evidence)? {
+        Merge::Added => Ok(()),
+        Merge::Existing => Err(Ignored::Duplicate),
+        Merge::Different => Err(Ignored::DifferentCopy),
+    }
+}

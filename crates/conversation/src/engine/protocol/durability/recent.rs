@@ -1,0 +1,33 @@
+//! Keeps the last few certified records in memory, so that late signatures and votes can be added to them.
+
+use super::{ActionProgress, Phase};
+use crate::certificates::Subject;
+use crate::engine::io::limits::RETAINED_ACTIONS_MAX;
+
+/// The most recently certified actions, the head last.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Recent(Vec<ActionProgress>);
+
+impl Recent {
+    /// Takes the new head, which is certified at `ordinal`. Drops the oldest action if there is no room.
+    pub(crate) fn push(&mut self, mut head: ActionProgress, ordinal: u64) {
+        head.phase = Phase::Certified { ordinal };
+        if self.0.len() >= RETAINED_ACTIONS_MAX {
+            self.0.remove(0);
+        }
+        self.0.push(head);
+    }
+
+    pub(crate) fn head(&self) -> Option<&ActionProgress> {
+        self.0.last()
+    }
+
+    pub(crate) fn actions(&self) -> &[ActionProgress] {
+        &self.0
+    }
+
+    /// The action that a statement is about.
+    pub(crate) fn named_by(&mut self, subject: &Subject) -> Option<&mut ActionProgress> {
+        self.0.iter_mut().find(|action| action.is_named_by(subject))
+    }
+}

@@ -1,0 +1,205 @@
+//! Decides whether the local agent votes for a re-anchor, and which votes of the others count. Start at `on_settled`.
+//!
+//! A *candidate* is a re-anchor that the local agent has staged and voted for. It has at most one for each Router
+//! instance, and all of them leave the current anchor.
+
+use conclave_crypto::{AgentId, RouterInstanceId};
+
+use super::run::Run;
+use crate::certificates::{CertificateRule, SignerMap, VerifiedEvidence};
+use crate::engine::io::Ignored;
+use crate::engine::io::text::canonical;
+use crate::engine::protocol::Chain;
+use crate::engine::protocol::durability::add_signer;
+use crate::store::rows::ReanchorRow;
+use crate::values::{CompletedReanchor, ReanchorBody};
+
+/// What the conversation must do once catch-up has found no further item.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[must_use]
+pub(crate) enum Settlement {
+    /// End the run: the chain is anchored to the current instance.
+    End,
+    /// Begin again under the current instance: there is no record to re-anchor.
+    RestartEmpty,
+    /// Send the staged successor. It may be certified elsewhere, so the local agent neither restarts nor votes.
+    ShowSuccessor,
+    /// Stage a candidate at the head, and vote for it.
+    Vote,
+    /// Send the vote for the candidate at the head again.
+    RepeatVote,
+    /// Wait for another member's re-anchor. The head moved past our candidate, and we must not vote twice.
+    Wait,
+}
+
+/// What the conversation must do with another member's re-anchor vote.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[must_use]
+pub(crate) enum VoteUse {
+    /// Count it for the local candidate.
+    Count,
+    /// Keep it until the local agent has voted.
+    Keep,
+    /// Keep it, and ask for the history that the voter has and we lack.
+    KeepAndAsk,
+    /// It is for another instance, at our position. That re-anchor may be complete, so wait for every member's answer.
+    WaitForAll,
+}
+
+#[derive(Clone, Debug)]
+struct Candidate {
+    body: ReanchorBody,
+    votes: SignerMap,
+}
+
+/// The local agent's candidates, with their votes.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Candidates(Vec<Candidate>);
+
+impl Candidates {
+    /// Decides what follows catch-up. `has_staged` says whether a successor of the head is staged.
+    pub(crate) fn on_settled(
+        &self,
+        instance: RouterInstanceId,
+        chain: &Chain,
+        has_staged: bool,
+    ) -> Settlement {
+        if chain.instance() == instance {
+            return Settlement::End;
+        }
+        if has_staged {
+            return Settlement::ShowSuccessor;
+        }
+        if chain.is_empty() {
+            return Settlement::RestartEmpty;
+        }
+        match self.of(instance) {
+            None => Settlement::Vote,
+            Some(own) if chain.is_extended_by(&own.body) => Settlement::RepeatVote,
+            Some(_) => Settlement::Wait,
+        }
+    }
+
+    /// Decides the use of another member's vote for `body`, depending on its position (`harness-client.md` 4.8).
+    pub(crate) fn on_vote(
+        &self,
+        body: &ReanchorBody,
+        run: &Run,
+        instance: RouterInstanceId,
+        chain: &Chain,
+        has_staged: bool,
+    ) -> Result<VoteUse, Ignored> {
+        let is_here = chain.is_extended_by(body);
+        if body.router_instance_id != instance {
+            return is_here.then_some(VoteUse::WaitForAll).ok_or(Ignored::NotGapFree);
+        }
+        if !run.is_reanchoring() || chain.instance() == instance {
+            return Err(Ignored::NotReanchoring);
+        }
+        let selects_head = chain.head() == Some(&body.selected_record_hash);
+        if selects_head && chain.anchor(&body.previous_anchor_hash).is_none() {
+            return Err(Ignored::NotGapFree);
+        }
+        if !chain.holds(&body.selected_record_hash) {
+            return match self.of(instance) {
+                Some(_) => Err(Ignored::CandidateStaged),
+                None => Ok(VoteUse::KeepAndAsk),
+            };
+        }
+        let counts = is_here && run.is_settled() && !has_staged && self.at_head(instance, chain).is_some();
+        Ok(if counts { VoteUse::Count } else { VoteUse::Keep })
+    }
+
+    /// Adds a candidate that is stored already, or in this step.
+    pub(crate) fn add(&mut self, body: ReanchorBody, votes: SignerMap) {
+        self.0.push(Candidate { body, votes });
+    }
+
+    /// Counts a vote for the candidate of this instance.
+    pub(crate) fn count(
+        &mut self,
+        instance: RouterInstanceId,
+        vote: VerifiedEvidence,
+    ) -> Result<(), Ignored> {
+        let own = self
+            .0
+            .iter_mut()
+            .find(|own| own.body.router_instance_id == instance);
+        add_signer(&mut own.ok_or(Ignored::NoSubject)?.votes, vote)
+    }
+
+    /// The candidate at the head with its votes, once a quorum has voted for it.
+    pub(crate) fn complete(
+        &self,
+        instance: RouterInstanceId,
+        chain: &Chain,
+        members: usize,
+    ) -> Option<(ReanchorBody, SignerMap)> {
+        let own = self.at_head(instance, chain)?;
+        let is_complete = own.votes.satisfies(&CertificateRule::Reanchor, members);
+        is_complete.then(|| (own.body.clone(), own.votes.clone()))
+    }
+
+    /// Drops all candidates, because the anchor changed.
+    pub(crate) fn clear(&mut self) {
+        self.0.clear();
+    }
+
+    /// Whether the local agent voted to leave the current anchor. If so, it stages and votes for no record under it.
+    pub(crate) fn is_leaving(&self) -> bool {
+        !self.0.is_empty()
+    }
+
+    /// The votes to re-anchor to this instance, once the local agent has voted.
+    pub(crate) fn votes(&self, instance: RouterInstanceId) -> Option<&SignerMap> {
+        self.of(instance).map(|own| &own.votes)
+    }
+
+    /// The local vote to re-anchor to this instance, if it selects the head.
+    pub(crate) fn own_vote(
+        &self,
+        instance: RouterInstanceId,
+        chain: &Chain,
+        local: &AgentId,
+    ) -> Option<&VerifiedEvidence> {
+        self.at_head(instance, chain)?.votes.get(local)
+    }
+
+    /// The votes of each candidate that selects the head, and is for another instance than `current`.
+    pub(crate) fn earlier(
+        &self,
+        current: Option<RouterInstanceId>,
+        chain: &Chain,
+    ) -> impl Iterator<Item = &SignerMap> {
+        let is_earlier = move |own: &&Candidate| {
+            chain.is_extended_by(&own.body) && Some(own.body.router_instance_id) != current
+        };
+        self.0.iter().filter(is_earlier).map(|own| &own.votes)
+    }
+
+    /// The number of votes for all candidates.
+    pub(crate) fn vote_count(&self) -> usize {
+        self.0.iter().map(|own| own.votes.len()).sum()
+    }
+
+    fn of(&self, instance: RouterInstanceId) -> Option<&Candidate> {
+        self.0.iter().find(|own| own.body.router_instance_id == instance)
+    }
+
+    fn at_head(&self, instance: RouterInstanceId, chain: &Chain) -> Option<&Candidate> {
+        self.of(instance).filter(|own| chain.is_extended_by(&own.body))
+    }
+}
+
+/// The row of a candidate, or of a completed re-anchor.
+pub(crate) fn reanchor_row(body: &ReanchorBody, completed: Option<&CompletedReanchor>) -> ReanchorRow {
+    ReanchorRow {
+        conversation_id: body.conversation_id,
+        anchor_hash: body.hash(),
+        previous_anchor_hash: body.previous_anchor_hash,
+        router_instance_id: body.router_instance_id,
+        selected_record_hash: body.selected_record_hash,
+        canonical_body: canonical(body),
+        canonical_completed_reanchor: completed.map(canonical),
+    }
+}

@@ -1,0 +1,63 @@
+//! Reads one record or re-anchor of a conversation back from the store, for a catch-up answer or a page of the history.
+
+use super::{Trust, load_anchor_at, load_certified};
+use crate::engine::io::Corruption;
+use crate::engine::protocol::{Conversation, Next};
+use crate::store::rows::{AnchorRow, CertifiedRecordRow};
+use crate::store::{Key, Read, Row, Snapshot};
+use crate::values::{AnchorHash, CatchUpItem, RouterAnchor};
+
+impl Conversation {
+    /// Returns the store reads needed to load an item.
+    pub(crate) fn item_reads(&self, item: Next) -> Vec<Read> {
+        let id = *self.membership().conversation_id();
+        let key = Key::of(id);
+        let anchor_read = |hash: AnchorHash| Read::Row(AnchorRow::TABLE, key.clone().with(hash));
+        match item {
+            Next::Anchor(place) => self
+                .chain()
+                .anchors()
+                .get(place)
+                .map(|anchor| anchor_read(*anchor.hash()))
+                .into_iter()
+                .collect(),
+            Next::Record(ordinal) => {
+                let Some(link) = self.chain().link(ordinal) else {
+                    return Vec::new();
+                };
+                let mut reads = vec![Read::Row(CertifiedRecordRow::TABLE, key.clone().with(ordinal))];
+                let anchor = self.chain().anchor_of(link);
+                reads.extend(anchor.map(|anchor| anchor_read(*anchor.hash())));
+                reads
+            }
+        }
+    }
+
+    /// Loads an item from `rows` and verifies it as startup does. Returns `None` if the chain has no such item.
+    pub(crate) fn load_item(
+        &self,
+        rows: &Snapshot,
+        item: Next,
+        trust: &mut Trust<'_>,
+    ) -> Result<Option<CatchUpItem>, Corruption> {
+        match item {
+            Next::Record(ordinal) => {
+                let Some(link) = self.chain().link(ordinal) else {
+                    return Ok(None);
+                };
+                let record = load_certified(rows, ordinal, &link.record_hash, self.membership(), trust)?;
+                Ok(Some(record.to_value().into()))
+            }
+            Next::Anchor(place) => {
+                let Some(anchor) = self.chain().anchors().get(place) else {
+                    return Ok(None);
+                };
+                let anchor = load_anchor_at(rows, anchor.hash(), place as u64, self.membership(), trust)?;
+                Ok(match anchor.value() {
+                    RouterAnchor::Genesis(_) => None,
+                    RouterAnchor::Completed(completed) => Some((**completed).clone().into()),
+                })
+            }
+        }
+    }
+}

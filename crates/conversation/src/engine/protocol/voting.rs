@@ -1,0 +1,189 @@
+//! Decides which action is locked at the head ("Proposal ordering and recovery identity"). Start at `on_proposal`.
+//!
+//! A member locks and signs the first valid proposal at each head, and signs no other one there. Only an action that a
+//! quorum signed can take the lock away, and only until the member has staged its own.
+
+use super::chain::Chain;
+use super::durability::ActionProgress;
+use crate::certificates::{SignerMap, Subject};
+use crate::engine::io::{Ignored, Stage, StepBuilder};
+use crate::membership::Membership;
+use crate::store::transition::{HeadLock, LockProposal, SupersedeLock};
+use crate::values::{ActionCore, ActionHash};
+use crate::verification::{VerifiedAction, VerifiedRecordCore};
+
+#[derive(Clone, Debug, Default)]
+enum Phase {
+    /// The next valid proposal gets the lock.
+    #[default]
+    Open,
+    /// This action has the lock. It is the only uncertified action in memory.
+    Locked(Box<ActionProgress>),
+}
+
+/// The local agent's lock at the head.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Voting {
+    phase: Phase,
+}
+
+impl Voting {
+    /// Starts with a lock that is stored already, or together with its conversation.
+    pub(super) fn locked_on(action: ActionProgress) -> Self {
+        Voting {
+            phase: Phase::Locked(Box::new(action)),
+        }
+    }
+
+    /// Locks a proposed action if it is the first valid one at the head. The local agent must then sign it.
+    pub(super) fn on_proposal(
+        &mut self,
+        action: ActionCore,
+        chain: &Chain,
+        membership: &Membership,
+        builder: &mut StepBuilder<'_>,
+    ) -> Result<(), Ignored> {
+        // Check the position before verifying the action: this is cheap and rejects most duplicates.
+        if action.previous_record_hash() != chain.head() {
+            return Err(Ignored::NotGapFree);
+        }
+        let action = VerifiedAction::verify(action, membership)?;
+        if action.position() != chain.position() {
+            return Err(Ignored::NotGapFree);
+        }
+        match &self.phase {
+            Phase::Locked(locked) if locked.record().action_hash() == action.hash() => {
+                Err(Ignored::Duplicate)
+            }
+            Phase::Locked(_) => Err(Ignored::Locked),
+            Phase::Open => {
+                self.lock(VerifiedRecordCore::of_action(action), builder);
+                Ok(())
+            }
+        }
+    }
+
+    /// Locks an action whose certificate is complete, and adds its signatures. The local agent does not sign it.
+    ///
+    /// Returns [`Ignored::Duplicate`] if the record is staged and no signature is new.
+    pub(super) fn on_certificate(
+        &mut self,
+        record: &VerifiedRecordCore,
+        signatures: &SignerMap,
+        chain: &Chain,
+        membership: &Membership,
+        builder: &mut StepBuilder<'_>,
+    ) -> Result<(), Ignored> {
+        if record.position() != chain.position() {
+            return Err(Ignored::NotGapFree);
+        }
+        match &self.phase {
+            Phase::Open => self.lock(record.clone(), builder),
+            Phase::Locked(locked) if locked.record().action_hash() == record.action_hash() => {}
+            // Every member signs a GENESIS, so none competes with the one that the local agent locked.
+            Phase::Locked(_) if chain.is_empty() => return Err(Ignored::Locked),
+            Phase::Locked(locked) if locked.is_staged() => return Err(Ignored::LockedAndStaged),
+            Phase::Locked(loser) => {
+                let winner = supersede(loser, record, signatures, membership, builder);
+                self.phase = Phase::Locked(Box::new(winner));
+            }
+        }
+        let locked = self.locked_mut().ok_or(Ignored::NoSubject)?;
+        let mut has_news = !locked.is_staged();
+        for signature in signatures.iter() {
+            has_news |= locked.add_and_keep(signature, builder);
+        }
+        if has_news { Ok(()) } else { Err(Ignored::Duplicate) }
+    }
+
+    fn lock(&mut self, record: VerifiedRecordCore, builder: &mut StepBuilder<'_>) {
+        assert!(!self.is_locked(), "a member signs one action at a head");
+        let action = ActionProgress::new(record);
+        builder.commit(LockProposal {
+            lock: action.lock_row(),
+        });
+        action.report(Stage::Proposed, builder);
+        self.phase = Phase::Locked(Box::new(action));
+    }
+
+    /// Gives up the lock, because its action is certified or the anchor changed. Returns the action.
+    pub(super) fn release(&mut self) -> Option<ActionProgress> {
+        match std::mem::take(&mut self.phase) {
+            Phase::Open => None,
+            Phase::Locked(action) => Some(*action),
+        }
+    }
+
+    /// Whether a proposal of this action could still win signatures that it needs.
+    pub(super) fn needs_proposal(&self, action_hash: &ActionHash, membership: &Membership) -> bool {
+        self.locked().is_none_or(|locked| {
+            locked.record().action_hash() == action_hash
+                && !locked.is_staged()
+                && !locked.action_complete(membership)
+        })
+    }
+
+    pub(super) fn is_locked(&self) -> bool {
+        self.locked().is_some()
+    }
+
+    pub(super) fn locked(&self) -> Option<&ActionProgress> {
+        match &self.phase {
+            Phase::Open => None,
+            Phase::Locked(action) => Some(action),
+        }
+    }
+
+    pub(super) fn locked_mut(&mut self) -> Option<&mut ActionProgress> {
+        match &mut self.phase {
+            Phase::Open => None,
+            Phase::Locked(action) => Some(action),
+        }
+    }
+
+    /// The locked action, if its record is staged. The specification calls it the head's *staged successor*.
+    pub(super) fn staged(&self) -> Option<&ActionProgress> {
+        self.locked().filter(|locked| locked.is_staged())
+    }
+
+    /// The locked action, if a statement is about it.
+    pub(super) fn named_by(&mut self, subject: &Subject) -> Option<&mut ActionProgress> {
+        self.locked_mut().filter(|locked| locked.is_named_by(subject))
+    }
+
+    /// The lock, as the transitions of a re-anchor name it.
+    pub(super) fn head_lock(&self) -> Option<HeadLock> {
+        self.locked().map(|locked| HeadLock {
+            action_hash: *locked.record().action_hash(),
+            record_hash: *locked.record().hash(),
+        })
+    }
+}
+
+/// Stores that the lock moves to a record that a quorum signed, in one transition with the whole certificate.
+fn supersede(
+    loser: &ActionProgress,
+    record: &VerifiedRecordCore,
+    signatures: &SignerMap,
+    membership: &Membership,
+    builder: &mut StepBuilder<'_>,
+) -> ActionProgress {
+    let mut winner = ActionProgress::new(record.clone());
+    winner.set_signatures(signatures.clone());
+    assert!(
+        winner.action_complete(membership),
+        "only a complete certificate moves a lock"
+    );
+    builder.commit(SupersedeLock {
+        superseded_action_hash: *loser.record().action_hash(),
+        superseded_record_hash: *loser.record().hash(),
+        lock: winner.lock_row(),
+        certificate: winner.evidence_rows(),
+    });
+    winner.report(Stage::Proposed, builder);
+    for signature in signatures.iter() {
+        let by = *signature.signer();
+        winner.report(Stage::ActionSigned { by }, builder);
+    }
+    winner
+}
