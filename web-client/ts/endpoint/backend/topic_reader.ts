@@ -91,7 +91,9 @@ export class TopicReader {
       const { connectedAt, hasNews } = progress;
       if (hasNews || Date.now() - (connectedAt ?? Infinity) >= LONGEST_DELAY_MS) failures = briefAttempts = 0;
       if (end === undefined || signal.aborted) continue;
-      if (isRefusal(end)) return this.#consumer.refused(end);
+      // A token that was accepted may have expired since. The next attempt renews it, or is refused.
+      const hasExpired = connectedAt !== undefined && end.code === "unauthenticated";
+      if (isRefusal(end) && !hasExpired) return this.#consumer.refused(end);
       failures = connectedAt === undefined ? failures + 1 : (briefAttempts += 1);
       const limitMs = limitDelayOf(end) ?? 0;
       await pause(delayAfter(failures), signal, (pauseMs) => this.#consumer.retrying(end, failures, pauseMs + limitMs));
