@@ -188,29 +188,31 @@ describe("the quick start", () => {
     await laptop.getByText("Nothing to approve").waitFor();
   });
 
-  // A busy machine may need more than 100 ms to sign. So the tab closes at the first fact: its link has got the call with the decision.
+  // A busy machine may need more than 100 ms to sign. So the tab closes at the first fact: its link has got a call that publishes.
   test("on a link of 100 ms, a tab that closes as soon as its decision leaves has approved, with a whole receipt", async (t) => {
-    const { phone } = story;
     const slow = await appBehindLink(100);
-    const tab = await slow.signIn(await slow.newDevice());
+    const tab = await slow.signIn(await slow.newDevice(), "hasty@example.org");
     await slow.ask(tab.context());
+    // Once a later post is certified, the tab has nothing else to publish.
+    await tab.getByRole("textbox", { name: "Message" }).fill("One moment");
+    await press(tab, "Send");
+    await tab.locator("[data-status=certified]", { hasText: "all I can buy" }).waitFor();
     await tab.getByRole("button", { name: "Approve" }).click({ trial: true });
     await slow.link.idle();
-    await tab.evaluate(() => addEventListener("click", () => console.log(Date.now())));
-    const clicked = tab.waitForEvent("console");
-    slow.link.events = [];
-    await slow.approve(tab);
-    const left = await until("the call", () => slow.link.events.find(({ call }) => /Publish/.test(call)), SOON_MS, 1);
-    const clickedAt = Number((await clicked).text());
-    await tab.context().close();
-    t.diagnostic(`the decision left ${Math.round(performance.timeOrigin + left.atMs - clickedAt)} ms after the click`);
 
-    await newest(phone)
-      .getByRole("status")
-      .filter({ hasText: /^Approved$/ })
-      .waitFor();
-    const files = await app.saveEvidence(phone, user.file("closed-tab"));
-    assert.match(await user.run(0, "verify", ...files, "--key", await app.serverKey()), /approved/);
+    await tab.evaluate(() => addEventListener("click", () => console.log(Date.now())));
+    const [click] = await Promise.all([tab.waitForEvent("console"), slow.approve(tab)]);
+    const clickMs = Number(click.text()) - (Date.now() - performance.now());
+    const isDecision = ({ call, atMs }) => /Publish/.test(call) && atMs > clickMs;
+    const { atMs } = await until("the decision to leave", () => slow.link.events.find(isDecision), SOON_MS, 1);
+    await tab.context().close();
+    t.diagnostic(`the decision left ${Math.round(atMs - clickMs)} ms after the click`);
+
+    const other = await app.signIn(await app.newDevice(), "hasty@example.org");
+    await app.showsApproved(other);
+    const files = await app.saveEvidence(other, user.file("closed-tab"));
+    assert.match(await user.run(0, "verify", ...files, "--key", await app.serverKey()), /hasty@example.org approved/);
+    await other.context().close();
   });
 
   // Chromium cannot reach its push service here. So the page subscribes at a local one, and DevTools delivers its payloads.
