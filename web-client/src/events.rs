@@ -24,7 +24,7 @@ pub(crate) enum Event {
         sequence_id: String,
         detail: String,
     },
-    Request {
+    Invitation {
         address: String,
         from: String,
         members: Vec<String>,

@@ -22,10 +22,10 @@ use gloo_timers::callback::Timeout;
 
 use super::deployment_check::DeploymentCheck;
 use super::handle::Shared;
+use super::invitations::{WaitingInvitation, changes_invitations};
 use super::pending::{Pending, PendingSend, fatal, send_failure};
 use super::progress::ProgressTracker;
 use super::registry::Registry;
-use super::requests::{Request, changes_requests};
 use super::settled::Traffic;
 use super::timers::{Timers, has_slept};
 use crate::codes::Code;
@@ -56,7 +56,7 @@ pub(super) enum Message {
     Feed(FeedEvent),
     /// An envelope that was taken from the feed.
     Envelope(FeedEnvelope),
-    /// The host decides about an agent or a request. It is answered when that is stored.
+    /// The host decides about an agent or an invitation. It is answered when that is stored.
     Choose(Box<Choice>, oneshot::Sender<Result<(), Failure>>),
     /// The host sends a post.
     Send(SendRequest, PendingSend),
@@ -98,8 +98,8 @@ pub(super) struct Driver {
     pub(super) scope: Scope,
     pub(super) inbox: Inbox,
     pub(super) feeds: Rc<Feeds>,
-    /// The requests that were reported as waiting.
-    pub(super) waiting_requests: Vec<Request>,
+    /// The invitations that were reported as waiting.
+    pub(super) waiting_invitations: Vec<WaitingInvitation>,
     /// The stored conversations that the host has asked for, by address. A stored conversation is never removed.
     pub(super) located: RefCell<HashMap<String, ConversationId>>,
     pub(super) local_id: AgentId,
@@ -189,7 +189,7 @@ impl Driver {
     }
 
     async fn carry_out(&mut self, step: Step) -> Result<(), Failure> {
-        let have_requests_changed = changes_requests(&step);
+        let have_invitations_changed = changes_invitations(&step);
         let new_posts = self.progress.see_transitions(&step.transitions);
         if !step.transitions.is_empty() {
             let stored = step.transitions.len() as u32;
@@ -203,8 +203,8 @@ impl Driver {
         for effect in step.effects {
             self.run_effect(effect)?;
         }
-        if have_requests_changed {
-            self.report_requests();
+        if have_invitations_changed {
+            self.report_invitations();
             self.observer.topics_changed();
         }
         for answer in self.pending.choices.drain(..) {
@@ -373,8 +373,8 @@ impl Driver {
                 conversation_id,
                 stall,
             } => self.report_stall(&conversation_id, stall.as_ref()),
-            // `report_requests` reports the start of a wait together with its end.
-            Effect::Request { .. } => {}
+            // `report_invitations` reports the start of a wait together with its end.
+            Effect::InvitationWaits { .. } => {}
             Effect::Share {
                 conversation_id,
                 used_up_by,

@@ -16,9 +16,9 @@ use web_sys::AbortSignal;
 
 use super::deliveries::{Deliveries, SubscriptionId};
 use super::driver::{Driver, Inbox, Message};
+use super::invitations::standing_name;
 use super::pending::{PendingSend, Until, interrupted, send_failure};
 use super::registry::{Registry, RegistryError};
-use super::requests::standing_name;
 use super::send_keys::parse_key;
 use super::send_queue::{Position, SendQueue};
 use crate::codes::Code;

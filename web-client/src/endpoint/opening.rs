@@ -17,11 +17,11 @@ use super::deployment_check::DeploymentCheck;
 use super::driver::{Driver, Inbox, Message};
 use super::handle::Handle;
 use super::identity::{Applicant, Claim};
+use super::invitations::JsPolicy;
 use super::pending::{Pending, key_used_elsewhere};
 use super::progress::ProgressTracker;
 use super::proofs::Prover;
 use super::registry::Registry;
-use super::requests::JsPolicy;
 use super::seed_vault::SeedVault;
 use super::settled::Traffic;
 use super::timers::Timers;
@@ -137,7 +137,7 @@ pub(crate) async fn open(
         scope: Scope::new(),
         inbox: inbox.clone(),
         feeds,
-        waiting_requests: Vec::new(),
+        waiting_invitations: Vec::new(),
         located: RefCell::default(),
         local_id: identity.card.agent_id(),
         pending: Pending::default(),
@@ -152,7 +152,7 @@ pub(crate) async fn open(
         driver.report_post(post);
     }
     driver.commit().await?;
-    driver.report_requests();
+    driver.report_invitations();
     driver.store.mark_started().await?;
     // Not earlier: a store that is refused stays unchanged.
     if let Some(addresses) = addresses {

@@ -26,11 +26,15 @@ impl Handle {
 
     /// Lists the topics to subscribe to, the most important first. Each is followed by a space and its key if it has one, all in
     /// base64url.
-    pub async fn push_topics(&self, is_program: bool, wants_requests: bool) -> Result<Vec<String>, Failure> {
+    pub async fn push_topics(
+        &self,
+        is_program: bool,
+        wants_invitations: bool,
+    ) -> Result<Vec<String>, Failure> {
         let sleeper = if is_program {
             Sleeper::Program
         } else {
-            Sleeper::Person { wants_requests }
+            Sleeper::Person { wants_invitations }
         };
         self.with_driver(move |driver| driver.engine.push_topics(sleeper).iter().map(text).collect())
             .await

@@ -245,9 +245,9 @@ async fn backup_of(name: &str) -> Result<(Option<Watched>, Option<Backup>), Stor
     let state = watched.0.row(BACKUP, Key::new([BACKUP])).await?;
     let backup = match state.as_deref() {
         Some(COMPLETE) => Some(Backup::Complete),
-        Some(note) => std::str::from_utf8(note)
+        Some(mark) => std::str::from_utf8(mark)
             .ok()
-            .and_then(|note| note.strip_prefix(SUPERSEDED)?.parse().ok())
+            .and_then(|mark| mark.strip_prefix(SUPERSEDED)?.parse().ok())
             .map(|layout| Backup::Superseded { layout }),
         None => None,
     };
@@ -260,8 +260,8 @@ pub(super) async fn supersede_backup(name: &str) -> Result<(), StoreFailure> {
         return Ok(());
     };
     let text = format!("{SUPERSEDED}{}", layouts().current());
-    let note = Change::Put(BACKUP, Key::new([BACKUP]), text.into_bytes());
-    replace(&connection, &backup_stores(), vec![note]).await
+    let mark = Change::Put(BACKUP, Key::new([BACKUP]), text.into_bytes());
+    replace(&connection, &backup_stores(), vec![mark]).await
 }
 
 /// Restores the backup in one transaction, if no endpoint has started since the migration. The caller must have

@@ -1,4 +1,4 @@
-//! Applies the owner's choices about requests and agents. Start at `choose`.
+//! Applies the owner's choices about invitations and agents. Start at `choose`.
 
 use conclave_crypto::AgentCard;
 
@@ -24,7 +24,7 @@ impl Engine {
             }
             Choice::Admit(id) => {
                 if let Some(watched) = self.topics.get_mut(&id)
-                    && watched.row().consent == Consent::Requested
+                    && watched.row().consent == Consent::Invited
                     && watched.set_consent(Consent::Admitted)
                 {
                     self.save(&id, builder);
@@ -67,10 +67,10 @@ impl Engine {
             return;
         }
         self.set_contact(card, Consent::Blocked, builder);
-        let mut requests = self.topics.unsigned_requests(&self.conversations);
+        let mut invitations = self.topics.unsigned_invitations(&self.conversations);
         let is_blocked = |member| Party::of(member) == party;
-        requests.retain(|request| request.membership().cards().iter().any(is_blocked));
-        let ids: Vec<_> = requests.into_iter().map(Watched::id).collect();
+        invitations.retain(|invitation| invitation.membership().cards().iter().any(is_blocked));
+        let ids: Vec<_> = invitations.into_iter().map(Watched::id).collect();
         for id in ids {
             self.forget(id, builder);
         }

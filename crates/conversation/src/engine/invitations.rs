@@ -52,8 +52,8 @@ impl Engine {
             return Err(Ignored::NotSealable);
         }
         let party = Party::of(membership.card(&sender).ok_or(InvitationError::NotAMember)?);
-        let requests = self.topics.unsigned_requests(&self.conversations);
-        if let Some(oldest) = self.contacts.request_to_drop(party, requests) {
+        let invitations = self.topics.unsigned_invitations(&self.conversations);
+        if let Some(oldest) = self.contacts.invitation_to_drop(party, invitations) {
             self.forget(oldest, builder);
         }
         let is_known = self.contacts.standing_of(party) == Standing::Known;

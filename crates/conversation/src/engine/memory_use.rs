@@ -5,7 +5,7 @@ use super::Engine;
 /// Counts of the items in memory because of other agents' messages, excluding certified history.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct MemoryUse {
-    /// Strangers' requests for which nothing is signed.
+    /// Strangers' invitations for which nothing is signed.
     pub watched: usize,
     /// Strangers' conversations in which a post is signed.
     pub unasked: usize,
@@ -44,8 +44,14 @@ impl Engine {
     /// Returns the current memory use.
     pub fn memory_use(&self) -> MemoryUse {
         let mut memory_use = MemoryUse {
-            watched: self.requests().filter(|request| !request.is_signed).count(),
-            unasked: self.requests().filter(|request| request.is_signed).count(),
+            watched: self
+                .pending_invitations()
+                .filter(|pending| !pending.is_signed)
+                .count(),
+            unasked: self
+                .pending_invitations()
+                .filter(|pending| pending.is_signed)
+                .count(),
             backlog_bytes: self.feeds.backlog_bytes(),
             remembered: self.shared.remembered(),
             ..MemoryUse::default()

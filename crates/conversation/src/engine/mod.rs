@@ -43,7 +43,7 @@
 //! | `receiving` | opens delivered envelopes, and passes their content on |
 //! | `look_ahead` | finds missed records in the envelopes that are not delivered yet |
 //! | `invitations` | handles invitations, secrets and topic signatures |
-//! | `sends`, `choices` | handle the owner's posts, and its choices about agents and requests |
+//! | `sends`, `choices` | handle the owner's posts, and its choices about agents and invitations |
 //! | `noticing` | handles notices, and tells `notices` and `nudges` what the protocol did |
 //! | `entries` | stores entries, and opens and closes their feeds |
 //! | `publishing` | starts publishes, and handles their outcomes |
@@ -93,7 +93,7 @@ use self::topics::{Announcer, Topics};
 
 pub use activity::Activity;
 pub use batch::Batch;
-pub use contacts::{ContactView, PushTopic, RequestView, Sleeper, Standing};
+pub use contacts::{ContactView, PendingInvitation, PushTopic, Sleeper, Standing};
 pub use history::SignedHeads;
 pub use io::{
     Accept, AcknowledgeError, AttemptId, Choice, Context, ConversationStatus, Corruption, Delivered,

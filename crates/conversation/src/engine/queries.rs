@@ -3,7 +3,7 @@
 use conclave_crypto::{AgentId, RouterInstanceId};
 
 use super::Engine;
-use super::contacts::{ContactView, PushTopic, RequestView, Sleeper, Standing};
+use super::contacts::{ContactView, PendingInvitation, PushTopic, Sleeper, Standing};
 use super::history::{HistoryError, HistoryPage, HistoryPlan, HistorySnapshot, HistoryStart, SignedHeads};
 use super::io::{Corruption, Delivered, Feed, RecoveryState, SendKey, Stall};
 use super::notices::OpenPost;
@@ -76,7 +76,7 @@ impl Engine {
         self.shared.instance()
     }
 
-    /// The membership of a stored conversation, a request, or the direct conversation with a contact.
+    /// The membership of a stored conversation, a pending invitation, or the direct conversation with a contact.
     pub fn membership(&self, conversation_id: &ConversationId) -> Option<&Membership> {
         self.topics.get(conversation_id).map(Watched::membership)
     }
@@ -112,8 +112,8 @@ impl Engine {
     }
 
     /// Returns the strangers' conversations, sorted by id.
-    pub fn requests(&self) -> impl Iterator<Item = RequestView<'_>> {
-        self.topics.iter().filter_map(RequestView::of)
+    pub fn pending_invitations(&self) -> impl Iterator<Item = PendingInvitation<'_>> {
+        self.topics.iter().filter_map(PendingInvitation::of)
     }
 
     /// Returns the known and the blocked agents.
@@ -137,7 +137,7 @@ impl Engine {
         }
     }
 
-    /// Returns the first post of a request, if `data` is the envelope in which its beginner proposes it.
+    /// Returns the first post of a pending invitation, if `data` is the envelope in which its beginner proposes it.
     ///
     /// The beginner signed the post, but the post is not certified. Nothing is stored or sent.
     pub fn preview(&self, conversation_id: &ConversationId, data: &[u8]) -> Option<PostIntent> {

@@ -51,7 +51,7 @@ tables! {
     DisseminationObligations = "dissemination_obligations",
     /// How far each feed was read.
     TransportCursors = "transport_cursors",
-    /// The secret and the owner's consent for each conversation, request and contact.
+    /// The secret and the owner's consent for each conversation, pending invitation and contact.
     WatchedConversations = "watched_conversations",
     /// The open notices: posts of any member that were announced and are not certified.
     Notices = "notices",

@@ -1,4 +1,4 @@
-//! Tests requests, known agents and blocks. Member 0 is the owner who decides.
+//! Tests invitations, known agents and blocks. Member 0 is the owner who decides.
 
 use conclave_conversation::engine::{Accept, Choice, Effect, Feed, Ignored, SendError, Standing};
 use conclave_conversation::test_support::Agent;
@@ -7,7 +7,7 @@ use conclave_crypto::{AgentCard, WIRE_VERSION};
 
 use super::world::World;
 
-/// Member 0 accepts no request by itself.
+/// Member 0 accepts no invitation by itself.
 fn cautious(members: usize) -> World {
     let mut world = World::new(members);
     world.set_policy(0, |policy| policy.accept = Accept::Nobody);
@@ -23,7 +23,7 @@ fn standing(world: &World, member: usize) -> Standing {
 }
 
 #[test]
-fn a_request_shows_its_first_post_and_waits_until_it_is_accepted() {
+fn an_invitation_shows_its_first_post_and_waits_until_it_is_accepted() {
     let mut world = cautious(2);
     let pair = world.everyone();
     let conversation_id = *pair.conversation_id();
@@ -31,11 +31,11 @@ fn a_request_shows_its_first_post_and_waits_until_it_is_accepted() {
     world.restart(0);
     assert_eq!(
         world.members[0].notices,
-        vec![Effect::Request { conversation_id }; 2]
+        vec![Effect::InvitationWaits { conversation_id }; 2]
     );
-    let request = world.engine(0).requests().next().unwrap();
+    let invitation = world.engine(0).pending_invitations().next().unwrap();
     assert_eq!(
-        (request.beginner, request.is_read),
+        (invitation.beginner, invitation.is_read),
         (world.members[1].id(), false)
     );
     let mut envelopes = world.router.log.iter();
@@ -46,13 +46,13 @@ fn a_request_shows_its_first_post_and_waits_until_it_is_accepted() {
     world.settle();
     assert_eq!(world.members[0].texts(), ["hello"]);
     assert_eq!(
-        (standing(&world, 1), world.engine(0).requests().count()),
+        (standing(&world, 1), world.engine(0).pending_invitations().count()),
         (Standing::Known, 0)
     );
 }
 
 #[test]
-fn a_waiting_request_gets_no_answer_and_an_admitted_one_stays_a_strangers() {
+fn a_waiting_invitation_gets_no_answer_and_an_admitted_one_stays_a_strangers() {
     let mut world = cautious(3);
     let everyone = world.everyone();
     world.crash(1);
@@ -61,12 +61,12 @@ fn a_waiting_request_gets_no_answer_and_an_admitted_one_stays_a_strangers() {
     assert!(world.engine(2).topic_keys(everyone.conversation_id()).is_none());
     world.choose(0, Choice::Admit(*everyone.conversation_id()));
     world.settle();
-    assert!(world.engine(0).requests().next().unwrap().is_signed);
+    assert!(world.engine(0).pending_invitations().next().unwrap().is_signed);
     assert_eq!(standing(&world, 2), Standing::Stranger);
 }
 
 #[test]
-fn a_direct_conversation_can_be_accepted_without_its_request() {
+fn a_direct_conversation_can_be_accepted_without_its_invitation() {
     let mut world = World::new(2);
     let pair = world.everyone();
     world.members[0].feeds.remove(&Feed::Invitations);
@@ -111,7 +111,7 @@ fn a_named_agent_gets_through_although_it_cannot_tell_that_it_is_known() {
 }
 
 #[test]
-fn naming_an_agent_releases_the_requests_that_it_began_before() {
+fn naming_an_agent_releases_the_invitations_that_it_began_before() {
     let mut world = cautious(3);
     assert!(!world.post(1, &world.everyone(), "hello"));
     world.choose(0, Choice::Know(card(&world, 1)));
@@ -127,7 +127,7 @@ fn a_stranger_cannot_hold_back_a_group_by_announcing_it_before_a_friend() {
     world.send(2, &everyone, "stranger");
     world.transmit_one(2);
     while world.deliver_one(0) {}
-    assert_eq!(world.engine(0).requests().count(), 1);
+    assert_eq!(world.engine(0).pending_invitations().count(), 1);
     assert!(world.post(1, &everyone, "friend"));
 }
 
@@ -169,14 +169,14 @@ fn a_block_stops_direct_posts_and_new_groups_but_no_group_that_has_begun() {
 }
 
 #[test]
-fn a_block_drops_the_requests_with_that_agent() {
+fn a_block_drops_the_invitations_with_that_agent() {
     let mut world = cautious(3);
     world.post(1, &world.membership(&[0, 1]), "direct");
     world.post(2, &world.everyone(), "group");
-    assert_eq!(world.engine(0).requests().count(), 2);
+    assert_eq!(world.engine(0).pending_invitations().count(), 2);
     world.choose(0, Choice::Block(card(&world, 1)));
     world.run_out();
-    assert_eq!(world.engine(0).requests().count(), 0);
+    assert_eq!(world.engine(0).pending_invitations().count(), 0);
 }
 
 #[test]

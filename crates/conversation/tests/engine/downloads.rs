@@ -5,8 +5,8 @@ use conclave_conversation::binding::{
 };
 use conclave_conversation::engine::Choice;
 use conclave_conversation::engine::limits::{
-    ByteRate, DOWNLOADS_PER_PAYER, INVITATION_DOWNLOADS, NEWCOMER_DOWNLOAD_BYTES_MAX,
-    REQUESTS_PER_BEGINNER_MAX, STRANGERS_DOWNLOADS,
+    ByteRate, DOWNLOADS_PER_PAYER, INVITATION_DOWNLOADS, INVITATIONS_PER_BEGINNER_MAX,
+    NEWCOMER_DOWNLOAD_BYTES_MAX, STRANGERS_DOWNLOADS,
 };
 use conclave_conversation::membership::Membership;
 
@@ -157,7 +157,7 @@ fn a_stranger_that_drops_its_own_request_and_renews_it_keeps_its_debt() {
     let first = invite(&mut world, &[50]);
     store_junk(&mut world, &first, MIB, 6 * MIB);
     for _ in 0..4 {
-        for partner in 0..REQUESTS_PER_BEGINNER_MAX {
+        for partner in 0..INVITATIONS_PER_BEGINNER_MAX {
             invite(&mut world, &[50, 51 + partner]);
         }
         invite(&mut world, &[50]);

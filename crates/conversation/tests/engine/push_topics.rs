@@ -8,7 +8,7 @@ use conclave_crypto::{AgentCard, invitation_topic};
 use super::world::World;
 
 const PERSON: Sleeper = Sleeper::Person {
-    wants_requests: false,
+    wants_invitations: false,
 };
 
 fn card(world: &World, member: usize) -> AgentCard {
@@ -43,11 +43,16 @@ fn a_stranger_wakes_a_program_at_once_and_a_person_only_once_accepted() {
 }
 
 #[test]
-fn a_person_who_wants_requests_gets_the_invitation_topic_but_no_strangers_conversation() {
+fn a_person_who_wants_invitations_gets_the_invitation_topic_but_no_strangers_conversation() {
     let mut world = World::new(2);
     assert!(world.post(1, &world.everyone(), "hello"));
     assert_eq!(
-        subscribed(&world, Sleeper::Person { wants_requests: true }),
+        subscribed(
+            &world,
+            Sleeper::Person {
+                wants_invitations: true
+            }
+        ),
         [invitations(&world)]
     );
 }

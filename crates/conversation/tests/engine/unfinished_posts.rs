@@ -68,7 +68,7 @@ fn a_post_without_room_is_not_signed_and_is_read_again_when_the_owner_accepts() 
             &world.members[0].notices[0],
             &world.members[1].notices[..],
         ) {
-            (true, Effect::Request { .. }, [])
+            (true, Effect::InvitationWaits { .. }, [])
             | (false, Effect::Share { .. }, [Effect::MemberFull { .. }]) => {}
             other => panic!("{other:?}"),
         }

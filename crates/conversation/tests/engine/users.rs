@@ -48,7 +48,7 @@ fn a_block_holds_for_the_users_other_devices_and_for_a_new_one() {
     world.restart(0);
     assert!(!post_to_owner(&mut world, 3));
     assert!(world.members[0].ignored.contains(&Ignored::Blocked));
-    assert_eq!(world.engine(0).requests().count(), 0);
+    assert_eq!(world.engine(0).pending_invitations().count(), 0);
     let request = world.send(0, &world.membership(&[0, 3]), "no");
     let agent_id = world.members[3].id();
     assert_eq!(
@@ -60,13 +60,13 @@ fn a_block_holds_for_the_users_other_devices_and_for_a_new_one() {
 }
 
 #[test]
-fn a_block_drops_the_requests_of_all_devices() {
+fn a_block_drops_the_invitations_of_all_devices() {
     let mut world = world_of(&["owner", "eve", "eve"]);
     world.set_policy(0, |policy| policy.accept = Accept::Nobody);
     assert!(!post_to_owner(&mut world, 2));
-    assert_eq!(world.engine(0).requests().count(), 1);
+    assert_eq!(world.engine(0).pending_invitations().count(), 1);
     world.choose(0, Choice::Block(card(&world, 1)));
-    assert_eq!(world.engine(0).requests().count(), 0);
+    assert_eq!(world.engine(0).pending_invitations().count(), 0);
 }
 
 #[test]
@@ -98,7 +98,7 @@ fn a_blocked_users_other_device_is_marked_in_a_group_that_has_begun() {
 }
 
 #[test]
-fn a_known_users_new_device_needs_no_request_and_reads_our_answer() {
+fn a_known_users_new_device_needs_no_invitation_and_reads_our_answer() {
     let mut world = world_of(&["owner", "dana", "dana", "eve"]);
     world.set_policy(0, |policy| policy.accept = Accept::Nobody);
     world.choose(0, Choice::Know(card(&world, 1)));
@@ -144,13 +144,13 @@ fn a_new_device_does_not_renew_a_share() {
 }
 
 #[test]
-fn the_devices_of_a_stranger_share_one_limit_on_requests() {
+fn the_devices_of_a_stranger_share_one_limit_on_invitations() {
     let mut world = world_of(&["owner"]);
     world.set_policy(0, |policy| policy.accept = Accept::Nobody);
     for number in 50..70 {
         invite_as(&mut world, device(number, "eve"));
     }
-    assert_eq!(world.engine(0).requests().count(), 16);
+    assert_eq!(world.engine(0).pending_invitations().count(), 16);
 }
 
 #[test]
@@ -166,8 +166,8 @@ fn the_own_user_is_known_cannot_be_blocked_and_wakes_nobody() {
     assert!(post_to_owner(&mut world, 1));
     world.choose(0, Choice::Block(card(&world, 1)));
     assert!(post_to_owner(&mut world, 1));
-    let wants_requests = false;
-    let topics = world.engine(0).push_topics(Sleeper::Person { wants_requests });
+    let wants_invitations = false;
+    let topics = world.engine(0).push_topics(Sleeper::Person { wants_invitations });
     let carols = world.keys(&world.membership(&[0, 2])).topic();
     assert!(matches!(&topics[..], [only] if only.topic == carols.as_bytes()));
 }
@@ -182,5 +182,5 @@ fn another_users_principal_counts_for_nothing_in_a_card_with_a_chosen_name() {
     });
     world.set_policy(0, |policy| policy.accept = Accept::Nobody);
     assert!(!post_to_owner(&mut world, 1) && !post_to_owner(&mut world, 2));
-    assert_eq!(world.engine(0).requests().count(), 2);
+    assert_eq!(world.engine(0).pending_invitations().count(), 2);
 }

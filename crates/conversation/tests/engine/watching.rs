@@ -1,7 +1,7 @@
 //! Tests that an invitation only makes the engine watch its conversation.
 
 use conclave_conversation::binding::{Invitation, InvitationError, Publication, seal_invitation};
-use conclave_conversation::engine::limits::{REQUESTS_MAX, REQUESTS_PER_BEGINNER_MAX};
+use conclave_conversation::engine::limits::{INVITATIONS_MAX, INVITATIONS_PER_BEGINNER_MAX};
 use conclave_conversation::engine::{Choice, Feed, Ignored};
 use conclave_conversation::membership::Membership;
 use conclave_conversation::membership::MembershipError;
@@ -44,29 +44,29 @@ fn an_invitation_creates_a_watch_and_no_conversation() {
 }
 
 #[test]
-fn requests_are_bounded_and_the_beginner_with_the_most_loses_its_oldest() {
+fn invitations_are_bounded_and_the_beginner_with_the_most_loses_its_oldest() {
     let mut world = World::new(1);
     let has = |world: &World, of: &Membership| world.engine(0).membership(of.conversation_id()).is_some();
     world.choose(0, Choice::Know(Agent::new(47).card));
-    let friends: Vec<_> = (0..=REQUESTS_PER_BEGINNER_MAX)
+    let friends: Vec<_> = (0..=INVITATIONS_PER_BEGINNER_MAX)
         .map(|third| invite(&mut world, &[47, 100 + third]))
         .collect();
     let signed = begin(&mut world, &[48]);
     let modest = invite(&mut world, &[49]);
-    let many: Vec<_> = (0..=REQUESTS_PER_BEGINNER_MAX)
+    let many: Vec<_> = (0..=INVITATIONS_PER_BEGINNER_MAX)
         .map(|third| invite(&mut world, &[50, 100 + third]))
         .collect();
     assert!(!has(&world, &many[0]) && has(&world, &many[1]));
-    for inviter in REQUESTS_PER_BEGINNER_MAX..REQUESTS_MAX {
+    for inviter in INVITATIONS_PER_BEGINNER_MAX..INVITATIONS_MAX {
         invite(&mut world, &[1_000 + inviter]);
     }
     assert!(!has(&world, &many[1]) && has(&world, &many[2]) && is_read(&world, &modest));
-    for inviter in 0..REQUESTS_PER_BEGINNER_MAX {
+    for inviter in 0..INVITATIONS_PER_BEGINNER_MAX {
         invite(&mut world, &[1_000 + inviter]);
     }
     assert!(!is_read(&world, &modest), "among equals the oldest goes");
     world.restart(0);
-    assert_eq!(world.engine(0).memory_use().watched, REQUESTS_MAX);
+    assert_eq!(world.engine(0).memory_use().watched, INVITATIONS_MAX);
     assert!(is_read(&world, &signed));
     assert!(friends.iter().all(|group| has(&world, group)));
 }

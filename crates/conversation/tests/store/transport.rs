@@ -27,7 +27,7 @@ fn a_cursor_moves_forward_within_an_instance_and_starts_again_in_another() {
 
 fn watch(conversation: &str) -> WatchConversation {
     WatchConversation {
-        watched: WatchedConversationRow::request(id(conversation), id(OTHER), 0, 1),
+        watched: WatchedConversationRow::invited(id(conversation), id(OTHER), 0, 1),
         forget_cursor: false,
     }
 }

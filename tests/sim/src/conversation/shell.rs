@@ -339,7 +339,7 @@ impl World {
                 let delay = self.random.between(0, 20 * MS);
                 self.schedule(delay, Future::Answer { member, life, input });
             }
-            Effect::Request { conversation_id }
+            Effect::InvitationWaits { conversation_id }
             | Effect::Share {
                 conversation_id,
                 used_up_by: Some(_),

@@ -8,7 +8,7 @@ use conclave_conversation::{
         ConversationSecret, FRAME_BYTES_MAX, Hint, HintedMessage, Invitation, Publication, TopicKeys,
         open_invitation, seal_invitation,
     },
-    engine::limits::{REQUESTS_MAX, REQUESTS_PER_BEGINNER_MAX},
+    engine::limits::{INVITATIONS_MAX, INVITATIONS_PER_BEGINNER_MAX},
     membership::Membership,
     outer_message::seal_outer_message,
     test_support::wire,
@@ -28,8 +28,8 @@ use super::{
     world::{Future, MS, SECOND, World},
 };
 
-/// Enough strangers to form more pairs than a member keeps requests, with no stranger over its own limit.
-const STRANGERS: usize = 2 * REQUESTS_PER_BEGINNER_MAX + 4;
+/// Enough strangers to form more pairs than a member keeps invitations, with no stranger over its own limit.
+const STRANGERS: usize = 2 * INVITATIONS_PER_BEGINNER_MAX + 4;
 /// The attacks of one seed.
 const ROUNDS: usize = 12;
 /// The groups in which strangers propose. Each one that is signed must recover at every new Router instance.
@@ -103,14 +103,14 @@ impl Strangers {
     }
 
     /// Sends more valid invitations than one stranger may have, and rarely more than all strangers together.
-    fn send_requests(&mut self, world: &mut World) {
+    fn send_invitations(&mut self, world: &mut World) {
         let senders = if world.random.chance(30) {
-            REQUESTS_MAX / REQUESTS_PER_BEGINNER_MAX + 1
+            INVITATIONS_MAX / INVITATIONS_PER_BEGINNER_MAX + 1
         } else {
             1
         };
         for sender in 0..senders {
-            for number in 0..=REQUESTS_PER_BEGINNER_MAX {
+            for number in 0..=INVITATIONS_PER_BEGINNER_MAX {
                 self.invite(world, sender, number);
             }
         }
@@ -230,7 +230,7 @@ impl World {
             (0, _) => strangers.probe(self),
             (_, 0) => strangers.send_junk(self),
             (_, 1) => (0..10).for_each(|_| strangers.forge(self)),
-            (_, 2) => strangers.send_requests(self),
+            (_, 2) => strangers.send_invitations(self),
             _ => strangers.propose(self),
         }
         strangers.rounds += 1;

@@ -41,8 +41,6 @@ export class EventHub {
   }
 
   progress(event: EndpointEvent): void {
-    // The wasm module still calls an invitation a request.
-    if ((event.kind as string) === "request") event = { ...event, kind: "invitation" } as EndpointEvent;
     this.#emit(event);
     if (event.kind !== "post" || event.stage !== "certified") return;
     for (const full of this.live.current()) {

@@ -133,7 +133,7 @@ const OPERATIONS = {
   timestamp: operation([String], ({ handle, connection, signal }, sha256) =>
     fetchTimestamp(connection, sha256, (line) => handle.is_timestamp(line), signal),
   ),
-  invitations: operation([], ({ handle }) => handle.requests()),
+  invitations: operation([], ({ handle }) => handle.invitations()),
   signStatement: operation([String], ({ handle }, payloadJson) => handle.sign_statement(payloadJson)),
   isSigned: operation([String, String, String], ({ core }, ...signed) => core.is_signed(...signed)),
   contacts: operation([], ({ handle }) => handle.contacts()),

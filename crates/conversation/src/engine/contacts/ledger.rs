@@ -160,7 +160,7 @@ impl Ledger {
             let standing = match watched.row().consent {
                 Consent::Accepted => Standing::Known,
                 Consent::Blocked => Standing::Blocked,
-                Consent::Requested | Consent::Admitted => continue,
+                Consent::Invited | Consent::Admitted => continue,
             };
             if let Some(peer) = watched.peer(local) {
                 let share_bytes = watched.row().agreed_bytes.saturating_add(contact_bytes);

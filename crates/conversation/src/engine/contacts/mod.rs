@@ -13,7 +13,7 @@ use conclave_crypto::{AgentCard, AgentId, PrincipalId};
 
 use self::ledger::Ledger;
 use self::shares::Shares;
-use crate::engine::io::limits::{REQUESTS_MAX, REQUESTS_PER_BEGINNER_MAX, REQUESTS_PER_CONTACT_MAX};
+use crate::engine::io::limits::{INVITATIONS_MAX, INVITATIONS_PER_BEGINNER_MAX, INVITATIONS_PER_CONTACT_MAX};
 use crate::engine::io::{Effect, Policy, StepBuilder, TimerId};
 use crate::engine::notices::Notices;
 use crate::engine::protocol::{Conversation, Conversations};
@@ -25,7 +25,7 @@ pub use self::ledger::Standing;
 pub(crate) use self::parties::Party;
 pub use self::push::{PushTopic, Sleeper};
 pub(crate) use self::shares::full_member;
-pub use self::views::{ContactView, RequestView};
+pub use self::views::{ContactView, PendingInvitation};
 
 /// A conversation's new verdict, or its move to or from the strangers' shares.
 #[derive(Clone, Copy, Debug)]
@@ -37,7 +37,7 @@ pub(crate) struct Change {
 }
 
 impl Change {
-    /// Tells the owner that a request waits, or that a share stopped or released the conversation.
+    /// Tells the owner that an invitation waits, or that a share stopped or released the conversation.
     pub(crate) fn report(&self, builder: &mut StepBuilder<'_>) {
         let (conversation_id, before, now) = (self.conversation_id, self.before, self.verdict);
         if before == Some(now) {
@@ -53,7 +53,7 @@ impl Change {
             _ => {}
         }
         if now == Verdict::Waits {
-            builder.effect(Effect::Request { conversation_id });
+            builder.effect(Effect::InvitationWaits { conversation_id });
         }
     }
 }
@@ -247,11 +247,15 @@ impl Contacts {
         })
     }
 
-    /// Returns the one of the unsigned `requests` that must make room for one more of `beginner`. Only its own can make
+    /// Returns the one of the unsigned `invitations` that must make room for one more of `beginner`. Only its own can make
     /// room for a contact's.
-    pub(crate) fn request_to_drop(&self, beginner: Party, requests: Vec<&Watched>) -> Option<ConversationId> {
+    pub(crate) fn invitation_to_drop(
+        &self,
+        beginner: Party,
+        invitations: Vec<&Watched>,
+    ) -> Option<ConversationId> {
         let is_stranger = self.standing_of(beginner) != Standing::Known;
-        let mut rivals = requests;
+        let mut rivals = invitations;
         rivals.retain(|rival| rival.is_strangers() == is_stranger);
         let beginners: Vec<Party> = rivals
             .iter()
@@ -259,12 +263,12 @@ impl Contacts {
             .collect();
         let count = |party: Party| beginners.iter().filter(|other| **other == party).count();
         let own_max = if is_stranger {
-            REQUESTS_PER_BEGINNER_MAX
+            INVITATIONS_PER_BEGINNER_MAX
         } else {
-            REQUESTS_PER_CONTACT_MAX
+            INVITATIONS_PER_CONTACT_MAX
         };
         let drops_own = count(beginner) >= own_max;
-        let is_full = is_stranger && rivals.len() >= REQUESTS_MAX;
+        let is_full = is_stranger && rivals.len() >= INVITATIONS_MAX;
         let rows = rivals.iter().map(|rival| rival.row()).zip(&beginners);
         rows.filter(|(_, party)| if drops_own { **party == beginner } else { is_full })
             .max_by_key(|(row, party)| (count(**party), Reverse(row.watch_sequence)))

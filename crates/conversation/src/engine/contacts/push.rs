@@ -14,7 +14,7 @@ pub enum Sleeper {
     /// Each push shows a notification, so only conversations that the person or a contact chose may send one.
     Person {
         /// Whether anybody's invitation wakes the person too.
-        wants_requests: bool,
+        wants_invitations: bool,
     },
     /// It must sign and vote in every conversation that it reads, and a push disturbs nobody.
     Program,
@@ -32,7 +32,11 @@ impl Contacts {
     /// Lists the topics that wake `sleeper`. Strangers' conversations come last, so a limit on subscriptions drops them first.
     pub(crate) fn push_topics(&self, sleeper: Sleeper, topics: &Topics, key: &AgentKey) -> Vec<PushTopic> {
         let mut list = Vec::new();
-        if let Sleeper::Program | Sleeper::Person { wants_requests: true } = sleeper {
+        if let Sleeper::Program
+        | Sleeper::Person {
+            wants_invitations: true,
+        } = sleeper
+        {
             list.push(PushTopic {
                 topic: invitation_topic::of(self.local_id).to_vec(),
                 key: None,

@@ -98,7 +98,7 @@ impl<'a> Shares<'a> {
         if (is_new || is_direct) && self.ledger.blocked_member(watched.membership()).is_some() {
             return Verdict::Blocked;
         }
-        if is_new && is_strangers && row.consent == Consent::Requested && policy.accept == Accept::Nobody {
+        if is_new && is_strangers && row.consent == Consent::Invited && policy.accept == Accept::Nobody {
             return Verdict::Waits;
         }
         let beginner = row.beginner_agent_id;

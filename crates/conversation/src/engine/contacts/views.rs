@@ -1,4 +1,4 @@
-//! The requests and contacts as the store's owner sees them.
+//! The invitations and contacts as the store's owner sees them.
 
 use conclave_crypto::{AgentCard, AgentId};
 
@@ -9,14 +9,14 @@ use crate::membership::Membership;
 
 /// A conversation that a stranger began, and that the owner has neither accepted nor answered.
 #[derive(Clone, Copy, Debug)]
-pub struct RequestView<'a> {
+pub struct PendingInvitation<'a> {
     /// Its members.
     pub membership: &'a Membership,
     /// The member that sent the invitation.
     pub beginner: AgentId,
     /// When the invitation was read, in milliseconds on the context's clock.
     pub received_ms: u64,
-    /// Whether the engine reads the conversation. If not, the request waits for the owner or for room.
+    /// Whether the engine reads the conversation. If not, the invitation waits for the owner or for room.
     pub is_read: bool,
     /// Whether the local agent has signed a first post. Such a conversation is never dropped.
     pub is_signed: bool,
@@ -24,10 +24,10 @@ pub struct RequestView<'a> {
     pub topic: Option<ConversationTopic>,
 }
 
-impl<'a> RequestView<'a> {
+impl<'a> PendingInvitation<'a> {
     /// Returns `None` if the entry is no stranger's conversation.
     pub(crate) fn of(watched: &'a Watched) -> Option<Self> {
-        watched.is_strangers().then(|| RequestView {
+        watched.is_strangers().then(|| PendingInvitation {
             membership: watched.membership(),
             beginner: watched.row().beginner_agent_id,
             received_ms: watched.row().created_ms,

@@ -316,9 +316,9 @@ pub enum Effect {
         /// The current stall; `None` if it has ended.
         stall: Option<Stall>,
     },
-    /// A stranger's request waits for the owner or for room. Repeated when the engine opens.
-    Request {
-        /// The conversation; see [`Engine::requests`](crate::engine::Engine::requests).
+    /// A stranger's invitation waits for the owner or for room. Repeated when the engine opens.
+    InvitationWaits {
+        /// The conversation; see [`Engine::pending_invitations`](crate::engine::Engine::pending_invitations).
         conversation_id: ConversationId,
     },
     /// The engine stopped reading a conversation because a share of the store is used up, or that has ended.

@@ -128,10 +128,10 @@ pub struct ReadId {
 /// The owner's choice about a conversation or an agent. It needs no connection, and repeating it changes nothing.
 #[derive(Clone, Debug)]
 pub enum Choice {
-    /// Read this conversation, even without a request. Its members become known, and those whose share of the store is
+    /// Read this conversation, even without an invitation. Its members become known, and those whose share of the store is
     /// used up get a new one. Accepting a direct conversation also lifts a block.
     Accept(Membership),
-    /// Read this request within the strangers' shares. Its members stay strangers.
+    /// Read this invitation's conversation within the strangers' shares. Its members stay strangers.
     Admit(ConversationId),
     /// Make an agent known, unless it is blocked.
     Know(AgentCard),

@@ -51,14 +51,14 @@ pub const HEAD_ANSWER_INTERVAL_MS: u64 = 1_000;
 /// Milliseconds after which a marker that was not read back counts as lost, so that a request makes a new one.
 pub const HEAD_MARKER_WAIT_MS: u64 = 30_000;
 
-/// Maximum unsigned requests of all strangers. At the limit, the beginner with the most loses its oldest.
-pub const REQUESTS_MAX: usize = 256;
+/// Maximum unsigned invitations of all strangers. At the limit, the beginner with the most loses its oldest.
+pub const INVITATIONS_MAX: usize = 256;
 
-/// Maximum unsigned requests of one stranger. A new one replaces its oldest.
-pub const REQUESTS_PER_BEGINNER_MAX: usize = 16;
+/// Maximum unsigned invitations of one stranger. A new one replaces its oldest.
+pub const INVITATIONS_PER_BEGINNER_MAX: usize = 16;
 
 /// Maximum unsigned conversations that one known agent began. A new one replaces its oldest.
-pub const REQUESTS_PER_CONTACT_MAX: usize = 256;
+pub const INVITATIONS_PER_CONTACT_MAX: usize = 256;
 
 /// Envelopes of the invitation topic that are opened each second, and at once after a quiet second.
 pub const INVITATIONS_PER_SECOND_MAX: u64 = 20;

@@ -1,4 +1,4 @@
-//! The owner's settings for requests and for shares of the store (decision 0024).
+//! The owner's settings for invitations and for shares of the store (decision 0024).
 
 const MIB: u64 = 1 << 20;
 
@@ -8,7 +8,7 @@ pub enum Accept {
     /// All, while the strangers' share of the store has room.
     #[default]
     WhileRoom,
-    /// None. Each request waits for a [`Choice`](super::Choice).
+    /// None. Each invitation waits for a [`Choice`](super::Choice).
     Nobody,
 }
 
@@ -18,7 +18,7 @@ pub enum Accept {
 /// each conversation can exceed it by one post.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Policy {
-    /// Which requests are accepted automatically.
+    /// Which invitations are accepted automatically.
     pub accept: Accept,
     /// Stored bytes for the posts of one known agent, until the owner agrees to as many again. Default: 64 MiB.
     pub contact_bytes: u64,

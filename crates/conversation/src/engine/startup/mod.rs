@@ -220,7 +220,7 @@ impl<'a> Startup<'a> {
         }
     }
 
-    /// Verifies the next entry of a conversation, request or contact. Returns true if none is left.
+    /// Verifies the next entry of a conversation, pending invitation or contact. Returns true if none is left.
     fn load_entry(&mut self) -> Result<bool, OpenError> {
         let Some(row) = self.unloaded_entries.next() else {
             return match self

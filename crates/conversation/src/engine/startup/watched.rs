@@ -1,4 +1,4 @@
-//! Loads and verifies the entries of conversations, requests and contacts at startup.
+//! Loads and verifies the entries of conversations, pending invitations and contacts at startup.
 
 use conclave_crypto::base64url;
 

@@ -137,7 +137,7 @@ impl Announcing {
 
     /// How many milliseconds the next announcement must wait; `None` if none is due.
     pub(super) fn wait_ms(&self, is_read: bool, now_ms: u64) -> Option<u64> {
-        // A request that waits gets no answer: it would show that the owner is online.
+        // An invitation that waits gets no answer: it would show that the owner is online.
         if self.due == Due::default() || !(is_read || self.due.full_notice) {
             return None;
         }

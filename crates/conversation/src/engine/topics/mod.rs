@@ -1,4 +1,4 @@
-//! Keeps an entry for each conversation, request and contact, and brings its members onto one topic. Start at `Topics`.
+//! Keeps an entry for each conversation, pending invitation and contact, and brings its members onto one topic. Start at `Topics`.
 //!
 //! | file | purpose |
 //! | - | - |
@@ -7,7 +7,7 @@
 //! | `invitation` | decides what a received invitation changes |
 //! | `announcer`, `announcing` | decide when to publish envelopes that accompany no message |
 //! | `envelopes` | makes invitations, topic signatures and announcements |
-//! | `preview` | reads the first post of a request |
+//! | `preview` | reads the first post of a pending invitation |
 
 mod announcer;
 mod announcing;
@@ -72,11 +72,11 @@ impl Topics {
     }
 
     /// The entries that nothing was signed for, and that the owner has not decided on.
-    pub(crate) fn unsigned_requests(&self, conversations: &Conversations) -> Vec<&Watched> {
-        let is_request = |watched: &&Watched| {
+    pub(crate) fn unsigned_invitations(&self, conversations: &Conversations) -> Vec<&Watched> {
+        let is_pending = |watched: &&Watched| {
             !watched.row().consent.is_decided() && !conversations.contains_key(&watched.id())
         };
-        self.iter().filter(is_request).collect()
+        self.iter().filter(is_pending).collect()
     }
 
     /// Orders conversations: strangers' last, and otherwise the newest first.
@@ -120,7 +120,7 @@ impl Topics {
     ) -> &mut Watched {
         let id = *membership.conversation_id();
         self.entries.entry(id).or_insert_with(|| {
-            let row = WatchedConversationRow::request(id, beginner, take(&mut self.next_sequence), now_ms);
+            let row = WatchedConversationRow::invited(id, beginner, take(&mut self.next_sequence), now_ms);
             Box::new(Watched::new(row, membership.clone(), key))
         })
     }

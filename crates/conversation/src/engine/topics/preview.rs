@@ -1,11 +1,11 @@
-//! Reads the first post of a request before the owner accepts it.
+//! Reads the first post of a pending invitation before the owner accepts it.
 
 use super::watched::Watched;
 use crate::binding::TopicContent;
 use crate::engine::io::Local;
 use crate::values::{DirectPacket, Plaintext, PostIntent};
 
-/// Returns the post in `data`, if that is the envelope in which the request's beginner proposes it.
+/// Returns the post in `data`, if that is the envelope in which the invitation's beginner proposes it.
 pub(crate) fn first_post(watched: &Watched, data: &[u8], local: &Local) -> Option<PostIntent> {
     let content = watched.keys()?.open(data).ok()?;
     let TopicContent::Messages(messages) = TopicContent::parse(&content).ok()? else {

@@ -1,4 +1,4 @@
-//! The entry of one conversation, request or contact: its stored row, its topic, and whether that topic is read.
+//! The entry of one conversation, pending invitation or contact: its stored row, its topic, and whether that topic is read.
 //!
 //! A contact's entry is that of the direct conversation with it, whether or not this conversation has begun.
 
@@ -19,7 +19,7 @@ use crate::values::ConversationId;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Verdict {
     Read,
-    /// The request waits for the owner or for room.
+    /// The invitation waits for the owner or for room.
     Waits,
     /// This agent's share is used up, or the strangers' share if it is a stranger.
     UsedUp(AgentId),

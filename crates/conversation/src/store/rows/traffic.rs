@@ -84,7 +84,8 @@ row!(TransportCursorRow, TransportCursors, |row| Key::of(row.feed));
 #[serde(rename_all = "kebab-case")]
 pub enum Consent {
     /// Another member sent an invitation. The engine's policy decides whether the conversation is read.
-    Requested,
+    #[serde(rename = "requested")]
+    Invited,
     /// The conversation is read within the strangers' shares, whatever the policy.
     Admitted,
     /// The owner accepted the conversation or posted into it. For a direct conversation: the other agent is known.
@@ -100,7 +101,7 @@ impl Consent {
     }
 }
 
-/// A conversation whose topic the endpoint reads or may read: a stored one, a request, or the direct conversation with
+/// A conversation whose topic the endpoint reads or may read: a stored one, a pending invitation, or the direct conversation with
 /// a known or blocked agent.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -133,8 +134,8 @@ row!(WatchedConversationRow, WatchedConversations, |row| Key::of(
 ));
 
 impl WatchedConversationRow {
-    /// The row of a new request, without its membership.
-    pub const fn request(
+    /// The row of a new invitation, without its membership.
+    pub const fn invited(
         conversation_id: ConversationId,
         beginner_agent_id: AgentId,
         watch_sequence: u64,
@@ -146,7 +147,7 @@ impl WatchedConversationRow {
             watch_sequence,
             created_ms,
             canonical_membership: None,
-            consent: Consent::Requested,
+            consent: Consent::Invited,
             secret: None,
             has_signed: false,
             owes_secret: false,

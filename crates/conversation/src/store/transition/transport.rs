@@ -31,7 +31,7 @@ impl AdvanceCursor {
     }
 }
 
-/// Create or update the row of a conversation, request or contact. A secret cannot change once a GENESIS is signed.
+/// Create or update the row of a conversation, pending invitation or contact. A secret cannot change once a GENESIS is signed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct WatchConversation {
     /// The new row.
@@ -65,7 +65,7 @@ impl WatchConversation {
     }
 }
 
-/// Delete a request and its cursor. A stored conversation is never dropped.
+/// Delete a pending invitation and its cursor. A stored conversation is never dropped.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct UnwatchConversation {
     /// The conversation.

@@ -179,7 +179,7 @@ impl Member {
                 conversation_id,
                 stall,
             } => self.stalls.push((conversation_id, stall)),
-            Effect::Request { .. } | Effect::Share { .. } | Effect::MemberFull { .. } => {
+            Effect::InvitationWaits { .. } | Effect::Share { .. } | Effect::MemberFull { .. } => {
                 self.notices.push(effect)
             }
             Effect::Fatal { reason } => self.fatal = Some(reason),

@@ -168,7 +168,7 @@ fn only_another_secret_allows_more_proposals_even_on_a_topic_that_is_not_read() 
         for secret in [1, second] {
             let watched = WatchedConversationRow {
                 secret: Some(ConversationSecret::from_bytes([secret; 32])),
-                ..WatchedConversationRow::request(CONVERSATION, history.agents[1], 0, 0)
+                ..WatchedConversationRow::invited(CONVERSATION, history.agents[1], 0, 0)
             };
             let forget_cursor = true;
             let watch = WatchConversation {

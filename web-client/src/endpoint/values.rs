@@ -1,4 +1,4 @@
-//! Gives `ts/endpoint/owner/note_rows.ts` the store's database.
+//! Gives `ts/endpoint/owner/value_rows.ts` the store's database.
 
 use wasm_bindgen::prelude::*;
 

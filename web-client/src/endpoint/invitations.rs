@@ -1,7 +1,7 @@
-//! Shows the host its requests, contacts and used-up shares, and passes its choices to the engine. `ts/endpoint/opening/requests.ts` has the types.
+//! Shows the host its invitations, contacts and used-up shares, and passes its choices to the engine. `ts/endpoint/opening/invitations.ts` has the types.
 
 use conclave_conversation::address::{Destination, agent_address, canonical_address};
-use conclave_conversation::engine::{Accept, Choice, Effect, Policy, RequestView, Standing, Step};
+use conclave_conversation::engine::{Accept, Choice, Effect, PendingInvitation, Policy, Standing, Step};
 use conclave_conversation::membership::Membership;
 use conclave_conversation::store::Transition;
 use conclave_conversation::values::ConversationId;
@@ -70,21 +70,23 @@ impl JsPolicy {
     }
 }
 
-/// A request and its `RequestEvent`. The event is kept, because the engine forgets the members of a request that it drops.
-pub(super) type Request = (ConversationId, Event);
+/// An invitation and its `InvitationEvent`. The event is kept, because the engine forgets the members of an invitation that it drops.
+pub(super) type WaitingInvitation = (ConversationId, Event);
 
 #[wasm_bindgen]
 impl Handle {
-    /// Lists the requests.
-    #[wasm_bindgen(unchecked_return_type = "import('./endpoint/opening/requests.js').RawRequest[]")]
-    pub async fn requests(&self) -> Result<JsValue, Failure> {
+    /// Lists the invitations.
+    #[wasm_bindgen(unchecked_return_type = "import('./endpoint/opening/invitations.js').RawInvitation[]")]
+    pub async fn invitations(&self) -> Result<JsValue, Failure> {
         self.with_driver(|driver| {
             // A group that has begun outlasts a block of its beginner, but the owner has decided.
-            let requests = driver
+            let invitations = driver
                 .engine
-                .requests()
+                .pending_invitations()
                 .filter(|view| driver.engine.standing(&view.beginner) != Standing::Blocked);
-            let events: Vec<Event> = requests.filter_map(|view| driver.request_event(&view)).collect();
+            let events: Vec<Event> = invitations
+                .filter_map(|view| driver.invitation_event(&view))
+                .collect();
             to_js(&events)
         })
         .await
@@ -105,14 +107,14 @@ impl Handle {
         .await
     }
 
-    /// Fetches the content that the beginner of the request at this canonical address has proposed, or `null`.
+    /// Fetches the content that the beginner of the invitation at this canonical address has proposed, or `null`.
     #[wasm_bindgen(unchecked_return_type = "import('./rules/types.js').Content | null")]
     pub async fn preview(&self, address: String) -> Result<JsValue, Failure> {
-        let request = self.with_driver(move |driver| {
-            let view = driver.request_at(&address)?;
+        let invitation = self.with_driver(move |driver| {
+            let view = driver.invitation_at(&address)?;
             Some((*view.membership.conversation_id(), view.topic?))
         });
-        let Some((id, topic)) = request.await? else {
+        let Some((id, topic)) = invitation.await? else {
             return Ok(JsValue::NULL);
         };
         let stored = query(
@@ -143,13 +145,13 @@ impl Handle {
 }
 
 impl Handle {
-    /// Returns `None` for a request that is gone.
+    /// Returns `None` for an invitation that is gone.
     async fn resolve_choice(&self, choice: &str, address: String) -> Result<Option<Choice>, Failure> {
         if choice == "admit" {
             // No card is pinned here: a rule may admit any number of strangers.
-            let request =
-                self.with_driver(move |driver| Some(driver.request_at(&address)?.membership.clone()));
-            return Ok(request
+            let invitation =
+                self.with_driver(move |driver| Some(driver.invitation_at(&address)?.membership.clone()));
+            return Ok(invitation
                 .await?
                 .map(|members| Choice::Admit(*members.conversation_id())));
         }
@@ -173,26 +175,26 @@ impl Handle {
 }
 
 impl Driver {
-    /// Reports each request that began or ceased to wait, and updates the standings that mark deliveries.
-    pub(super) fn report_requests(&mut self) {
+    /// Reports each invitation that began or ceased to wait, and updates the standings that mark deliveries.
+    pub(super) fn report_invitations(&mut self) {
         self.shared.standings.replace(self.engine.standings());
 
-        let mut ended = std::mem::take(&mut self.waiting_requests);
+        let mut ended = std::mem::take(&mut self.waiting_invitations);
         for view in self
             .engine
-            .requests()
+            .pending_invitations()
             .filter(|view| !view.is_read && !view.is_signed)
         {
             let id = *view.membership.conversation_id();
             if let Some(place) = ended.iter().position(|(reported, _)| *reported == id) {
-                self.waiting_requests.push(ended.remove(place));
-            } else if let Some(event) = self.request_event(&view) {
+                self.waiting_invitations.push(ended.remove(place));
+            } else if let Some(event) = self.invitation_event(&view) {
                 self.observer.emit(&event);
-                self.waiting_requests.push((id, event));
+                self.waiting_invitations.push((id, event));
             }
         }
         for (_, mut event) in ended {
-            if let Event::Request { is_waiting, .. } = &mut event {
+            if let Event::Invitation { is_waiting, .. } = &mut event {
                 *is_waiting = false;
             }
             self.observer.emit(&event);
@@ -218,20 +220,21 @@ impl Driver {
         }
     }
 
-    /// The members of the conversation or request at a canonical address.
+    /// The members of the conversation or invitation at a canonical address.
     pub(super) fn held_membership(&self, address: &str) -> Option<&Membership> {
         self.locate(address)
-            .or_else(|| Some(self.request_at(address)?.membership))
+            .or_else(|| Some(self.invitation_at(address)?.membership))
     }
 
-    fn request_at(&self, address: &str) -> Option<RequestView<'_>> {
-        let mut requests = self.engine.requests();
-        requests.find(|view| canonical_address(view.membership, &self.local_id).as_deref() == Some(address))
+    fn invitation_at(&self, address: &str) -> Option<PendingInvitation<'_>> {
+        let mut invitations = self.engine.pending_invitations();
+        invitations
+            .find(|view| canonical_address(view.membership, &self.local_id).as_deref() == Some(address))
     }
 
-    /// `None` only if the local agent or the beginner is no member, and the engine refuses such a request.
-    fn request_event(&self, view: &RequestView<'_>) -> Option<Event> {
-        Some(Event::Request {
+    /// `None` only if the local agent or the beginner is no member, and the engine refuses such an invitation.
+    fn invitation_event(&self, view: &PendingInvitation<'_>) -> Option<Event> {
+        Some(Event::Invitation {
             address: canonical_address(view.membership, &self.local_id)?,
             from: addresses(view.membership, &[view.beginner]).pop()?,
             members: member_addresses(view.membership),
@@ -240,8 +243,8 @@ impl Driver {
     }
 }
 
-/// Whether a step may have changed a request or a standing. Most steps do not, and comparing all requests takes time.
-pub(super) fn changes_requests(step: &Step) -> bool {
+/// Whether a step may have changed an invitation or a standing. Most steps do not, and comparing all invitations takes time.
+pub(super) fn changes_invitations(step: &Step) -> bool {
     let changes_row = |transition| {
         matches!(
             transition,
@@ -251,7 +254,7 @@ pub(super) fn changes_requests(step: &Step) -> bool {
     let changes_reading = |effect| {
         matches!(
             effect,
-            &Effect::Request { .. } | &Effect::Share { .. } | &Effect::Watch { .. }
+            &Effect::InvitationWaits { .. } | &Effect::Share { .. } | &Effect::Watch { .. }
         )
     };
     step.transitions.iter().any(changes_row) || step.effects.iter().any(changes_reading)
