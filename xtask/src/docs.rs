@@ -10,8 +10,12 @@ use crate::{
     workspace::Workspace,
 };
 
-/// The scripts, each of which writes one page.
-const SCRIPTS: &[&str] = &["web-client/tools/sizes.mjs", "web-client/tools/errors.mjs"];
+/// The scripts, each of which writes one page or report.
+const SCRIPTS: &[&str] = &[
+    "web-client/tools/sizes.mjs",
+    "web-client/tools/errors.mjs",
+    "www/reference/api_report.mjs",
+];
 
 /// Builds the client and its reference, and writes the pages. Fails if a build or script fails.
 pub(crate) fn run(workspace: &Workspace) -> anyhow::Result<()> {

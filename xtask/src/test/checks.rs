@@ -38,11 +38,11 @@ pub(super) fn types(tools: &Tools) -> anyhow::Result<Outcome> {
     TYPED_PROJECTS.iter().copied().map(of).collect()
 }
 
-/// Checks the floors of the client, and looks for a forgotten `await`. The client must be built.
-pub(super) fn script_lints(workspace: &Workspace, tools: &Tools) -> Outcome {
+/// Runs a script of the root's `package.json` that checks the client, which must be built.
+pub(super) fn npm_script(workspace: &Workspace, tools: &Tools, script: &str) -> Outcome {
     check(
-        "npm run lint",
-        tools.node().args(["--run", "lint"]).current_dir(workspace.root()),
+        &format!("npm run {script}"),
+        tools.node().args(["--run", script]).current_dir(workspace.root()),
     )
 }
 

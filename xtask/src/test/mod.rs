@@ -76,7 +76,10 @@ fn build_and_check(workspace: &Workspace, plan: &Plan, summary: &Summary) -> Opt
         summary.test("formatting", || checks::formatting(workspace, tools));
         summary.test("types", || checks::types(tools));
         summary.test("lints of TypeScript", || {
-            Ok(checks::script_lints(workspace, tools))
+            Ok(checks::npm_script(workspace, tools, "lint"))
+        });
+        summary.test("the API report", || {
+            Ok(checks::npm_script(workspace, tools, "api:check"))
         });
         summary.test("requirements", || Ok(checks::requirements(tools)));
     }
