@@ -11,18 +11,23 @@ const credential = process.env.CONCLAVE_CREDENTIAL;
 const endpoint = await Endpoint.open({ url, name: "claude", ...(credential && { credential }) });
 
 // The SDK calls this only where it would show a prompt. Calls that it allows by itself, such as reading a file, are not asked.
-const canUseTool: CanUseTool = async (tool, input, { toolUseID, signal }) => {
+const canUseTool: CanUseTool = async (tool, asked, { signal }) => {
   try {
-    const { outcome, decisions } = await requestApproval(endpoint, `user:${user}`, {
-      key: toolUseID,
-      text: "Let Claude use this tool?",
-      input: { tool, input },
+    const { outcome, input, decisions } = await requestApproval(endpoint, `user:${user}`, {
+      // Every prompt gets a new key, so no result is an old one with `wasStored`. Never use `toolUseID`: if a provider repeats
+      // it, the second call gets the first one's approval.
+      key: crypto.randomUUID(),
+      text: `Let Claude use ${tool}?`,
+      input: asked,
+      editable: tool === "Bash" ? { command: { type: "string" } } : undefined,
       signal,
     });
-    if (outcome === "approved") return { behavior: "allow", updatedInput: input };
+    // After an edit, only the result's `input` has the approved command.
+    if (outcome === "approved" || outcome === "edited")
+      return { behavior: "allow", updatedInput: input as typeof asked };
     return { behavior: "deny", message: decisions[0]?.note ?? `The request is ${outcome}.` };
   } catch (error) {
-    // For example, an input of more than 32 KB.
+    // For example, an input of more than 30 KB.
     return { behavior: "deny", message: `Nobody could be asked: ${error}` };
   }
 };
