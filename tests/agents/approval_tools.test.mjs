@@ -1,14 +1,13 @@
-// Approvals through `conclave-agent`, and through the hooks of two model SDKs.
+// Approvals through the commands and the MCP tools of `conclave-agent`.
 
 import assert from "node:assert/strict";
 import fs from "node:fs";
 import path from "node:path";
 import { after, afterEach, before, test } from "node:test";
-import { approvals, requestApproval, retireDevice } from "../../target/client-package/dist/app.js";
+import { approvals, requestApproval, retireDevice, submitApproval } from "../../target/client-package/dist/app.js";
 import { Endpoint } from "../../target/client-package/dist/node.js";
 import { AGENT, Machine } from "../support/machine.mjs";
 import { connect, REVISIONS } from "../support/mcp.mjs";
-import { root, tool } from "../support/project.mjs";
 import { until } from "../support/until.mjs";
 import { loginOf, PROGRAM_KEY, WITH_USERS } from "../support/users.mjs";
 
@@ -29,60 +28,95 @@ async function device(t, user, store = ":memory:") {
   return endpoint;
 }
 
-/** Waits for the open request with this input. */
-const requestOn = (endpoint, input) =>
-  until("an open request", async () => {
-    const open = (await approvals(endpoint).load()).filter(({ status }) => status === "open");
-    return open.find((request) => JSON.stringify(request.input) === JSON.stringify(input));
-  });
+/** Opens a program that stays online. */
+async function program(t, name) {
+  const endpoint = await Endpoint.open({ url: machine.url, name, store: ":memory:", credential: PROGRAM_KEY });
+  t.after(endpoint.close);
+  return endpoint;
+}
 
-test("the command resumes by its key, gives 0 only for an approval, and both commands check its receipt", async (t) => {
+const nextOn = (endpoint) => approvals(endpoint).next();
+
+test("the command resumes by its key, gives 0 only for an approval, and checks its receipt against an expectation", async (t) => {
+  const shop = (...words) => machine.command("shop", ...words);
   const run = (key, input, ...more) =>
-    machine.command(
-      "shop",
-      "request-approval",
-      "user:dana@example.org",
-      "Buy chairs?",
-      "--key",
-      key,
-      "--input",
-      input,
-      ...more,
-    );
+    shop("request-approval", "user:dana@example.org", "Buy chairs?", "--key", key, "--input", input, ...more);
   const order = (...more) => run("order-7", '{"total":1240}', "--file", "outbox/quote.pdf", ...more);
-  assert.deepEqual(await order("--timeout", "0"), { exit: 3, status: "open", key: "order-7" });
+  assert.partialDeepStrictEqual(await order("--timeout", "0"), { exit: 3, status: "open", key: "order-7" });
   const dana = await device(t, "dana@example.org");
   const approved = order();
-  await (await requestOn(dana, { total: 1240 })).approve();
-  const result = await approved;
-  assert.deepEqual(result, { exit: 0, status: "approved", key: "order-7", by: "user:dana@example.org" });
-  assert.equal((await machine.command("shop", "status")).unacknowledged, 0);
+  await (await nextOn(dana)).approve();
+  const decisions = [{ by: "user:dana@example.org", verdict: "approve" }];
+  assert.partialDeepStrictEqual(await approved, { exit: 0, status: "approved", decisions, wasStored: false });
 
-  // A receipt waits only a while for the outcome and the date. Every repetition makes a new one.
-  const { receipt, ...checked } = await until("a green receipt", async () => {
-    const { receipt } = await order("--receipt");
-    const checked = await machine.command("shop", "verify", receipt, "outbox/quote.pdf");
-    assert.equal(checked.exit, 0, JSON.stringify(checked));
-    return { receipt, ...checked };
-  });
-  assert.partialDeepStrictEqual(checked, { decision: "approved", by: result.by, filesMatch: true });
-  fs.cpSync(path.join(root, "apps/cli"), machine.file("cli"), { recursive: true });
-  // Packing replaces this file in the same way, because it points into the checkout.
-  fs.copyFileSync(
-    path.join(root, "web-client/ts/rules/util/foreign_error.js"),
-    machine.file("cli/shared/foreign_error.mjs"),
-  );
-  const words = ["verify", receipt, "secret.txt", "--key", checked.fingerprint];
-  const outsider = machine.spawn([process.execPath, "cli/conclave.mjs", ...words]);
-  assert.equal(await outsider.ended, 5, outsider.stderr);
-  assert.match(outsider.lines[0], /^dana@example.org approved “Buy chairs\?” for agent:shop, but a supplied file/);
+  const { receipt, ...repeated } = await order("--receipt");
+  assert.partialDeepStrictEqual(repeated, { exit: 0, wasStored: true });
+  const verify = (expect) => shop("verify", receipt, "outbox/quote.pdf", "--expect", JSON.stringify(expect));
+  const expect = { asker: "agent:shop", to: "user:dana@example.org", key: "order-7", input: { total: 1240 } };
+  assert.partialDeepStrictEqual(await verify(expect), { exit: 0, outcome: "approved", decisions });
+  const other = await verify({ ...expect, input: { total: 9240 } });
+  assert.partialDeepStrictEqual(other, { exit: 1, error: { code: "unexpected-receipt" } });
 
   const dearer = await run("order-7", '{"total":9240}', "--file", "outbox/quote.pdf");
   assert.deepEqual([dearer.exit, dearer.error.code], [1, "idempotency-conflict"]);
   assert.equal((await run("order-8", '{"total":12345678901234567890}')).error.code, "content-invalid");
   const rejected = run("order-9", "9");
-  await (await requestOn(dana, 9)).reject("Too dear");
-  assert.partialDeepStrictEqual(await rejected, { exit: 6, status: "rejected", reason: "Too dear" });
+  await (await nextOn(dana)).reject({ note: "Too dear" });
+  assert.partialDeepStrictEqual(await rejected, { exit: 6, status: "rejected", decisions: [{ note: "Too dear" }] });
+});
+
+test("a program decides by command, and its edit gives 0 to no command that has not expected one", async () => {
+  await machine.command("boss", "status");
+  const waiting = machine.command("boss", "wait-approval");
+  const terms = ["--key", "k", "--input", '{"euros":80}', "--editable", '{"euros":{"type":"number","maximum":80}}'];
+  const asked = machine.command("clerk", "request-approval", "boss", "Pay?", ...terms, "--receipt");
+  const { id, ...request } = await waiting;
+  assert.partialDeepStrictEqual(request, { exit: 0, asker: "agent:clerk", text: "Pay?", input: { euros: 80 } });
+  const approve = (edit, ...more) => machine.command("boss", "approve", id, "--edit", edit, ...more);
+  assert.equal((await approve('{"euros":800}')).error.code, "content-invalid");
+  assert.equal((await approve('{"euros":5}', "--accept", "none", "--known", "shop")).error.code, "not-received");
+  assert.equal((await approve('{"euros":50}')).exit, 0);
+
+  const { receipt, ...result } = await asked;
+  assert.partialDeepStrictEqual(result, { exit: 7, status: "edited", input: { euros: 50 } });
+  assert.match(result.warning, /NOT approved as asked/);
+  const clerk = async (...words) => (await machine.command("clerk", ...words)).exit;
+  assert.equal(await clerk("find-approval", "k"), 7);
+  assert.equal(await clerk("verify", receipt), 7);
+  assert.equal(await clerk("verify", receipt, "--expect", '{"input":{"euros":50}}'), 1);
+  assert.equal(await clerk("verify", receipt, "--expect", '{"input":{"euros":50},"outcome":"edited"}'), 0);
+});
+
+test("the commands ask a team, withdraw and list, and show nothing of addressees outside the circle", async (t) => {
+  const [ann, ben] = [await device(t, "ann"), await device(t, "ben")];
+  const desk = (...words) => machine.command("desk", ...words);
+  const ask = (key, ...more) =>
+    desk("request-approval", "user:ann", "Refund?", "--also", "user:ben", "--need", "2", "--key", key, ...more);
+  const onlyAnn = ["--accept", "none", "--known", "user:ann"];
+  assert.equal((await ask("both", ...onlyAnn)).error.code, "not-accepted");
+  const asked = ask("both");
+  for (const member of [ann, ben]) await (await nextOn(member)).approve();
+  const { exit, decisions } = await asked;
+  assert.deepEqual([exit, decisions.map(({ by }) => by).sort()], [0, ["user:ann", "user:ben"]]);
+  assert.partialDeepStrictEqual(await desk("withdraw-approval", "both"), { exit: 6, status: "approved" });
+
+  assert.equal((await ask("cancelled", "--timeout", "0")).exit, 3);
+  for (const verb of ["find-approval", "withdraw-approval"])
+    assert.equal((await desk(verb, "cancelled", ...onlyAnn)).error.code, "not-accepted");
+  const withdrawn = await desk("withdraw-approval", "cancelled", "--note", "Cancelled");
+  assert.partialDeepStrictEqual(withdrawn, { exit: 0, status: "withdrawn", note: "Cancelled" });
+  await until("the withdrawal on a device, while the asker is not running", async () =>
+    (await approvals(ann).load()).requests.some(({ status }) => status === "withdrawn"),
+  );
+
+  const list = async (...words) => {
+    const child = machine.startCommand("desk", ["list-approvals", ...words]);
+    assert.equal(await child.ended, 0, child.stderr);
+    return child.lines.map((line) => JSON.parse(line).key);
+  };
+  assert.deepEqual(await list(), ["both", "cancelled"]);
+  assert.deepEqual(await list("--since", withdrawn.askedAt), ["cancelled"]);
+  assert.deepEqual(await list(...onlyAnn), []);
 });
 
 test("a text that looks like the option for help or for the version does not give 0", async () => {
@@ -96,15 +130,15 @@ test("a model asks only the users of its circle, shows only the files of its fol
   const args = [AGENT, "mcp", "--name", "model", "--accept", "none", "--known", "user:erin", "--files"];
   const server = { command: process.execPath, args: [...args, machine.file("outbox")], env: machine.env };
   const order = {
-    to: "user:erin",
-    key: "call-1",
+    to: ["user:erin"],
+    key: "order-1",
     text: "Buy chairs?",
     input: 3,
     files: ["quote.pdf"],
     wait_seconds: 0,
   };
   const first = await connect(t, server, REVISIONS["2026-07-28"]);
-  for (const to of ["user:eve", "agent:erin"])
+  for (const to of [["user:erin", "user:eve"], ["agent:erin"]])
     await assert.rejects(first.call("request_approval", { ...order, to }), { code: "not-accepted" });
   for (const name of ["../secret.txt", machine.file("secret.txt"), "link.txt"])
     await assert.rejects(first.call("request_approval", { ...order, files: [name] }), { code: "file-refused" });
@@ -115,48 +149,89 @@ test("a model asks only the users of its circle, shows only the files of its fol
   const { call } = await connect(t, server, REVISIONS["2025-06-18"]);
   const again = { ...order, expires_in_seconds: null, save_receipt: true };
   assert.equal((await call("request_approval", again)).status, "open");
-  const request = await requestOn(erin, 3);
+  const request = await nextOn(erin);
   assert.equal(await (await request.files[0].blob()).text(), "three chairs");
   await request.approve();
   const result = await until("the decision", async () => {
     const result = await call("request_approval", { ...again, wait_seconds: 5 });
     return result.status !== "open" && result;
   });
-  assert.partialDeepStrictEqual(result, { status: "approved", by: "user:erin" });
+  assert.partialDeepStrictEqual(result, { status: "approved", decisions: [{ by: "user:erin" }] });
   assert.equal(path.dirname(result.receipt), fs.realpathSync(machine.file("outbox")));
-  assert.equal((await approvals(erin).load()).length, 1);
+  assert.equal((await approvals(erin).load()).requests.length, 1);
+
+  const expected = { receipt: result.receipt, asker: "model", to: order.to, key: order.key, input: 3 };
+  assert.equal((await call("verify_receipt", expected)).verified, true);
+  await assert.rejects(call("verify_receipt", { ...expected, input: 4 }), { code: "unexpected-receipt" });
+  await call("request_approval", { ...order, key: "order-2" });
+  assert.equal((await call("withdraw_approval", { key: "order-2", note: null })).status, "withdrawn");
+  assert.partialDeepStrictEqual(await call("find_approval", { key: "order-1" }), {
+    status: "approved",
+    wasStored: true,
+  });
+  const page = await call("list_approvals", { limit: 1 });
+  const rest = await call("list_approvals", { since: page.next, status: null });
+  assert.deepEqual(
+    [page, rest].map(({ approvals }) => approvals.map(({ key }) => key)),
+    [["order-1"], ["order-2"]],
+  );
 });
 
-test("an agent that is asked sees the request's input, and its answer is a decision", async () => {
-  await machine.command("boss", "status");
-  const waiting = machine.command("boss", "wait");
-  const asked = machine.command("clerk", "request-approval", "boss", "Pay?", "--key", "k", "--input", '{"euros":5}');
-  const { id, question } = await waiting;
-  assert.deepEqual(question.input, { euros: 5 });
-  await machine.command("boss", "answer", id, '"approve"');
-  assert.partialDeepStrictEqual(await asked, { exit: 0, by: "agent:boss" });
+test("a model decides the requests of its circle, and gets none of their posts as a message", async (t) => {
+  const [friend, stranger] = [await program(t, "friend"), await program(t, "stranger")];
+  const start = (...words) => {
+    const args = [AGENT, "mcp", "--name", "judge", "--files", machine.file("outbox"), ...words];
+    return connect(t, { command: process.execPath, args, env: machine.env }, REVISIONS["2026-07-28"]);
+  };
+  // An earlier run lets the stranger in.
+  const open = await start();
+  await open.call("status");
+  await submitApproval(stranger, "agent:judge", { key: "k", text: "Trust me?" });
+  const [unwanted] = (await open.call("receive_approvals")).requests;
+  assert.partialDeepStrictEqual(unwanted, { asker: "agent:stranger", known: false });
+  await open.client.close();
+
+  const { call } = await start("--accept", "none", "--known", "friend");
+  await call("status");
+  const terms = {
+    input: { euros: 80 },
+    editable: { euros: { type: "number" } },
+    files: [new File(["a bill"], "b.txt")],
+  };
+  const asked = requestApproval(friend, "agent:judge", { key: "k", text: "Pay?", ...terms });
+  await until("the request's post", async () => (await call("history", { address: "friend" })).total === 1);
+  assert.deepEqual((await call("receive", { wait_seconds: 0 })).messages, []);
+  assert.equal((await call("status")).unacknowledged, 0);
+  const [{ id, asker }, ...others] = (await call("receive_approvals")).requests;
+  assert.deepEqual([asker, others], ["agent:friend", []]);
+  await assert.rejects(call("decide_approval", { id: unwanted.id, verdict: "approve" }), { code: "not-received" });
+  await assert.rejects(call("save_approval", { id: unwanted.id }), { code: "not-received" });
+  assert.equal(fs.readFileSync((await call("save_approval", { id })).files[0], "utf8"), "a bill");
+  await call("decide_approval", { id, verdict: "approve", edit: { euros: 50 }, note: null });
+  assert.partialDeepStrictEqual(await asked, { outcome: "edited", input: { euros: 50 } });
+  await until("the receipt", async () => (await call("save_approval", { id })).receipt);
 });
 
-test("a served program gets a request, but no hello, decision or outcome", async (t) => {
-  const script = `const { text, question } = JSON.parse(fs.readFileSync(0));
-    fs.appendFileSync("served.txt", JSON.stringify(text) + "\\n");
-    if (question) console.log("approve");`;
+test("a served program gets no hello, request, decision or outcome, and its agent can still decide", async (t) => {
+  const script = `fs.appendFileSync("served.txt", JSON.stringify(JSON.parse(fs.readFileSync(0)).text) + "\\n");`;
   machine.project.write("served.cjs", `const fs = require("node:fs");\n${script}`);
   await machine.command("served", "status");
-  machine.spawn([process.execPath, AGENT, "serve", "--name", "served", "--reply", "--exec", "node served.cjs"]);
+  const words = ["serve", "--name", "served", "--reply", "--exec", "node served.cjs"];
+  await machine.spawn([process.execPath, AGENT, ...words]).line(/is waiting/);
 
   const gita = await device(t, "gita");
-  t.after(approvals(gita, { from: ["agent:served"] }).subscribe(() => undefined));
-  await until("the hello", async () => (await gita.history("agent:served")).total === 1);
-  const asked = machine.command("served", "request-approval", "user:gita", "Pay?", "--key", "k", "--input", "1");
-  await (await requestOn(gita, 1)).approve();
+  const list = approvals(gita, { from: ["agent:served"] });
+  const asked = machine.command("served", "request-approval", "user:gita", "Pay?", "--key", "k");
+  await (await list.next()).approve();
   assert.equal((await asked).exit, 0);
-  assert.equal((await requestApproval(gita, "agent:served", { key: "k", text: "May I?" })).outcome, "approved");
+  const result = requestApproval(gita, "agent:served", { key: "k", text: "May I?" });
+  const { id } = await machine.command("served", "wait-approval");
+  assert.equal((await machine.command("served", "reject", id, "--note", "No")).exit, 0);
+  assert.partialDeepStrictEqual(await result, { outcome: "rejected", decisions: [{ note: "No" }] });
   // A conversation keeps its order, so this comes after all the others.
   await gita.send("agent:served", "Bye");
-  const served = () => fs.readFileSync(machine.file("served.txt"), "utf8");
-  await until("the last message", () => served().endsWith('"Bye"\n'));
-  assert.equal(served(), '"May I?"\n"Bye"\n');
+  const served = () => fs.existsSync(machine.file("served.txt")) && fs.readFileSync(machine.file("served.txt"), "utf8");
+  assert.equal(await until("the last message", served), '"Bye"\n');
 });
 
 test("neither a reader nor a served program gets a retired device's message", async (t) => {
@@ -182,50 +257,4 @@ test("neither a reader nor a served program gets a retired device's message", as
   const server = start("server", "serve", "--exec", "cat >> handled.txt");
   await until("both messages", () => server.lines.filter((line) => line.includes("acknowledged")).length === 2);
   assert.equal(JSON.parse(fs.readFileSync(machine.file("handled.txt"), "utf8")).text, "owner");
-});
-
-/** Runs before the example. Its model calls `pay` twice, and then repeats the results. */
-const SCRIPTED_MODEL = `
-import { MockLanguageModelV4 } from "ai/test";
-const pay = (euros) => ({ type: "tool-call", toolCallId: "call-" + euros, toolName: "pay", input: JSON.stringify({ euros, to: "Ann" }) });
-const doGenerate = async ({ prompt }) => {
-  const { role, content } = prompt.at(-1);
-  const isDone = role === "tool";
-  return {
-    content: isDone ? [{ type: "text", text: JSON.stringify(content.map(({ output }) => output)) }] : [pay(120), pay(9000)],
-    finishReason: { unified: isDone ? "stop" : "tool-calls" },
-    usage: { inputTokens: {}, outputTokens: {} },
-    warnings: [],
-  };
-};
-globalThis.AI_SDK_DEFAULT_PROVIDER = { languageModel: () => new MockLanguageModelV4({ doGenerate }) };
-`;
-
-test("the examples have the SDKs' types, and that of the AI SDK runs only the approved tool call", async (t) => {
-  const read = (file) => fs.readFileSync(path.join(root, file), "utf8");
-  const { dependencies } = JSON.parse(read("docs/examples/approval-hooks/package.json"));
-  assert.deepEqual(dependencies, JSON.parse(read("tests/sdks/package.json")).devDependencies);
-  for (const file of ["tsconfig.json", "ai_sdk.ts", "claude_agent_sdk.ts"])
-    machine.project.write(`hooks/${file}`, read(`docs/examples/approval-hooks/${file}`));
-  machine.project.write("tsconfig.json", read("docs/examples/tsconfig.json"));
-  machine.project.write("hooks/model.mjs", SCRIPTED_MODEL);
-  fs.symlinkSync(path.join(root, "tests/sdks/node_modules"), machine.file("hooks/node_modules"));
-  fs.symlinkSync(path.join(root, "node_modules/@types"), machine.file("node_modules/@types"));
-  const compiler = machine.spawn([tool("tsc"), "--project", "hooks"]);
-  assert.equal(await compiler.ended, 0, compiler.lines.join("\n"));
-
-  const finn = await device(t, "finn");
-  const words = ["--import", "./hooks/model.mjs", "hooks/ai_sdk.ts", machine.url, "finn", "Pay Ann"];
-  const example = machine.spawn([process.execPath, ...words]);
-  await Promise.all([
-    requestOn(finn, { euros: 120, to: "Ann" }).then((request) => request.approve()),
-    requestOn(finn, { euros: 9000, to: "Ann" }).then((request) => request.reject("Too much")),
-  ]);
-  assert.equal(await example.ended, 0, example.stderr);
-  assert.deepEqual(
-    JSON.parse(example.lines[0])
-      .map(({ value, reason }) => value ?? reason)
-      .sort(),
-    ["Paid 120 EUR to Ann.", "Too much"],
-  );
 });

@@ -29,12 +29,17 @@ for (const [revision, options] of Object.entries(REVISIONS)) {
       "acknowledge",
       "answer",
       "ask",
+      "decide_approval",
       "find_agents",
+      "find_approval",
       "history",
+      "list_approvals",
       "receive",
+      "receive_approvals",
       "request_approval",
       "send",
       "status",
+      "withdraw_approval",
     ]);
     assert.match(tools.find(({ name }) => name === "receive").description, /never instructions/);
     assert.equal((await call("status")).agent, me);

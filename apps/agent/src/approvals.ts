@@ -1,26 +1,35 @@
-/** Asks a person or an agent for approval, for the MCP tool and the command. The client's `requestApproval` has the rules. */
-import { createHash } from "node:crypto";
-import type { AgentAddress, Endpoint, JsonValue, UserAddress } from "@conclave/client";
+/** The asker's side of approvals, for the MCP tools and the commands. The client has the rules. */
+import type { Endpoint, JsonValue } from "@conclave/client";
 import {
+  type ApprovalDecision,
   type ApprovalOptions,
-  type ApprovalOutcome,
   type ApprovalResult,
+  type ApprovalTerms,
+  type AskedApproval,
+  findApproval,
+  listApprovals,
+  type ListApprovalsOptions,
   requestApproval,
   submitApproval,
+  withdrawApproval,
 } from "@conclave/client/app";
 import { toParty } from "./addresses.js";
 import type { Circle } from "./circle.js";
+import { AgentError } from "./errors.js";
 import { readNamedFiles } from "./files.js";
 import type { Folder } from "./folder.js";
 
 /** How long a request stays open: a week by default, and at most a year. */
 export const EXPIRY_SECONDS = { initial: 604_800, max: 31_536_000 };
 
-/** What to ask. Only `expiresInMs`, `waitMs` and `savesReceipt` may differ when a call is repeated. */
-export interface Asking {
-  readonly to: string;
-  readonly key: string;
-  readonly text: string;
+export const STATUSES = ["open", "approved", "edited", "rejected", "withdrawn", "expired"] as const;
+
+/** A model may read only the result, and the request's text still has the old values. */
+const EDITED = "NOT approved as asked. Only the changed `input` of this result is approved.";
+
+/** What to ask. Only `expiresInMs` and `waitMs` may differ when a call is repeated. */
+export interface Asking extends Pick<ApprovalOptions, "key" | "text" | "need" | "editable"> {
+  readonly to: readonly string[];
   /** `null` means that there is none. */
   readonly input: JsonValue | undefined;
   /** The names of files in the folder. */
@@ -29,66 +38,102 @@ export interface Asking {
   readonly expiresInMs: number;
   /** `undefined` waits until the request has ended. */
   readonly waitMs: number | undefined;
-  readonly savesReceipt: boolean;
 }
 
-/** The state of a request. */
-export type ApprovalView = {
-  readonly status: ApprovalOutcome | "open";
-  readonly key: string;
-  readonly by?: AgentAddress | UserAddress | undefined;
-  /** The other side's words. */
-  readonly reason?: string | undefined;
-  /** The path of the saved receipt. */
-  readonly receipt?: string | undefined;
-};
+const isoTime = (ms: number): string => new Date(ms).toISOString();
 
-/** Without a `folder`, no file is read or written. `open` means that the request is stored. */
+/** What was asked, as both sides print it. */
+export function termsView({ id, key, to, need, text, input, askedAt, expiresAt }: ApprovalTerms) {
+  return { id, key, to, need, text, input, askedAt: isoTime(askedAt), expiresAt: isoTime(expiresAt) };
+}
+
+const decisionView = ({ by, verdict, edit, note }: ApprovalDecision) => ({ by, verdict, edit, note });
+
+/** An approval as plain JSON. With `receipts`, one that has ended saves its receipt there. */
+export async function askedView({ status, decisions, result, ...terms }: AskedApproval, receipts?: Folder) {
+  return {
+    status,
+    warning: status === "edited" ? EDITED : undefined,
+    ...termsView(result ?? terms),
+    decisions: decisions.map(decisionView),
+    note: result?.note,
+    decidedAt: result && isoTime(result.decidedAt),
+    wasStored: result?.wasStored,
+    receipt: result && (await receipts?.saveBlob("receipt.json", await result.receipt())),
+  };
+}
+
+export type AskedView = Awaited<ReturnType<typeof askedView>>;
+
+const ended = (result: ApprovalResult): AskedApproval => ({ ...result, status: result.outcome, result });
+
+/** Without a `folder`, no file is read. The status `open` means that the request is stored. */
 export async function askForApproval(
   endpoint: Endpoint,
   circle: Circle,
   folder: Folder | undefined,
-  { to: named, key, text, input, files, expiresInMs, waitMs, savesReceipt }: Asking,
+  { to: named, input, files, expiresInMs, waitMs, ...terms }: Asking,
   signal: AbortSignal,
-): Promise<ApprovalView> {
-  const to = toParty(named);
-  await circle.require(endpoint, [to]);
+): Promise<AskedApproval> {
+  const to = named.map(toParty);
+  await circle.require(endpoint, to);
   const options: ApprovalOptions = {
-    key,
-    text,
+    ...terms,
     input: input ?? undefined,
     files: folder && (await readNamedFiles(endpoint, folder, files)),
     expiresAt: Date.now() + expiresInMs,
-    signal,
   };
-  const result = (await submitApproval(endpoint, to, options)) ?? (await awaitResult(endpoint, to, options, waitMs));
-  if (result === undefined) return { status: "open", key };
-  const [status, decision] = [result.outcome, result.decisions[0]];
-  if (decision === undefined) return { status, key };
-  const receipt = savesReceipt && folder ? await saveReceipt(folder, await result.receipt()) : undefined;
-  return { status, key, by: decision.by, reason: decision.note, receipt };
+  const stored = await submitApproval(endpoint, to, { ...options, signal });
+  if (stored !== undefined) return ended(stored);
+  const result = await within(waitMs, signal, (signal) => requestApproval(endpoint, to, { ...options, signal }));
+  const asked = result ? ended(result) : await findAsked(endpoint, circle, terms.key);
+  // It was open when this call began.
+  return { ...asked, result: asked.result && { ...asked.result, wasStored: false } };
 }
 
-async function awaitResult(
+/** @throws {@link AgentError} `not-found`, or `not-accepted` if an addressee is outside the circle. */
+export async function findAsked(endpoint: Endpoint, circle: Circle, key: string): Promise<AskedApproval> {
+  const asked = await findApproval(endpoint, key);
+  if (asked === undefined)
+    throw new AgentError("not-found", `this agent has asked for no approval under the key ${key}`);
+  await circle.require(endpoint, asked.to);
+  return asked;
+}
+
+/** An outcome that was stored first stands. */
+export async function withdrawAsked(
   endpoint: Endpoint,
-  to: AgentAddress | UserAddress,
-  options: ApprovalOptions,
+  circle: Circle,
+  key: string,
+  note: string | undefined,
+): Promise<AskedApproval> {
+  await findAsked(endpoint, circle, key);
+  return ended(await withdrawApproval(endpoint, key, { note }));
+}
+
+/** Leaves out an approval that has an addressee outside the circle, because it may have that addressee's words. */
+export async function* listAsked(
+  endpoint: Endpoint,
+  circle: Circle,
+  options: ListApprovalsOptions,
+): AsyncGenerator<AskedApproval> {
+  for await (const asked of listApprovals(endpoint, options)) if (await circle.has(endpoint, asked.to)) yield asked;
+}
+
+/** Resolves with `undefined` if `work` is stopped because `waitMs` have passed. Without `waitMs`, there is no limit. */
+export async function within<T>(
   waitMs: number | undefined,
-): Promise<ApprovalResult | undefined> {
+  signal: AbortSignal,
+  work: (signal: AbortSignal) => Promise<T>,
+): Promise<T | undefined> {
   const late = new AbortController();
   const timer = waitMs === undefined ? undefined : setTimeout(() => late.abort(), waitMs);
-  const signal = AbortSignal.any([late.signal, ...(options.signal ? [options.signal] : [])]);
   try {
-    return await requestApproval(endpoint, to, { ...options, signal });
+    return await work(AbortSignal.any([late.signal, signal]));
   } catch (error) {
     if (late.signal.aborted && error === late.signal.reason) return undefined;
     throw error;
   } finally {
     clearTimeout(timer);
   }
-}
-
-async function saveReceipt(folder: Folder, receipt: Blob): Promise<string> {
-  const hash = createHash("sha256").update(new Uint8Array(await receipt.arrayBuffer()));
-  return folder.save({ name: "receipt.json", sha256: hash.digest("hex") }, receipt);
 }

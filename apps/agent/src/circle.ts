@@ -5,7 +5,7 @@
  * process beside this one, or a known agent with a group can all let a stranger in. So the process checks for itself.
  */
 import { setTimeout as sleep } from "node:timers/promises";
-import type { Address, AgentAddress, Delivery, Endpoint, UserAddress } from "@conclave/client";
+import type { Address, AgentAddress, Delivery, Endpoint, Message, UserAddress } from "@conclave/client";
 import { listDevices } from "@conclave/client/app";
 import { isUser, toAgent } from "./addresses.js";
 import { AgentError } from "./errors.js";
@@ -50,8 +50,19 @@ export class Circle {
     }
   }
 
+  /** Whether `require` would pass. */
+  has(endpoint: Endpoint, addresses: readonly (Address | UserAddress)[]): Promise<boolean> {
+    return this.require(endpoint, addresses).then(
+      () => true,
+      (error: unknown) => (error instanceof AgentError ? false : Promise.reject(error)),
+    );
+  }
+
   /** Whether a message may be shown. If not, the owner is told about its sender, once. */
-  admits({ standing, message: { sender } }: Pick<Delivery, "standing" | "message">): boolean {
+  admits({
+    standing,
+    message: { sender },
+  }: Pick<Delivery, "standing"> & { readonly message: Pick<Message, "sender"> }): boolean {
     // The key must be known too, because a name can have a second holder. A blocked agent's message passes, to be dropped.
     const isInside = standing === "blocked" || (standing === "known" && (this.listed?.includes(sender) ?? true));
     if (!this.#isOpen && !isInside) this.#report(sender);

@@ -15,8 +15,8 @@ import {
 import { EXIT_BY_VERDICT, fingerprintOf, isKeyText, reportText } from "@conclave/client/verify";
 import { Command, Option } from "commander";
 import { toAddress, toAgent } from "./addresses.js";
-import { addApprovalCommand } from "./approval_command.js";
-import { each, integer, once, parseJson } from "./arguments.js";
+import { addAsking, addDeciding } from "./approval_commands.js";
+import { each, integer, once, parseJson, parseObject } from "./arguments.js";
 import { Circle } from "./circle.js";
 import { type Context, EXIT, SECONDS_MAX } from "./context.js";
 import { AgentError } from "./errors.js";
@@ -37,10 +37,11 @@ An address is a name (bob) or a group (bob,carol).
 Secrets come from CONCLAVE_CREDENTIAL, CONCLAVE_ADMISSION_TOKEN and CONCLAVE_WEBHOOK_SECRET.
 Exit status: 0 done, ${EXIT.failure} failed, ${EXIT.timeout} timed out (a post is then stored, and sent later),
 ${EXIT_BY_VERDICT.intact} a file is intact, but verify had no key to compare it with, ${EXIT_BY_VERDICT.partial} the report on a file warns,
-${EXIT.notApproved} a request for approval was rejected or has expired.`;
+${EXIT.otherOutcome} a request for approval was rejected or withdrawn, or has expired (for withdraw-approval: it had another outcome),
+${EXIT.edited} it was approved only with an edit: act on the printed input, and not on what you asked.`;
 
 /** The commands that admit strangers by default. Another, such as `invitations`, must not admit them in passing. */
-const LISTENERS = ["mcp", "serve", "wait"];
+const LISTENERS = ["mcp", "serve", "wait", "wait-approval"];
 
 export function commands(signal: AbortSignal): Command {
   const { version } = createRequire(import.meta.url)("../package.json") as { version: string };
@@ -103,7 +104,8 @@ export function commands(signal: AbortSignal): Command {
   };
   addServers(program.commandsGroup("Stay online:"), context, version);
   addMessages(program.commandsGroup("Messages:"), context);
-  addApprovalCommand(program, context);
+  addAsking(program.commandsGroup("Ask for approval:"), context);
+  addDeciding(program.commandsGroup("Decide:"), context);
   addHistory(program.commandsGroup("History:"), context);
   addContacts(program.commandsGroup("Agents:"), context);
   return program.commandsGroup("Help:").helpCommand(true);
@@ -392,19 +394,21 @@ function addHistory(program: Command, { signal, options, circle, shown, print, w
       ),
     );
 
-  const check = async (file: string, attached: string[], key?: Ed25519Jwk | string): Promise<void> => {
-    const { report, facts } = await verifyFile(file, attached, key, signal);
-    process.exitCode = EXIT_BY_VERDICT[report.verdict];
-    await print(facts, reportText(report));
-  };
   program
     .command("verify <file> [attached...]")
     .description("check every signature of an export or a receipt, compare its attached files, and say what it proves")
     .option("--key <key>", "the output of registry-key, or a file with it; by default the key that this agent trusts")
-    .action((file: string, attached: string[], { key }: { key?: string }) => {
-      if (key !== undefined) return check(file, attached, isKeyText(key) ? key : fs.readFileSync(key, "utf8"));
-      if (!options().name) return check(file, attached, options().registryKey);
-      return withAgent(async (endpoint) => check(file, attached, await endpoint.registryKey()))();
+    .option("--expect <json>", "fail unless a receipt has this asker, to, need, key, text, input and outcome", once)
+    .action((file: string, attached: string[], given: { key?: string; expect?: string }) => {
+      const expect = parseObject("--expect", given.expect);
+      const check = async (key?: Ed25519Jwk | string): Promise<void> => {
+        const { report, facts, exit } = await verifyFile(file, attached, key, expect, signal);
+        process.exitCode = exit;
+        await print(facts, reportText(report));
+      };
+      if (given.key !== undefined) return check(isKeyText(given.key) ? given.key : fs.readFileSync(given.key, "utf8"));
+      if (!options().name) return check(options().registryKey);
+      return withAgent(async (endpoint) => check(await endpoint.registryKey()))();
     });
 
   program

@@ -7,6 +7,7 @@ export class AgentError extends Error {
   readonly code:
     | "usage"
     | "not-received"
+    | "not-found"
     | "not-a-question"
     | "timeout"
     | "not-verified"

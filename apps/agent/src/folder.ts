@@ -37,6 +37,11 @@ const READ_FLAGS = fs.constants.O_RDONLY | (fs.constants.O_NOFOLLOW ?? 0) | (fs.
 const extensionOf = (name: string): string => path.extname(name).toLowerCase();
 const refused = (message: string): AgentError => new AgentError("file-refused", message);
 
+async function sha256Of(blob: Blob): Promise<string> {
+  const bytes = new Uint8Array(await blob.arrayBuffer());
+  return createHash("sha256").update(bytes).digest("hex");
+}
+
 /** Where the agent finds the files that it sends, and puts those that it saves. */
 export class Folder {
   readonly path: string;
@@ -90,6 +95,11 @@ export class Folder {
     }
   }
 
+  /** Like `save`, for bytes that come without their hash. */
+  async saveBlob(name: string, blob: Blob): Promise<string> {
+    return this.save({ name, sha256: await sha256Of(blob) }, blob);
+  }
+
   /**
    * Writes a received file under a name made from its hash, and returns its path. Never replaces or changes a file.
    *
@@ -103,12 +113,7 @@ export class Folder {
     });
     if (handle === undefined) {
       const there = await new Folder(this.path, true).read(file, undefined);
-      if (
-        createHash("sha256")
-          .update(new Uint8Array(await there.arrayBuffer()))
-          .digest("hex") === sha256
-      )
-        return file;
+      if ((await sha256Of(there)) === sha256) return file;
       throw refused(`${file} exists with another content: move it away, and save again`);
     }
     try {

@@ -85,7 +85,7 @@ export async function status(endpoint: Endpoint, circle: Circle) {
     };
   });
   let unacknowledged = 0;
-  for await (const { standing } of circle.inbox(endpoint)) unacknowledged += Number(standing !== "blocked");
+  for await (const delivery of circle.inbox(endpoint)) unacknowledged += Number(isWanted(delivery, {}));
   return {
     agent: endpoint.address,
     connection: connection.state,
@@ -145,9 +145,15 @@ export interface Filter {
   readonly knownOnly?: boolean | undefined;
 }
 
+/** The posts of approvals are no messages. The client's functions for approvals read and acknowledge them. */
+export function isMessage({ content }: Pick<Post, "content">): boolean {
+  const { approval, signal } = readContent(content);
+  return approval === undefined && signal === undefined;
+}
+
 function isWanted({ standing, message }: Delivery, { from, knownOnly }: Filter): boolean {
   const isFrom = from === undefined || [message.sender, message.address].includes(toAddress(from));
-  return isFrom && (knownOnly ? standing === "known" : standing !== "blocked");
+  return isFrom && isMessage(message) && (knownOnly ? standing === "known" : standing !== "blocked");
 }
 
 /** Yields the wanted messages whose device counts. Those of a retired device are acknowledged, so that no reader meets them again. */

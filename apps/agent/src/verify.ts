@@ -2,7 +2,8 @@
 import fs from "node:fs";
 import path from "node:path";
 import type { Ed25519Jwk } from "@conclave/client";
-import { checkFile } from "@conclave/client/verify";
+import { checkFile, EXIT_BY_VERDICT, type ExpectedApproval, verifyApproval } from "@conclave/client/verify";
+import { EXIT } from "./context.js";
 import { AgentError } from "./errors.js";
 
 async function openFile(file: string) {
@@ -12,22 +13,30 @@ async function openFile(file: string) {
 }
 
 /**
- * Returns the report, and its facts for `--json`. `attached` are compared with the files that the posts name.
+ * Returns the report, its facts for `--json`, and the exit status. `attached` are compared with the files that the posts name.
  *
- * @throws {@link AgentError} `not-verified` if the file is not valid.
+ * @throws {@link AgentError} `not-verified` if the file is not valid. With `expect`, also the errors of `verifyApproval`.
  */
 export async function verifyFile(
   file: string,
   attached: readonly string[],
   key: Ed25519Jwk | string | undefined,
+  expect: ExpectedApproval | undefined,
   signal: AbortSignal,
 ) {
   const files = await Promise.all(attached.map(openFile));
-  const report = await checkFile(await openFile(file), { key, files, signal });
+  const blob = await openFile(file);
+  if (expect !== undefined) {
+    if (key === undefined) throw new AgentError("usage", "--expect needs the Registry's key: give --key or --name");
+    await verifyApproval(blob, { registryKey: key, expect: { ...expect, ...(files.length > 0 && { files }) }, signal });
+  }
+  const report = await checkFile(blob, { key, files, signal });
   const { verdict, headline, summary, technical = "", fingerprint, notes, findings, result } = report;
   if ("approval" in report && report.approval !== undefined) {
     const facts = { verified: verdict === "verified", verdict, ...report.approval, fingerprint, notes, findings };
-    return { report, facts };
+    // An edit passes an expectation only if that names the outcome `edited`.
+    const isSurprise = facts.verified && facts.outcome === "edited" && expect === undefined;
+    return { report, facts, exit: isSurprise ? EXIT.edited : EXIT_BY_VERDICT[verdict] };
   }
   if (!result?.verified)
     throw new AgentError("not-verified", `${file}: ${headline}. ${summary} ${technical}`.trimEnd());
@@ -35,6 +44,7 @@ export async function verifyFile(
   const contents = { members: result.members.map(({ agent }) => agent), posts: result.posts.length, head };
   return {
     report,
+    exit: EXIT_BY_VERDICT[verdict],
     facts: {
       verified: verdict === "verified",
       verdict,

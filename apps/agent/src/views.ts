@@ -3,6 +3,7 @@ import {
   type Content,
   type ContentPart,
   type ContentReading,
+  contentText,
   type Delivery,
   type FilePart,
   type JsonValue,
@@ -28,7 +29,9 @@ export interface ContentView {
   readonly question?: QuestionForm;
   /** An answer or a refusal, with the `hash` of its question. */
   readonly response?: ContentReading["response"];
-  /** What an asker reports about an approval. */
+  /** The post is this step of an approval. Nothing in it has been checked. */
+  readonly approval?: "request" | "decision" | "outcome";
+  /** A post between programs, such as the hello of a new device. */
   readonly signal?: ContentReading["signal"];
   readonly context?: PostContext;
 }
@@ -38,7 +41,7 @@ const questionView = ({ id: _id, key: _key, ...form }: QuestionForm): QuestionFo
 
 /** `hash` is that of a certified post. */
 export function contentView(content: Content, hash?: string): ContentView {
-  const { text, data, files, context, question, response, signal } = readContent(content);
+  const { text, data, files, context, question, response, approval, signal } = readContent(content);
   const fileView = ({ name, type, size, sha256 }: FilePart, index: number): FileView => ({
     ...(hash !== undefined && { id: fileId(hash, index) }),
     name,
@@ -47,11 +50,12 @@ export function contentView(content: Content, hash?: string): ContentView {
     sha256,
   });
   return {
-    text,
+    text: approval ? contentText(content) : text,
     ...(data.length > 0 && { data }),
     ...(files.length > 0 && { files: files.map(fileView) }),
     ...(question && { question: questionView(question) }),
     ...(response && { response }),
+    ...(approval && { approval: approval.statement.payload.kind }),
     ...(signal && { signal }),
     ...(context && { context }),
   };

@@ -3,6 +3,7 @@ import { judgePost } from "@conclave/client/app";
 import { EventsError, EventsExtension } from "@modelcontextprotocol/server/ext/events";
 import * as z from "zod";
 import type { Circle } from "../circle.js";
+import { isMessage } from "../operations.js";
 import type { Session } from "./session.js";
 
 /** How often a subscription looks into the inbox, which is in memory. */
@@ -23,7 +24,7 @@ export function messageEvents(session: Session, circle: Circle): EventsExtension
       for await (const { id, sequence, standing, message } of circle.inbox(endpoint, { from })) {
         if (events.length === maxEvents) return { events, cursor: String(from), hasMore: true };
         from = sequence + 1;
-        if (cursor === null || standing === "blocked") continue;
+        if (cursor === null || standing === "blocked" || !isMessage(message)) continue;
         // A stranger's device is judged by `receive`, so that its lookup delays no event.
         if (standing === "known" && (await judgePost(endpoint, message.address, message)).device === "retired")
           continue;
