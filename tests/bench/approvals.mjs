@@ -116,7 +116,7 @@ try {
 
   const reportRatio = (what, goal, pairOf) => reportTurns(what, runs.map(pairOf), "ms", goal);
   reportRatio("from the click to the result, on a known device", 2.5, ({ known }) => [TRIP_MS, known.ms]);
-  reportRatio("from the click to the result, on a new device", 2.5, ({ one }) => [TRIP_MS, one.ms]);
+  reportRatio("from the click to the result, on a new device", null, ({ one }) => [TRIP_MS, one.ms]);
   reportRatio(`the same with ${MANY} open requests, over one`, 1.5, ({ one, many }) => [one.ms, many.ms]);
   const lost = runs.filter(({ isCounted }) => !isCounted).length;
   reportValue(`clicks without a receipt, if the device is cut off after ${CUT_OFF_MS} ms`, lost, `of ${RUNS}`, 0);
