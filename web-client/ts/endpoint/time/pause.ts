@@ -8,6 +8,8 @@ export function pause(): Promise<void> {
 
 /** Like {@link pause}, but also lets waiting network and storage events run. `scheduler.yield` resumes ahead of them. */
 export function nextTask(): Promise<void> {
+  // jsdom has no channels. The wasm module calls this function, and would end if it threw.
+  if (typeof MessageChannel !== "function") return new Promise((resolve) => setTimeout(resolve));
   return new Promise((resolve) => {
     const { port1, port2 } = new MessageChannel();
     port1.onmessage = () => {

@@ -11,20 +11,24 @@ interface Dispatcher {
 const globalDispatcher = (version: number): Dispatcher | undefined =>
   Reflect.get(globalThis, Symbol.for(`undici.globalDispatcher.${version}`));
 
-/** Browsers and Deno ignore both members. */
-const NO_LIMITS = {
-  // For Bun.
-  timeout: false,
-  // For Node. The request still goes through the process's dispatcher, which may know a proxy.
-  dispatcher: {
+/**
+ * Wraps the process's dispatcher, which may know a proxy. Returns `undefined` in other runtimes, and in a realm that does not see
+ * the dispatcher, such as Jest's. Node's limits stay there.
+ */
+function patientDispatcher(): Dispatcher | undefined {
+  // Node creates the dispatcher at the first use of any class of `fetch`.
+  void globalThis.Headers;
+  const [first, second] = [globalDispatcher(1), globalDispatcher(2)];
+  if (first === undefined) return undefined;
+  return {
     dispatch(request, handler) {
       // Each version of the dispatcher takes its own kind of handler.
-      const own = ("onConnect" in handler ? undefined : globalDispatcher(2)) ?? globalDispatcher(1);
-      return (own as Dispatcher).dispatch({ ...request, headersTimeout: 0, bodyTimeout: 0 }, handler);
+      const own = "onConnect" in handler ? first : (second ?? first);
+      return own.dispatch({ ...request, headersTimeout: 0, bodyTimeout: 0 }, handler);
     },
-  } satisfies Dispatcher,
-};
+  };
+}
 
-/** Like `fetch`. Only the signal limits the wait. */
+/** Like `fetch`. Only the signal limits the wait. `timeout` is for Bun and `dispatcher` for Node; the others ignore both. */
 export const patientFetch = (url: string, init: RequestInit): Promise<Response> =>
-  fetch(url, { ...init, ...NO_LIMITS } as RequestInit);
+  fetch(url, { ...init, timeout: false, dispatcher: patientDispatcher() } as RequestInit);

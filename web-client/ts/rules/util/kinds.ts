@@ -14,7 +14,9 @@ export const isBytes = (value: unknown): value is Uint8Array => tagOf(value) ===
 
 export const isArrayBuffer = (value: unknown): value is ArrayBuffer => tagOf(value) === "ArrayBuffer";
 
-export const isBlob = (value: unknown): value is Blob => ["Blob", "File"].includes(tagOf(value));
+/** Also by its shape, because happy-dom's class has no tag. */
+export const isBlob = (value: unknown): value is Blob =>
+  ["Blob", "File"].includes(tagOf(value)) || (hasMethod(value, "arrayBuffer") && hasMethod(value, "slice"));
 
 /** Also true for a `DOMException`. */
 export const isError = (value: unknown): value is Error => ["Error", "DOMException"].includes(tagOf(value));

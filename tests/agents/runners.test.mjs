@@ -1,0 +1,62 @@
+// An app's own tests use the package under Jest and Vitest. Each of their environments has other globals, and some have another realm.
+
+import assert from "node:assert/strict";
+import fs from "node:fs";
+import path from "node:path";
+import { after, before, test } from "node:test";
+import { Machine } from "../support/machine.mjs";
+import { root, tool } from "../support/project.mjs";
+
+const machine = new Machine();
+before(() => machine.start({ CONCLAVE_FILES_ENABLED: "true" }));
+after(() => machine.stop());
+
+/** Calls over HTTP and the stream, both kinds of store, a file, and a check of the history. */
+const scenario = (name) => `
+  import { Endpoint, readFiles } from "@conclave/client";
+  import { verify } from "@conclave/client/verify";
+  test("two agents talk", async () => {
+    const url = process.env.CONCLAVE_URL;
+    const alice = await Endpoint.open({ url, name: "${name}-a", store: ":memory:" });
+    const bob = await Endpoint.open({ url, name: "${name}-b", store: "${name}.db" });
+    const file = await alice.attach(new File(["quote"], "quote.txt"));
+    await alice.send(bob.address, [{ type: "data", value: { order: 17 } }, file]);
+    const { message } = (await bob.messages().next()).value;
+    expect(message.content[0].value).toEqual({ order: 17 });
+    expect(await (await bob.download(readFiles(message.content)[0])).text()).toBe("quote");
+    expect((await verify(await alice.export(bob.address), await alice.registryKey())).verified).toBe(true);
+    await expect(alice.send("agent:nobody", "hello")).rejects.toMatchObject({ code: "unknown-agent" });
+    await Promise.all([alice.close(), bob.close()]);
+  }, 60_000);`;
+
+/** Runs the scenario in each environment, in one process of the runner. */
+async function run(runner, environments, command) {
+  for (const environment of environments) {
+    const name = `${runner}-${path.parse(environment).name}`;
+    machine.project.write(`${runner}/${name}.test.js`, `/** @${runner}-environment ${environment} */${scenario(name)}`);
+  }
+  const child = machine.spawn([process.execPath, ...command], { env: { NO_COLOR: "1" } });
+  const status = await child.ended;
+  const output = [...child.lines, child.stderr].join("\n");
+  assert.equal(status, 0, output);
+  assert.match(output, new RegExp(`Tests:? +${environments.length} passed`));
+}
+
+test("the package works under Jest", async () => {
+  machine.project.write("jest.config.json", JSON.stringify({ roots: ["jest"], transform: {}, cache: false }));
+  const readme = fs.readFileSync(path.join(root, "web-client/README.md"), "utf8");
+  machine.project.write("jsdom-with-node.js", /^\/\/ jsdom-with-node\.js[^`]+/m.exec(readme)[0]);
+  fs.symlinkSync(
+    path.join(root, "node_modules/jest-environment-jsdom"),
+    machine.file("node_modules/jest-environment-jsdom"),
+  );
+  await run("jest", ["node", "./jsdom-with-node.js"], ["--experimental-vm-modules", tool("jest"), "--runInBand"]);
+});
+
+test("the package works under Vitest", async () => {
+  await run(
+    "vitest",
+    ["node", "jsdom", "happy-dom"],
+    [tool("vitest"), "run", "--dir=vitest", "--globals", "--maxWorkers=1"],
+  );
+});
