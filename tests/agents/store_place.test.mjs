@@ -3,7 +3,10 @@
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import fs from "node:fs";
+import path from "node:path";
+import { DatabaseSync } from "node:sqlite";
 import { after, afterEach, before, test } from "node:test";
+import { readAddress } from "../../target/client-package/dist/endpoint/node/address.js";
 import { Endpoint } from "../../target/client-package/dist/node.js";
 import { AGENT, Machine, Member, RUNTIMES, send, take } from "../support/machine.mjs";
 
@@ -53,6 +56,46 @@ test("a key never goes into a file that others can read, or have opened", async 
   fs.chmodSync(store, 0o644);
   await using _ = await open("prepared", store);
   assert.equal(modeOf(store), 0o600);
+});
+
+const cannotGiveAway = process.geteuid() !== 0 && "only root can give a file to another user";
+const giveAway = (file) => fs.chownSync(file, 65_534, 65_534);
+
+test("a file of another user is refused and left unchanged, whatever is in it", { skip: cannotGiveAway }, async () => {
+  const empty = (file) => fs.writeFileSync(file, "");
+  const emptyDatabase = (file) => {
+    using database = new DatabaseSync(file);
+    database.exec("VACUUM");
+  };
+  const cases = [
+    ["", empty],
+    ["", emptyDatabase],
+    ["", async (file) => (await open("given", file)).close()],
+    ...["-wal", "-shm", "-journal", ".lock"].map((ending) => [ending, empty]),
+  ];
+  for (const [index, [ending, make]] of cases.entries()) {
+    const store = machine.file(`given-${index}.db`);
+    await make(store + ending);
+    giveAway(store + ending);
+    const bytes = fs.readFileSync(store + ending);
+    await assert.rejects(
+      open("given", store).then((endpoint) => endpoint.close()),
+      { code: "store-unavailable", message: new RegExp(`${index}.db${ending} belongs to another user`) },
+    );
+    assert.deepEqual(fs.readFileSync(store + ending), bytes);
+  }
+});
+
+test("no process follows an address that another user has put beside the store", { skip: cannotGiveAway }, async () => {
+  const store = machine.file("lured.db");
+  await using _ = await open("lured", store);
+  for (const part of [path.dirname(readAddress(store)), `${store}.owner`]) giveAway(part);
+  assert.equal(readAddress(store), undefined);
+});
+
+test("two names that differ in a lone surrogate do not select one store", async () => {
+  for (const options of [{ storageName: "of \ud800" }, { store: machine.file("of \ud801.db") }])
+    await assert.rejects(open("halved", undefined, options), { code: "invalid-options", message: /well-formed/ });
 });
 
 for (const [index, title] of ["Node", "Bun"].entries()) {

@@ -1,4 +1,5 @@
 /** Chooses the host of a store. */
+import { LONE_SURROGATE } from "../../rules/content/encode.js";
 import { ConclaveError } from "../../rules/errors.js";
 import { isUrl } from "../../rules/util/kinds.js";
 import { browser } from "./browser.js";
@@ -49,6 +50,9 @@ export function selectHost({
     if ((store ?? storageName) === undefined) return [passed, "agent"];
     throw new ConclaveError("invalid-options", "there is only one store here: leave out `store` and `storageName`");
   }
+  // A file's name has U+FFFD for every lone surrogate. An app may make the name from a user id, so two users would share a store.
+  if ([store, storageName].some((name) => typeof name === "string" && LONE_SURROGATE.test(name)))
+    throw new ConclaveError("invalid-options", "the name of the store is not well-formed Unicode");
   if (store === undefined) {
     // An Electron window has both. Its pages keep using IndexedDB.
     const host = files === undefined || ("document" in globalThis && "indexedDB" in globalThis) ? browser : files;

@@ -12,6 +12,7 @@ import type { Server } from "node:net";
 import os from "node:os";
 import path from "node:path";
 import process from "node:process";
+import { isOwn } from "./private_file.js";
 
 const FOLDER_PREFIX = "conclave-";
 const isWindows = process.platform === "win32";
@@ -36,8 +37,9 @@ export async function listen(server: Server, file: string): Promise<void> {
 export function readAddress(file: string): string | undefined {
   try {
     const { address, lock } = JSON.parse(fs.readFileSync(`${file}.owner`, "utf8")) as { address: string; lock: string };
-    // After a crash and a cleaning of the temporary folder, another user could listen at the old address.
-    const isOurs = isWindows || fs.lstatSync(path.dirname(address)).uid === fs.statSync(`${file}.owner`).uid;
+    // After a crash and a cleaning of the temporary folder, another user could listen at the old address. In a shared
+    // folder, that user could also have written the address.
+    const isOurs = isWindows || [path.dirname(address), `${file}.owner`].every((part) => isOwn(fs.lstatSync(part)));
     return lock === lockId(file) && isOurs ? address : undefined;
   } catch {
     return undefined;

@@ -1,4 +1,4 @@
-/** Makes sure that a SQLite file can keep a key: no other user reads it, and none of its parts is lost with a container. */
+/** Makes sure that a SQLite file can keep a key: no other user owns or reads it, and none of its parts is lost with a container. */
 import fs from "node:fs";
 import path from "node:path";
 import process from "node:process";
@@ -13,7 +13,7 @@ const OTHERS = 0o077;
 /**
  * Creates the file and its folders for this user only, unless it exists. SQLite would let everybody read it.
  *
- * @throws an error of the file system, or {@link ConclaveError} `store-unavailable` for a mount point.
+ * @throws an error of the file system, or {@link ConclaveError} `store-unavailable` for a mount point or another user's file.
  */
 export function preparePrivately(file: string): void {
   // Never open an existing file with `fs`. Closing it would release this process's SQLite locks on it.
@@ -26,29 +26,48 @@ export function preparePrivately(file: string): void {
       if ((thrown as NodeJS.ErrnoException).code !== "EEXIST") throw thrown;
     }
   }
+  refuseOtherOwners(file);
   // SQLite would silently open it for reading only.
   fs.accessSync(file, fs.constants.R_OK | fs.constants.W_OK);
 }
 
 /**
- * Removes an empty database, so that a new one starts in new files. A change of its mode would not stop a user who owns the
- * file, or who has opened it. The caller holds the store's lock.
+ * Removes an empty database, so that a new one starts in new files. A change of its mode would not stop a user who has
+ * opened it. The caller holds the store's lock.
  */
 export function removeIfEmpty(file: string): void {
   const found = fs.statSync(file, { throwIfNoEntry: false });
   if (found !== undefined && found.size > 0) return;
   refuseMountPoint(file);
+  refuseOtherOwners(file);
   for (const ending of ENDINGS) fs.rmSync(file + ending, { force: true });
 }
 
 /** Takes other users' rights from a database that a copy or an archive has left readable. */
 export function closeToOthers(file: string): void {
+  // SQLite has opened the other parts by now. In a shared folder, another user could have created one since the first check.
+  refuseOtherOwners(file);
   for (const part of ENDINGS.map((ending) => file + ending)) {
     try {
       if ((fs.statSync(part).mode & OTHERS) !== 0) fs.chmodSync(part, OWNER_ONLY);
     } catch {
-      // The part is missing, or the disk or its owner allows no change. The agent is more useful than the refusal.
+      // The part is missing, or the disk allows no change. The agent is more useful than the refusal.
     }
+  }
+}
+
+/** Whether a file or folder belongs to the user of this process. Windows reports no owners. */
+export const isOwn = ({ uid }: fs.Stats): boolean => uid === (process.geteuid?.() ?? uid);
+
+/** An owner can read and replace a file, whatever its mode and its content are. SQLite also plays back a journal that it finds. */
+function refuseOtherOwners(file: string): void {
+  for (const part of [...ENDINGS, "-journal"].map((ending) => file + ending)) {
+    const found = fs.statSync(part, { throwIfNoEntry: false });
+    if (found === undefined || isOwn(found)) continue;
+    throw new ConclaveError(
+      "store-unavailable",
+      `${part} belongs to another user (uid ${found.uid}), who could read the agent's key: run as that user, or choose another store`,
+    );
   }
 }
 
