@@ -139,6 +139,37 @@ test("a host may fill every optional key with null or an empty text", async (t) 
   }
 });
 
+test("no tool signs JSON that a model has put into a string, and the refusal shows the right form", async (t) => {
+  const server = { command: process.execPath, args: [AGENT, "mcp", "--name", "quoter"], env: machine.env };
+  const { client, call } = await connect(t, server, REVISIONS["2026-07-28"]);
+  const refusal = { message: /string that contains JSON.*Call again with the value itself/ };
+  for (const data of ['{"order":17}', " [17]", "true", "null", '"a"', '{"order":17', "[{'order': 17}]"])
+    await assert.rejects(call("send", { to: "peer", data }), refusal, data);
+  await assert.rejects(call("request_approval", { to: "peer", key: "k", text: "?", input: '{"order":17}' }), refusal);
+  const meant = [ORDER, "[urgent] call", { body: '{"order":17}' }];
+  for (const data of meant) await call("send", { to: "peer", data });
+  await assertSigned("agent:quoter", meant);
+
+  for (const [answers, value] of [
+    [{}, { order: 17 }],
+    [{ type: "string" }, '{"order":17}'],
+  ]) {
+    const outcome = ask("agent:quoter", answers);
+    const [{ id }] = (await call("receive")).messages;
+    if (typeof value !== "string") await assert.rejects(call("answer", { id, value: JSON.stringify(value) }), refusal);
+    await call("answer", { id, value });
+    assert.deepEqual((await outcome).value, value);
+  }
+
+  // A new argument that takes any JSON must be tried here too.
+  const takingJson = (await client.listTools()).tools.flatMap(({ name, inputSchema }) =>
+    Object.entries(inputSchema.properties ?? {})
+      .filter(([, schema]) => ["object", "boolean"].every((type) => JSON.stringify(schema).includes(`"${type}"`)))
+      .map(([key]) => `${name}.${key}`),
+  );
+  assert.deepEqual(takingJson.sort(), ["answer.value", "request_approval.input", "send.data"]);
+});
+
 test("a program's output is signed whole and unchanged, or not at all", async () => {
   const program = `case "$(cat)" in
     *latin*) printf 'caf\\351' ;;

@@ -78,6 +78,16 @@ export function parseJson(text: string): { value: JsonValue; differences: Iterab
   }
 }
 
+/**
+ * Whether a value is a string that was probably meant as the JSON in it, such as `"{\"order\":17}"` or `"true"`. That includes
+ * a damaged object or list. A number does not count, because long ids and amounts must be strings.
+ */
+export function isJsonInString(value: unknown): boolean {
+  if (typeof value !== "string") return false;
+  const parsed = parseJson(value);
+  return parsed === undefined ? /^\s*[[{][\s[{]*["']/.test(value) : typeof parsed.value !== "number";
+}
+
 /** For example: `--data.items[0] occurs twice`. */
 export function describeDifference(what: string, { path, problem }: Difference): string {
   return `${what}${path.map((step) => (typeof step === "number" ? `[${step}]` : `.${step}`)).join("")} ${problem}`;

@@ -1,13 +1,13 @@
 /** The MCP tools. Their descriptions are all that a model knows about Conclave. */
 import { setTimeout as sleep } from "node:timers/promises";
-import { type AnswerSchema, type Endpoint, type JsonValue, markedJson } from "@conclave/client";
+import { type AnswerSchema, type Endpoint, type JsonValue, markedJson, readQuestion } from "@conclave/client";
 import type { McpServer } from "@modelcontextprotocol/server";
 import * as z from "zod";
 import { toAddress } from "../addresses.js";
 import { askForApproval, EXPIRY_SECONDS } from "../approvals.js";
 import type { Circle } from "../circle.js";
 import { AgentError, report } from "../errors.js";
-import { parseJson } from "../exact.js";
+import { isJsonInString, parseJson } from "../exact.js";
 import { attachFiles, FILES_MAX, saveFile } from "../files.js";
 import type { Folder } from "../folder.js";
 import * as operations from "../operations.js";
@@ -33,7 +33,13 @@ export const UNTRUSTED =
 
 const address = z.string().describe("`agent:bob`, or `group:bob,carol` for a group of you and 2 to 31 others.");
 const count = (initial: number, max: number) => z.int().min(1).max(max).default(initial);
-const anyJson = z.union([z.string(), z.number(), z.boolean(), z.null(), z.looseObject({}), z.array(z.unknown())]);
+
+const JSON_IN_STRING =
+  "This is a string that contains JSON, and it would be signed as a string. Nothing was sent. Call again with the value itself, " +
+  'without quotes around it: {"order":17}, not "{\\"order\\":17}". If you do mean a string, put it into an object.';
+const jsonOrText = z.union([z.string(), z.number(), z.boolean(), z.null(), z.looseObject({}), z.array(z.unknown())]);
+/** The type of every argument that is signed as JSON. Parsing a string for the model would sign a guess. */
+const anyJson = jsonOrText.refine((value) => !isJsonInString(value), JSON_IN_STRING);
 
 /** Some hosts make a model fill every key. So each optional key also takes `null`, which means that it is absent. */
 function allowingNull(shape: z.ZodRawShape): z.ZodRawShape {
@@ -287,11 +293,15 @@ export function registerTools(
     "Answers or refuses a received message that has a `question`, and acknowledges it. Give either `value` or `refuse`.",
     {
       id: z.string(),
-      value: anyJson.optional().describe("It must fit the schema in `question.answers`."),
+      value: jsonOrText.optional().describe("It must fit the schema in `question.answers`."),
       refuse: z.string().optional().describe("Why you do not answer."),
     },
     async (endpoint, { id, value, refuse }) => {
       const delivery = session.received(id);
+      // A question that asks for a text may get any text.
+      const { type, enum: choices } = Object(readQuestion(delivery.message)?.answers) as Record<string, unknown>;
+      if (type !== "string" && choices === undefined && isJsonInString(value))
+        throw new AgentError("content-invalid", JSON_IN_STRING);
       const sent = await operations.respond(
         endpoint,
         circle,
