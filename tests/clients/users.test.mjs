@@ -69,6 +69,12 @@ test("a caller learns its user id before it has an agent", async () => {
     assert.deepEqual(await callerOf(options), [undefined, true]);
 });
 
+test("a token whose user id has a lone surrogate is nobody's login", async () => {
+  const asHalf = await as("dana\ud800");
+  assert.equal((await registry.getCaller({}, asHalf).catch(() => ({}))).userId, undefined);
+  assert.equal((await registry.getCaller({}, await as("dana\ufffd"))).userId, "dana\ufffd");
+});
+
 test("a login gets a device whose card has the user's hash, and a lookup by that device has the user's id", async () => {
   const user = "Dána\0@example.org";
   const device = await newDevice(user);

@@ -32,6 +32,12 @@ test("a wrong or misspelt option is an error", () => {
     assert.throws(() => new Mount(options), { name: "TypeError", message: new RegExp(Object.keys(options)[0]) });
 });
 
+test("a user id with a lone surrogate is refused, and any other id passes unchanged", async () => {
+  const loginAs = (user) => new Mount({ authenticate: () => ({ user }) }).loginOf(new Request(ORIGIN))();
+  for (const user of ["dana\ud800", "dana\ud801", "\udc00dana"]) await assert.rejects(loginAs(user), /lone surrogate/);
+  for (const user of ["dana\ufffd", "dana\u{10000}"]) assert.deepEqual(await loginAs(user), { user });
+});
+
 test("authenticate sees the address, the cookie and each call's own credential, but no body", async () => {
   const seen = [];
   const authenticate = ({ url, headers, body }) =>

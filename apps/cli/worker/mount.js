@@ -50,7 +50,18 @@ export class Mount {
       // A page cannot set headers on a WebSocket, so its credential arrives in another way. The body is the backend's.
       const headers = new Headers(request.headers);
       if (authorization) headers.set("authorization", authorization);
-      return (await authenticate(new Request(request.url, { method: request.method, headers }))) ?? null;
+      return exact((await authenticate(new Request(request.url, { method: request.method, headers }))) ?? null);
     };
   }
+}
+
+/**
+ * On its way into WebAssembly, each lone surrogate of a text becomes U+FFFD. Two users would then have one id.
+ * @template {object | null} Login @param {Login} login
+ */
+function exact(login) {
+  const { user } = Object(login);
+  if (typeof user === "string" && /\p{Surrogate}/u.test(user))
+    throw new TypeError("the user id is not well-formed Unicode: it has a lone surrogate");
+  return login;
 }
