@@ -76,6 +76,10 @@ describe("the quick start", () => {
     user.folder = user.file(name);
   }
 
+  test("the first start prints no warning", () => {
+    assert.doesNotMatch([...server.lines, server.stderr].join("\n"), /WARNING/);
+  });
+
   test("three commands and the page's buttons lead to a receipt, for a user who is new", async () => {
     assert.equal(blocks.start.trim().split("\n").length, 3);
     await finished(user.shell("! command -v cargo && ! command -v rustc"));
@@ -175,6 +179,7 @@ describe("the quick start", () => {
     await moveToPlainApp("plain");
     await finished(user.shell("npx wrangler deploy --dry-run"));
     await restart("npm run dev -- --port 0");
+    assert.doesNotMatch(server.stderr, /WARNING/);
 
     const alice = await app.open(await app.newDevice(), "/?name=lured&to=bob");
     await alice.getByRole("button", { name: /Start|Send/ }).waitFor();

@@ -1,6 +1,5 @@
 // `conclave init`: copies an app from `templates/` to a new folder, and installs its packages.
 
-import { spawnSync } from "node:child_process";
 import { randomBytes } from "node:crypto";
 import fs from "node:fs";
 import path from "node:path";
@@ -8,6 +7,7 @@ import { defineCommand } from "../shared/command_line.mjs";
 import { Failure, UsageFailure } from "../shared/failure.mjs";
 import { copy, readJson, writeJson } from "../shared/files.mjs";
 import { built, manifest } from "../shared/package.mjs";
+import { install, MANAGER } from "./install.mjs";
 import { archiveName, checkArchive, gatewaysIn, ownReleaseFolder } from "./release_folder.mjs";
 
 /** The folders in `templates/`, each with its own lines for `.dev.vars`. The folder `common` is added to each. */
@@ -43,9 +43,6 @@ const IGNORED = [
   "/receipt.jsonl",
 ];
 
-/** The package manager that has started this command, as `bunx` and `pnpm dlx` do. */
-const MANAGER = /^(bun|pnpm)\//.exec(process.env.npm_config_user_agent ?? "")?.[1] ?? "npm";
-
 export const main = defineCommand(
   {
     about: "Creates an app in which an agent asks a person for approval, and installs its packages.",
@@ -77,7 +74,7 @@ export const main = defineCommand(
     }
     const sources = takePackages(folder, options.from ?? (manifest.private ? ownReleaseFolder() : undefined));
     writeApp(folder, template, sources);
-    if (!options["no-install"]) install(folder);
+    if (!options["no-install"]) await install(folder);
     const steps = [
       `cd ${/\s/.test(folder) ? `"${folder}"` : folder}`,
       ...(options["no-install"] ? [`${MANAGER} install`] : []),
@@ -133,17 +130,4 @@ function writeApp(folder, template, { required, optional }) {
 function workerName(/** @type {string} */ folder) {
   const start = path.basename(path.resolve(folder)).toLowerCase().slice(0, WORKER_NAME_LENGTH_MAX);
   return start.match(/[a-z\d]+/g)?.join("-") ?? "my-app";
-}
-
-function install(/** @type {string} */ folder) {
-  console.error(`Installing the packages in ${folder} …`);
-  const flags = MANAGER === "npm" ? "--no-audit --no-fund --loglevel=error" : "";
-  // On Windows, npm is a script that only a shell can start.
-  const { status } = spawnSync(`${MANAGER} install ${flags}`, {
-    cwd: folder,
-    shell: true,
-    stdio: ["ignore", 2, 2],
-  });
-  if (status !== 0)
-    throw new Failure(`the app is in ${folder}, but its packages are not installed; run \`${MANAGER} install\` there`);
 }

@@ -1,0 +1,42 @@
+// Installs a new app's packages. That can take minutes, so it shows how far it has come.
+
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { createInterface } from "node:readline";
+import { Failure } from "../shared/failure.mjs";
+import { endProgress, progress } from "../shared/terminal.mjs";
+
+/** The package manager that has started this command, as `bunx` and `pnpm dlx` do. */
+export const MANAGER = /^(bun|pnpm)\//.exec(process.env.npm_config_user_agent ?? "")?.[1] ?? "npm";
+
+/** Runs the package manager in `folder`. Bun and pnpm show their own progress. */
+export async function install(/** @type {string} */ folder) {
+  console.error(`Installing the packages in ${folder}. With an empty cache, this can take a few minutes.`);
+  const flags = MANAGER === "npm" ? "--no-audit --no-fund --no-color --loglevel=http" : "";
+  // On Windows, npm is a script that only a shell can start.
+  const child = spawn(`${MANAGER} install ${flags}`, {
+    cwd: folder,
+    shell: true,
+    stdio: ["ignore", 2, MANAGER === "npm" ? "pipe" : 2],
+  });
+  const [[status]] = await Promise.all([once(child, "close"), child.stderr && showLog(child.stderr)]);
+  if (status !== 0)
+    throw new Failure(`the app is in ${folder}, but its packages are not installed; run \`${MANAGER} install\` there`);
+}
+
+/** Counts the downloads in npm's log, and passes its errors on. */
+async function showLog(/** @type {NodeJS.ReadableStream} */ input) {
+  const start = performance.now();
+  let downloads = 0;
+  const show = () => progress(`${downloads} downloads, ${Math.round((performance.now() - start) / 1000)} s`);
+  const timer = setInterval(show, 500);
+  for await (const line of createInterface({ input })) {
+    if (line.startsWith("npm http ")) downloads += 1;
+    else if (!/^npm (warn|notice)\b/i.test(line)) {
+      endProgress();
+      console.error(line);
+    }
+  }
+  clearInterval(timer);
+  endProgress();
+}
