@@ -148,6 +148,14 @@ test("a dead subscription is reported at the next opening, and `enablePush` repl
   await until("a push to the new subscription", () => made[1].received.length > 0);
 });
 
+test("two agents never share a browser's subscription, and repeating the call makes no new one", async () => {
+  const { made, target } = browser();
+  await using first = await open("first");
+  await using second = await open("second");
+  for (const agent of [first, second, second]) await agent.enablePush(target);
+  assert.equal(made.length, 2);
+});
+
 test("a wrong target is a typed error, in any tab", async () => {
   await using owner = await open("mistaken");
   await using tab = await open("mistaken");

@@ -1,7 +1,8 @@
 // Bob's browser has no page open. Its service worker gets real push events, and lets him sign Alice's posts. Both are users
 // with a login, so the service worker must find Bob's device, and name Alice by her user id.
 //
-// Chromium cannot reach its push service here. So Bob subscribes at a local one, and DevTools delivers that service's payload.
+// Chromium cannot reach its push service here. So the app's server keeps a subscription at a local one, and DevTools delivers that
+// service's payload.
 
 import assert from "node:assert/strict";
 import fs from "node:fs";
@@ -11,6 +12,7 @@ import { json } from "node:stream/consumers";
 import { after, before, test } from "node:test";
 import { build } from "esbuild";
 import { chromium } from "playwright-core";
+import { retireDevice } from "../../target/client-package/dist/app.js";
 import { Endpoint } from "../../target/client-package/dist/node.js";
 import { LAUNCH } from "../support/browser.mjs";
 import { Deployment } from "../support/deployment.mjs";
@@ -22,8 +24,21 @@ import { loginOf, PROGRAM_KEY, WITH_USERS } from "../support/users.mjs";
 
 const MODULE = path.join(root, "target/client-package/dist/conclave_web_client_bg.wasm");
 
+/** Runs in every page and in the service worker. */
+function useLocalPushService() {
+  const bytes = (text) => Uint8Array.fromBase64(text, { alphabet: "base64url" }).buffer;
+  const call = async (method, key) => {
+    const found = await (await fetch("/subscription", { method, body: key && JSON.stringify([...key]) })).json();
+    if (found === null) return null;
+    const options = { applicationServerKey: Uint8Array.from(found.key).buffer };
+    return { ...found, options, getKey: (name) => bytes(found.keys[name]), unsubscribe: () => call("DELETE") };
+  };
+  PushManager.prototype.getSubscription = () => call("GET");
+  PushManager.prototype.subscribe = ({ applicationServerKey }) => call("POST", applicationServerKey);
+}
+
 /** Runs in the service worker. Reports each notification and the end of each push. */
-function serviceWorker(handlePush, options) {
+function serviceWorker({ handlePush, handleSubscriptionChange }, options) {
   const report = (entry) => fetch("/report", { method: "POST", body: JSON.stringify(entry) });
   const show = self.registration.showNotification.bind(self.registration);
   self.registration.showNotification = async (title, details) => {
@@ -31,12 +46,13 @@ function serviceWorker(handlePush, options) {
     await report({ shown: details.body === undefined ? title : `${title}: ${details.body}` });
   };
   const onPush = async (event) => {
-    const { id, pages, isLoggedOut } = event.data.json();
+    const { id, pages, isLoggedOut, isChange } = event.data.json();
     // A page that the test has closed stays listed for a moment.
     while (pages !== undefined && (await self.clients.matchAll({ includeUncontrolled: true })).length !== pages)
       await fetch("/");
     const given = isLoggedOut ? Promise.reject({ code: "logged-out" }) : options;
-    const outcome = await handlePush(event, given).then(
+    // DevTools cannot send `pushsubscriptionchange`.
+    const outcome = await (isChange ? handleSubscriptionChange : handlePush)(event, given).then(
       () => "done",
       (error) => error.code ?? error.message,
     );
@@ -47,8 +63,10 @@ function serviceWorker(handlePush, options) {
 
 const project = makeProject();
 const [shown, outcomes] = [[], new Map()];
-let receiver, deployment, server, origin, browser, devtools, subscription, alice, bob;
+let receiver, deployment, server, origin, browser, devtools, alice, bob;
 let registrationId, workerStatus;
+/** The browser's subscription, the first that it ever had, and who is logged in. */
+let [current, first, user] = [null, undefined, "bob"];
 
 const openAgent = (name) => Endpoint.open({ url: deployment.url, name, store: ":memory:", credential: PROGRAM_KEY });
 const openAlice = async () =>
@@ -64,19 +82,26 @@ async function serveApp() {
     "/": ["text/html", "<title>app</title>"],
     "/app.js": [
       "text/javascript",
-      await bundle(`export { Endpoint } from "@conclave/client"; export const options = ${options};`),
+      await bundle(`export { Endpoint } from "@conclave/client"; export { retireDevice } from "@conclave/client/app";
+        export const options = ${options}; (${useLocalPushService})();`),
     ],
     "/sw.js": [
       "text/javascript",
       await bundle(
-        `import { handlePush } from "@conclave/client/service-worker"; (${serviceWorker})(handlePush, ${options});`,
+        `import * as handlers from "@conclave/client/service-worker";
+        (${useLocalPushService})(); (${serviceWorker})(handlers, ${options});`,
       ),
     ],
     "/client.wasm": ["application/wasm", fs.readFileSync(MODULE)],
   };
   server = http.createServer(async (request, response) => {
     if (request.url === "/token")
-      return response.end(request.headers.cookie === "session=bob" ? await loginOf("bob") : "");
+      return response.end(request.headers.cookie === "session=bob" ? await loginOf(user) : "");
+    if (request.url === "/subscription") {
+      if (request.method === "DELETE") current = null;
+      if (request.method === "POST") current ??= Object.assign(receiver.subscription(), { key: await json(request) });
+      return response.end(JSON.stringify(current && { ...current.toJSON(), key: current.key }));
+    }
     if (request.url === "/report") {
       const entry = await json(request).catch(() => ({}));
       if ("shown" in entry) shown.push(entry.shown);
@@ -99,6 +124,13 @@ async function openPage() {
   return page;
 }
 
+const enablePush = (page) =>
+  page.evaluate(async () => {
+    await navigator.serviceWorker.register("/sw.js", { type: "module" });
+    const registration = await navigator.serviceWorker.ready;
+    await window.bob.enablePush({ registration, title: "News for Bob", navigate: "/" });
+  });
+
 before(async () => {
   receiver = await PushReceiver.start();
   const variables = { CONCLAVE_ALLOWED_ORIGINS: "*", ...WITH_USERS };
@@ -117,22 +149,11 @@ before(async () => {
   });
   await devtools.send("ServiceWorker.enable");
 
-  subscription = receiver.subscription();
   const page = await openPage();
   bob = await page.evaluate(() => window.bob.address);
   await page.evaluate((address) => window.bob.accept(address), alice.address);
-  await page.evaluate(async ({ endpoint, keys }) => {
-    PushManager.prototype.subscribe = async () => ({
-      endpoint,
-      getKey: (name) => Uint8Array.fromBase64(keys[name], { alphabet: "base64url" }).buffer,
-    });
-    await navigator.serviceWorker.register("/sw.js", { type: "module" });
-    await window.bob.enablePush({
-      registration: await navigator.serviceWorker.ready,
-      title: "News for Bob",
-      navigate: "/",
-    });
-  }, subscription.toJSON());
+  await enablePush(page);
+  first = current;
   await page.close();
   await until("the service worker", () => registrationId);
 });
@@ -147,7 +168,7 @@ after(async () => {
 /** Delivers the backend's payload as a push event. Returns a function that waits for the outcome of `handlePush`. */
 async function startPush(plan = { pages: 0 }) {
   const id = crypto.randomUUID();
-  const payload = await until("the backend's push", () => subscription.payloads[0]);
+  const payload = await until("the backend's push", () => first.payloads[0]);
   await devtools.send("ServiceWorker.deliverPushMessage", {
     origin,
     registrationId,
@@ -264,6 +285,56 @@ test("no text of a stranger is shown", async () => {
     3 * SOON_MS,
   );
   assert.deepEqual(new Set(shown.splice(0)), new Set(["News for Bob"]));
+});
+
+test("a visible page without the agent hides no notification", async () => {
+  await using page = await browser.newPage();
+  await page.goto(`${origin}/blog`);
+  assert.equal(await push({ pages: 1 }), "done");
+  assert.deepEqual(shown.splice(0), ["News for Bob"]);
+});
+
+test("when the push service ends the subscription, the service worker or the next page makes a new one", async () => {
+  current = null;
+  assert.equal(await push({ pages: 0, isChange: true }), "done");
+  assert.notEqual(current, null);
+  await alice.send(bob, "renewed", { until: "stored" });
+  await until("a push to the new subscription", () => current.received.length > 0);
+
+  current = null;
+  await using _ = await openPage();
+  await until("a new subscription", () => current !== null);
+  // The first post may leave before the deployment has the new address.
+  const isPushed = async () => (await alice.send(bob, "again"), current.received.length > 0);
+  await until("a push to it", isPushed, SOON_MS, 1_000);
+});
+
+test("the subscription ends when another user signs in, and when a device is retired", async (t) => {
+  t.after(() => (user = "bob"));
+  user = "carol";
+  await using page = await openPage();
+  await until("the end of Bob's subscription", () => current === null);
+
+  await enablePush(page);
+  assert.notEqual(current, null);
+  await using phone = await Endpoint.open({
+    url: deployment.url,
+    store: ":memory:",
+    credential: await loginOf("carol"),
+  });
+  await retireDevice(phone, await page.evaluate(() => window.bob.address));
+  // A device learns of it at its next call.
+  await page.evaluate((to) => void window.bob.send(to, "hello").catch(() => undefined), alice.address);
+  await until("the end of Carol's subscription", () => current === null);
+});
+
+test("a device that retires itself ends its pushes first", async (t) => {
+  t.after(() => (user = "bob"));
+  user = "dana";
+  await using page = await openPage();
+  await enablePush(page);
+  await page.evaluate(async () => (await import("/app.js")).retireDevice(window.bob));
+  assert.equal(await page.evaluate(() => window.bob.state.push), undefined);
 });
 
 test("without its options, or after a reset, a push shows the plain notification and creates no agent", async () => {

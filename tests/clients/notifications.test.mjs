@@ -36,6 +36,42 @@ test("a click opens only a page of the app, whatever address the deployment has 
   assert.deepEqual(opened, ["https://app.example/inbox", ...foreign.map(() => HOME)]);
 });
 
+/** Gives the browser these windows, and returns the paths of those that get the focus. */
+function withWindows(...windows) {
+  const focused = [];
+  clients.matchAll = async () =>
+    windows.map(({ path, isApp, visibilityState = "hidden" }) => ({
+      url: new URL(path, HOME).href,
+      visibilityState,
+      focus: async () => focused.push(path),
+      postMessage: (_, [port]) => isApp && port.postMessage(true),
+    }));
+  return focused;
+}
+
+test("a click focuses the app at any address, and no other page of its origin", async () => {
+  const [blog, order, frozen] = [{ path: "/blog" }, { path: "/orders/7", isApp: true }, { path: "/chat/#top" }];
+  for (const [windows, expected] of [
+    [[blog, frozen, order], { focused: ["/orders/7"], opened: [] }],
+    [[blog, frozen], { focused: ["/chat/#top"], opened: [] }],
+    [[blog], { focused: [], opened: [HOME] }],
+  ]) {
+    const focused = withWindows(...windows);
+    await push(HOME);
+    await Tray.follow(showing.get("conclave"));
+    assert.deepEqual({ focused, opened }, expected);
+  }
+});
+
+test("a visible page hides a notification only if it is the app", async () => {
+  withWindows({ path: "/orders/7", isApp: true, visibilityState: "visible" });
+  await push(HOME);
+  assert.deepEqual(titles(), []);
+  withWindows({ path: "/blog", visibilityState: "visible" }, { path: "/orders/7", isApp: true });
+  await push(HOME);
+  assert.deepEqual(titles(), ["News"]);
+});
+
 test("a click on the app's own notification is left to the app, also if its tag begins like ours", async () => {
   await registration.showNotification("Update", { tag: "conclave-update", data: null });
   await Tray.follow(showing.get("conclave-update"));

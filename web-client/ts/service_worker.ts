@@ -7,6 +7,7 @@ export {
   type DescribePost,
   handleNotificationClick,
   handlePush,
+  handleSubscriptionChange,
   type NotificationClickEvent,
   type PushMessageEvent,
 } from "./app/notifications/push.js";

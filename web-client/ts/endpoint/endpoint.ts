@@ -4,6 +4,8 @@ import { UserRegistry } from "./user_registry.js";
 import { deploymentClock } from "./posts/clock.js";
 import { exportConversation, type ExportedHistory, type ExportOptions, timestampOf } from "./history/ending.js";
 import { History, type HistoryOptions, Snapshots } from "./history/history.js";
+import { BrowserSubscription, inTurn } from "./browser_subscription.js";
+import { servePushInPage } from "./push_in_page.js";
 import { Parts } from "./parts.js";
 import { HandedOut } from "./posts/handed_out.js";
 import { type InboxOptions, readInbox } from "./posts/inbox.js";
@@ -140,7 +142,10 @@ export class Endpoint {
    */
   static async open(options: OpenOptions): Promise<Endpoint> {
     checkOpenOptions(options);
-    return openEndpoint(options, (...parts) => new Endpoint(...parts));
+    const endpoint = await openEndpoint(options, (...parts) => new Endpoint(...parts));
+    // A sandboxed frame may not use service workers.
+    if (endpoint.#host === browser) servePushInPage(endpoint).catch(() => undefined);
+    return endpoint;
   }
 
   /**
@@ -472,8 +477,8 @@ export class Endpoint {
    * Asks the deployment to wake this agent while it is closed: a person by Web Push, or a program by a webhook. An agent has one
    * target, and a new one replaces it. Resolves when the subscriptions are current.
    *
-   * The choice is stored. From then on, the subscriptions follow the contacts and blocks, and every opening renews them. Repeating
-   * the call is cheap, and repairs a browser's subscription that has ended. {@link EndpointState.push} reports later failures.
+   * The choice is stored. From then on, the subscriptions follow the contacts and blocks, and every opening renews them. An opening
+   * in a page also replaces a browser's subscription that has ended. {@link EndpointState.push} reports later failures.
    *
    * @example
    * ```ts
@@ -495,7 +500,18 @@ export class Endpoint {
    * @throws the errors of {@link Endpoint.enablePush}.
    */
   async disablePush(): Promise<void> {
-    await this.#client.call("choosePush", ["null"]);
+    const disable = () => this.#client.call("choosePush", ["null"]);
+    await (this.#host === browser ? inTurn(disable) : disable());
+  }
+
+  /**
+   * Makes a registration's push subscription match this agent. `isServed` says that its service worker opens this agent.
+   *
+   * @internal
+   */
+  async followSubscription(registration: ServiceWorkerRegistration, isServed: boolean): Promise<void> {
+    const isRetired = this.state.connection.isRetired === true;
+    return new BrowserSubscription(this.#client, registration).follow({ isRetired, isServed });
   }
 
   /**

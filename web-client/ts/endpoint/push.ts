@@ -1,11 +1,11 @@
-/** Checks a target for pushes, and subscribes a browser. It runs in the caller's context; `owner/push/` does the rest. */
+/** Checks a target for pushes. It runs in the caller's context; `owner/push/` does the rest. */
 import { optionCheck } from "../rules/util/options.js";
 import { ConclaveError } from "../rules/errors.js";
+import { BrowserSubscription } from "./browser_subscription.js";
 import type { Target } from "./owner/push/recipient.js";
 import type { EndpointClient } from "./tabs/endpoint_client.js";
 import { toBase64url } from "../rules/util/base64url.js";
-import { describeError } from "../rules/util/foreign_error.js";
-import { isBytes, isError, isUrl } from "../rules/util/kinds.js";
+import { isBytes, isUrl } from "../rules/util/kinds.js";
 
 /** A person's browser. Its service worker must call `handlePush` from `@conclave/client/service-worker`. */
 export interface BrowserTarget {
@@ -48,9 +48,9 @@ export async function enablePush(
   target: BrowserTarget | WebhookTarget,
   { invitations = false }: PushOptions,
 ): Promise<void> {
-  const enable = (checked: Target) => client.call("choosePush", [JSON.stringify(checked)]);
   if (typeof invitations !== "boolean") throw invalid("`invitations` is not a boolean");
-  if (!("registration" in Object(target))) return enable(webhookOf(target as WebhookTarget));
+  if (!("registration" in Object(target)))
+    return client.call("choosePush", [JSON.stringify(webhookOf(target as WebhookTarget))]);
   checkBrowserTarget(target);
   const { registration, title, navigate: relative } = target as BrowserTarget;
   if (typeof registration?.scope !== "string") throw invalid("`registration` is not a ServiceWorkerRegistration");
@@ -63,18 +63,7 @@ export async function enablePush(
       "unimplemented",
       "this browser has no Web Push here. On iOS, add the app to the Home Screen",
     );
-  const key = await client.call("pushServerKey", []);
-  const subscribe = async (isGone: boolean) =>
-    enable({
-      kind: "browser",
-      ...(await subscriptionOf(registration, key, isGone)),
-      title,
-      navigate,
-      requests: invitations,
-    });
-  await subscribe(false).catch((thrown: unknown) =>
-    thrown instanceof ConclaveError && thrown.code === "target-gone" ? subscribe(true) : Promise.reject(thrown),
-  );
+  return new BrowserSubscription(client, registration).enable({ title, navigate, requests: invitations });
 }
 
 function webhookOf(target: WebhookTarget): Target {
@@ -93,24 +82,5 @@ function addressOf(option: string, address: unknown, base?: string): string {
   }
   throw invalid(`\`${option}\` is not an address`);
 }
-
-/** Returns the browser's subscription for the deployment's key. Replaces one that is gone, or that is bound to another key. */
-async function subscriptionOf({ pushManager }: ServiceWorkerRegistration, key: Uint8Array, isGone: boolean) {
-  try {
-    const old = await pushManager.getSubscription();
-    if (isGone || textOf(old?.options.applicationServerKey) !== toBase64url(key)) await old?.unsubscribe();
-    const made = await pushManager.subscribe({ userVisibleOnly: true, applicationServerKey: Uint8Array.from(key) });
-    return { url: made.endpoint, p256dh: textOf(made.getKey("p256dh")), auth: textOf(made.getKey("auth")) };
-  } catch (cause) {
-    if (isError(cause) && cause.name === "NotAllowedError")
-      throw new ConclaveError("permission-denied", "the user has not allowed notifications", { cause });
-    throw new ConclaveError("network-unavailable", `the browser can not subscribe: ${describeError(cause)}`, {
-      cause,
-      retryable: true,
-    });
-  }
-}
-
-const textOf = (bytes: ArrayBuffer | null | undefined): string => toBase64url(new Uint8Array(bytes ?? []));
 
 const invalid = (message: string): ConclaveError => new ConclaveError("invalid-options", message);

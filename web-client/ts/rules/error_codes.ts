@@ -140,7 +140,7 @@ export type ErrorCode =
   | "unimplemented"
   /**
    * The deployment has dropped the push target, because it answered 404 or 410, or was not renewed in time. Final: a
-   * webhook is registered again by itself. In a browser, call `enablePush`, which makes a new subscription.
+   * webhook is registered again by itself. An open page makes a new subscription, if notifications are still allowed.
    */
   | "target-gone"
   /** The deployment, or another server that answered, had an internal error. Final: report the bug. */

@@ -4,7 +4,9 @@ import { markHidden } from "../../rules/content/hidden.js";
 import { contentText } from "../../rules/content/text.js";
 import { ConclaveError } from "../../rules/errors.js";
 import type { PostEvent } from "../../rules/events.js";
+import { abortable } from "../../rules/util/abort.js";
 import { unseenPosts } from "./unseen.js";
+import { scope } from "./scope.js";
 import { Tray } from "./tray.js";
 import type { AgentAddress, Message, UserAddress } from "../../rules/types.js";
 
@@ -68,9 +70,34 @@ export function handlePush(
   return handled;
 }
 
-/** Closes a notification of {@link handlePush}, and focuses or opens its page. It ignores the app's other notifications. */
+/** Closes a notification of {@link handlePush}, and focuses the app or opens its page. It ignores the app's other notifications. */
 export function handleNotificationClick(event: NotificationClickEvent): void {
   event.waitUntil(Tray.follow(event.notification));
+}
+
+/**
+ * Handles the event `pushsubscriptionchange`: gives the deployment a new subscription when the push service has ended or replaced the
+ * old one. Without it, no push arrives until a page opens the agent.
+ *
+ * @param options - the same as for {@link handlePush}.
+ * @throws the errors of `Endpoint.open` and `Endpoint.enablePush`.
+ */
+export function handleSubscriptionChange(
+  event: Pick<PushMessageEvent, "waitUntil">,
+  options: OpenOptions | Promise<OpenOptions>,
+): Promise<void> {
+  const handled = resubscribe(options);
+  event.waitUntil(handled);
+  return handled;
+}
+
+async function resubscribe(options: OpenOptions | Promise<OpenOptions>): Promise<void> {
+  const endpoint = await openExisting(await options, PHASE_MS);
+  try {
+    await endpoint?.followSubscription(scope.registration, true);
+  } finally {
+    await endpoint?.close();
+  }
 }
 
 async function handle(
@@ -105,6 +132,8 @@ async function handle(
     }
     if (endpoint.state.posts.length > 0) await visit({ quietMs: UNFINISHED_QUIET_MS });
     await tray.tidy();
+    // The push may have been for the user who was logged in before. After a failure, the next push tries again.
+    await abortable(endpoint.followSubscription(scope.registration, true), signal).catch(() => undefined);
   } finally {
     await endpoint.close();
   }

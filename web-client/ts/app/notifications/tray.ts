@@ -1,5 +1,6 @@
 /** The notifications of one push. The browsers' rules differ, and all of them are here. Start at `Tray.open`. */
 import type { DescribePost, PushMessageEvent } from "./push.js";
+import { firstWithApp, scope, windows } from "./scope.js";
 
 type ShownPost = Parameters<DescribePost>[0];
 type Describe = (post: ShownPost) => ReturnType<DescribePost>;
@@ -10,24 +11,10 @@ const TAG = "conclave";
 /** A notification shows less, and browsers limit its size. */
 const BODY_LENGTH_MAX = 500;
 
-interface WindowClient {
-  readonly url: string;
-  readonly visibilityState: string;
-  focus(): Promise<unknown>;
-}
-
-/** The service worker's global scope. TypeScript has its types in a library that excludes a page's. */
-const scope = globalThis as unknown as {
-  readonly registration: ServiceWorkerRegistration;
-  readonly clients: {
-    matchAll(options: { type: "window"; includeUncontrolled: true }): Promise<WindowClient[]>;
-    openWindow(url: string): Promise<unknown>;
-  };
-};
+/** How long a page gets to say that it is the app. Firefox lets a click focus a window for only a second. */
+const ANSWER_MS = { push: 2_000, click: 600 };
 
 const isOfPost = ({ tag }: Notification): boolean => tag.startsWith(`${TAG} `);
-
-const windows = () => scope.clients.matchAll({ type: "window", includeUncontrolled: true });
 
 /** The plain notification, as the payload declares it. */
 interface Plain {
@@ -45,13 +32,14 @@ export class Tray {
     this.#state = isHidden ? "hidden" : "plain";
   }
 
-  /** Shows the plain notification, unless the browser does so itself or a page is visible. Only this one makes a sound. */
+  /** Shows the plain notification, unless the browser does so itself or the app is visible. Only this one makes a sound. */
   static async open(event: PushMessageEvent): Promise<Tray> {
     const subscription = await scope.registration.pushManager?.getSubscription().catch(() => null);
     // Safari ends a subscription at the third push that shows nothing, even with a visible page.
     const isSafari =
       Boolean(event.notification) || /^https:\/\/[^/]*\.push\.apple\.com\//.test(subscription?.endpoint ?? "");
-    const isHidden = !isSafari && (await windows()).some(({ visibilityState }) => visibilityState === "visible");
+    const visible = isSafari ? [] : (await windows()).filter(({ visibilityState }) => visibilityState === "visible");
+    const isHidden = (await firstWithApp(visible, ANSWER_MS.push)) !== undefined;
     const tray = new Tray(plainOf(event), isHidden);
     if (!isHidden && !event.notification) await tray.#show(tray.#plain.title, { tag: TAG, renotify: true });
     return tray;
@@ -62,7 +50,10 @@ export class Tray {
     if (notification.tag !== TAG && !isOfPost(notification)) return;
     notification.close();
     const { navigate } = notification.data as Plain;
-    const open = (await windows()).find(({ url }) => url.split("#")[0] === navigate.split("#")[0]);
+    const all = await windows();
+    // A frozen page cannot answer. At the address that would open, it is the app all the same.
+    const open =
+      (await firstWithApp(all, ANSWER_MS.click)) ?? all.find(({ url }) => url.split("#")[0] === navigate.split("#")[0]);
     await (open?.focus() ?? scope.clients.openWindow(navigate));
   }
 

@@ -132,6 +132,9 @@ export async function retireDevice(
   const { user } = endpoint;
   checkUser(user);
   if (!looksLikeDevice(agent)) throw new ConclaveError("not-found", `${agent} is no device`);
+  // The deployment serves no call of a retired device, so it could not end its pushes afterwards.
+  const { push, connection } = endpoint.state;
+  if (agent === endpoint.address && push !== undefined && !connection.isRetired) await endpoint.disablePush();
   await Directory.of(endpoint).retire(user, agent, options.signal);
 }
 

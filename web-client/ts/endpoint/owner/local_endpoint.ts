@@ -150,6 +150,7 @@ const OPERATIONS = {
     await push.loaded;
   }),
   pushServerKey: operation([], ({ push }) => push.serverKey()),
+  pushTarget: operation([], ({ push }) => push.target()),
   choosePush: operation([String], ({ push }, targetJson) => push.choose(JSON.parse(targetJson) as Target | null)),
   safetyNumber: operation([String, String], ({ handle, events }, own, other) =>
     handle.pin_key(other).then(() => events.keys.safetyNumber(own, other)),

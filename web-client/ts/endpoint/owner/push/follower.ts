@@ -60,6 +60,12 @@ export class PushFollower {
     return (answer as { key: Uint8Array }).key;
   }
 
+  /** Returns the stored target, and whether the deployment has dropped it. */
+  async target(): Promise<{ target: Target | undefined; isGone: boolean }> {
+    const { target, problem } = await this.#recipient;
+    return { target, isGone: problem?.code === "target-gone" };
+  }
+
   /** Enables pushes to `target`, or disables them. After a failure that may pass, the background goes on trying. */
   async choose(target: Target | null): Promise<void> {
     try {

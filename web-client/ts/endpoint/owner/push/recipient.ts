@@ -26,6 +26,8 @@ export type Target =
   | { readonly kind: "webhook"; readonly url: string; readonly signingKey?: string | undefined }
   | {
       readonly kind: "browser";
+      /** The scope of the service worker that has the subscription. */
+      readonly scope: string;
       readonly url: string;
       readonly p256dh: string;
       readonly auth: string;
@@ -91,6 +93,10 @@ export class Recipient {
 
   get isEnabled(): boolean {
     return this.#row.target !== undefined;
+  }
+
+  get target(): Target | undefined {
+    return this.#row.target;
   }
 
   /** The lasting problem, if there is one. */
@@ -231,7 +237,7 @@ export class Recipient {
     return (answer as { topicCount: number }).topicCount;
   }
 
-  /** A webhook may work again, but a browser's dead subscription never does: only `enablePush` can replace it. */
+  /** A webhook may work again, but a browser's dead subscription never does: only a page or the service worker can replace it. */
   async #onDropped({ kind }: Target): Promise<void> {
     const problem = {
       code: "target-gone",

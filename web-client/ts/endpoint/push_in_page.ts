@@ -1,0 +1,36 @@
+/** What every endpoint in a page does for push, without a call from the app. */
+import type { EndpointEvent, EndpointState } from "../rules/events.js";
+import { IS_APP_OPEN } from "../rules/push.js";
+
+/** The part of `Endpoint` that this file uses. */
+interface InPage {
+  readonly user: string | undefined;
+  readonly state: EndpointState;
+  events(): AsyncIterable<EndpointEvent>;
+  followSubscription(registration: ServiceWorkerRegistration, isServed: boolean): Promise<void>;
+}
+
+/** Tells the service worker that the app is open, and keeps the subscription with its agent. Settles when the endpoint ends. */
+export async function servePushInPage(endpoint: InPage): Promise<void> {
+  const workers = "document" in globalThis ? navigator.serviceWorker : undefined;
+  if (workers === undefined) return;
+  const answer = ({ data, ports }: MessageEvent): void => {
+    if (data === IS_APP_OPEN && endpoint.state.push !== undefined) ports[0]?.postMessage(true);
+  };
+  const follow = async (): Promise<void> => {
+    for (const registration of await workers.getRegistrations()) {
+      // A service worker opens the device of whoever is logged in. After a failure, the next push or opening tries again.
+      await endpoint.followSubscription(registration, endpoint.user !== undefined).catch(() => undefined);
+    }
+  };
+  workers.addEventListener("message", answer);
+  try {
+    await follow();
+    for await (const event of endpoint.events()) {
+      const isGone = event.kind === "push" && event.code === "target-gone";
+      if (isGone || (event.kind === "connection" && event.isRetired)) await follow();
+    }
+  } finally {
+    workers.removeEventListener("message", answer);
+  }
+}
