@@ -6,8 +6,11 @@
 /** Calls `wake` on each of those events. Returns a function that stops watching. */
 export function watchForWaking(wake: () => void): () => void {
   const controller = new AbortController();
-  const listen = (target: EventTarget | undefined, type: string, listener: () => void): void =>
-    target?.addEventListener?.(type, listener, { signal: controller.signal });
+  const listen = (target: EventTarget | undefined, type: string, listener: () => void): void => {
+    // Not the option `signal`: jsdom refuses a signal of Node's.
+    target?.addEventListener?.(type, listener);
+    controller.signal.addEventListener("abort", () => target?.removeEventListener?.(type, listener));
+  };
   // Workers have no document, and outside browsers these events do not exist.
   const page = globalThis.document as Document | undefined;
   const context = globalThis as Partial<typeof globalThis> as EventTarget;
