@@ -145,7 +145,6 @@ test("no tool signs JSON that a model has put into a string, and the refusal sho
   const refusal = { message: /string that contains JSON.*Call again with the value itself/ };
   for (const data of ['{"order":17}', " [17]", "true", "null", '"a"', '{"order":17', "[{'order': 17}]"])
     await assert.rejects(call("send", { to: "peer", data }), refusal, data);
-  await assert.rejects(call("request_approval", { to: "peer", key: "k", text: "?", input: '{"order":17}' }), refusal);
   const meant = [ORDER, "[urgent] call", { body: '{"order":17}' }];
   for (const data of meant) await call("send", { to: "peer", data });
   await assertSigned("agent:quoter", meant);
@@ -161,13 +160,16 @@ test("no tool signs JSON that a model has put into a string, and the refusal sho
     assert.deepEqual((await outcome).value, value);
   }
 
-  // A new argument that takes any JSON must be tried here too.
-  const takingJson = (await client.listTools()).tools.flatMap(({ name, inputSchema }) =>
-    Object.entries(inputSchema.properties ?? {})
-      .filter(([, schema]) => ["object", "boolean"].every((type) => JSON.stringify(schema).includes(`"${type}"`)))
-      .map(([key]) => `${name}.${key}`),
-  );
-  assert.deepEqual(takingJson.sort(), ["answer.value", "request_approval.input", "send.data"]);
+  // This also finds the arguments of later tools. Only a question can say whether its answer is a text.
+  const takesAnyJson = (schema) => ["object", "boolean"].every((type) => JSON.stringify(schema).includes(`"${type}"`));
+  const tried = [];
+  for (const { name, inputSchema } of (await client.listTools()).tools.filter(({ name }) => name !== "answer")) {
+    for (const [key] of Object.entries(inputSchema.properties ?? {}).filter(([, schema]) => takesAnyJson(schema))) {
+      await assert.rejects(call(name, { [key]: '{"order":17}' }), refusal, `${name}.${key}`);
+      tried.push(`${name}.${key}`);
+    }
+  }
+  assert.ok(tried.includes("request_approval.input"), String(tried));
 });
 
 test("a program's output is signed whole and unchanged, or not at all", async () => {
