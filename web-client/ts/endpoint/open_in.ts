@@ -13,9 +13,9 @@ export function openInObject(storage: ObjectStorage, options: OpenOptions): Prom
 }
 
 /** Like `Endpoint.open`, but resolves with `undefined` where that would create a new agent, or find that it has gone. */
-export async function openExisting(options: OpenOptions, timeoutMs: number): Promise<Endpoint | undefined> {
+export async function openExisting(options: OpenOptions, signal: AbortSignal): Promise<Endpoint | undefined> {
   // A mistaken option must not pass for a missing agent.
   checkOpenOptions(options);
   if (["create", "moved", "agent-lost"].includes(await Endpoint.inspect(options as StoreOptions))) return undefined;
-  return Endpoint.open({ signal: AbortSignal.timeout(timeoutMs), ...options });
+  return Endpoint.open({ signal, ...options });
 }

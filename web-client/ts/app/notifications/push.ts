@@ -92,7 +92,7 @@ export function handleSubscriptionChange(
 }
 
 async function resubscribe(options: OpenOptions | Promise<OpenOptions>): Promise<void> {
-  const endpoint = await openExisting(await options, PHASE_MS);
+  const endpoint = await openExisting(await options, AbortSignal.timeout(PHASE_MS));
   try {
     await endpoint?.followSubscription(scope.registration, true);
   } finally {
@@ -110,7 +110,7 @@ async function handle(
   if (loaded.status === "rejected") throw loaded.reason;
   if (shown.status === "rejected") throw shown.reason;
   const [tray, options] = [shown.value, loaded.value];
-  const endpoint = await openExisting(options, PHASE_MS);
+  const endpoint = await openExisting(options, AbortSignal.timeout(PHASE_MS));
   if (endpoint === undefined) {
     await tray.unsubscribe();
     throw new ConclaveError("not-found", "this browser has no such agent any more, so its subscription has been ended");
