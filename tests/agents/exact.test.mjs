@@ -139,6 +139,39 @@ test("a host may fill every optional key with null or an empty text", async (t) 
   }
 });
 
+test("no tool signs JSON that a model has put into a string, and the refusal shows the right form", async (t) => {
+  const server = { command: process.execPath, args: [AGENT, "mcp", "--name", "quoter"], env: machine.env };
+  const { client, call } = await connect(t, server, REVISIONS["2026-07-28"]);
+  const refusal = { message: /string that contains JSON.*Call again with the value itself/ };
+  for (const data of ['{"order":17}', " [17]", "true", "null", '"a"', '{"order":17', "[{'order': 17}]"])
+    await assert.rejects(call("send", { to: "peer", data }), refusal, data);
+  const meant = [ORDER, "[urgent] call", { body: '{"order":17}' }];
+  for (const data of meant) await call("send", { to: "peer", data });
+  await assertSigned("agent:quoter", meant);
+
+  for (const [answers, value] of [
+    [{}, { order: 17 }],
+    [{ type: "string" }, '{"order":17}'],
+  ]) {
+    const outcome = ask("agent:quoter", answers);
+    const [{ id }] = (await call("receive")).messages;
+    if (typeof value !== "string") await assert.rejects(call("answer", { id, value: JSON.stringify(value) }), refusal);
+    await call("answer", { id, value });
+    assert.deepEqual((await outcome).value, value);
+  }
+
+  // This also finds the arguments of later tools. Only a question can say whether its answer is a text.
+  const takesAnyJson = (schema) => ["object", "boolean"].every((type) => JSON.stringify(schema).includes(`"${type}"`));
+  const tried = [];
+  for (const { name, inputSchema } of (await client.listTools()).tools.filter(({ name }) => name !== "answer")) {
+    for (const [key] of Object.entries(inputSchema.properties ?? {}).filter(([, schema]) => takesAnyJson(schema))) {
+      await assert.rejects(call(name, { [key]: '{"order":17}' }), refusal, `${name}.${key}`);
+      tried.push(`${name}.${key}`);
+    }
+  }
+  assert.ok(tried.includes("request_approval.input"), String(tried));
+});
+
 test("a program's output is signed whole and unchanged, or not at all", async () => {
   const program = `case "$(cat)" in
     *latin*) printf 'caf\\351' ;;

@@ -5,7 +5,9 @@ import { readContent } from "../../rules/content/read.js";
 import { contentText } from "../../rules/content/text.js";
 import { ConclaveError } from "../../rules/errors.js";
 import type { PostEvent } from "../../rules/events.js";
+import { abortable } from "../../rules/util/abort.js";
 import { unseenPosts } from "./unseen.js";
+import { scope } from "./scope.js";
 import { Tray } from "./tray.js";
 import type { AgentAddress, Message, UserAddress } from "../../rules/types.js";
 
@@ -70,9 +72,34 @@ export function handlePush(
   return handled;
 }
 
-/** Closes a notification of {@link handlePush}, and focuses or opens its page. It ignores the app's other notifications. */
+/** Closes a notification of {@link handlePush}, and focuses the app or opens its page. It ignores the app's other notifications. */
 export function handleNotificationClick(event: NotificationClickEvent): void {
   event.waitUntil(Tray.follow(event.notification));
+}
+
+/**
+ * Handles the event `pushsubscriptionchange`: gives the deployment a new subscription when the push service has ended or replaced the
+ * old one. Without it, no push arrives until a page opens the agent.
+ *
+ * @param options - the same as for {@link handlePush}.
+ * @throws the errors of `Endpoint.open` and `Endpoint.enablePush`.
+ */
+export function handleSubscriptionChange(
+  event: Pick<PushMessageEvent, "waitUntil">,
+  options: OpenOptions | Promise<OpenOptions>,
+): Promise<void> {
+  const handled = resubscribe(options);
+  event.waitUntil(handled);
+  return handled;
+}
+
+async function resubscribe(options: OpenOptions | Promise<OpenOptions>): Promise<void> {
+  const endpoint = await openExisting(await options, AbortSignal.timeout(PHASE_MS));
+  try {
+    await endpoint?.followSubscription(scope.registration, true);
+  } finally {
+    await endpoint?.close();
+  }
 }
 
 async function handle(
@@ -85,7 +112,7 @@ async function handle(
   if (loaded.status === "rejected") throw loaded.reason;
   if (shown.status === "rejected") throw shown.reason;
   const [tray, options] = [shown.value, loaded.value];
-  const endpoint = await openExisting(options, PHASE_MS);
+  const endpoint = await openExisting(options, AbortSignal.timeout(PHASE_MS));
   if (endpoint === undefined) {
     await tray.unsubscribe();
     throw new ConclaveError("not-found", "this browser has no such agent any more, so its subscription has been ended");
@@ -108,6 +135,8 @@ async function handle(
     }
     if (endpoint.state.posts.length > 0) await visit({ quietMs: UNFINISHED_QUIET_MS });
     await tray.tidy();
+    // The push may have been for the user who was logged in before. After a failure, the next push tries again.
+    await abortable(endpoint.followSubscription(scope.registration, true), signal).catch(() => undefined);
   } finally {
     await endpoint.close();
   }
