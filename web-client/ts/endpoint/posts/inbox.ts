@@ -2,6 +2,7 @@
 import { ConclaveError } from "../../rules/errors.js";
 import type { EndpointClient } from "../tabs/endpoint_client.js";
 import type { Delivery } from "../../rules/types.js";
+import { nextTask } from "../time/pause.js";
 import { toDelivery } from "./messages.js";
 
 /** How to read the inbox. */
@@ -35,5 +36,7 @@ export async function* readInbox(
       from = delivery.sequence + 1;
       yield delivery;
     } else if (!follow) return;
+    // The owner is ending, and answers at once. Asking again in this task would starve the work that its end waits for.
+    else await nextTask();
   }
 }
