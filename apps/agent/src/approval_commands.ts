@@ -1,6 +1,5 @@
 /** The commands that ask for approvals, and those that decide them. */
 import process from "node:process";
-import type { Endpoint } from "@conclave/client";
 import type { ApprovalOptions, AskedApproval, ListApprovalsOptions } from "@conclave/client/app";
 import { type Command, Option } from "commander";
 import {
@@ -29,9 +28,6 @@ const EXIT_BY_STATUS = {
   expired: EXIT.otherOutcome,
   open: EXIT.timeout,
 };
-
-/** How long a command stays, before it ends, for its stored posts to leave. */
-const LEAVING_MS_MAX = 3_000;
 
 const RECEIPT = "save the receipt into --files or this folder, under a name made from its hash";
 
@@ -69,13 +65,6 @@ function askedLines({
     `${status}${wasStored ? " earlier" : ""}: ${JSON.stringify(key)}, asked at ${askedAt}`,
     ...details.flatMap((line) => (line ? [`  ${line.trimEnd()}`] : [])),
   ];
-}
-
-/** Otherwise the addressees would learn of a request or of its end only at this agent's next run. */
-async function letPostsLeave(endpoint: Endpoint): Promise<void> {
-  const haveLeft = () => endpoint.state.posts.every(({ stage }) => stage !== "recorded");
-  if (haveLeft()) return;
-  for await (const _ of endpoint.events({ signal: AbortSignal.timeout(LEAVING_MS_MAX) })) if (haveLeft()) break;
 }
 
 export function addAsking(program: Command, { signal, options, circle, print, withAgent }: Context): void {
@@ -119,7 +108,6 @@ export function addAsking(program: Command, { signal, options, circle, print, wi
         const asked = await askForApproval(endpoint, circle(), folder(), asking, signal);
         process.exitCode = EXIT_BY_STATUS[asked.status];
         await printAsked(asked, given.receipt);
-        await letPostsLeave(endpoint);
       }),
     );
 
@@ -132,7 +120,6 @@ export function addAsking(program: Command, { signal, options, circle, print, wi
         const asked = await withdrawAsked(endpoint, circle(), key, note);
         if (asked.status !== "withdrawn") process.exitCode = EXIT.otherOutcome;
         await printAsked(asked);
-        await letPostsLeave(endpoint);
       }),
     );
 

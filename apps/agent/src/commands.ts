@@ -4,19 +4,12 @@ import { createRequire } from "node:module";
 import path from "node:path";
 import process from "node:process";
 import { addAbortSignal } from "node:stream";
-import {
-  type AnswerSchema,
-  contentText,
-  type Delivery,
-  type Ed25519Jwk,
-  type Endpoint,
-  markedJson,
-} from "@conclave/client";
-import { EXIT_BY_VERDICT, fingerprintOf, isKeyText, reportText } from "@conclave/client/verify";
+import { type AnswerSchema, contentText, type Delivery, type Endpoint, markedJson } from "@conclave/client";
+import { EXIT_BY_VERDICT, fingerprintOf } from "@conclave/client/verify";
 import { Command, Option } from "commander";
 import { toAddress, toAgent } from "./addresses.js";
 import { addAsking, addDeciding } from "./approval_commands.js";
-import { each, integer, once, parseJson, parseObject } from "./arguments.js";
+import { each, integer, once, parseJson } from "./arguments.js";
 import { Circle } from "./circle.js";
 import { type Context, EXIT, SECONDS_MAX } from "./context.js";
 import { AgentError } from "./errors.js";
@@ -29,7 +22,7 @@ import { fileLines, historyLines, postText, printLine, RETIRED } from "./output.
 import { programHandler, webhookHandler } from "./serve/handlers.js";
 import { serveWith } from "./serve/serve.js";
 import { Shown } from "./shown.js";
-import { verifyFile } from "./verify.js";
+import { addVerify } from "./verify.js";
 import { messageView, toContent } from "./views.js";
 
 const FOOTER = `
@@ -352,7 +345,8 @@ function addMessages(program: Command, { signal, options, circle, shown, print, 
     );
 }
 
-function addHistory(program: Command, { signal, options, circle, shown, print, withAgent }: Context): void {
+function addHistory(program: Command, context: Context): void {
+  const { signal, circle, shown, print, withAgent } = context;
   program
     .command("history <address>")
     .description("print the latest certified posts of a conversation")
@@ -394,22 +388,7 @@ function addHistory(program: Command, { signal, options, circle, shown, print, w
       ),
     );
 
-  program
-    .command("verify <file> [attached...]")
-    .description("check every signature of an export or a receipt, compare its attached files, and say what it proves")
-    .option("--key <key>", "the output of registry-key, or a file with it; by default the key that this agent trusts")
-    .option("--expect <json>", "fail unless a receipt has this asker, to, need, key, text, input and outcome", once)
-    .action((file: string, attached: string[], given: { key?: string; expect?: string }) => {
-      const expect = parseObject("--expect", given.expect);
-      const check = async (key?: Ed25519Jwk | string): Promise<void> => {
-        const { report, facts, exit } = await verifyFile(file, attached, key, expect, signal);
-        process.exitCode = exit;
-        await print(facts, reportText(report));
-      };
-      if (given.key !== undefined) return check(isKeyText(given.key) ? given.key : fs.readFileSync(given.key, "utf8"));
-      if (!options().name) return check(options().registryKey);
-      return withAgent(async (endpoint) => check(await endpoint.registryKey()))();
-    });
+  addVerify(program, context);
 
   program
     .command("registry-key")

@@ -1,9 +1,19 @@
-/** Checks an exported history or a receipt for the command `verify`. */
+/** The command `verify`, which checks an exported history or a receipt. */
 import fs from "node:fs";
 import path from "node:path";
+import process from "node:process";
 import type { Ed25519Jwk } from "@conclave/client";
-import { checkFile, EXIT_BY_VERDICT, type ExpectedApproval, verifyApproval } from "@conclave/client/verify";
-import { EXIT } from "./context.js";
+import {
+  checkFile,
+  EXIT_BY_VERDICT,
+  type ExpectedApproval,
+  isKeyText,
+  reportText,
+  verifyApproval,
+} from "@conclave/client/verify";
+import type { Command } from "commander";
+import { once, parseObject } from "./arguments.js";
+import { type Context, EXIT } from "./context.js";
 import { AgentError } from "./errors.js";
 
 async function openFile(file: string) {
@@ -17,7 +27,7 @@ async function openFile(file: string) {
  *
  * @throws {@link AgentError} `not-verified` if the file is not valid. With `expect`, also the errors of `verifyApproval`.
  */
-export async function verifyFile(
+async function verifyFile(
   file: string,
   attached: readonly string[],
   key: Ed25519Jwk | string | undefined,
@@ -57,4 +67,23 @@ export async function verifyFile(
       ...(report.files.length > 0 && { files: report.files }),
     },
   };
+}
+
+export function addVerify(program: Command, { signal, options, print, withAgent }: Context): void {
+  program
+    .command("verify <file> [attached...]")
+    .description("check every signature of an export or a receipt, compare its attached files, and say what it proves")
+    .option("--key <key>", "the output of registry-key, or a file with it; by default the key that this agent trusts")
+    .option("--expect <json>", "fail unless a receipt has this asker, to, need, key, text, input and outcome", once)
+    .action((file: string, attached: string[], given: { key?: string; expect?: string }) => {
+      const expect = parseObject("--expect", given.expect);
+      const check = async (key?: Ed25519Jwk | string): Promise<void> => {
+        const { report, facts, exit } = await verifyFile(file, attached, key, expect, signal);
+        process.exitCode = exit;
+        await print(facts, reportText(report));
+      };
+      if (given.key !== undefined) return check(isKeyText(given.key) ? given.key : fs.readFileSync(given.key, "utf8"));
+      if (!options().name) return check(options().registryKey);
+      return withAgent(async (endpoint) => check(await endpoint.registryKey()))();
+    });
 }
