@@ -15,7 +15,7 @@ export function Notifications() {
   const endpoint = useEndpoint();
   const [isOn, setIsOn] = useState(false);
 
-  // A browser can end a subscription, so each visit renews it.
+  // The person may have withdrawn the permission since the last visit. Subscribing again shows that.
   useEffect(() => {
     setIsOn(false);
     if (endpoint?.state.push) subscribe(endpoint).then(() => setIsOn(true), console.warn);

@@ -1,13 +1,13 @@
 // Runs for a push, also while no tab is open. It shows a request's question, and closes that notification when the request ends.
 
 import { markHidden, readContent } from "@conclave/client";
-import { handleNotificationClick, handlePush } from "@conclave/client/service-worker";
+import { handleNotificationClick, handlePush, handleSubscriptionChange } from "@conclave/client/service-worker";
 import type { DescribePost, NotificationClickEvent, PushMessageEvent } from "@conclave/client/service-worker";
 import { nameOf } from "./names.ts";
 
 /** TypeScript cannot load the types of a page and of a service worker together. */
 declare const self: {
-  addEventListener(type: "push", listener: (event: PushMessageEvent) => void): void;
+  addEventListener(type: "push" | "pushsubscriptionchange", listener: (event: PushMessageEvent) => void): void;
   addEventListener(type: "notificationclick", listener: (event: NotificationClickEvent) => void): void;
 };
 
@@ -17,5 +17,7 @@ const describe: DescribePost = ({ content }, from) => ({
 });
 
 // The options are those of the provider in main.tsx. If that gets a `credential`, pass one here too.
-self.addEventListener("push", (event) => handlePush(event, { url: "/conclave" }, describe));
+const options = { url: "/conclave" };
+self.addEventListener("push", (event) => handlePush(event, options, describe));
+self.addEventListener("pushsubscriptionchange", (event) => handleSubscriptionChange(event, options));
 self.addEventListener("notificationclick", handleNotificationClick);
