@@ -72,9 +72,11 @@ test("a program decides by command, and its edit gives 0 to no command that has 
   const asked = machine.command("clerk", "request-approval", "boss", "Pay?", ...terms, "--receipt");
   const { id, ...request } = await waiting;
   assert.partialDeepStrictEqual(request, { exit: 0, asker: "agent:clerk", text: "Pay?", input: { euros: 80 } });
-  const approve = (edit, ...more) => machine.command("boss", "approve", id, "--edit", edit, ...more);
+  const approve = (edit) => machine.command("boss", "approve", id, "--edit", edit);
   assert.equal((await approve('{"euros":800}')).error.code, "content-invalid");
-  assert.equal((await approve('{"euros":5}', "--accept", "none", "--known", "shop")).error.code, "not-received");
+  const outside = machine.startCommand("boss", ["approve", id, "--accept", "none", "--known", "shop"]);
+  assert.equal(await outside.ended, 1);
+  assert.match(outside.stderr, /not-received/);
   assert.equal((await approve('{"euros":50}')).exit, 0);
 
   const { receipt, ...result } = await asked;
