@@ -92,7 +92,7 @@ test("an honest conversation with questions is green, and a post has one hash ev
   await say(ann, ben.address, "Thanks ❤️ 👩‍💻", hashes[3]);
   const file = await exported(ann, ben.address);
   const report = await check(file);
-  assert.deepEqual([report.verdict, report.notes, (await command(file)).exit], ["verified", [], 0]);
+  assert.deepEqual([report.verdict, report.remarks, (await command(file)).exit], ["verified", [], 0]);
   assert.match(report.messages[0].parts[1].text, /^Asks for yes or no, until /);
 
   const proof = await command((await ann.proof(ben.address, entries[2].postId)).file);

@@ -47,8 +47,8 @@ test("each kind of tampering is named", async () => {
 });
 
 test("harmless damage is undone and named, and hides no tampering", async () => {
-  const { messages, notes } = await check(sample, { key });
-  assert.deepEqual(notes, []);
+  const { messages, remarks } = await check(sample, { key });
+  assert.deepEqual(remarks, []);
   for (const [damage, named] of [
     [(text) => `${text}\n`, "added empty lines"],
     [(text) => `\n${text.replaceAll("\n", "\n \n")}`, "added empty lines"],

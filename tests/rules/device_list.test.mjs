@@ -2,7 +2,8 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { isDevice, isDeviceOf, principalOf, userIdOf } from "../../target/client-package/dist/rules/users/principal.js";
+import { userIdOf } from "../../target/client-package/dist/rules/addresses.js";
+import { isDevice, isDeviceOf, principalOf } from "../../target/client-package/dist/rules/users/principal.js";
 import { devicesFinding } from "../../target/client-package/dist/app/report/devices.js";
 import { lookalikes, namesText } from "../../target/client-package/dist/app/report/names.js";
 import { devicesOf, withAccepted, withAnswer } from "../../target/client-package/dist/rules/users/device_list.js";

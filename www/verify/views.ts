@@ -26,7 +26,7 @@ function folded(id: string, title: string, ...contents: (HTMLElement | null)[]):
 }
 
 export function verdictView(file: File, report: Report): HTMLElement {
-  const { verdict, headline, summary, notes, findings, result } = report;
+  const { verdict, headline, summary, remarks, findings, result } = report;
   const tone = report.needsKey ? "none" : TONES[verdict];
   const compare = element("button", { type: "button", class: "primary" }, "Compare the fingerprint");
   compare.addEventListener("click", () => {
@@ -51,7 +51,7 @@ export function verdictView(file: File, report: Report): HTMLElement {
     element("h2", { id: "headline" }, headline),
     element("p", { id: "summary" }, summary),
     warnings.length === 0 ? null : element("ul", { class: "warnings" }, ...warnings),
-    ...notes.map((note) => element("p", { class: "note" }, note)),
+    ...remarks.map((remark) => element("p", { class: "note" }, remark)),
     result?.verified === false && result.problem !== "newer-format" ? element("p", { class: "advice" }, ADVICE) : null,
     verdict === "intact" ? element("div", { class: "row screen" }, compare) : null,
   );

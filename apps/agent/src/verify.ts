@@ -41,9 +41,9 @@ async function verifyFile(
     await verifyApproval(blob, { registryKey: key, expect: { ...expect, ...(files.length > 0 && { files }) }, signal });
   }
   const report = await checkFile(blob, { key, files, signal });
-  const { verdict, headline, summary, technical = "", fingerprint, notes, findings, result } = report;
+  const { verdict, headline, summary, technical = "", fingerprint, remarks, findings, result } = report;
   if ("approval" in report && report.approval !== undefined) {
-    const facts = { verified: verdict === "verified", verdict, ...report.approval, fingerprint, notes, findings };
+    const facts = { verified: verdict === "verified", verdict, ...report.approval, fingerprint, remarks, findings };
     // An edit passes an expectation only if that names the outcome `edited`.
     const isSurprise = facts.verified && facts.outcome === "edited" && expect === undefined;
     return { report, facts, exit: isSurprise ? EXIT.edited : EXIT_BY_VERDICT[verdict] };
@@ -62,7 +62,7 @@ async function verifyFile(
       complete,
       existedBefore,
       fingerprint,
-      notes,
+      remarks,
       findings,
       ...(report.files.length > 0 && { files: report.files }),
     },

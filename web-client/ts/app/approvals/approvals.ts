@@ -2,7 +2,7 @@
 import type { Endpoint } from "../../endpoint/index.js";
 import { ConclaveError } from "../../rules/errors.js";
 import type { AgentAddress } from "../../rules/types.js";
-import { isAgent } from "../../rules/users/principal.js";
+import { isAgent } from "../../rules/addresses.js";
 import { optionCheck } from "../../rules/util/options.js";
 import { ApprovalList, type Approvals } from "./list.js";
 

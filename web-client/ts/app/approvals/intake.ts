@@ -2,7 +2,7 @@
 import type { Endpoint } from "../../endpoint/index.js";
 import { helloContent } from "../../rules/approvals/format.js";
 import type { AgentAddress } from "../../rules/types.js";
-import { isAgent } from "../../rules/users/principal.js";
+import { isAgent } from "../../rules/addresses.js";
 import { Desk } from "./desk.js";
 import { storeOnce } from "./store_once.js";
 import { Reader } from "./reader.js";

@@ -7,7 +7,7 @@ import { isoTime, type Party } from "../../rules/content/statement.js";
 import { ConclaveError } from "../../rules/errors.js";
 import type { AgentAddress } from "../../rules/types.js";
 import { checkDevice } from "../../rules/users/judgement.js";
-import { isUser } from "../../rules/users/principal.js";
+import { isUser } from "../../rules/addresses.js";
 import { following } from "../../rules/util/abort.js";
 import { signStatement } from "../receipt/statements.js";
 import { deviceOf, recipientsOf } from "../users/devices.js";

@@ -6,7 +6,7 @@
 import type { Endpoint } from "../../endpoint/index.js";
 import { type ContentReading, readContent } from "../../rules/content/read.js";
 import type { Address, AgentAddress, Post } from "../../rules/types.js";
-import { isAgent } from "../../rules/users/principal.js";
+import { isAgent } from "../../rules/addresses.js";
 import { Rerun } from "../../rules/util/rerun.js";
 
 /** A post that another agent has written in its direct conversation. */

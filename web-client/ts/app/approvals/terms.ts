@@ -6,7 +6,7 @@ import { isTime } from "../../rules/content/read.js";
 import { type AnswerSchema, compile, isEqual, isObject } from "../../rules/content/schema.js";
 import { ADDRESSEES_MAX, isoTime, isParty, NEED_MAX, type Party } from "../../rules/content/statement.js";
 import { ConclaveError } from "../../rules/errors.js";
-import { isAgent } from "../../rules/users/principal.js";
+import { isAgent } from "../../rules/addresses.js";
 import { toBase64url } from "../../rules/util/base64url.js";
 import { describeError } from "../../rules/util/foreign_error.js";
 import { tagOf } from "../../rules/util/kinds.js";

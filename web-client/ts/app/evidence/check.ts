@@ -115,10 +115,10 @@ function messageText({ number, author, repliesTo, parts, marks }: ReportedMessag
 
 /** Formats a report for a terminal. Of an export's posts, it has only the first ten with a mark. Hidden characters are marked. */
 export function reportText(report: Report | ReceiptReport): string {
-  const { headline, summary, technical, notes, messages, findings, limits, fingerprint, verdict } = report;
+  const { headline, summary, technical, remarks, messages, findings, limits, fingerprint, verdict } = report;
   const marked = verdict === "failed" ? [] : messages.filter(({ marks }) => marks.length > 0);
   return [
-    [headline, summary, ...notes, technical].filter(Boolean).join("\n"),
+    [headline, summary, ...remarks, technical].filter(Boolean).join("\n"),
     ...("quotations" in report ? report.quotations.map(quotationText) : []),
     ...marked.slice(0, MESSAGES_SHOWN_MAX).map(messageText),
     ...findings.map(({ question, answer, details }) => [`${question} ${answer}.`, ...details].join("\n  ")),

@@ -7,7 +7,7 @@ import type { VerifiedReceipt } from "../../rules/approvals/receipt.js";
 import { editWarnings, requestWarnings } from "../../rules/approvals/warnings.js";
 import type { Party } from "../../rules/content/statement.js";
 import { timeText } from "../../rules/content/text.js";
-import { idOf, isUser } from "../../rules/users/principal.js";
+import { idOf, isUser } from "../../rules/addresses.js";
 import type { FileMatching } from "../report/files.js";
 import { type Finding, serverFinding, timeFinding } from "../report/findings.js";
 import { TIME_GAP_MS_MAX } from "../report/messages.js";

@@ -1,6 +1,6 @@
 /** Names a receipt's parties, its request and its edit inside the report's own sentences, where no stranger's text may pose as ours. */
 import type { Edit, Party, RequestPayload } from "../../rules/content/statement.js";
-import { idOf, isUser } from "../../rules/users/principal.js";
+import { idOf, isUser } from "../../rules/addresses.js";
 import { listText, userText } from "../report/names.js";
 
 /**

@@ -170,7 +170,7 @@ export async function checkReceipt(file: Blob, options: CheckOptions): Promise<R
     headline: headlineOf(receipt, doubted),
     summary: `The request ended on ${timeText(approval.decidedAt)}, by the asker's clock. ${trust}`,
     ...common,
-    notes: [],
+    remarks: [],
     approval,
     quotations: quotationsOf(receipt, matching),
     messages: [],

@@ -1,6 +1,7 @@
 /** Tells a reader whose devices the members are, and since when. */
 import type { Member } from "../../rules/evidence/certified.js";
-import { idOf, isDevice } from "../../rules/users/principal.js";
+import { idOf } from "../../rules/addresses.js";
+import { isDevice } from "../../rules/users/principal.js";
 import { timeText } from "../../rules/content/text.js";
 import type { Finding } from "./findings.js";
 import { isUnusual, userText } from "./names.js";

@@ -1,6 +1,6 @@
 /** Members' names in a report. */
 import type { Member } from "../../rules/evidence/certified.js";
-import { idOf } from "../../rules/users/principal.js";
+import { idOf } from "../../rules/addresses.js";
 import type { AgentAddress } from "../../rules/types.js";
 
 /** Nothing else in a sentence looks like this: it has no space, and a name has no `@`. */

@@ -13,7 +13,7 @@ export interface Explanation {
   /** The invalid line and the verifier's reason. It can quote the file, so keep it apart from the summary. */
   readonly technical?: string;
   /** Sentences that qualify the summary without weakening the verdict, such as damage that was undone. */
-  readonly notes: readonly string[];
+  readonly remarks: readonly string[];
   /** The verified posts. If the check failed, those before the problem. */
   readonly messages: readonly ReportedMessage[];
   /** The files that the posts name. Empty if the check failed. */
@@ -90,7 +90,7 @@ export const WRONG_FILE = "a supplied file is the wrong one";
 const NO_CONTEXT =
   "Some messages do not say what they follow. For those, the order does not show what their author had seen.";
 
-function repairNotes(repairs: Iterable<Repair>): string[] {
+function repairRemarks(repairs: Iterable<Repair>): string[] {
   const undone = Array.from(repairs, (repair) => REPAIRS[repair]).join(", ");
   return undone === "" ? [] : [`Harmless damage was undone first (${undone}), and the restored file was checked.`];
 }
@@ -101,7 +101,7 @@ function technicalText(line: number, reason: string): string {
 
 export function explainProblem(problem: ExportProblem, advice = ""): Explanation {
   const [headline, summary] = PROBLEMS[problem];
-  return { headline, summary: summary + advice, notes: [], messages: [], files: [], findings: [], limits: [] };
+  return { headline, summary: summary + advice, remarks: [], messages: [], files: [], findings: [], limits: [] };
 }
 
 export function explainMissingKey(): Explanation {
@@ -110,7 +110,7 @@ export function explainMissingKey(): Explanation {
   return {
     headline: "This file cannot be checked without a key",
     summary,
-    notes: [],
+    remarks: [],
     messages: [],
     files: [],
     findings: [],
@@ -125,10 +125,10 @@ export function explain(
   matching: FileMatching = withoutFiles(result.posts),
 ): Explanation {
   const messages = reportMessages(result);
-  const notes = repairNotes(repairs);
+  const remarks = repairRemarks(repairs);
   if (!result.verified) {
     const technical = technicalText(result.line, result.reason);
-    return { ...explainProblem(result.problem, " Do not rely on this file."), technical, notes, messages };
+    return { ...explainProblem(result.problem, " Do not rely on this file."), technical, remarks, messages };
   }
   const { posts, members } = result;
   const findings = findingsOf(result, messages, matching, isKeyTrusted);
@@ -143,7 +143,7 @@ export function explain(
   return {
     headline: `The signatures are valid${doubt === undefined ? "" : `, but ${doubt}`}`,
     summary: [contents, isKeyTrusted && end && `${end.answer}.`, step].filter(Boolean).join(" "),
-    notes: messages.some(({ written }) => written === undefined) ? [NO_CONTEXT, ...notes] : notes,
+    remarks: messages.some(({ written }) => written === undefined) ? [NO_CONTEXT, ...remarks] : remarks,
     messages,
     files: matching.files,
     findings,

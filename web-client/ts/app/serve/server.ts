@@ -7,7 +7,7 @@ import { hasCode } from "../../rules/errors.js";
 import { type Job, type Rank, type Step, Turns } from "../../rules/serve/turns.js";
 import type { AgentAddress, Delivery, UserAddress } from "../../rules/types.js";
 import type { PostKind } from "../../rules/users/judgement.js";
-import { isUser } from "../../rules/users/principal.js";
+import { isUser } from "../../rules/addresses.js";
 import { following } from "../../rules/util/abort.js";
 import { describeError } from "../../rules/util/foreign_error.js";
 import { Asker } from "../approvals/asker.js";

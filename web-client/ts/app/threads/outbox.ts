@@ -4,7 +4,7 @@
  * No lock is needed. Any tab may deliver any message, because all make the same posts, in the same order, with `sendOnce`.
  */
 import type { EndpointEvent } from "../../rules/events.js";
-import { isUser } from "../../rules/users/principal.js";
+import { isUser } from "../../rules/addresses.js";
 import { type Endpoint, startTimer } from "../../endpoint/index.js";
 import { ConclaveError, type ErrorCode, hasCode } from "../../rules/errors.js";
 import type { Address, AgentAddress, Content } from "../../rules/types.js";

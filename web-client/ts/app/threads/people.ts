@@ -1,5 +1,6 @@
-/** What threads ask about users and their devices. `../users.ts` has the rules, and this file keeps its answers in memory. */
-import { isUser, looksLikeDevice } from "../../rules/users/principal.js";
+/** What threads ask about users and their devices. `../users/` has the rules, and this file keeps its answers in memory. */
+import { isUser } from "../../rules/addresses.js";
+import { looksLikeDevice } from "../../rules/users/principal.js";
 import type { Endpoint } from "../../endpoint/index.js";
 import type { Address, AgentAddress, Post, UserAddress } from "../../rules/types.js";
 import { acceptDevice, listDevices, recipientsOf, userOf, watchDevices } from "../users/devices.js";

@@ -4,7 +4,7 @@
  *
  * An event only causes a read, and is never applied to a snapshot. So a tab that missed events is right again after the next one.
  */
-import { isUser } from "../../rules/users/principal.js";
+import { isUser } from "../../rules/addresses.js";
 import type { Endpoint } from "../../endpoint/index.js";
 import type { EndpointEvent, PostEvent } from "../../rules/events.js";
 import type { Address, AgentAddress, HistoryEntry } from "../../rules/types.js";

@@ -1,5 +1,5 @@
 /** One open thread: how much of it is loaded, and what its reader does. `types.ts` documents the methods. */
-import { isUser } from "../../rules/users/principal.js";
+import { isUser } from "../../rules/addresses.js";
 import { contentText } from "../../rules/content/text.js";
 import { ConclaveError } from "../../rules/errors.js";
 import type { Address, AgentAddress, Content } from "../../rules/types.js";

@@ -3,7 +3,8 @@
  *
  * Every function throws {@link ConclaveError}, the signal's reason, or the errors of `Endpoint.values`.
  */
-import { isAgent, looksLikeDevice, userIdOf } from "../../rules/users/principal.js";
+import { isAgent, userIdOf } from "../../rules/addresses.js";
+import { looksLikeDevice } from "../../rules/users/principal.js";
 import type { Endpoint } from "../../endpoint/index.js";
 import { ConclaveError } from "../../rules/errors.js";
 import type { AgentAddress, UserAddress } from "../../rules/types.js";

@@ -1,6 +1,7 @@
 /** Looks users up for one endpoint, and keeps the answers in its values. Start at `Directory.devices`. */
 import { type Endpoint, startTimer, type Values } from "../../endpoint/index.js";
-import { idOf, isUserId, looksLikeDevice, principalOf, userKey } from "../../rules/users/principal.js";
+import { idOf, isUserId } from "../../rules/addresses.js";
+import { looksLikeDevice, principalOf, userKey } from "../../rules/users/principal.js";
 import { ConclaveError, hasCode } from "../../rules/errors.js";
 import type { AgentAddress, UserAddress } from "../../rules/types.js";
 import { abortable, following } from "../../rules/util/abort.js";

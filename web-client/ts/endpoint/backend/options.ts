@@ -1,4 +1,4 @@
-/** The option names of `Backend`'s functions, as `../api/options.ts` has those of `Endpoint`. */
+/** The option names of `Backend`'s functions, as `../options.ts` has those of `Endpoint`. */
 import { ConclaveError, PublishError } from "../../rules/errors.js";
 import { optionCheck } from "../../rules/util/options.js";
 import type { Backend, CallOptions, ConnectOptions } from "./backend.js";

@@ -6,7 +6,8 @@ import type { UserAddress } from "../../rules/types.js";
 import { following } from "../../rules/util/abort.js";
 import { startTimer } from "../time/timer.js";
 import { OFFLINE_AFTER_MS, openError } from "./deployment.js";
-import { principalOf, userIdOf } from "../../rules/users/principal.js";
+import { principalOf } from "../../rules/users/principal.js";
+import { userIdOf } from "../../rules/addresses.js";
 
 const GET_CALLER = {
   path: "/conclave.registry.v1.RegistryService/GetCaller",

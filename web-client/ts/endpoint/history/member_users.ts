@@ -3,7 +3,8 @@ import type { EndpointClient } from "../tabs/endpoint_client.js";
 import type { UserAddress } from "../../rules/types.js";
 import { abortable } from "../../rules/util/abort.js";
 import type { Member } from "../../rules/evidence/certified.js";
-import { isDevice, isDeviceOf, userIdOf, userKey } from "../../rules/users/principal.js";
+import { isDevice, isDeviceOf, userKey } from "../../rules/users/principal.js";
+import { userIdOf } from "../../rules/addresses.js";
 
 const LOOKUP_WAIT_MS = 10_000;
 

@@ -2,12 +2,12 @@
  * Conversations that strangers began, and the options that decide about them. The rules are in the engine. `applyInvitationOptions`
  * runs in the caller's context, because a function cannot be passed to the worker or tab that runs the engine.
  */
-import type { Policy, InvitationOptions } from "../deployment/open_options.js";
+import type { InvitationOptions, Policy } from "../deployment/open_options.js";
 import { optionCheck } from "../../rules/util/options.js";
 import { ConclaveError } from "../../rules/errors.js";
 import type { EndpointClient } from "../tabs/endpoint_client.js";
 import type { Address, AgentAddress, Invitation } from "../../rules/types.js";
-import { isAgent } from "../../rules/users/principal.js";
+import { isAgent } from "../../rules/addresses.js";
 
 /** The most calls of the `accept` function that run at once. */
 const DECISIONS_MAX = 8;

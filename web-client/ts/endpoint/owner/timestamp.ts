@@ -1,4 +1,4 @@
-/** Asks the Registry to date an export. `api/ending.ts` puts the answer into the file. */
+/** Asks the Registry to date an export. `../history/ending.ts` puts the answer into the file. */
 import { callOnce } from "../backend/calls.js";
 import type { Connection } from "../transport/connection.js";
 import { fromBase64url, toBase64url } from "../../rules/util/base64url.js";

@@ -4,7 +4,8 @@ import { is32Bytes, matching } from "../content/fields.js";
 import { isIsoTime, type Payload, type Statement, STATEMENT_DEPTH_MAX } from "../content/statement.js";
 import { type GeneralJws, type Member, payloadOf } from "../evidence/certified.js";
 import type { AgentAddress } from "../types.js";
-import { idOf, isDevice, isDeviceOf, isUser } from "../users/principal.js";
+import { idOf, isUser } from "../addresses.js";
+import { isDevice, isDeviceOf } from "../users/principal.js";
 import { toBase64url } from "../util/base64url.js";
 
 /** Whether an Ed25519 key made a signature over a message. All three are base64url. */

@@ -1,5 +1,5 @@
 /** Parses the address of a thread. */
-import { isUser, userIdOf } from "../users/principal.js";
+import { isUser, userIdOf } from "../addresses.js";
 import { ConclaveError } from "../errors.js";
 import type { AgentAddress, GroupAddress } from "../types.js";
 import type { ThreadAddress } from "./types.js";

@@ -1,5 +1,5 @@
 /** Sorts everything that an endpoint has into threads, without reading a history. Does no I/O. */
-import { isUser } from "../users/principal.js";
+import { isUser } from "../addresses.js";
 import type { Address, AgentAddress, Contact, Conversation, Invitation, UserAddress } from "../types.js";
 import type { EndpointState, PostEvent } from "../events.js";
 import { isGroup, othersIn } from "./address.js";

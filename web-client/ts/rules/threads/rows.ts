@@ -4,7 +4,7 @@
  * A context is its author's word. So `id` merges only this agent's own posts, `copyOf` counts only between the devices of the own
  * user, and `at` never changes the order within a conversation.
  */
-import { idOf } from "../users/principal.js";
+import { idOf } from "../addresses.js";
 import { markHidden } from "../content/hidden.js";
 import { type ContentReading, readContent } from "../content/read.js";
 import { shownParts } from "../content/text.js";

@@ -3,8 +3,6 @@ import { isUserId } from "../addresses.js";
 import { fromBase64url, toBase64url } from "../util/base64url.js";
 import type { Member } from "../evidence/certified.js";
 
-export { idOf, isAgent, isUser, isUserId, userIdOf } from "../addresses.js";
-
 const DOMAIN = "org.social-harness/edge/v2/user\0";
 const BASE32 = "abcdefghijklmnopqrstuvwxyz234567";
 
