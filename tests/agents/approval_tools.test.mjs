@@ -85,8 +85,9 @@ test("a program decides by command, and its edit gives 0 to no command that has 
   const clerk = async (...words) => (await machine.command("clerk", ...words)).exit;
   assert.equal(await clerk("find-approval", "k"), 7);
   assert.equal(await clerk("verify", receipt), 7);
-  assert.equal(await clerk("verify", receipt, "--expect", '{"input":{"euros":50}}'), 1);
-  assert.equal(await clerk("verify", receipt, "--expect", '{"input":{"euros":50},"outcome":"edited"}'), 0);
+  const expect = { asker: "agent:clerk", to: "agent:boss", input: { euros: 50 } };
+  assert.equal(await clerk("verify", receipt, "--expect", JSON.stringify(expect)), 1);
+  assert.equal(await clerk("verify", receipt, "--expect", JSON.stringify({ ...expect, outcome: "edited" })), 0);
 });
 
 test("the commands ask a team, withdraw and list, and show nothing of addressees outside the circle", async (t) => {
