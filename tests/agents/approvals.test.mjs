@@ -82,6 +82,7 @@ test("an approver lowers an amount within its schema, and that is an outcome of 
   assert.deepEqual(editable, refund.editable);
   for (const edit of [{ euros: 401 }, { order: 8 }])
     await assert.rejects(approve({ edit }), { code: "content-invalid" });
+  await assert.rejects(approve({ edit: new Map([["euros", 10]]) }), { code: "invalid-options" });
   await approve({ edit: { euros: 10 } });
   assert.partialDeepStrictEqual(await asked, { outcome: "edited", input: { euros: 10, order: 7 } });
 
@@ -89,6 +90,25 @@ test("an approver lowers an amount within its schema, and that is an outcome of 
   const unchanged = requestApproval(till, "user:eve", { ...refund, key: "unchanged" });
   await (await requestOn(laptop, till)).approve({ edit: { euros: 400 } });
   assert.equal((await unchanged).outcome, "approved");
+});
+
+test("a form that sends back a text with its marks for hidden characters has not edited it", async (t) => {
+  const [mailer, laptop] = [await program(t, "mailer"), await device(t, "uma")];
+  const mail = { key: "mail", text: "Send?", input: { body: "co\u00adoperate" }, editable: { body: {} } };
+  const asked = requestApproval(mailer, "user:uma", mail);
+  const { approve, input } = await requestOn(laptop, mailer);
+  assert.deepEqual(input, { body: "co⟨U+00AD⟩operate" });
+  await approve({ edit: input });
+  assert.partialDeepStrictEqual(await asked, { outcome: "approved", input: mail.input });
+});
+
+test("a withdrawal ends a request that is still uploading its file", async (t) => {
+  const fickle = await program(t, "fickle");
+  const calls = [
+    requestApproval(fickle, "user:val", { ...ORDER, files: [quote()] }),
+    withdrawApproval(fickle, ORDER.key),
+  ];
+  for (const { outcome } of await Promise.all(calls)) assert.equal(outcome, "withdrawn");
 });
 
 test("a withdrawn request cannot be approved, a stored outcome stands, and the list has both", async (t) => {
@@ -255,6 +275,7 @@ test("an invalid request is refused and leaves its key free, and closing ends ev
     ["invalid-options", { need: 0 }],
     ["invalid-options", { need: 2, editable: { total: {} } }, team],
     ["invalid-options", { editable: { other: {} } }],
+    ["invalid-options", { editable: new Map([["total", {}]]) }],
     ["invalid-options", { editable: { total: { pattern: "." } } }],
     ["invalid-options", { files: ["quote.pdf"] }],
     ["invalid-options", { expiresAt: 60_000 }],

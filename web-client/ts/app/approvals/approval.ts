@@ -32,7 +32,7 @@ export interface RejectOptions {
 
 /** How to approve. */
 export interface ApproveOptions extends RejectOptions {
-  /** New values for keys of `editable`. A value that equals the request's is no edit. */
+  /** New values for keys of `editable`. A value that equals the request's, with or without the marks for hidden characters, is no edit. */
   readonly edit?: Edit | undefined;
 }
 
@@ -141,8 +141,10 @@ function choiceOf({ input }: RequestPayload, verdict: Verdict, given: ApproveOpt
   CHECKS[verdict](options);
   const { edit = {}, note = "" } = options ?? {};
   if (typeof note !== "string") throw refuse("`note` is a text");
-  if (!isObject(edit)) throw refuse("`edit` is an object with new values for keys of `input`");
-  const changes = Object.entries(edit).filter(([key, value]) => !isObject(input) || !isEqual(input[key], value));
+  if (!isObject(edit)) throw refuse("`edit` is a plain object with new values for keys of `input`");
+  // A form sends back what it has shown, which has marks in place of hidden characters.
+  const originals = isObject(input) ? [input, marked(input)] : [];
+  const changes = Object.entries(edit).filter(([key, value]) => !originals.some((one) => isEqual(one[key], value)));
   return { verdict, edit: changes.length > 0 ? Object.fromEntries(changes) : null, note: note || null };
 }
 

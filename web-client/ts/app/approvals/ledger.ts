@@ -4,6 +4,7 @@ import { type Asked, INDEX, indexesOfAsked, indexesOfLine, type Line } from "../
 import type { Stored } from "../../rules/approvals/inquiry.js";
 import { ConclaveError } from "../../rules/errors.js";
 import type { AgentAddress } from "../../rules/types.js";
+import { Queues } from "../../rules/util/queues.js";
 import { type Entry, scan, Table, timeIn } from "./table.js";
 
 type Listener = (key: string | undefined) => void;
@@ -14,6 +15,7 @@ export class Ledger {
   readonly #asked: Table<Asked>;
   readonly #lines: Table<Line>;
   readonly #listeners = new Set<Listener>();
+  readonly #creations = new Queues<string>();
 
   constructor(endpoint: Endpoint) {
     this.#endpoint = endpoint;
@@ -44,9 +46,20 @@ export class Ledger {
     return { asked, lines: await this.linesOf(asked) };
   }
 
-  /** Returns what is stored afterwards, which is another request if another call came first. */
-  create(asked: Asked): Promise<Asked> {
-    return this.#asked.change(asked.request.statement.payload.key, (stored = asked) => stored);
+  /** Stores what `make` returns, unless the key has an approval. Returns what is stored afterwards, which may be another request. */
+  findOrCreate(key: string, make: () => Promise<Asked>): Promise<Asked> {
+    return this.#creations.run(key, async () => {
+      const found = await this.find(key);
+      if (found !== undefined) return found;
+      const made = await make();
+      return this.#asked.change(key, (stored = made) => stored);
+    });
+  }
+
+  /** Like `get`, but first waits for the calls of `findOrCreate` that have begun with this key. */
+  async getWhenCreated(key: string): Promise<Asked> {
+    await this.#creations.drained([key]);
+    return this.get(key);
   }
 
   /** @throws `not-found` */

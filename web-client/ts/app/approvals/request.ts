@@ -77,13 +77,18 @@ export async function submitApproval(
   const [terms, ledger] = [new Terms(endpoint, to, options), endpoint.part(Ledger)];
   const { signal } = options;
   signal?.throwIfAborted();
-  // Before the asker resumes, which may end this approval.
-  let found = await ledger.find(terms.key);
-  const asker = endpoint.part(Asker);
-  if (found === undefined) {
+  const sign = async (): Promise<Asked> => {
+    // The other approvals resume even if this one is refused.
+    endpoint.part(Asker);
     await connected(endpoint, signal);
-    found = (await ledger.find(terms.key)) ?? (await ledger.create(await terms.sign(signal)));
-  }
+    // Another process may have asked meanwhile. This read also queues behind the call by which `endpoint.now` learns the time.
+    const signed = (await ledger.find(terms.key)) ?? (await terms.sign(signal));
+    signal?.throwIfAborted();
+    return signed;
+  };
+  // Before the asker resumes, which may end this approval.
+  const found = await abortable(ledger.findOrCreate(terms.key, sign), signal);
+  const asker = endpoint.part(Asker);
   await terms.requireSame(found);
   const { asked, obstacle } = await abortable(asker.pass(terms.key), signal);
   if (obstacle !== undefined) throw obstacle;
@@ -92,6 +97,7 @@ export async function submitApproval(
 
 /**
  * Ends an open request, so that nobody can approve it any more. **Look at the result's `outcome`:** one that was stored first stands.
+ * If this endpoint is still making the request, for example uploading its files, it waits for that.
  *
  * @throws {@link client!ConclaveError ConclaveError} `not-found` if no approval has this key.
  */
@@ -104,7 +110,7 @@ export async function withdrawApproval(
   const { note = "" } = options;
   if (typeof note !== "string" || note.length > NOTE_LENGTH_MAX)
     throw refuse(`\`note\` is a text of at most ${NOTE_LENGTH_MAX} characters`);
-  const found = await endpoint.part(Ledger).get(parseKey(key));
+  const found = await endpoint.part(Ledger).getWhenCreated(parseKey(key));
   if (found.ending === undefined) {
     const conclusion = withdrawal(found.request, endpoint.now());
     await end(endpoint, found, conclusion, (conclusion.outcome === "withdrawn" && note) || null);

@@ -72,7 +72,7 @@ function parseAddressees(given: unknown, self: Party): Party[] {
 
 function parseEditable(editable: unknown, input: unknown, need: number): ApprovalOptions["editable"] | null {
   if (editable === undefined) return null;
-  if (!isObject(editable)) throw refuse("`editable` is an object with a schema for each key that may change");
+  if (!isObject(editable)) throw refuse("`editable` is a plain object with a schema for each key that may change");
   for (const [key, schema] of Object.entries(editable)) {
     if (need > 1) throw refuse("`editable` needs a `need` of 1: several approvers could make different edits");
     if (!isObject(input) || !Object.hasOwn(input, key))

@@ -18,7 +18,10 @@ const TYPES: readonly unknown[] = ["null", "boolean", "number", "integer", "stri
 
 const typeOf = (value: unknown): string => (value === null ? "null" : Array.isArray(value) ? "array" : typeof value);
 const isList = (value: unknown): value is readonly JsonValue[] => Array.isArray(value);
-export const isObject = (value: unknown): value is AnswerSchema => typeOf(value) === "object";
+
+/** Whether a value is an object as JSON has them. A `Map`, a `FormData` or a promise is none: it would be read as `{}`. */
+export const isObject = (value: unknown): value is AnswerSchema =>
+  typeOf(value) === "object" && isPlain(value as object);
 
 /** @throws `TypeError` that names the first keyword which is malformed or not supported. */
 export function compile(schema: unknown): Check {
