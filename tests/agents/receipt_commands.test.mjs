@@ -78,3 +78,12 @@ test("a folder gets one row for each receipt, and two outcomes under one key are
   project.write("month/copy.json", registry.receipt(approval).replace("400", "4"));
   assert.equal((await verify(CLI, "month", ...KEY)).exit, 1);
 });
+
+test("a receipt with a damaged start fails its folder, and an emptied one warns", async () => {
+  project.write("damaged/7.json", receiptOf({}, "approved", [ann]));
+  project.write("damaged/8.json", "");
+  assert.equal((await verify(CLI, "damaged", ...KEY)).exit, 5);
+  project.write("damaged/8.json", registry.receipt(approval).replace("decisions", "decisionz"));
+  const { exit, lines } = await verify(CLI, "damaged", ...KEY);
+  assert.deepEqual([exit, lines[1].split("\t", 2)], [1, ['"8.json"', "failed"]]);
+});

@@ -74,11 +74,14 @@ export async function checkFolder(folder, key) {
 /** @typedef {Awaited<ReturnType<typeof checkFolder>>} FolderReport */
 
 /** A folder has rejections too, so only a false receipt, a conflict or a warning changes the status. @param {FolderReport} folder */
-export function folderExit({ receipts, conflicts }) {
+export function folderExit({ receipts, conflicts, skipped }) {
   const reports = receipts.map(({ report }) => report);
   if (conflicts.length > 0 || reports.some(({ verdict }) => verdict === "failed")) return EXIT_BY_VERDICT.failed;
   if (reports.some(({ verdict }) => verdict === "intact")) return EXIT_BY_VERDICT.intact;
-  return EXIT_BY_VERDICT[reports.some(({ approval }) => approval?.warnings.length) ? "partial" : "verified"];
+  // A receipt that was emptied or overwritten has only its name left.
+  const warns =
+    reports.some(({ approval }) => approval?.warnings.length) || skipped.some((file) => /\.json$/i.test(file));
+  return EXIT_BY_VERDICT[warns ? "partial" : "verified"];
 }
 
 /** One row for each receipt, with tabs between its cells. Strangers chose the keys and the names, so those are quoted. @param {FolderReport} folder */

@@ -79,11 +79,16 @@ export async function checkExport(file: Blob, options: CheckOptions = {}): Promi
   }
 }
 
-/** Whether a file begins like the receipt of an approval. Nothing is verified. */
+const RECEIPT_START = /^\s*\{\s*"decisions"\s*:/;
+const RECEIPT_END = /"rotations":"[\w-]*","timestamp":(?:null|\{"signature":"[\w-]*","time":"[\w:-]*"\})\}\s*$/;
+
+/** Whether a file begins or ends like the receipt of an approval, so that one with a damaged start is found too. Nothing is verified. */
 export async function isReceipt(file: Blob): Promise<boolean> {
   // The second start finds a receipt that follows many blanks, or was indented: then its report can say what is wrong.
-  const starts = [(await restore(file)).start, await file.slice(0, RECEIPT_BYTES_MAX).text()];
-  return starts.some((start) => /^\s*\{\s*"decisions"\s*:/.test(start));
+  const [{ start }, text] = [await restore(file), await file.slice(0, RECEIPT_BYTES_MAX).text()];
+  return (
+    RECEIPT_START.test(start) || RECEIPT_START.test(text) || (file.size <= RECEIPT_BYTES_MAX && RECEIPT_END.test(text))
+  );
 }
 
 /**
