@@ -69,8 +69,9 @@ describe("approvals in a Durable Object", { concurrency: true, timeout: 8 * SOON
     await eventually("the results", async () => (await objects.call("till", "log")).results.length === 2);
     assert.deepEqual((await objects.call("till", "log")).results, ["cancelled withdrawn", "paid approved"]);
     const [paid, cancelled] = await objects.call("till", "receipts");
-    await verifyApproval(paid, { registryKey, expect: { key: "paid" } });
-    await verifyApproval(cancelled, { registryKey, expect: { key: "cancelled", outcome: "withdrawn" } });
+    const parties = { asker: "agent:till", to: "user:ida" };
+    await verifyApproval(paid, { registryKey, expect: { ...parties, key: "paid" } });
+    await verifyApproval(cancelled, { registryKey, expect: { ...parties, key: "cancelled", outcome: "withdrawn" } });
   });
 
   test("a new device's message waits until the device is accepted, and is dropped if the device is retired", async (t) => {

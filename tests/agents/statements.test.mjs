@@ -75,5 +75,7 @@ test("a card and a timestamp verify after rotations that the asker has not seen"
   assert.deepEqual(await checkStatement(shop, decision.statement), decision);
   await operate(deployment.url, "rotate-key", "--now");
   const receipt = await makeReceipt(shop, await approved(shop, asked, decision));
-  assert.ok((await verifyApproval(receipt, { registryKey, expect: {} })).existedBefore);
+  assert.ok(
+    (await verifyApproval(receipt, { registryKey, expect: { asker: shop.address, to: audit.address } })).existedBefore,
+  );
 });

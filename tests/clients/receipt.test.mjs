@@ -34,7 +34,9 @@ const honest = receiptOf({}, "approved", [ann]);
 const withQuote = receiptOf({ files: [NAMED_QUOTE] }, "approved", [ann]);
 const edited = (edit, fields) => receiptOf({ editable: EDITABLE, ...fields }, "edited", [ann, { edit }]);
 
-const verified = (receipt, expect = {}) => verifyApproval(receipt, { registryKey: registry.key, expect });
+const PARTIES = { asker: "agent:shop", to: [ann.by, ben.by, cem.by] };
+const verified = (receipt, expect) =>
+  verifyApproval(receipt, { registryKey: registry.key, expect: { ...PARTIES, ...expect } });
 const check = (receipt, files = []) => checkFile(new Blob([receipt]), { key: registry.key, files });
 
 /** Asserts that the report is yellow, and returns its headline. */
@@ -134,8 +136,8 @@ describe("verifyApproval", () => {
   test("throws for each field that is not as expected, also for one that the caller has lost", async () => {
     const other = new File(["%PDF one yacht"], QUOTE.name);
     for (const [name, values] of Object.entries({
-      asker: ["agent:sh0p", undefined],
-      to: [ann.by, [...expect.to, "user:eve"], undefined],
+      asker: ["agent:sh0p"],
+      to: [ann.by, [...expect.to, "user:eve"]],
       need: [2],
       key: ["refund-8", undefined],
       text: ["Refund 40 EUR?", undefined],
@@ -158,7 +160,7 @@ describe("verifyApproval", () => {
   test("compares the Registry and the files, whatever other option is `undefined`", async () => {
     const options = { registryKey: new FakeRegistry("another").key, expect, key: undefined, files: undefined };
     await assert.rejects(verifyApproval(withQuote, options), { code: "invalid-file" });
-    const withFile = { ...options, registryKey: registry.key, expect: { files: [QUOTE] } };
+    const withFile = { ...options, registryKey: registry.key, expect: { ...PARTIES, files: [QUOTE] } };
     await assert.rejects(verifyApproval(honest, withFile), { code: "unexpected-receipt" });
   });
 
@@ -176,6 +178,8 @@ describe("verifyApproval", () => {
     for (const [options, message] of [
       [{ expect }, /`registryKey` is missing/],
       [{ registryKey }, /`expect` is missing/],
+      [{ registryKey, expect: { to: PARTIES.to } }, /needs `asker` and `to`/],
+      [{ registryKey, expect: { ...expect, to: undefined } }, /needs `asker` and `to`/],
       [{ registryKey, expect: { by: ann.by } }, /in `expect`, there is no option `by`/],
     ])
       await assert.rejects(verifyApproval(honest, options), { code: "invalid-options", message });

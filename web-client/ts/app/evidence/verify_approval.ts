@@ -10,14 +10,14 @@ import type { VerifiedApproval } from "../receipt/approval.js";
 import { checkReceipt, type ReceiptReport } from "../receipt/report.js";
 
 /**
- * What a receipt must say. Anybody can ask anybody for an approval, so give every field that you know, and at least `asker`, `to`
- * and `need`. A field that you leave out is not compared. One that is `undefined` must have the default of `requestApproval`, so a
- * value that your code has lost matches no asker, addressee, key or text.
+ * What a receipt must say. Anybody can ask anybody for an approval, so `asker` and `to` are required. Give every other field
+ * that you know, above all `need` and `key`. A field that you leave out is not compared. One that is `undefined` must have the default
+ * of `requestApproval`, so a value that your code has lost matches no key or text.
  */
 export interface ExpectedApproval {
-  readonly asker?: Party;
+  readonly asker: Party;
   /** Exactly these addressees, in any order. */
-  readonly to?: Party | readonly Party[];
+  readonly to: Party | readonly Party[];
   readonly need?: number | undefined;
   readonly key?: string;
   readonly text?: string;
@@ -96,6 +96,8 @@ export async function verifyApproval(
   if (key === undefined) throw invalid("`registryKey` is missing: without it, anybody could have made the receipt");
   if (expect === undefined) throw invalid("`expect` is missing: without it, anybody's receipt for anything would pass");
   checkExpected(expect);
+  if (expect.asker === undefined || expect.to === undefined)
+    throw invalid("`expect` needs `asker` and `to`: without them, anybody's approval would pass");
   const { files = [] } = expect;
   if (!Array.isArray(files) || !files.every(isBlob)) throw invalid("`expect.files` is not an array of blobs");
   if (!isBlob(receipt) && !isBytes(receipt) && !isArrayBuffer(receipt) && typeof receipt !== "string")
