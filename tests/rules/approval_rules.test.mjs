@@ -8,6 +8,7 @@ import {
   LATECOMERS_MS,
   newAsked,
   retired,
+  weighed,
   withDecision,
   withEnding,
   withPass,
@@ -77,9 +78,18 @@ test("a rejection whose device cannot be looked up keeps an approval from counti
     assert.deepEqual(take(inquiry, stored, { result: "failed" }), ["check phone"]);
     assert.ok(take(inquiry, stored).every((step) => /^(look|tell)/.test(step)));
     stored.asked = withPass(stored.asked, stored.asked, inquiry.nextPass(stored, 0));
+    stored.lines = stored.lines.map((line) => weighed(line, line));
     return stored.asked.pass.at;
   });
   assert.deepEqual([...waits.slice(0, 3), waits.at(-1)], [2_000, 4_000, 8_000, DAY_MS]);
+});
+
+test("a new decision whose lookup fails is tried again soon, however often another's device has failed before", () => {
+  const stored = storeOf(requestTo([ANN, BEN], WEEK), [ANN, "full"], [BEN, "tablet", "approve"]);
+  stored.asked = { ...stored.asked, pass: { at: DAY_MS, attempts: 20 } };
+  const inquiry = new Inquiry();
+  assert.deepEqual(take(inquiry, stored, { result: "failed" }), ["check tablet"]);
+  assert.deepEqual(inquiry.nextPass(stored, 0), { at: 2_000, attempts: 1 });
 });
 
 test("nothing is approved or withdrawn after the deadline, even if the decision has been checked", () => {

@@ -12,7 +12,7 @@ import { abortable, following } from "../../rules/util/abort.js";
 import { Deferred } from "../../rules/util/deferred.js";
 import { Queues } from "../../rules/util/queues.js";
 import { Rerun } from "../../rules/util/rerun.js";
-import { checkStatement } from "../receipt/statements.js";
+import { checkAuthored } from "../receipt/statements.js";
 import { userOf } from "../users/devices.js";
 import { CatchingUp } from "./catching_up.js";
 import { closingOf } from "./exchange.js";
@@ -42,6 +42,7 @@ export class Asker {
   /** By the approval's key, so that no approval waits for another. */
   readonly #passes = new Queues<string>();
   readonly #copies = new Queues<AgentAddress>();
+  /** A device's hellos share one greeting while they wait, so a flood of them queues nothing. */
   readonly #greetings = new Queues<AgentAddress>();
   /** The keys whose last pass has failed. */
   readonly #failed = new Set<string>();
@@ -140,8 +141,10 @@ export class Asker {
       const line = statement && (await this.#ledger.findLine(statement.payload.request, author));
       if (statement === undefined || line === undefined) return;
       const { request, ending } = await this.#ledger.get(line.key);
-      const decision = ending ? undefined : await checkStatement(this.#endpoint, statement);
-      if (decision?.agent !== author || decisionProblem(request, decision) !== undefined) return;
+      const decision = ending ? undefined : await checkAuthored(this.#endpoint, statement, author);
+      if (decision === undefined || decisionProblem(request, decision) !== undefined) return;
+      // A device that repeats itself must not queue one pass after another.
+      if (withDecision(line, decision, hash) === line) return;
       const { state } = await this.#ledger.changeLine(line, (stored) => withDecision(stored, decision, hash));
       // The stored line makes a pass due, so nothing is lost if this one fails.
       if (state.kind === "new") void this.#passAlone(line.key, { since: Date.now() });
@@ -150,8 +153,8 @@ export class Asker {
 
   /** Makes the approvals of a device's user look for new devices. Only the Registry's answer adds one. */
   #greet(device: AgentAddress): Promise<void> {
-    const since = Date.now();
-    return this.#greetings.run(device, async () => {
+    return this.#greetings.join(device, async () => {
+      const since = Date.now();
       if (await this.#ledger.isEmpty()) return;
       const greeter = await userOf(this.#endpoint, device, { signal: this.#closed.signal });
       if (greeter === undefined) return;

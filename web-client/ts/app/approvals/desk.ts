@@ -1,5 +1,6 @@
 /** The requests that a device has got: copies their statements into the store, and signs and posts the device's decisions. */
 import type { Endpoint } from "../../endpoint/index.js";
+import type { Checked } from "../../rules/approvals/check.js";
 import { approvalContent } from "../../rules/approvals/format.js";
 import { decisionBytesMax, decisionProblem, editProblem } from "../../rules/approvals/outcome.js";
 import {
@@ -15,12 +16,18 @@ import {
 } from "../../rules/approvals/received.js";
 import { deadlineOf } from "../../rules/approvals/times.js";
 import { isEqual } from "../../rules/content/schema.js";
-import { type Edit, isoTime, parseStatement, type Verdict } from "../../rules/content/statement.js";
+import {
+  type DecisionPayload,
+  type Edit,
+  isoTime,
+  parseStatement,
+  type Verdict,
+} from "../../rules/content/statement.js";
 import { ConclaveError } from "../../rules/errors.js";
 import type { AgentAddress } from "../../rules/types.js";
 import { Queues } from "../../rules/util/queues.js";
 import { Rerun } from "../../rules/util/rerun.js";
-import { checkStatement, signStatement } from "../receipt/statements.js";
+import { checkAuthored, checkStatement, signStatement } from "../receipt/statements.js";
 import { storeOnce } from "./store_once.js";
 import type { ReadPost } from "./reader.js";
 import { scan, Table } from "./table.js";
@@ -111,17 +118,22 @@ export class Desk {
     const endpoint = this.#endpoint;
     const statement = parseStatement(approval?.statement, "request");
     if (!statement?.payload.to.includes(endpoint.user ?? endpoint.address)) return;
-    const request = await checkStatement(endpoint, statement);
-    if (request?.agent === author)
+    const request = await checkAuthored(endpoint, statement, author);
+    if (request !== undefined)
       await this.#change(author, request.hash, (received) => withRequest(received, { request, files, post }));
   }
 
   async #takeOutcome({ author, reading: { approval } }: ReadPost): Promise<void> {
     const statement = parseStatement(approval?.statement, "outcome");
-    const outcome = statement && (await checkStatement(this.#endpoint, statement));
-    if (approval === undefined || outcome?.agent !== author) return;
-    const decisions = await Promise.all(approval.decisions.map((one) => checkStatement(this.#endpoint, one)));
-    if (!decisions.every((decision) => decision !== undefined)) return;
+    const outcome = statement && (await checkAuthored(this.#endpoint, statement, author));
+    if (approval === undefined || outcome === undefined) return;
+    const decisions: Checked<DecisionPayload>[] = [];
+    // One at a time, because each false card costs a lookup.
+    for (const one of approval.decisions) {
+      const decision = await checkStatement(this.#endpoint, one);
+      if (decision === undefined) return;
+      decisions.push(decision);
+    }
     const { request } = outcome.statement.payload;
     await this.#change(author, request, (received) => withOutcome(received, { outcome, decisions }));
   }

@@ -5,9 +5,13 @@
  */
 import type { Endpoint } from "../../endpoint/index.js";
 import { type ContentReading, readContent } from "../../rules/content/read.js";
+import { hasCode } from "../../rules/errors.js";
 import type { Address, AgentAddress, Post } from "../../rules/types.js";
 import { isAgent } from "../../rules/addresses.js";
 import { Rerun } from "../../rules/util/rerun.js";
+
+/** How many uncertified posts a reader remembers. An author can replace its notice without end, and none of those is ever certified. */
+const TAKEN_MAX = 4_096;
 
 /** A post that another agent has written in its direct conversation. */
 export type ReadPost = Post & { readonly reading: ContentReading };
@@ -48,6 +52,8 @@ export class Reader {
     if (reading === undefined || !this.#side.wants(reading)) return false;
     const taking = this.#taken.get(hash) ?? this.#side.take({ ...post, reading });
     this.#taken.set(hash, taking);
+    const [oldest = hash] = this.#taken.keys();
+    if (this.#taken.size > TAKEN_MAX) this.#taken.delete(oldest);
     try {
       await taking;
     } catch (thrown) {
@@ -65,8 +71,13 @@ export class Reader {
 
   /** Acknowledges this side's posts once they are taken, until `signal` aborts. Otherwise they would stay in the inbox for ever. */
   async acknowledge(signal: AbortSignal): Promise<void> {
-    for await (const { message, acknowledge } of this.#endpoint.inbox({ follow: true, signal }))
-      if (await this.take(message, true).catch(() => false)) await acknowledge();
+    for await (const { message, acknowledge } of this.#endpoint.inbox({ follow: true, signal })) {
+      if (!(await this.take(message, true).catch(() => false))) continue;
+      await acknowledge().catch((thrown: unknown) => {
+        // Another tab, a thread or `serve` came first.
+        if (!hasCode(thrown, "not-found")) throw thrown;
+      });
+    }
   }
 
   async #readStore(): Promise<void> {

@@ -13,6 +13,7 @@ import {
   type Statement,
 } from "../../rules/content/statement.js";
 import { ConclaveError } from "../../rules/errors.js";
+import type { AgentAddress } from "../../rules/types.js";
 import { abortable } from "../../rules/util/abort.js";
 
 /** The fields of a payload that its author chooses. */
@@ -61,6 +62,18 @@ export async function checkStatement<Said extends Payload>(
   if (signer !== undefined && (await endpoint.isRegistered(signer.agent)))
     checked = await verifyStatement(statement, await trustOf(endpoint));
   return typeof checked === "string" ? undefined : checked;
+}
+
+/**
+ * Like {@link checkStatement}, for a statement that counts only if the author of its post has signed it. Another's card causes no
+ * lookup, so an author cannot make its reader ask the Registry for name after name.
+ */
+export async function checkAuthored<Said extends Payload>(
+  endpoint: Endpoint,
+  statement: Statement<Said>,
+  author: AgentAddress,
+): Promise<Checked<Said> | undefined> {
+  return claimsOf(statement.card)?.agent === author ? checkStatement(endpoint, statement) : undefined;
 }
 
 /** Returns the Registry's timestamp of a text with the rotations that it knows, or `undefined` if it does not answer. */

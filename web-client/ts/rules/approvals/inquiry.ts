@@ -91,12 +91,13 @@ export class Inquiry {
   }
 
   /** After the last step: when the next pass is due, if no post arrives. */
-  nextPass({ asked: { request, ending, pass } }: Stored, now: number): Due | undefined {
+  nextPass({ asked: { request, ending, pass }, lines }: Stored, now: number): Due | undefined {
     // All approvals look for new devices at the same time, so that a sleeping asker wakes once.
     const dailyLook = (Math.floor(now / DAY_MS) + 1) * DAY_MS;
     const expiry = deadlineOf(request) + 1;
     const latest = ending === undefined && now < expiry ? Math.min(dailyLook, expiry) : dailyLook;
-    const attempts = pass?.attempts ?? 0;
+    // A device that takes no posts fails every pass. The long wait that it has caused must not hold for another's decision.
+    const attempts = lines.some(({ state }) => state.kind === "new") ? 0 : (pass?.attempts ?? 0);
     const retry = { at: Math.min(now + RETRY_MS_FIRST * 2 ** attempts, latest), attempts: attempts + 1 };
     // A device that never gets the outcome shows the request as expired by itself.
     const isGivenUp = ending !== undefined && now > Math.max(expiry, timeOf(ending.outcome) + LATECOMERS_MS);

@@ -1,6 +1,8 @@
 /** Runs the jobs of one name one after the other, and those of different names side by side. */
 export class Queues<Name> {
   readonly #last = new Map<Name, Promise<unknown>>();
+  /** The jobs of `join` that have not begun. */
+  readonly #waiting = new Map<Name, Promise<void>>();
 
   run<T>(name: Name, job: () => Promise<T>): Promise<T> {
     const result = (this.#last.get(name) ?? Promise.resolve()).then(job);
@@ -8,6 +10,17 @@ export class Queues<Name> {
     const last = result.then(forget, forget);
     this.#last.set(name, last);
     return result;
+  }
+
+  /** Like `run`, for a job that is always the same. If one has not begun yet, the caller shares it. */
+  join(name: Name, job: () => Promise<void>): Promise<void> {
+    const begin = (): Promise<void> => {
+      this.#waiting.delete(name);
+      return job();
+    };
+    const waiting = this.#waiting.get(name) ?? this.run(name, begin);
+    this.#waiting.set(name, waiting);
+    return waiting;
   }
 
   /** Resolves when the jobs that these names have now are over. */
