@@ -74,7 +74,11 @@ export function addVerify(program: Command, { signal, options, print, withAgent 
     .command("verify <file> [attached...]")
     .description("check every signature of an export or a receipt, compare its attached files, and say what it proves")
     .option("--key <key>", "the output of registry-key, or a file with it; by default the key that this agent trusts")
-    .option("--expect <json>", "fail unless a receipt has these asker, to (both needed), need, key, text, input, outcome", once)
+    .option(
+      "--expect <json>",
+      "fail unless a receipt has these asker, to (both needed), need, key, text, input, outcome",
+      once,
+    )
     .action((file: string, attached: string[], given: { key?: string; expect?: string }) => {
       // `verifyApproval` checks its fields.
       const expect = parseObject("--expect", given.expect) as ExpectedApproval | undefined;
