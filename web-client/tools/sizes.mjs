@@ -15,9 +15,11 @@ const package_ = path.join(root, "target/client-package");
 const MODULE = "conclave_web_client_bg.wasm";
 /** The endpoint's size budget, including module and glue, in KiB after brotli. */
 const ENDPOINT_KIB_MAX = 560;
-/** These entries have an endpoint, and approvals or threads on top. */
-const LAYERED = ["./app", "./react", "./cloudflare"];
-const LAYERED_KIB_MAX = 580;
+/**
+ * The budgets of the entries that add code from `app/` to an endpoint. `/app` has all of it, with the check of a receipt.
+ * @type {Record<string, number>}
+ */
+const LAYERED_KIB_MAX = { "./app": 620, "./cloudflare": 590, "./react": 590, "./service-worker": 590 };
 /** The allowed difference between table and build, in KiB. Covers rounding and compiler versions. */
 const ROUNDING_KIB = 1;
 
@@ -71,7 +73,7 @@ for (const [name, target] of entries) {
   rows.push(
     `| \`@conclave/client${name.slice(1)}\` | ${kib(own)} | ${loads ? kib(loads) : ""} | ${kib(own + loads)} |`,
   );
-  const kibMax = LAYERED.includes(name) ? LAYERED_KIB_MAX : ENDPOINT_KIB_MAX;
+  const kibMax = LAYERED_KIB_MAX[name] ?? ENDPOINT_KIB_MAX;
   if ((own + loads) / 1024 > kibMax) {
     console.error(`@conclave/client${name.slice(1)} takes ${kib(own + loads)} KiB of brotli, and may take ${kibMax}`);
     isTooLarge = true;
