@@ -5,6 +5,7 @@ import fs from "node:fs";
 import { after, afterEach, before, test } from "node:test";
 import { ask, judgePost, listDevices, retireDevice, serve } from "../../target/client-package/dist/app.js";
 import { contentText, Endpoint, readContent, readQuestion } from "../../target/client-package/dist/node.js";
+import { DELAYED } from "../support/deployment.mjs";
 import { AGENT, Machine } from "../support/machine.mjs";
 import { connect, REVISIONS } from "../support/mcp.mjs";
 import { OPERATOR, operate } from "../support/operator.mjs";
@@ -13,7 +14,7 @@ import { loginOf, PROGRAM_KEY, WITH_USERS } from "../support/users.mjs";
 
 const machine = new Machine();
 before(async () => {
-  await machine.start({ ...WITH_USERS, ...OPERATOR, CONCLAVE_LIMITS_FACTOR: 100 });
+  await machine.start({ ...WITH_USERS, ...OPERATOR, CONCLAVE_LIMITS_FACTOR: 100 }, DELAYED);
   machine.env.CONCLAVE_CREDENTIAL = PROGRAM_KEY;
 });
 afterEach(() => machine.stopChildren());

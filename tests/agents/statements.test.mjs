@@ -1,4 +1,4 @@
-// Real endpoints sign statements, check those of others, and make a receipt.
+// Real endpoints sign statements, check those of others, and make a receipt. They exchange no posts, so the link is not delayed.
 
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";

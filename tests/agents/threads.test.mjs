@@ -5,7 +5,7 @@ import path from "node:path";
 import { after, afterEach, before, test } from "node:test";
 import { Endpoint, readContent, withContext } from "../../target/client-package/dist/node.js";
 import { listDevices, retireDevice, thread, threads } from "../../target/client-package/dist/app.js";
-import { Deployment, temporaryFolder } from "../support/deployment.mjs";
+import { DELAYED, Deployment, temporaryFolder } from "../support/deployment.mjs";
 import { until } from "../support/until.mjs";
 import { loginOf, PROGRAM_KEY, WITH_USERS } from "../support/users.mjs";
 
@@ -14,7 +14,11 @@ const folder = temporaryFolder();
 const opened = [];
 before(
   async () =>
-    (deployment = await Deployment.start({ shards: 1, variables: { ...WITH_USERS, CONCLAVE_FILES_ENABLED: "true" } })),
+    (deployment = await Deployment.start({
+      ...DELAYED,
+      shards: 1,
+      variables: { ...WITH_USERS, CONCLAVE_FILES_ENABLED: "true" },
+    })),
 );
 afterEach(async () => {
   for (const endpoint of opened.splice(0)) await endpoint.close();

@@ -5,28 +5,22 @@ import assert from "node:assert/strict";
 import { after, afterEach, before } from "node:test";
 import { approvals } from "../../target/client-package/dist/app.js";
 import { Endpoint } from "../../target/client-package/dist/node.js";
+import { DELAYED } from "./deployment.mjs";
 import { Machine } from "./machine.mjs";
 import { Relay } from "./relay.mjs";
 import { until } from "./until.mjs";
 import { loginOf, PROGRAM_KEY, WITH_USERS } from "./users.mjs";
-
-const TRIP_MS = 50;
 
 export const ORDER = { key: "order 7", text: "Buy 3 chairs?", input: { total: 1240 } };
 
 /** Starts a deployment for the calling file. Each endpoint has a store of its name, and is closed after its test. */
 export function parties() {
   const machine = new Machine();
-  let link;
-  const startLink = async () => Object.assign(await Relay.start(machine.url), { tripMs: TRIP_MS });
-  before(async () => {
-    await machine.start({ ...WITH_USERS, CONCLAVE_FILES_ENABLED: "true", CONCLAVE_LIMITS_FACTOR: 100 });
-    link = await startLink();
-  });
+  before(() => machine.start({ ...WITH_USERS, CONCLAVE_FILES_ENABLED: "true", CONCLAVE_LIMITS_FACTOR: 100 }, DELAYED));
   afterEach(() => machine.stopChildren());
-  after(() => (link?.stop(), machine.stop()));
+  after(() => machine.stop());
 
-  const placeOf = (store) => ({ url: link.url, store: machine.file(`${store}.db`) });
+  const placeOf = (store) => ({ url: machine.url, store: machine.file(`${store}.db`) });
   async function open(t, store, options) {
     const endpoint = await Endpoint.open({ ...placeOf(store), ...options });
     t.after(endpoint.close);
@@ -43,7 +37,7 @@ export function parties() {
       machine.member(undefined, { ...placeOf(`${user}-laptop`), credential: await loginOf(user) }),
     /** A link that a test can hold without stopping the others. */
     async ownLink(t) {
-      const own = await startLink();
+      const own = await Relay.start(machine.url);
       t.after(() => own.stop());
       return own;
     },

@@ -6,6 +6,7 @@ import os from "node:os";
 import path from "node:path";
 import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
+import { Relay } from "./relay.mjs";
 import { SOON_MS, until } from "./until.mjs";
 
 /**
@@ -17,6 +18,7 @@ import { SOON_MS, until } from "./until.mjs";
  * @property {boolean} [testBuild] Enables the Worker's test-only features.
  * @property {boolean} [direct] Omits the gateway, to measure the Worker alone.
  * @property {string} [trustedProxies] The addresses whose `X-Forwarded-For` the gateway believes.
+ * @property {number} [tripMs] Puts a link with this round trip in front: `url` is then the link's.
  */
 
 const root = fileURLToPath(new URL("../../", import.meta.url));
@@ -26,6 +28,9 @@ const OBJECTS = /^objects keep their storage in (.+)\n/m;
 
 /** Variables for a test that intercepts or counts an endpoint's publishes or lookups. They would travel on its WebSocket. */
 export const CALLS_OVER_HTTP = { CONCLAVE_SOCKET_CALLS: "0" };
+
+/** The option for tests of approvals, threads and logins. Several of their faults did not show on loopback. */
+export const DELAYED = { tripMs: 50 };
 
 /** A folder for one test's state, removed with `remove`. */
 export function temporaryFolder() {
@@ -49,6 +54,8 @@ export function childrenOf(pid) {
 export class Deployment {
   #process;
   url = "";
+  /** @type {Relay | undefined} */
+  #link;
   /** @type {Buffer[]} */
   #log = [];
   /** The folder in which the server records the processes that use its state. */
@@ -66,6 +73,7 @@ export class Deployment {
     testBuild = false,
     direct = false,
     trustedProxies,
+    tripMs,
   } = {}) {
     const flags = ["--port", String(port), "--worker", testBuild ? "target/worker-test" : "target/worker"];
     // The local server turns files on, and a deployment does not.
@@ -79,6 +87,10 @@ export class Deployment {
     if (!direct) flags.push("--gateway", GATEWAY);
     const deployment = new Deployment(flags, { CONCLAVE_GATEWAY_TRUSTED_PROXIES: trustedProxies });
     await deployment.#waitUntilReady();
+    if (tripMs) {
+      deployment.#link = Object.assign(await Relay.start(deployment.url), { tripMs });
+      deployment.url = deployment.#link.url;
+    }
     return deployment;
   }
 
@@ -135,6 +147,7 @@ export class Deployment {
 
   /** Ends the deployment and everything it started. */
   async stop() {
+    this.#link?.stop();
     const ended = new Promise((resolve) => this.#process.once("exit", resolve));
     if (this.#process.exitCode === null && this.#process.signalCode === null) {
       this.#process.kill("SIGTERM");
