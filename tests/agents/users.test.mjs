@@ -14,6 +14,7 @@ import {
   userOf,
   watchDevices,
 } from "../../target/client-package/dist/app.js";
+import { DELAYED } from "../support/deployment.mjs";
 import { Machine, texts } from "../support/machine.mjs";
 import { Relay } from "../support/relay.mjs";
 import { until } from "../support/until.mjs";
@@ -23,7 +24,7 @@ const NOW = { maxAgeMs: 0 };
 
 const machine = new Machine();
 before(async () => {
-  await machine.start(WITH_USERS);
+  await machine.start(WITH_USERS, DELAYED);
   process.env.XDG_STATE_HOME = machine.env.XDG_STATE_HOME;
 });
 after(() => machine.stop());
@@ -111,11 +112,22 @@ test("an endpoint ends when another user's login takes the place of its own", as
   assert.deepEqual(await shop.conversations(), []);
 });
 
-/** Opens `user`'s device over a delayed link. It gets whatever token `login.token` is at the moment. */
+test("a storageName gives a user a second device in memory", async () => {
+  const inMemory = (storageName) => open("nora", { store: ":memory:", storageName });
+  await using laptop = await inMemory(undefined);
+  await using phone = await inMemory("phone");
+  await using again = await inMemory("phone");
+  assert.deepEqual([phone.user, again.address], [laptop.user, phone.address]);
+  assert.notEqual(phone.address, laptop.address);
+  assert.equal(await Endpoint.inspect({ storageName: "phone" }), "create", "there is no file of that name");
+  const withFile = { store: machine.file("nora.db"), storageName: "phone" };
+  await assert.rejects(open("nora", withFile), { code: "invalid-options" });
+});
+
+/** Opens `user`'s device over a link of its own. It gets whatever token `login.token` is at the moment. */
 async function deviceWithLogin(t, user) {
   const relay = await Relay.start(machine.url);
   t.after(() => relay.stop());
-  relay.tripMs = 50;
   const login = { token: await loginOf(user) };
   const options = { url: relay.url, store: ":memory:", credential: () => login.token };
   const endpoint = await Endpoint.open(options);

@@ -70,7 +70,7 @@ export interface EndpointOptions extends InvitationOptions {
    * With `":memory:"` no file is written. The key then ends with the process, and its name stays taken.
    */
   readonly store?: string | URL;
-  /** The store's name, in IndexedDB or in the state folder. By default, the deployment and the agent's name or user select the store. */
+  /** The store's name, in IndexedDB, in the state folder or in memory. By default, the deployment and the agent's name or user select the store. */
   readonly storageName?: string;
   /**
    * Whether the tabs, workers or processes that open the same store share one endpoint. The default is `true`. With

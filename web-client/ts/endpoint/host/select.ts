@@ -32,6 +32,9 @@ export const databases: Databases = {
   upgrade: (name, ...rest) => hostOf(name).upgrade(name, ...rest),
 };
 
+const namedOn = (host: PlatformHost, storageName: unknown): [Host, string] | [PlatformHost, undefined] =>
+  typeof storageName === "string" ? [host, host.namedStore(storageName)] : [host, undefined];
+
 /**
  * Returns the host that the options select, and the store if they name one.
  *
@@ -57,16 +60,17 @@ export function selectHost({
     // An Electron window has both. Its pages keep using IndexedDB.
     const host = files === undefined || ("document" in globalThis && "indexedDB" in globalThis) ? browser : files;
     host.require();
-    return typeof storageName === "string" ? [host, host.namedStore(storageName)] : [host, undefined];
+    return namedOn(host, storageName);
   }
   if (files === undefined)
     throw new ConclaveError(
       "invalid-options",
       "`store` names a file, which needs Node, Bun or Deno: use `storageName` in a browser",
     );
-  if (storageName !== undefined) throw new ConclaveError("invalid-options", "pass either `store` or `storageName`");
+  if (storageName !== undefined && store !== ":memory:")
+    throw new ConclaveError("invalid-options", "pass either a file as `store`, or `storageName`");
   const isPath = isUrl(store) ? store.protocol === "file:" : typeof store === "string" && store !== "";
   if (!isPath) throw new ConclaveError("invalid-options", "`store` is neither a path nor a `file:` URL");
   files.require();
-  return store === ":memory:" ? [files.memory, undefined] : [files, files.storeAt(store as string | URL)];
+  return store === ":memory:" ? namedOn(files.memory, storageName) : [files, files.storeAt(store as string | URL)];
 }

@@ -16,7 +16,7 @@ import { findLogin, loginOf } from "../deployment/login.js";
 
 /**
  * Selects a store: by `url` and `name`, by `url` and `user`, by `storageName`, or by its file. With only `url`, it is the store of
- * the user who is logged in. A store in memory needs both `store` and `url`.
+ * the user who is logged in. A store in memory needs `store`, and `url` or `storageName`.
  */
 export type StoreOptions = Pick<EndpointOptions, "wasm" | "confirmAddress"> &
   (
