@@ -3,10 +3,14 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate as nextTask } from "node:timers/promises";
-import { Endpoint, ConclaveError } from "../../target/client-package/dist/index.js";
+import { Endpoint, ConclaveError } from "../../target/client-package/dist/node.js";
 import { openerOf } from "../../target/client-package/dist/app/react/opener.js";
 import { Session } from "../../target/client-package/dist/app/react/session.js";
 import { Broadcast } from "../../target/client-package/dist/rules/util/broadcast.js";
+import { DELAYED, Deployment } from "../support/deployment.mjs";
+import { Relay } from "../support/relay.mjs";
+import { until } from "../support/until.mjs";
+import { loginOf, WITH_USERS } from "../support/users.mjs";
 
 /** `openings` has a `resolve` and a `reject` for each call of `open`. `steps` lists what was closed and reset. */
 function scene(context) {
@@ -54,6 +58,32 @@ test("opening is repeated by itself only after a retryable error", async (contex
   openings[2].resolve(endpoint("third"));
   await pass(1);
   assert.equal(session.get().status, "online");
+});
+
+test("while the credential is an expired token, the session is offline and does not fail", async (context) => {
+  const deployment = await Deployment.start({ ...DELAYED, shards: 1, variables: WITH_USERS });
+  const link = await Relay.start(deployment.url);
+  const [valid, expired] = [await loginOf("dana"), await loginOf("dana", { exp: 1 })];
+  let [token, expiredUses] = [valid, 0];
+  const credential = () => ((expiredUses += token === expired), token);
+  const props = { url: link.url, store: ":memory:", credential };
+  const session = new Session(openerOf(props, () => props));
+  context.after(() => (session.stop(), link.stop(), deployment.stop()));
+  const seen = [];
+  session.subscribe(() => seen.push(session.get().status));
+  const becomes = (status) => until(`the status ${status}`, () => seen.at(-1) === status);
+  session.start();
+  await becomes("online");
+  const { endpoint } = session.get();
+
+  token = expired;
+  link.closeConnections();
+  await until("the expired token to be tried again", () => expiredUses > 2);
+  await becomes("offline");
+  token = valid;
+  await becomes("online");
+  assert.equal(session.get().endpoint, endpoint);
+  assert.ok(!seen.includes("failed"), seen.join());
 });
 
 test("a retired device keeps its endpoint, and a reset closes it before the store is deleted", async (context) => {
