@@ -6,10 +6,9 @@ import path from "node:path";
 import { after, before, describe, test } from "node:test";
 import { watch } from "../support/browser.mjs";
 import { makeProject, root } from "../support/project.mjs";
+import { read, sampleWith } from "../support/samples.mjs";
 import { inBrowser } from "../support/suite.mjs";
 import { SOON_MS, until } from "../support/until.mjs";
-
-const read = (file) => fs.readFileSync(path.join(root, file), "utf8");
 
 /** The loops over `messages()` that a file shows, also in a doc comment. */
 const loopsIn = (file) => read(file).match(/^( \* )?for await .*\.messages\(.*\{$/gm) ?? [];
@@ -23,8 +22,7 @@ describe("the code that we show", () => {
 
   /** The README's example without its own post. It logs `version` with each message. */
   const readmeApp = (version) =>
-    /^```ts\n(import \{ Endpoint [^]*?)^```$/m
-      .exec(read("README.md"))[1]
+    sampleWith("README.md", "alice.export")
       .replace("http://127.0.0.1:8787", suite.deployment.url)
       .replace(/^.*alice\.(send|export).*$/gm, "")
       .replace("console.log(", `console.log("${version}", `)
@@ -33,8 +31,7 @@ describe("the code that we show", () => {
 
   /** The guide's app, with a name in place of a login, and with `version` on its list. */
   const component = (version) =>
-    /^```jsx\n([^]*?)^```$/m
-      .exec(read("docs/react.md"))[1]
+    sampleWith("docs/react.md", "function Inbox")
       .replace('url="/conclave"', `url="${suite.deployment.url}" name="reactor" onOpening={globalThis.onOpening}`)
       .replace("<ul>", `<ul data-version="${version}">`);
 
@@ -53,6 +50,19 @@ describe("the code that we show", () => {
       window.openings = 0;
       window.onOpening = ({ phase }) => (window.openings += phase === "waiting-for-store");
       createRoot(document.getElementById("root")).render(<StrictMode><App /></StrictMode>);`,
+    );
+    project.write("lists.html", html("/lists.jsx"));
+    project.write("Requests.jsx", `${sampleWith("README.md", "function Requests")}export { Requests };`);
+    project.write("Approvals.jsx", sampleWith("docs/approvals.md", "function Approvals"));
+    project.write(
+      "lists.jsx",
+      `import { ConclaveProvider, useConnection } from "@conclave/client/react";
+      import { createRoot } from "react-dom/client";
+      import { Approvals } from "./Approvals.jsx";
+      import { Requests } from "./Requests.jsx";
+      const Lists = () => <><h1>{useConnection().status}</h1><main><Requests /></main><Approvals /></>;
+      const page = <ConclaveProvider url="${suite.deployment.url}" name="approver"><Lists /></ConclaveProvider>;
+      createRoot(document.getElementById("root")).render(page);`,
     );
     const [{ createServer }, { default: react }] = await Promise.all([import("vite"), import("@vitejs/plugin-react")]);
     vite = await createServer({
@@ -182,6 +192,27 @@ describe("the code that we show", () => {
     await write(second, "still here");
     await shows(second, ...posts, "You: still here (certified)");
     assert.deepEqual([...first.said, ...second.said], []);
+  });
+
+  test("the README's and the guide's lists show a request, and approve it", async () => {
+    const page = await visit(await suite.browser.newContext(), "lists.html");
+    await page.getByRole("heading", { name: "online" }).waitFor();
+    const dist = path.join(project.path, "node_modules/@conclave/client/dist");
+    const [{ Endpoint }, { requestApproval }] = [await import(`${dist}/node.js`), await import(`${dist}/app.js`)];
+    const ask = async (name, request) => {
+      await using asker = await Endpoint.open({ url: suite.deployment.url, name, store: ":memory:" });
+      return await requestApproval(asker, "agent:approver", { key: "7", text: "Pay?", ...request });
+    };
+    const approveIn = (role) => page.getByRole(role).getByRole("button", { name: "Approve" }).click();
+
+    const [{ outcome }] = await Promise.all([ask("shop"), approveIn("main")]);
+    assert.equal(outcome, "approved");
+    const refund = { input: { euros: 80 }, editable: { euros: { type: "number", maximum: 80 } } };
+    const lower = () => page.getByRole("spinbutton").fill("50");
+    const [{ input }] = await Promise.all([ask("desk", refund), lower().then(() => approveIn("article"))]);
+    assert.deepEqual(input, { euros: 50 });
+    await page.getByRole("article").getByText("edited").waitFor();
+    assert.deepEqual(page.said, []);
   });
 
   test("the provider and its hooks render on a server, and open nothing there", async () => {

@@ -114,11 +114,7 @@ class Starter {
   }
 }
 
-test("the guide's code is cut from the examples, and it names the packages that are tested", () => {
-  const files = Object.keys(blocks).filter((name) => /\.tsx?$/.test(name));
-  assert.equal(new Set(files.map((name) => name.split("/")[0])).size, 2);
-  const flat = (text) => text.replace(/^ +/gm, "");
-  for (const name of files) assert.ok(flat(source(`docs/examples/logins/${name}`)).includes(flat(blocks[name])), name);
+test("the guide names the packages that are tested", () => {
   for (const name of PINNED.filter((name) => !name.startsWith("@types/")))
     assert.match(source("docs/login.md"), new RegExp(`npm install [\\w -]*${name}`));
 });

@@ -312,12 +312,9 @@ describe("the quick start", () => {
     assert.match(await finished(user.spawn(["node", "-e", start]), 1), /To deploy, replace worker\/login\.ts/);
   });
 
-  test("the code on the page is in the app", () => {
-    const files = ["worker/shop.ts", "src/Approvals.tsx"];
-    assert.deepEqual(Object.keys(blocks), ["start", "check", ...files, "test", "backend"]);
-    for (const file of files) {
-      for (const line of blocks[file].split("\n")) assert.ok(user.read(file).includes(line.trim()), line);
-    }
+  test("the page has no commands but those that run here", () => {
+    const commands = Object.keys(blocks).filter((name) => !name.includes("/"));
+    assert.deepEqual(commands, ["start", "check", "test", "backend"]);
   });
 
   test("the backend also runs alone", async () => {

@@ -55,7 +55,7 @@ export class AgentObjects {
       loader: { ".wasm": "copy" },
       logLevel: "error",
     });
-    fs.mkdirSync(state);
+    fs.mkdirSync(state, { recursive: true });
     const config = {
       name: "agents",
       main,

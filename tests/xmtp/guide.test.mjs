@@ -48,8 +48,7 @@ test("both examples have the right types, with the packages that those commands 
   for (const example of ["xmtp-bridge", "xmtp-hello"]) await finished(user.spawn([tool("tsc"), "--project", example]));
 });
 
-test("the guide shows the example's code, and the examples pin the versions that the other tests run", () => {
-  assert.ok(read("docs/examples/xmtp-hello/hello.ts").includes(blocks.excerpt));
+test("the examples pin the versions that the other tests run", () => {
   const packageIn = (folder) => JSON.parse(read(`${folder}/package.json`));
   const tested = packageIn("tests/xmtp").devDependencies;
   assert.equal(packageIn("docs/examples/xmtp-bridge").dependencies.protobufjs, tested.protobufjs);

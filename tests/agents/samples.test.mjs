@@ -1,0 +1,408 @@
+// Every JavaScript or TypeScript block of the guides is a test here, so a new one cannot go untested. A block is one of three kinds:
+//
+// - Its fence names a file, as in "```ts worker/shop.ts". It must then be cut from that file, in one of `EXAMPLES`.
+// - `SCRIPTS` names another test that runs it.
+// - It runs here, as its page has it, with an open `endpoint`. If it needs more or never ends, give it a script in `SCRIPTS`.
+//
+// A page's blocks run in order, and may rely on earlier ones. The link is not delayed, because this tests the samples and not the client.
+
+import assert from "node:assert/strict";
+import fs from "node:fs";
+import { after, afterEach, before, describe, test } from "node:test";
+import { groupId, privateMessage } from "../support/envelopes.mjs";
+import { Machine, texts } from "../support/machine.mjs";
+import { operate } from "../support/operator.mjs";
+import { root } from "../support/project.mjs";
+import { Stage } from "../support/sample_stage.mjs";
+import { read, samplesOf, sampleWith } from "../support/samples.mjs";
+import { SOON_MS, until } from "../support/until.mjs";
+import { loginOf, PROGRAM_KEY } from "../support/users.mjs";
+
+const PAGES = fs.globSync(["README.md", "docs/*.md", "{web-client,apps/*,docs/examples}/README.md"], { cwd: root });
+
+/** The folders that blocks are cut from, each with the test that runs it. */
+const EXAMPLES = {
+  "apps/cli/init/templates/react": "release/quick_start",
+  "docs/examples/logins": "release/logins",
+  "docs/examples/refund-desk": "release/refund_desk",
+  "docs/examples/cloudflare-agent": "agents/agent_object",
+  "docs/examples/xmtp-hello": "xmtp/guide",
+};
+
+/** Who `endpoint` is, on the pages where it is not Alice. */
+const SPEAKERS = { "README.md": "desk", "docs/approvals.md": "desk", "docs/login.md": "user:erin@example.org" };
+
+const DANA = "user:dana@example.org";
+const LOCAL = "http://127.0.0.1:8787";
+
+const stage = new Stage();
+let app, bob;
+
+const hasText = (reader, address, text) => until(text, async () => (await texts(reader, address)).includes(text));
+const requestOn = async (who, asker) => app.approvals(await stage.partner(who), { from: [asker] }).next();
+const approve = async (who, asker, options) => (await requestOn(who, asker)).approve(options);
+/** Waits until a sample has opened its own endpoint. */
+const itsEndpoint = () => until("the sample's endpoint", () => stage.opened[0]);
+
+/** For a loop that prints Bob's messages to Alice. The second comes after the first is acknowledged. */
+const printsMessages = (code, scope) =>
+  stage.runDuring(code, scope, async () => {
+    for (const text of [crypto.randomUUID(), crypto.randomUUID()]) {
+      await bob.send("agent:alice", text);
+      await stage.prints(new RegExp(text));
+    }
+  });
+
+/** A class for a block that has only methods. Two days have passed for it, and its mails are noted. */
+const withMethods = (methods) => `import { AgentObject } from "@conclave/client/cloudflare";
+  const [Date, sendMail] = [{ now: () => globalThis.Date.now() + 2 * 86_400_000 }, note];
+  class Sample extends AgentObject {
+    ask(to, request) { return this.requestApproval(to, request); }
+    ${methods}
+  }`;
+
+/**
+ * By page, and by words that only one block of that page has: a function that runs the block and checks what it does, or the file and
+ * the name of the test that runs it.
+ */
+const SCRIPTS = {
+  "README.md": {
+    "shop.example/quote": async (code, scope) => {
+      const fetch = async () => new Response("3 chairs");
+      await Promise.all([stage.run(code, { ...scope, fetch }), approve(DANA, "agent:desk")]);
+      await stage.prints(/application\/json/);
+    },
+    "function Requests": ["browser/shown_code", "the README's and the guide's lists show a request, and approve it"],
+    "alice.export": ["agents/samples", "the README's two programs talk"],
+    "serve(bob": ["agents/samples", "the README's two programs talk"],
+  },
+  "docs/agents.md": {
+    "clerk.db": (code) =>
+      stage.runDuring(code, {}, async () => {
+        await bob.send((await itsEndpoint()).address, "hello");
+        await hasText(bob, "agent:clerk", "agent:bob said: hello");
+      }),
+  },
+  "docs/approvals.md": {
+    'name: "boss"': ["agents/samples", "the first sample of the approvals runs, and runs again"],
+    '"order-7"': async (code, scope) => {
+      await Promise.all([stage.run(code, scope), approve(DANA, "agent:desk")]);
+      await stage.prints(/Ordering \{ quantity: 3/);
+    },
+    "const team": async (code, scope) => {
+      await Promise.all([stage.run(code, scope), approve("user:ann", "agent:desk"), approve("user:ben", "agent:desk")]);
+      for (const user of ["ann", "ben"]) await stage.prints(new RegExp(`user:${user}: approve`));
+    },
+    '"Paying"': async (code, scope) => {
+      await Promise.all([stage.run(code, scope), approve("user:ann", "agent:desk", { edit: { euros: 50 } })]);
+      await stage.prints(/Paying 50/);
+    },
+    "Too late": async (code, scope) => {
+      await stage.run(code.replace("2026-11-01", "2000-01-01").replace("2026-12-01", "2100-01-01"), scope);
+      await stage.prints(/^Too late: it is edited.\napproved\n[^]*^refund-8 \{/m);
+    },
+    "class Desk": async (code) => {
+      const call = await stage.startObject("till", `${code}; const [Sample, pay] = [Desk, note];`);
+      await call("refund", "7", 80);
+      await approve("user:ann", "agent:till", { edit: { euros: 50 } });
+      await hasText(await stage.partner("user:ann"), "agent:till", "I have refunded 50 EUR.");
+      assert.deepEqual(await call("notes"), [[50, { idempotencyKey: "7" }]]);
+      await call("refund", "8", 400);
+      assert.equal(await call("cancel", "8"), "withdrawn");
+      assert.deepEqual(Object.keys(await call("receipts", 0, Date.now() + 60_000)), ["7", "8"]);
+    },
+    "function Approvals": ["browser/shown_code", "the README's and the guide's lists show a request, and approve it"],
+    "list.next()": async (code, { endpoint: desk }) => {
+      const endpoint = await stage.open("judge");
+      const asked = app.requestApproval(desk, endpoint.address, { key: "sofa", text: "A sofa?" });
+      const [{ outcome }] = await Promise.all([asked, stage.run(code, { endpoint })]);
+      assert.equal(outcome, "rejected");
+      await stage.prints(/A sofa\? rejected/);
+    },
+    "function requireApproval": async (code, { endpoint }) => {
+      const requireApproval = (await stage.run(code))("requireApproval");
+      const receiptOf = async (key) => (await app.findApproval(endpoint, key)).result.receipt();
+      await requireApproval(await receiptOf("refund-8"), await endpoint.registryKey());
+      const other = requireApproval(await receiptOf("order-7"), await endpoint.registryKey());
+      await assert.rejects(other, { code: "unexpected-receipt" });
+    },
+    "Still open": async (code) => {
+      const call = await stage.startObject("reminder", withMethods(code));
+      await call("ask", "user:cem", { key: "a/b", text: "Pay?" });
+      await call("remind");
+      assert.deepEqual(await call("notes"), [["cem", "Still open: Pay?", "https://desk.example/?key=a%2Fb"]]);
+    },
+    "Ship it?": async (code, scope) => {
+      const { readQuestion } = await stage.load("@conclave/client");
+      const answer = async (name) => {
+        const agent = await stage.partner(name);
+        for await (const { message } of agent.messages()) {
+          if (readQuestion(message)) return agent.send(message.address, readQuestion(message).answer(true));
+        }
+      };
+      const [valueOf] = await Promise.all([stage.run(code, scope), answer("bob"), answer("carol")]);
+      assert.partialDeepStrictEqual(valueOf("outcomes"), [{ value: true }, { value: true }]);
+    },
+    "Still testing": (code, scope) =>
+      stage.runDuring(code, scope, async () => {
+        const outcomes = await app.ask(bob, ["agent:desk"], "Ready?", {
+          answers: { type: "boolean" },
+          within: SOON_MS,
+        });
+        assert.match(JSON.stringify(outcomes), /Still testing/);
+      }),
+  },
+  "docs/away.md": {
+    "endpoint.settled": async (code, scope) => {
+      await stage.run(code, scope);
+      await hasText(bob, "agent:alice", "Call me when you land");
+    },
+  },
+  "docs/errors.md": {
+    "unknown-agent": async (code, scope) => {
+      const invited = [];
+      const functions = { invite: (name) => invited.push(name), later: assert.fail };
+      await stage.run(code.replace("agent:bob", "agent:nobody"), { ...scope, ...functions });
+      assert.deepEqual(invited, ["bob"]);
+    },
+  },
+  "docs/evidence.md": {
+    "result.complete": async (code, { alice }) => {
+      const file = await alice.export("agent:bob", { confirm: true });
+      await stage.run(code, { file, registryKey: await alice.registryKey() });
+      await stage.prints(/bob had \d+ posts at \w/);
+    },
+  },
+  "docs/files.md": {
+    "link.click": (code, scope) => {
+      const clicked = Promise.withResolvers();
+      const link = { click: () => clicked.resolve(link.download) };
+      const page = { confirm: () => true, alert: assert.fail, document: { createElement: () => link } };
+      return stage.runDuring(code, { ...scope, ...page }, async () => {
+        await bob.send("agent:alice", [await bob.attach(new File(["signed"], "reply.txt"))]);
+        assert.equal(await clicked.promise, "reply.txt");
+        assert.equal(await (await fetch(link.href)).text(), "signed");
+      });
+    },
+  },
+  "docs/keys.md": {
+    "Endpoint.arrive": async (code) => {
+      const scope = {
+        endpoint: await stage.open("mover"),
+        name: "mover",
+        passphrase: "five words that nobody guesses",
+      };
+      assert.equal((await stage.run(code, scope))("moved").address, "agent:mover");
+    },
+  },
+  "docs/login.md": {
+    withCookie: async (code) => {
+      await stage.run(code, { accessToken: () => loginOf("dana@example.org") });
+      await stage.prints(/^user:dana@example.org agent:u-/);
+    },
+    "Retire the device of": async (code, scope) => {
+      const phone = await stage.open(scope.endpoint.user, { storageName: "Erin's phone" });
+      await app.listDevices(scope.endpoint, phone.user, { maxAgeMs: 0 });
+      await stage.run(code, { ...scope, confirm: () => true });
+      assert.equal((await app.deviceOf(scope.endpoint, phone.address)).state, "retired");
+    },
+    "Does Dana see": async (code) => {
+      const endpoint = await stage.open("careful", { newDevices: "ask" });
+      const accepted = async () =>
+        (await app.listDevices(endpoint, DANA, { maxAgeMs: 0 })).every((one) => one.isAccepted);
+      await accepted();
+      await stage.open(DANA, { storageName: "Dana's phone" });
+      assert.equal(await accepted(), false);
+      await stage.run(code, { endpoint, confirm: (question) => /\d{5}/.test(question) });
+      assert.equal(await accepted(), true);
+    },
+  },
+  "docs/messages.md": {
+    "takeOver: true": printsMessages,
+    "function agree": async (code, scope) => {
+      const agree = (await stage.run(code, scope))("agree");
+      await bob.send("agent:alice", "Agreed?");
+      for await (const { message } of scope.endpoint.messages()) return agree(message);
+    },
+    signaturesNeeded: (code, scope) =>
+      stage.runDuring(code, scope, async () => {
+        await scope.endpoint.send("agent:bob", "Follow me");
+        await stage.prints(/ certified 2 of 2 signed/);
+      }),
+    '"visits"': (code, scope) =>
+      stage.runDuring(code, scope, () =>
+        until("a count", () =>
+          scope.endpoint.values.update("visits", (n = 0) => n + 1).then(() => /\d/.test(stage.printed)),
+        ),
+      ),
+  },
+  "docs/names.md": {
+    admissionToken: async (code) => {
+      const { token } = await operate(stage.url, "token", "invited");
+      await stage.run(code.replace("alice", "invited"), { admissionToken: token });
+    },
+    trustedKey: async (code, { alice }) => {
+      const { rotations, ...trustedKey } = await alice.registryKey();
+      const scope = { ...(await stage.load("@conclave/client/verify")), trustedKey, rotations };
+      const valueOf = await stage.run(`const result = ${code}`, { ...scope, file: await alice.export("agent:bob") });
+      assert.equal(valueOf("result").verified, true);
+    },
+  },
+  "docs/own-worker.md": {
+    routeConclave: [
+      "release/own_worker",
+      "the Worker's own agent gets its name, sleeps, and is woken by a user's post",
+    ],
+    "Time for the report": async (code) => {
+      const call = await stage.startObject("clock", withMethods(code));
+      await call("remind", "agent:bob", "monday");
+      await hasText(bob, "agent:clock", "Time for the report");
+    },
+  },
+  "docs/privacy.md": {
+    'accept: "none"': (code) =>
+      stage.runDuring(code.replace('"alice"', '"wary"'), { confirm: () => true }, async () => {
+        await (await stage.partner("carol")).send((await itsEndpoint()).address, "May I?");
+      }),
+  },
+  "docs/push.md": {
+    handleNotificationClick: async (code, { alice }) => {
+      const [listeners, shown] = [{}, []];
+      await alice.accept("agent:bob");
+      await alice.close();
+      await bob.send("agent:alice", "Wake up", { until: "stored" });
+      await bob.settled({ quietMs: 0 });
+      globalThis.clients = { matchAll: async () => [] };
+      globalThis.registration = {
+        scope: "https://app.example/",
+        getNotifications: async () => [],
+        showNotification: async (_title, { body }) => shown.push(body),
+      };
+      const self = { addEventListener: (type, listener) => (listeners[type] = listener) };
+      await stage.run(code.replace("name:", `store: ":memory:", credential: "${PROGRAM_KEY}", name:`), { self });
+      await listeners.push({ data: null, waitUntil() {} });
+      assert.ok(shown.includes("Wake up"), shown.join());
+      assert.equal(typeof listeners.notificationclick, "function");
+    },
+    "function onClick": async (code) => {
+      const [endpoint, target] = [await stage.open("subscriber"), stage.receiver.subscription()];
+      const subscribe = async () => ({ endpoint: target.endpoint, getKey: (name) => target[name] });
+      const ready = { scope: "https://app.example/", pushManager: { getSubscription: async () => null, subscribe } };
+      const navigator = { serviceWorker: { register() {}, ready } };
+      const Notification = { requestPermission: () => "granted" };
+      await (await stage.run(code, { endpoint, navigator, Notification }))("onClick")();
+      await until("push to be on", () => endpoint.state.push);
+    },
+    "/my-login/token": async (code) => {
+      const fetch = async () => new Response(await loginOf("dana@example.org"));
+      const { Endpoint } = await stage.load("@conclave/client");
+      assert.equal((await Endpoint.open((await stage.run(code, { fetch }))("options"))).user, DANA);
+    },
+    "function visit": async (code) => {
+      const webhook = stage.receiver.webhook();
+      const brief = code.replace("https://bot.example/wake", webhook.url).replace("quietMs: 10_000", "quietMs: 0");
+      await (await stage.run(brief, { signingKey: webhook.signingKey }))("visit")();
+      await bob.send("agent:bot", "Wake up", { until: "stored" });
+      await until("the webhook", () => webhook.payloads.length > 0);
+    },
+  },
+  "docs/react.md": {
+    "function Inbox": ["browser/shown_code", "the guide's app works in StrictMode"],
+    "console.table": async (code, scope) => {
+      await stage.run(code, scope);
+      await stage.prints(/The contract.*certified/);
+    },
+  },
+  "docs/testing.md": { startApp: ["release/own_worker", "the guide's test passes"] },
+  "web-client/README.md": {
+    "takeOver: true": printsMessages,
+    TestEnvironment: ["agents/runners", "the package works under Jest"],
+    "Backend.connect": async (code) => {
+      const group = groupId();
+      // The loop has no end, so its first line ends it.
+      const log = (sequenceId) => assert.fail(`printed ${sequenceId}`);
+      const scope = { groupId: group, mlsMessage: privateMessage(group, [1]), console: { log } };
+      await assert.rejects(stage.run(code.replace('"token"', `"${PROGRAM_KEY}"`), scope), /printed \d+/);
+    },
+  },
+};
+
+/** Checks that a block is in the file that its fence names. Indentation may differ. */
+function assertCut({ label, code }) {
+  const flat = (text) => text.replace(/^ +/gm, "");
+  const files = Object.keys(EXAMPLES).flatMap((folder) => fs.globSync(`${folder}/**/*.{js,ts,tsx}`, { cwd: root }));
+  const isSource = (file) => file.endsWith(`/${label}`) && flat(read(file)).includes(flat(code));
+  assert.ok(files.some(isSource), `no example's ${label} has this code:\n${code}`);
+}
+
+describe("each sample", () => {
+  before(async () => {
+    await stage.start();
+    app = await stage.load("@conclave/client/app");
+    const others = ["carol", "dave", "witness-a", "witness-b", DANA, "user:ann", "user:ben"];
+    for (const who of ["bob", ...others]) await stage.partner(who);
+    bob = await stage.partner("bob");
+    await (await stage.open("alice")).send("agent:bob", "hello");
+    await stage.clear();
+  });
+  afterEach(() => stage.clear());
+  after(() => stage.stop());
+
+  for (const page of PAGES.sort()) {
+    for (const sample of samplesOf(page)) {
+      const { code, label, line } = sample;
+      test(`${page}:${line}`, { timeout: 2 * SOON_MS }, async () => {
+        if (label) return assertCut(sample);
+        const [, script = (...args) => stage.run(...args)] =
+          Object.entries(SCRIPTS[page] ?? {}).find(([words]) => code.includes(words)) ?? [];
+        if (Array.isArray(script)) {
+          const source = read(`tests/${script[0]}.test.mjs`);
+          return assert.ok(source.includes(`test("${script[1]}`) && source.includes(`"${page}"`), script.join(": "));
+        }
+        const endpoint = code.includes("Endpoint.open(") ? undefined : await stage.open(SPEAKERS[page] ?? "alice");
+        await script(code, { endpoint, alice: endpoint, bob });
+      });
+    }
+  }
+});
+
+test("each script has one block, and each example has its test", () => {
+  for (const page in SCRIPTS) for (const words in SCRIPTS[page]) sampleWith(page, words);
+  for (const [folder, file] of Object.entries(EXAMPLES)) {
+    // The starter's test gets its files from `conclave init`.
+    assert.ok(read(`tests/${file}.test.mjs`).includes(folder.startsWith("docs/") ? folder : '"init"'), file);
+  }
+});
+
+describe("a whole program, with only its port changed, on the backend alone", () => {
+  const machine = new Machine();
+  before(() => machine.start());
+  after(() => machine.stop());
+
+  function start(page, words) {
+    const file = `${crypto.randomUUID()}.mjs`;
+    machine.project.write(file, sampleWith(page, words).replace(LOCAL, machine.url));
+    return machine.spawn([process.execPath, file]);
+  }
+
+  // An app has its backend under /conclave, on the same port.
+  test("its page says that it needs that backend", () => {
+    for (const page of PAGES.filter((page) => samplesOf(page).some(({ code }) => code.includes(`"${LOCAL}"`))))
+      assert.match(read(page), /quick-start\.md#the-backend-alone/, page);
+  });
+
+  test("the README's two programs talk", async () => {
+    // Bob's program does not say when it has registered.
+    await (await machine.member("bob")).close();
+    start("README.md", "serve(bob");
+    await start("README.md", "alice.export").line(/Noted: We ship on Friday/);
+    await machine.stopChildren();
+  });
+
+  test("the first sample of the approvals runs, and runs again", async () => {
+    for (const _ of ["first", "again"]) {
+      const child = start("docs/approvals.md", 'name: "boss"');
+      assert.deepEqual([await child.ended, child.lines], [0, ["approved by agent:boss"]], child.stderr);
+    }
+  });
+});

@@ -1,0 +1,39 @@
+// @ts-nocheck
+// Finds the JavaScript and TypeScript blocks of the guides, and runs one in this process. agents/samples.test.mjs is its main user.
+
+import assert from "node:assert/strict";
+import fs from "node:fs";
+import path from "node:path";
+import { transformSync } from "esbuild";
+import { root } from "./project.mjs";
+
+const FENCE = /^ *```(jsx?|tsx?|m[jt]s|javascript|typescript)(?: (.+))?\n([^]*?)^ *```$/gm;
+
+export const read = (file) => fs.readFileSync(path.join(root, file), "utf8");
+
+/** A page's blocks, in order. `label` is the word after the language, as in "```ts worker/shop.ts". */
+export function samplesOf(page) {
+  const text = read(page);
+  return Array.from(text.matchAll(FENCE), ({ 2: label, 3: code, index }) => {
+    return { label, code, line: text.slice(0, index).split("\n").length };
+  });
+}
+
+/** The code of the one block of a page that contains `words`. */
+export function sampleWith(page, words) {
+  const found = samplesOf(page).filter(({ code }) => code.includes(words));
+  assert.equal(found.length, 1, `${page} has one block with ${words}`);
+  return found[0].code;
+}
+
+/**
+ * Runs a block, with the names of `scope` around it. `load` returns the module for an import.
+ * Resolves, when the block has ended, with a function that returns the value of a name that the block has declared.
+ */
+export function evaluate(code, scope, load) {
+  const body = transformSync(code, { loader: "ts", tsconfigRaw: { compilerOptions: { verbatimModuleSyntax: true } } })
+    .code.replace(/^import (\{[^}]*\}) from (".+");$/gm, "const $1 = await $load($2);")
+    .concat("return (name) => eval(name);");
+  const AsyncFunction = (async () => {}).constructor;
+  return new AsyncFunction("$load", ...Object.keys(scope), `"use strict"; {${body}}`)(load, ...Object.values(scope));
+}
