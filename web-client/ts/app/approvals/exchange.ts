@@ -2,7 +2,7 @@
  * One question in one direct conversation. It is posted under a key, and found again by that key after a restart. Responses are read
  * from the history, so they do not compete with `messages()`.
  */
-import { type Endpoint, type KeyedPost } from "../../endpoint/index.js";
+import type { Endpoint, KeyedPost } from "../../endpoint/index.js";
 import { readContent } from "../../rules/content/read.js";
 import { ConclaveError } from "../../rules/errors.js";
 import type { AgentAddress, Content, HistoryEntry, Post } from "../../rules/types.js";

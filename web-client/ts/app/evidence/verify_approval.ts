@@ -76,7 +76,7 @@ function differences(approval: VerifiedApproval, report: ReceiptReport, expect: 
 
 /**
  * Verifies a receipt, compares it with what you expect, and returns its facts. To read a receipt without expecting anything, use
- * {@link checkFile}.
+ * {@link verify!checkFile checkFile}.
  *
  * @example
  * ```ts

@@ -47,7 +47,7 @@ export type PostResponse =
   | { readonly kind: "answer"; readonly question: string; readonly value: JsonValue }
   | { readonly kind: "refusal"; readonly question: string; readonly reason: string };
 
-/** A post between programs. With a `hello`, a new device asks for its user's requests for approval. */
+/** A post between programs. With a `hello`, a new device asks for its user's requests for approval. @inline */
 export interface PostSignal {
   readonly kind: "hello";
 }

@@ -14,7 +14,7 @@ import { type AnswerSchema, isObject } from "./schema.js";
 export type Party = UserAddress | AgentAddress;
 
 /** How a request for approval has ended. */
-export type ApprovalOutcome = (typeof OUTCOMES)[number];
+export type ApprovalOutcome = "approved" | "edited" | "rejected" | "withdrawn" | "expired";
 
 /** What an addressee can decide. */
 export type Verdict = "approve" | "reject";
@@ -105,7 +105,7 @@ export const NEED_MAX = 6;
 /** The most levels of arrays and objects in a statement. A post may have 64, and a statement is inside one. */
 export const STATEMENT_DEPTH_MAX = 48;
 
-export const OUTCOMES = ["approved", "edited", "rejected", "withdrawn", "expired"] as const;
+export const OUTCOMES: readonly ApprovalOutcome[] = ["approved", "edited", "rejected", "withdrawn", "expired"];
 
 /** Writes milliseconds since the epoch as the time of a statement. */
 export const isoTime = (ms: number): string => new Date(ms).toISOString();
