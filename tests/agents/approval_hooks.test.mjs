@@ -9,6 +9,7 @@ import { json } from "node:stream/consumers";
 import { after, afterEach, before, test } from "node:test";
 import { approvals } from "../../target/client-package/dist/app.js";
 import { Endpoint } from "../../target/client-package/dist/node.js";
+import { DELAYED } from "../support/deployment.mjs";
 import { Machine } from "../support/machine.mjs";
 import { root, tool } from "../support/project.mjs";
 import { loginOf, PROGRAM_KEY, WITH_USERS } from "../support/users.mjs";
@@ -21,7 +22,7 @@ const CALLS = [{ id: "x".repeat(900), euros: 300 }, ...Array(3).fill({ id: "call
 
 const machine = new Machine();
 before(async () => {
-  await machine.start(WITH_USERS);
+  await machine.start(WITH_USERS, DELAYED);
   machine.env.CONCLAVE_CREDENTIAL = PROGRAM_KEY;
   // No SDK may find a real account or server.
   for (const name of Object.keys(machine.env))

@@ -6,6 +6,7 @@ import path from "node:path";
 import { after, afterEach, before, test } from "node:test";
 import { approvals, requestApproval, retireDevice, submitApproval } from "../../target/client-package/dist/app.js";
 import { Endpoint } from "../../target/client-package/dist/node.js";
+import { DELAYED } from "../support/deployment.mjs";
 import { AGENT, Machine } from "../support/machine.mjs";
 import { connect, REVISIONS } from "../support/mcp.mjs";
 import { until } from "../support/until.mjs";
@@ -13,7 +14,7 @@ import { loginOf, PROGRAM_KEY, WITH_USERS } from "../support/users.mjs";
 
 const machine = new Machine();
 before(async () => {
-  await machine.start({ ...WITH_USERS, CONCLAVE_FILES_ENABLED: "true" });
+  await machine.start({ ...WITH_USERS, CONCLAVE_FILES_ENABLED: "true" }, DELAYED);
   machine.env.CONCLAVE_CREDENTIAL = PROGRAM_KEY;
   machine.project.write("outbox/quote.pdf", "three chairs");
   machine.project.write("secret.txt", "not for the model");

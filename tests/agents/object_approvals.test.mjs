@@ -1,4 +1,5 @@
 // An `AgentObject` asks for approvals, in workerd. An agent stays open for ten seconds, so the tests run side by side.
+// Only the devices have a delayed link, because a flood must arrive faster than the object handles it.
 
 import assert from "node:assert/strict";
 import path from "node:path";
@@ -6,7 +7,8 @@ import { after, before, describe, test } from "node:test";
 import { approvals, retireDevice, verifyApproval } from "../../target/client-package/dist/app.js";
 import { contentText, Endpoint } from "../../target/client-package/dist/node.js";
 import { AgentObjects } from "../support/agent_objects.mjs";
-import { Deployment, temporaryFolder } from "../support/deployment.mjs";
+import { DELAYED, Deployment, temporaryFolder } from "../support/deployment.mjs";
+import { Relay } from "../support/relay.mjs";
 import { SOON_MS, until } from "../support/until.mjs";
 import { loginOf, PROGRAM_KEY, WITH_USERS } from "../support/users.mjs";
 
@@ -15,18 +17,20 @@ const eventually = (what, probe) => until(what, probe, 4 * SOON_MS, 250);
 describe("approvals in a Durable Object", { concurrency: true, timeout: 8 * SOON_MS }, () => {
   const [objects, killed] = [new AgentObjects(), new AgentObjects()];
   const folder = temporaryFolder();
-  let deployment;
+  let deployment, link;
 
   before(async () => {
     const origins = await Promise.all([objects, killed].map(async (one) => (await one.listen()).url));
     const variables = { ...WITH_USERS, CONCLAVE_PUSH_LOCAL_ORIGINS: origins.join(), CONCLAVE_LIMITS_FACTOR: 100 };
     deployment = await Deployment.start({ shards: 1, variables });
+    link = Object.assign(await Relay.start(deployment.url), DELAYED);
     for (const one of [objects, killed]) await Object.assign(one, { credential: PROGRAM_KEY }).start(deployment.url);
   });
-  after(() => Promise.all([objects, killed, deployment].map((one) => one?.stop())).then(folder.remove));
+  after(() => Promise.all([objects, killed, link, deployment].map((one) => one?.stop())).then(folder.remove));
 
   async function open(t, options) {
-    const endpoint = await Endpoint.open({ url: deployment.url, store: ":memory:", ...options });
+    const { url } = options.name ? deployment : link;
+    const endpoint = await Endpoint.open({ url, store: ":memory:", ...options });
     t.after(() => endpoint.close());
     return endpoint;
   }

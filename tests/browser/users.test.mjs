@@ -2,12 +2,13 @@
 
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
+import { DELAYED } from "../support/deployment.mjs";
 import { inBrowser } from "../support/suite.mjs";
 import { tabsOf } from "../support/tabs.mjs";
 import { loginOf, WITH_USERS } from "../support/users.mjs";
 
 describe("without a name", () => {
-  const suite = inBrowser({ shards: 1, variables: WITH_USERS });
+  const suite = inBrowser({ ...DELAYED, shards: 1, variables: WITH_USERS });
   const { tab, open, send, history } = tabsOf(suite);
 
   async function logIn(context, user) {
