@@ -88,7 +88,11 @@ describe("the site's content", () => {
     }
     write(folder, "endpoint.d.ts", 'declare const endpoint: import("@conclave/client").Endpoint;');
     // A service worker's own library cannot be combined with a page's.
-    const events = { push: "PushMessageEvent", notificationclick: "NotificationClickEvent" };
+    const events = {
+      push: "PushMessageEvent",
+      pushsubscriptionchange: "PushMessageEvent",
+      notificationclick: "NotificationClickEvent",
+    };
     const members = Object.entries(events).map(
       ([type, name]) => `${type}: Event & import("@conclave/client/service-worker").${name};`,
     );
