@@ -75,7 +75,7 @@ describe("the site", () => {
     const page = await visit("/docs/");
     await page.keyboard.press("/");
     for (const [query, address] of [
-      ["delivery-pending", "/docs/errors/#senderror"],
+      ["delivery-pending", "/docs/errors/#sending"],
       ["CONCLAVE_ALLOWED_ORIGINS", "/docs/configuration/#who-may-call"],
       ["safty numb", "/docs/keys/#safety-numbers"],
       ["can the server read it?", "/docs/questions/#can-the-server-read-it"],
