@@ -1,0 +1,41 @@
+// Which tokens may name a user, and what one user learns of the others. No timing matters here, so the link is not delayed.
+
+import assert from "node:assert/strict";
+import { after, before, test } from "node:test";
+import { claimsOf, registerAgent } from "../support/agents.mjs";
+import { Code, connect, failure } from "../support/clients.mjs";
+import { Deployment } from "../support/deployment.mjs";
+import { loginOf, PROGRAM_KEY, WITH_USERS } from "../support/users.mjs";
+
+const BY_EMAIL = { ...WITH_USERS, CONCLAVE_REGISTRY_POLICY: "user:email" };
+
+let deployment;
+before(async () => {
+  deployment = await Deployment.start({ shards: 1, variables: BY_EMAIL });
+});
+after(() => deployment?.stop());
+
+const bearer = (token) => ({ headers: { authorization: `Bearer ${token}` } });
+const as = async (email, isVerified = true) => bearer(await loginOf(email, { email, email_verified: isVerified }));
+
+test("a deployment whose tokens name users does not start without an audience", async () => {
+  const { CONCLAVE_AUTH_AUDIENCES: _, ...variables } = BY_EMAIL;
+  const startAndStop = async () => (await Deployment.start({ shards: 1, variables })).stop();
+  await assert.rejects(startAndStop, /CONCLAVE_AUTH_AUDIENCES/);
+});
+
+test("an address that is not verified registers no device", async () => {
+  const unverified = await as("boss@example.org", false);
+  const { code } = await failure(() => registerAgent(deployment.url, "u-new", unverified));
+  assert.equal(code, Code.PermissionDenied);
+});
+
+test("the list of agents shows a user the programs, and no device", async () => {
+  await registerAgent(deployment.url, "u-new", await as("dana@example.org"));
+  await registerAgent(deployment.url, "shop", bearer(PROGRAM_KEY));
+  const { agentCards } = await connect(deployment.url).registry.list({}, await as("erik@example.org"));
+  assert.deepEqual(
+    agentCards.map((card) => claimsOf(JSON.parse(Buffer.from(card))).agentName),
+    ["shop"],
+  );
+});
