@@ -6,9 +6,10 @@
 import assert from "node:assert/strict";
 import path from "node:path";
 import { after, afterEach, before, test } from "node:test";
-import { Deployment } from "../deployment.mjs";
+import { DELAYED, Deployment } from "../deployment.mjs";
 import { makeProject, serve } from "../project.mjs";
 import { SOON_MS, until } from "../until.mjs";
+import { loginOf, PROGRAM_KEY, WITH_USERS } from "../users.mjs";
 
 const DIST = "node_modules/@conclave/client/dist";
 
@@ -148,25 +149,41 @@ export function inEngine(start) {
       assert.deepEqual([verified, posts.length], [true, 4]);
     });
 
-    test("an agent in a tab approves a request, and gets a receipt that verifies", async () => {
+    test("a user who is logged in approves a request, and gets a receipt that verifies", async (context) => {
+      const variables = { ...WITH_USERS, CONCLAVE_ALLOWED_ORIGINS: "*" };
+      const app = await Deployment.start({ shards: 1, variables, ...DELAYED });
+      /** @type {client.Endpoint | undefined} */ let shop;
+      context.after(async () => {
+        await shop?.close();
+        await app.stop();
+      });
+      /** @type {typeof client} */
+      const { Endpoint } = await import(path.join(project.path, DIST, "node.js"));
       /** @type {typeof import("/client/app.js")} */
       const { requestApproval, verifyApproval } = await import(path.join(project.path, DIST, "app.js"));
+      shop = await Endpoint.open({ url: app.url, name: "shop", credential: PROGRAM_KEY, store: ":memory:" });
       const tab = await newTab();
-      await open(tab, "approver");
+      await tab.evaluate(
+        async ({ url, token }) => {
+          const { Endpoint } = await import("/client/index.js");
+          window.endpoint = await Endpoint.open({ url, credential: () => token });
+        },
+        { url: app.url, token: await loginOf("dana") },
+      );
       const terms = { key: "refund-1", text: "Refund 80 EUR?", input: { euros: 80 } };
       const [{ outcome }, receipt] = await Promise.all([
-        requestApproval(peer, "agent:approver", terms),
+        requestApproval(shop, "user:dana", terms),
         tab.evaluate(async () => {
           const { approvals } = await import("/client/app.js");
-          const request = await approvals(window.endpoint, { from: ["agent:peer"] }).next();
+          const request = await approvals(window.endpoint, { from: ["agent:shop"] }).next();
           await request.approve();
           return (await request.receipt()).text();
         }),
       ]);
       assert.equal(outcome, "approved");
       await verifyApproval(receipt, {
-        registryKey: await peer.registryKey(),
-        expect: { asker: "agent:peer", to: "agent:approver", ...terms },
+        registryKey: await shop.registryKey(),
+        expect: { asker: "agent:shop", to: "user:dana", ...terms },
       });
     });
 
