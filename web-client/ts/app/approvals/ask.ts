@@ -202,9 +202,9 @@ async function responseOf(
       event.kind === "role" ||
       event.kind === "missed" ||
       (event.kind === "post" && event.address === agent && event.stage === "certified");
-    const response = isNews ? (await exchange.read()).response : undefined;
+    const response = isNews ? await exchange.read() : undefined;
     if (response !== undefined) return response;
   }
   if (!signal.aborted) throw await closingOf(endpoint);
-  return (await exchange.read()).response;
+  return exchange.read();
 }

@@ -8,17 +8,8 @@ import { ConclaveError } from "../../rules/errors.js";
 import type { AgentAddress, Content, HistoryEntry, Post } from "../../rules/types.js";
 import { storeOnce } from "./store_once.js";
 
-/** What has come of a question so far. */
-export interface Progress<Response> {
-  /** Whether the question is recorded. */
-  readonly isAsked: boolean;
-  /** The question's `hash`. It is known a moment after the question is recorded. */
-  readonly hash: string | undefined;
-  /** The other side's first certified response. Its later ones mean nothing. */
-  readonly response: (Response & Pick<Post, "hash" | "postId">) | undefined;
-  /** Whether the other side has announced a response, and none is certified. */
-  readonly isAnnounced: boolean;
-}
+/** A response, with the post that carried it. */
+type Posted<Response> = Response & Pick<Post, "hash" | "postId">;
 
 /** Use one call at a time. */
 export class Exchange<Response extends object> {
@@ -29,7 +20,7 @@ export class Exchange<Response extends object> {
   #sent: KeyedPost | undefined;
   /** The certified question, and the number of posts that were read. */
   #certified: { readonly hash: string; read: number } | undefined;
-  #response: Progress<Response>["response"];
+  #response: Posted<Response> | undefined;
   #responsePost: HistoryEntry | undefined;
 
   /** `parse` gets the posts that respond to the question. It returns `undefined` for one that does not count. */
@@ -50,16 +41,15 @@ export class Exchange<Response extends object> {
     return (this.#sent = await storeOnce(this.#endpoint, this.#agent, this.#key, content, signal));
   }
 
-  async read(): Promise<Progress<Response>> {
+  /** Returns the other side's first certified response. Its later ones mean nothing. */
+  async read(): Promise<Posted<Response> | undefined> {
     const { postId } = (await this.find()) ?? {};
-    if (postId === undefined) return { isAsked: false, hash: undefined, response: undefined, isAnnounced: false };
-    // Before the history: a post that is certified in between is then found twice, and not lost.
-    const unfinished = this.#endpoint.state.posts.filter(({ address }) => address === this.#agent);
-    const waiting = unfinished.find((post) => post.author !== this.#agent && post.postId === postId);
-    if (waiting === undefined) await this.#readHistory(postId);
-    const [hash, response] = [waiting?.hash ?? this.#certified?.hash, this.#response];
-    const isAnnounced = response === undefined && unfinished.some((post) => this.#responseIn(post, hash));
-    return { isAsked: true, hash, response, isAnnounced };
+    if (postId === undefined) return undefined;
+    const isWaiting = this.#endpoint.state.posts.some(
+      (post) => post.address === this.#agent && post.author !== this.#agent && post.postId === postId,
+    );
+    if (!isWaiting) await this.#readHistory(postId);
+    return this.#response;
   }
 
   /** The post of the response that `read` has found. */
@@ -82,8 +72,8 @@ export class Exchange<Response extends object> {
     return proof && { hash: proof.hash, read: proof.position + 1 };
   }
 
-  #responseIn({ author, content, hash, postId }: Post, question: string | undefined): Progress<Response>["response"] {
-    if (author !== this.#agent || question === undefined) return undefined;
+  #responseIn({ author, content, hash, postId }: Post, question: string): Posted<Response> | undefined {
+    if (author !== this.#agent) return undefined;
     const response = readContent(content).response?.question === question ? this.#parse(content) : undefined;
     return response && { ...response, hash, postId };
   }
