@@ -1,4 +1,4 @@
-//! Serves a Subscribe WebSocket that also carries unary calls (docs/decisions/0033-calls-in-fewer-trips.md).
+//! Serves a Subscribe WebSocket that also carries unary calls (docs/decisions/0012-streams-on-the-wire.md).
 //!
 //! Start at [`accept`]. The client's first message is a head frame with its credential and proof. So a new agent can
 //! connect while it is still registering.

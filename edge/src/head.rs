@@ -1,5 +1,5 @@
 //! The method and headers of a call. They come from an HTTP request, and may be completed by a head frame
-//! (docs/decisions/0033-calls-in-fewer-trips.md). `Call` reads only a [`Head`], so it treats both kinds alike.
+//! (docs/decisions/0012-streams-on-the-wire.md). `Call` reads only a [`Head`], so it treats both kinds alike.
 
 use std::{net::IpAddr, rc::Rc};
 

@@ -165,7 +165,7 @@ async function deliver(floor) {
   }
 }
 
-/** The best fan-out that each place for a client's socket allows, in plain JavaScript (decision 0035). */
+/** The best fan-out that each place for a client's socket allows, in plain JavaScript (decision 0003). */
 async function designs(floor) {
   for (const [how, place] of [
     ["relay", "a Worker each"],

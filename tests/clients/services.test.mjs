@@ -94,7 +94,7 @@ describe("the other services", () => {
     assert.equal(page.envelopes.length, 0);
   });
 
-  // Push and attachments are not supported (companions 5.6): requests are validated, and nothing is stored.
+  // Push and attachments are off by default: requests are validated, and nothing is stored.
   test("push and attachments answer as a deployment that has none", async () => {
     const { notification, attachment } = client;
     const recipient = { recipientId: randomBytes(32), recipientSecret: randomBytes(32) };

@@ -115,7 +115,7 @@ function pack(layer, [member, ...inner]) {
 const [MESSAGES, NO_HINT, PACKED] = [0x06, 0x00, 0x80];
 
 /**
- * The content of an envelope with one packed message, of a kind that has no hint (decisions 0037 and 0055).
+ * The content of an envelope with one packed message, of a kind that has no hint (decision 0055).
  * @param {string} message
  */
 export function packed(message) {
@@ -137,7 +137,7 @@ export function firstMessage(content) {
 }
 
 /**
- * Rebuilds a packed message (decision 0037). Each layer has one empty member, which takes the next layer as base64url.
+ * Rebuilds a packed message (decision 0055). Each layer has one empty member, which takes the next layer as base64url.
  * @param {Buffer} packed @param {string[]} layers @returns {Buffer}
  */
 function unpack(packed, [member, ...inner]) {

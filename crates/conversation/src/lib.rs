@@ -1,6 +1,9 @@
 #![forbid(unsafe_code)]
 //! The conversation engine: verified messages in, transitions to persist and messages to send out.
 //!
+//! In this crate, *the specification* is Social Harness's "Addressed conversation history". `docs/specifications.md` links
+//! it, and lists where we differ.
+//!
 //! The crate has no I/O, clock or randomness. Each module uses only those listed above it.
 //!
 //! | module | purpose |

@@ -1,4 +1,4 @@
-//! Issues and verifies agent cards (reference section 2). A card is the Registry's signed record of an agent's name and
+//! Issues and verifies agent cards. A card is the Registry's signed record of an agent's name and
 //! key.
 //!
 //! An [`EncodedAgentCard`] is well formed but unverified. [`EncodedAgentCard::verify`] checks it against a trusted

@@ -1,4 +1,4 @@
-//! Parses and validates agent names (reference 1.3).
+//! Parses and validates agent names.
 
 use std::{fmt, str::FromStr};
 

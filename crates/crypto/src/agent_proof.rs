@@ -1,4 +1,4 @@
-//! The token with which an endpoint proves its agent to a deployment (docs/decisions/0026-agents-as-callers.md).
+//! The token with which an endpoint proves its agent to a deployment (docs/decisions/0013-credentials-and-records.md).
 //!
 //! A proof is a compact JWS, signed with the agent's key. It contains the agent's card, so the Registry's public key is
 //! enough to check it.

@@ -1,4 +1,4 @@
-//! Strict base64url (RFC 4648 section 5, no padding): each byte string has exactly one encoding (reference 1.2).
+//! Strict base64url (RFC 4648 section 5, no padding): each byte string has exactly one encoding.
 
 use base64::{Engine, engine::general_purpose::URL_SAFE_NO_PAD};
 

@@ -1,4 +1,4 @@
-//! Typed identifiers: a four-character prefix and the base64url of 16 or 32 bytes (reference 1.3).
+//! Typed identifiers: a four-character prefix and the base64url of 16 or 32 bytes.
 //!
 //! Each kind is a separate type that accepts only its own prefix and sorts by its decoded bytes.
 

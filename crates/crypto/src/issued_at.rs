@@ -1,4 +1,4 @@
-//! Parses and formats a card's issue time: `YYYY-MM-DDTHH:mm:ssZ`, whole seconds, UTC (reference 1.3).
+//! Parses and formats a card's issue time: `YYYY-MM-DDTHH:mm:ssZ`, whole seconds, UTC.
 
 use chrono::{DateTime, SecondsFormat, Utc};
 use std::{fmt, str::FromStr};

@@ -1,4 +1,4 @@
-//! Signs and parses the General JWS format of agent cards and signed messages (reference 2.3). It has exactly one
+//! Signs and parses the General JWS format of agent cards and signed messages. It has exactly one
 //! signature and no unprotected header. Payload and header are canonical JSON.
 
 use crate::{

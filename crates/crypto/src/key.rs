@@ -1,4 +1,4 @@
-//! Ed25519 keys and signatures under the strict profile (reference section 8), and the JWKs, thumbprints and X25519
+//! Ed25519 keys and signatures under the strict profile, and the JWKs, thumbprints and X25519
 //! keys derived from them. Start at `PublicKey::verify`.
 
 use crate::{

@@ -1,5 +1,6 @@
 #![forbid(unsafe_code)]
 //! Layer 1 of a conversation: canonical JSON, identifiers, agent cards, signed messages and sealed bodies.
+//! The formats, and the strict profile of Ed25519, are those of Social Harness (`docs/specifications.md`).
 //!
 //! The crate has no I/O or clock, and the caller supplies [`Randomness`]. Untrusted bytes
 //! are parsed into an unverified `Encoded…` value. Only verification turns it into an

@@ -1,4 +1,4 @@
-//! Wire versions: calendar strings `YYYY.MDD.N`, which the protocol compares only for equality (reference section 7).
+//! Wire versions: calendar strings `YYYY.MDD.N`, which the protocol compares only for equality.
 //!
 //! Every verifier takes its accepted versions as a [`WireVersions`] argument, so tests can use retired or future
 //! versions without a rebuild.

@@ -1,4 +1,4 @@
-//! A deployment's limits and retention periods (contract section 7; companion CONF, sections 2.3 and 2.4).
+//! A deployment's limits and retention periods (contract section 7; CONF, sections 2.3 and 2.4).
 //!
 //! The same values are published to clients and enforced by [`crate::request`] (CONF-069).
 

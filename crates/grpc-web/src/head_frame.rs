@@ -1,4 +1,4 @@
-//! The *head frame*: a call's headers, sent before its message (docs/decisions/0033-calls-in-fewer-trips.md).
+//! The *head frame*: a call's headers, sent before its message (docs/decisions/0012-streams-on-the-wire.md).
 //!
 //! A page sends one where HTTP headers would cause a CORS preflight, and on a WebSocket, whose messages have no headers.
 //! The frame has the flag `0x40`, and lines like a trailer frame. Start at [`CallHead::split`].

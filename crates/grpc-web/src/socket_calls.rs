@@ -1,4 +1,4 @@
-//! Limits the unary calls on one WebSocket (docs/decisions/0033-calls-in-fewer-trips.md). Start at [`CallBudget`].
+//! Limits the unary calls on one WebSocket (docs/decisions/0012-streams-on-the-wire.md). Start at [`CallBudget`].
 
 /// The subprotocol of a Subscribe WebSocket that starts with a head frame and can carry calls.
 pub const SUBPROTOCOL: &str = "conclave.calls";

@@ -1,4 +1,4 @@
-//! Our decisions on points that the specifications leave open.
+//! Our decisions on points that the Backend API contract and IDENT leave open.
 //!
 //! Each is a constant, so it can be changed in one place if a specification settles it.
 

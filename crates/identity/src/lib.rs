@@ -1,8 +1,8 @@
 #![forbid(unsafe_code)]
 //! Validates identity updates, the signed changes to the members of an inbox.
 //!
-//! The backend runs these checks before it stores an update (Backend API contract, sections 3.1 and 6; the identity
-//! companion). The crate has no I/O, clock or randomness. The caller passes in the verdicts of smart contract wallets,
+//! The backend runs these checks before it stores an update (Backend API contract, sections 3.1 and 6; IDENT).
+//! The crate has no I/O, clock or randomness. The caller passes in the verdicts of smart contract wallets,
 //! the time and a handle's owner.
 //!
 //! The modules, in the order of validation:
@@ -17,7 +17,7 @@
 //! - [`request`]: checks the updates of one request against each other;
 //! - [`lookup`]: the lookup keys for identifiers and handles;
 //! - [`failure`]: the errors and their reason codes;
-//! - [`choices`]: our decisions where the specifications are silent;
+//! - [`choices`]: our decisions where the contract and IDENT are silent;
 //! - `building`: signs updates for tests (feature `building`).
 
 #[cfg(feature = "building")]

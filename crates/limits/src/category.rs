@@ -15,23 +15,23 @@ pub enum Category {
     IdentityUpdate,
     /// Wallet signatures that need a chain node.
     ChainVerify,
-    /// Remembered wallet verdicts whose block a chain node must confirm. Not in the published specification.
+    /// Remembered wallet verdicts whose block a chain node must confirm. XMTP's RATE has no such category.
     ChainHeader,
     /// Added push subscriptions.
     Push,
     /// Attachment uploads.
     Upload,
-    /// KiB of downloaded files. Not in the published specification.
+    /// KiB of downloaded files. XMTP's RATE has no such category.
     Download,
     /// Open streams, by their number of topics.
     StreamRent,
-    /// Envelopes published to invitation topics. Not in the published specification.
+    /// Envelopes published to invitation topics. XMTP's RATE has no such category.
     Invitation,
-    /// Agent proofs that must be verified. Not in the published specification.
+    /// Agent proofs that must be verified. XMTP's RATE has no such category.
     Proof,
-    /// KiB that are moved, and topics that are queried. Not in the published specification.
+    /// KiB that are moved, and topics that are queried. XMTP's RATE has no such category.
     Transfer(Flow),
-    /// Timestamps that the Registry signs. Not in the published specification.
+    /// Timestamps that the Registry signs. XMTP's RATE has no such category.
     Timestamp,
 }
 
@@ -91,7 +91,7 @@ impl Category {
         Self::ALL.into_iter().find(|category| category.name() == name)
     }
 
-    /// docs/decisions/0027-rate-limits.md and 0051-two-editions.md derive these numbers.
+    /// docs/decisions/0047-who-pays.md and 0051-two-editions.md derive these numbers.
     pub(crate) fn default_rates(self, kind: CallerKind) -> Rates {
         let minute = |count| Rates::of(&[Rate::new(count, 60)]);
         let minute_and_hour = |minute, hour| Rates::of(&[Rate::new(minute, 60), Rate::new(hour, 3_600)]);

@@ -1,4 +1,4 @@
-//! Looks up and lists agent cards (reference section 5.3). Any caller may read them, and must verify them itself.
+//! Looks up and lists agent cards. Any caller may read them, and must verify them itself.
 //! The cards of suspended names are left out. Devices are not listed: their names lead to user ids, which may be mail
 //! addresses.
 

@@ -1,4 +1,4 @@
-//! Registers an agent's name and key, in one transaction (reference section 5.2).
+//! Registers an agent's name and key, in one transaction.
 //!
 //! An attempt is identified by its key and operation id. A retry of a successful attempt gets the same card, or a
 //! conflict if its content differs. Refusals are not stored, so a refused caller cannot fill the storage.

@@ -1,6 +1,8 @@
 #![forbid(unsafe_code)]
 //! The backend: the sequencer, the topic shards, publish, reads and subscriptions.
 //!
+//! *The contract* is XMTP's Backend API contract. `docs/specifications.md` links it, and explains ids such as API-220.
+//!
 //! The code is single-threaded, async and generic over a [`platform::Platform`], so it runs both on Cloudflare and in
 //! the simulation.
 //!

@@ -1,4 +1,4 @@
-//! How a Worker and an object agree on the shard count (docs/decisions/0034-born-with-one-shard.md).
+//! How a Worker and an object agree on the shard count (docs/decisions/0004-cross-shard-publish.md).
 //!
 //! Each request names the count that it was routed by. If the deployment record has another count, the object does
 //! nothing and answers *moved*, with the right count.

@@ -49,7 +49,7 @@ export class Floor extends DurableObject {
     return String(seq);
   }
 
-  /** Stores a row and hands it to a second object, the *hub*, which has the WebSockets (decision 0035). */
+  /** Stores a row and hands it to a second object, the *hub*, which has the WebSockets (decision 0003). */
   async #announce(request) {
     const body = await request.arrayBuffer();
     const seq = this.#insert(await digest(body), body);

@@ -1,4 +1,4 @@
-// Measures the posts of a victim and of a bystander before and during the attacks of decision 0046. The endpoints run in Node, and
+// Measures the posts of a victim and of a bystander before and during the attacks of decision 0024. The endpoints run in Node, and
 // the deployment has its default rates, which are what these attacks try to spend. Start at `measureVictims`.
 
 import { DatabaseSync } from "node:sqlite";

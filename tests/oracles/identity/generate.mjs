@@ -45,7 +45,7 @@ async function ethereum() {
   const add = async (what, text, signature) => {
     const v = signature.length === 65 ? signature[64] : -1;
     let signer = null;
-    // The specification rejects other values of v and other lengths, even if a library accepts them.
+    // IDENT rejects other values of v and other lengths, even if a library accepts them.
     if ([0, 1, 27, 28].includes(v)) {
       try {
         signer = (await recoverMessageAddress({ message: text, signature: `0x${hex(signature)}` })).toLowerCase();

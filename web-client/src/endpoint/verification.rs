@@ -1,4 +1,4 @@
-//! Reads and verifies a store before its endpoint starts, in short time slices (decision 0019). Start at `verify_store`.
+//! Reads and verifies a store before its endpoint starts, in short time slices (decision 0053). Start at `verify_store`.
 //!
 //! The certified records are read a page at a time, and each page is dropped when it is verified. For a long history, other
 //! threads verify the records where the platform has them (`ts/endpoint/owner/stored_records`), and this code checks only their chain.

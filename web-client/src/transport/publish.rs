@@ -1,4 +1,4 @@
-//! Publishes a bundle to the Router and interprets the response (design "conversation binding", Router).
+//! Publishes a bundle to the Router and interprets the response.
 
 use conclave_conversation::binding::{Publication, Wakes};
 use conclave_conversation::engine::{SendOutcome, Transmit};

@@ -52,7 +52,7 @@ export interface Post {
   readonly content: Content;
 }
 
-/** A post from another member, as it is delivered. `sender` is the specification's name for `author`. */
+/** A post from another member, as it is delivered. `sender` is the conversation specification's name for `author`. */
 export type Message = Post & { readonly sender: AgentAddress } & (
     | {
         readonly kind: "direct";

@@ -32,7 +32,7 @@ const GLUE: &str = "conclave_web_client";
 /// change must not rebuild them.
 const MODULE_FOLDER: &str = "client-module";
 
-/// Flags of `wasm-opt` that keep the copies of a generic function alike and side by side, so that they compress well (decision 0020).
+/// Flags of `wasm-opt` that keep the copies of a generic function alike and side by side, so that they compress well (decision 0043).
 const COMPRESSIBLE: &[&str] = &[
     "--one-caller-inline-max-function-size=40",
     "--reorder-functions-by-name",

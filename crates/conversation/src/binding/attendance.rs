@@ -1,4 +1,4 @@
-//! Detects that messages may have expired unread: the `feed_gap` of the design "conversation binding". No I/O.
+//! Detects that messages may have expired unread. No I/O.
 //!
 //! The backend does not report that a cursor is older than its oldest envelope. But each envelope carries its expiry,
 //! and all conversation envelopes have the same retention time. So the client stores when it last read, and treats an

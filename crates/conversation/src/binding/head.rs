@@ -1,4 +1,4 @@
-//! A member's signed statement of where its history ends, and the messages that ask for one (decisions 0039 and 0045).
+//! A member's signed statement of where its history ends, and the messages that ask for one (decision 0039).
 
 use conclave_crypto::{AgentId, AgentKey, IssuedAt, Signature};
 

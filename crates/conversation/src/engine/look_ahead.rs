@@ -1,4 +1,4 @@
-//! Lets a member that is behind take certified records from its unread envelopes (decision 0057). Start at `look_ahead`.
+//! Lets a member that is behind take certified records from its unread envelopes (decision 0032). Start at `look_ahead`.
 //!
 //! It moves no cursor. Every envelope is still handled in the Router's order, but its messages about the records that
 //! are applied here are then dropped by their hints.

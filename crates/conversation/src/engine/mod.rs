@@ -11,7 +11,7 @@
 //!
 //! **If a commit fails, drop the engine**: its memory is ahead of the store. Skip the step's effects and open a new
 //! engine from the store. Effects run only after the commit, so state is durable before any message that depends on it
-//! is sent (`harness-client.md`, section 4). After a crash the store has all or none of a step's transitions, and a new
+//! is sent. After a crash the store has all or none of a step's transitions, and a new
 //! engine resumes from there.
 //!
 //! The shell passes each feed's messages in Router order, with their positions. Outside recovery, the feed's cursor is

@@ -1,4 +1,4 @@
-//! Decides batches of transitions in memory, and turns each into few writes (decision 0054). Start at `LiveRows::decide`.
+//! Decides batches of transitions in memory, and turns each into few writes (decision 0053). Start at `LiveRows::decide`.
 //!
 //! A post creates and deletes about a dozen rows: its lock, signatures, votes and envelopes. A commit stores all such changes
 //! as one row of [`Table::RecentChanges`], so most of those rows never reach their own tables.

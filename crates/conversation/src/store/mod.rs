@@ -7,8 +7,6 @@
 //!
 //! This module checks no signatures or hashes. `crate::engine` verifies rows at startup and writes only verified
 //! values.
-//!
-//! Reference: `harness-client.md` 3.1 (tables) and 3.2 (transitions T1 to T19).
 
 #[macro_use]
 mod row;

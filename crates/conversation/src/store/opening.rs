@@ -2,8 +2,6 @@
 //!
 //! An agent's key is only safe to use with the store that records what it signed. So the store's id is saved twice:
 //! next to the key, and in the store. If the ids differ or one is missing, the key must never sign again.
-//!
-//! Reference: `harness-client.md` 3.3 and 3.4.
 
 use super::migration::Layouts;
 use super::schema::declared_version;

@@ -152,7 +152,7 @@ impl MemoryStore {
 }
 
 /// Counts the signatures that this thread created and verified. A transaction must do neither: it would close while
-/// waiting for the result (`harness-client.md` 3.3).
+/// waiting for the result.
 fn cryptography() -> (u64, u64) {
     (
         conclave_crypto::hook::signatures(),

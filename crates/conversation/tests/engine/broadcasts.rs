@@ -1,4 +1,4 @@
-//! Tests an endpoint under its own load: one post to many contacts, and many posts to one (decision 0056).
+//! Tests an endpoint under its own load: one post to many contacts, and many posts to one (decision 0032).
 
 use conclave_conversation::engine::limits::PLACES_MAX;
 use conclave_conversation::engine::timing::{DELIVERY_WAIT_MS, PLACE_MS_MAX, RESEND_POSTPONED_MS_MAX};

@@ -150,7 +150,7 @@ fn superseded() -> (World, Membership, ActionCore, ActionCore) {
     (world, everyone, a, b)
 }
 
-// Pitfall 3: a superseded action leaves no state that a late signature could be merged into.
+// A superseded action leaves no state that a late signature could be merged into.
 #[test]
 fn a_late_signature_on_an_action_that_lost_its_lock_has_no_subject() {
     let (mut world, everyone, a, b) = superseded();
@@ -165,7 +165,7 @@ fn a_late_signature_on_an_action_that_lost_its_lock_has_no_subject() {
     assert!(held.contains(&record_of(&everyone, &b).into()));
 }
 
-// Pitfall 5: the whole certificate is stored with the moved lock, so a restart finds the record's evidence.
+// The whole certificate is stored with the moved lock, so a restart finds the record's evidence.
 #[test]
 fn a_member_whose_lock_moved_restarts_with_the_whole_certificate() {
     let (mut world, everyone, _, b) = superseded();

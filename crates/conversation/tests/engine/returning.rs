@@ -1,4 +1,4 @@
-//! Tests how member 3 of four reads the posts that it missed (decision 0057).
+//! Tests how member 3 of four reads the posts that it missed (decision 0032).
 
 use conclave_conversation::binding::{Hint, HintedMessage};
 use conclave_conversation::engine::limits::LOOK_AHEAD_OPENED_MAX;

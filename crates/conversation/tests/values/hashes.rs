@@ -11,7 +11,7 @@ use proptest::prelude::*;
 
 use super::vectors::*;
 
-/// The Registry of the reference vectors: RFC 8032, test 1.
+/// The Registry of the test vectors: RFC 8032, test 1.
 fn reference_registry() -> conclave_crypto::key::PublicKey {
     let seed = hex::decode("9d61b19deffd5a60ba844af492ec2cc44449c5697b326919703bac031cae7f60").unwrap();
     AgentKey::from_seed(seed.try_into().unwrap()).public_key()

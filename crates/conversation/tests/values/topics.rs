@@ -9,7 +9,7 @@ use conclave_crypto::{AgentCard, AgentId, AgentKey};
 use hmac::{Hmac, Mac};
 use sha2::Sha256;
 
-/// Agents A and B of `harness-identity-router.md` 11.3, and a third one.
+/// Agents A and B of the test vectors in `conclave-crypto`, and a third one.
 fn vector_agent(index: usize) -> Agent {
     let seeds = [
         "4ccd089b28ff96da9db6c346ec114e0f5b8a319f35aba624da8cf6ed4fb8a6fb",

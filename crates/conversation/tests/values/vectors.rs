@@ -1,5 +1,5 @@
 //! Test vectors from an independent program with its own sorted JSON printer and SHA-256. They cover two members with
-//! the Identity reference's deterministic cards: a GENESIS, a re-anchor at it, and a POST under the new anchor.
+//! fixed test cards: a GENESIS, a re-anchor at it, and a POST under the new anchor.
 
 pub(crate) const CARD_A: &str = r#"{"payload":"eyJhZ2VudElkIjoiYWd0X0FRRUJBUUVCQVFFQkFRRUJBUUVCQVEiLCJhZ2VudE5hbWUiOiJhbGljZS1hZ2VudCIsImlzc3VlZEF0IjoiMjAyNi0xMC0yMVQxMjowMDowMFoiLCJraW5kIjoiYWdlbnRDYXJkIiwicHJpbmNpcGFsSWQiOiJwcm5fRVJFUkVSRVJFUkVSRVJFUkVSRVJFUSIsInB1YmxpY0tleSI6eyJjcnYiOiJFZDI1NTE5Iiwia3R5IjoiT0tQIiwieCI6IlBVQVh3LWhEaVZxU3R3cW5UUnQtdkp5WUxNOHV4SmFNd00xVjhTcjBaZ3cifSwic2hhcm5lc3NWZXJzaW9uIjoiMjAyNi4xMDIxLjMifQ","signatures":[{"protected":"eyJhbGciOiJFZDI1NTE5Iiwia2lkIjoidXJuOmlldGY6cGFyYW1zOm9hdXRoOmp3ay10aHVtYnByaW50OnNoYS0yNTY6a1ByS19xbXhWV2FZVkE5d3dCRjZJdW8zdlZ6ejdUeEhDVHdYQnlnclM0ayIsInR5cCI6ImFwcGxpY2F0aW9uL3ZuZC5zaGFybmVzcy5hZ2VudC1jYXJkK2p3cyJ9","signature":"jshxU9tQh4kgbJpDeJwMWBqjSUb7PaL9uZLElVqR1P2SkUINIuBV_ggmAtMixiWj2RzEXOJDxhIhhLdBXiMXBA"}]}"#;
 

@@ -1,4 +1,4 @@
-//! Canonical JSON (RFC 8785, JCS; reference 1.1): each value has one encoding, and `decode` rejects all others.
+//! Canonical JSON (RFC 8785, JCS): each value has one encoding, and `decode` rejects all others.
 //!
 //! The encoder sorts members in UTF-16 order and prints numbers as ECMAScript prints doubles. It is tested against the
 //! RFC's vectors (`rfc8785.rs`) and another implementation. The decoder encodes the parsed value again and compares the
@@ -85,7 +85,7 @@ pub fn read_object<T: DeserializeOwned>(bytes: &[u8]) -> serde_json::Result<T> {
 ///
 /// # Errors
 ///
-/// The first failing check of reference 1.1, except that depth and surrogates are checked before parsing. Input that
+/// The first check that fails. Depth and surrogates are checked before parsing. Input that
 /// nests too deeply is reported as such, even if it is not JSON.
 pub fn decode<T: DeserializeOwned + Serialize>(
     bytes: &[u8],
@@ -110,7 +110,7 @@ pub fn decode<T: DeserializeOwned + Serialize>(
     }
 }
 
-/// Classifies a parse failure in the order of reference 1.1: not JSON, then not canonical, then wrong schema.
+/// Classifies a parse failure in this order: not JSON, then not canonical, then wrong schema.
 fn explain(bytes: &[u8], typed: &serde_json::Error) -> CanonicalJsonError {
     match read::<serde_json::Value>(bytes) {
         Err(error) => CanonicalJsonError::NotJson {

@@ -1,7 +1,7 @@
 //! Reads a typed value from a parsed JSON tree, in which only an object can be a struct.
 //!
 //! `serde_json` also reads a struct from an array of its fields. No format of ours allows that, and the code for it
-//! would be compiled into the client once for each struct (decision 0020).
+//! would be compiled into the client once for each struct (decision 0043).
 
 use serde::de::{
     DeserializeOwned, Deserializer, Error as _, IntoDeserializer, Visitor,

@@ -1,4 +1,4 @@
-//! Encodes and parses the exact byte format of a sealed body (reference 4.3). Start at `EncodedSealedBody`.
+//! Encodes and parses the exact byte format of a sealed body. Start at `EncodedSealedBody`.
 
 use super::key_wrap::{ALGORITHM, WRAPPED_KEY_LENGTH};
 use crate::{

@@ -1,4 +1,4 @@
-//! Encrypts a message's body to its recipients and binds it to the sender and message id (reference section 4). Start
+//! Encrypts a message's body to its recipients and binds it to the sender and message id. Start
 //! at `seal` and `open`.
 //!
 //! The format is a General JWE (RFC 7516) with `ECDH-ES+A256KW` over X25519 and `A256GCM`. GCM does not commit to its

@@ -1,4 +1,4 @@
-//! Signs and verifies messages (reference section 3): opaque bytes from one agent to up to 128 recipients.
+//! Signs and verifies messages: opaque bytes from one agent to up to 128 recipients.
 //!
 //! An [`EncodedSignedMessage`] is well formed but unverified. [`EncodedSignedMessage::verify`] checks it against the
 //! sender's verified card and returns a [`SignedMessage`].

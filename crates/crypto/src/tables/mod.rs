@@ -1,5 +1,5 @@
 //! Precomputed multiples of the public keys that this thread uses most. They halve the time of verifying and of sealing,
-//! and change no result (decision 0059).
+//! and change no result (decision 0053).
 //!
 //! The tables are the only state in this crate. They hold public values, and at most 4.6 MiB.
 

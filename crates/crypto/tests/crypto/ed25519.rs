@@ -1,4 +1,4 @@
-//! Tests the strict Ed25519 profile (reference section 8) with RFC 8032, Wycheproof and the profile's edge cases.
+//! Tests the strict Ed25519 profile with RFC 8032, Wycheproof and the profile's edge cases.
 
 use crate::support::{self, bytes};
 use conclave_crypto::{

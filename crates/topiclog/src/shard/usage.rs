@@ -3,7 +3,7 @@
 //! A budget is earned back evenly over a day, so a cost is a span of time. Writing every cost would add a row to each
 //! publish, and a count in memory would be lost when the shard hibernates. So each cost is rounded at random to whole
 //! steps: a hundredth of a step writes one step, once in a hundred times. The sum is right on average, and all of it is
-//! in the table (docs/decisions/0028-budgets-and-memory.md).
+//! in the table (docs/decisions/0047-who-pays.md).
 
 use std::{
     cell::{Cell, RefCell},

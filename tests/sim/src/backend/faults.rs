@@ -5,7 +5,7 @@ use crate::fault_set::{self, FaultKind};
 /// The chance that a seed enables an allowed kind of fault, in thousandths.
 pub(super) const LIKELY: u64 = 650;
 
-/// A kind of fault. `sequencing.md` lists them.
+/// A kind of fault.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, clap::ValueEnum)]
 pub enum Fault {
     /// A call between objects is lost on its way, or its answer is.

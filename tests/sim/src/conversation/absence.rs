@@ -1,4 +1,4 @@
-//! Lets a member be away while the others post, and shows each engine the envelopes that wait for it (decision 0057).
+//! Lets a member be away while the others post, and shows each engine the envelopes that wait for it (decision 0032).
 
 use std::collections::BTreeMap;
 

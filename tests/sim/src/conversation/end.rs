@@ -1,6 +1,6 @@
 //! Finishes a run after faults stop, and reads the final contents of every store.
 //!
-//! The specification allows a head to stall. A proposal with no resends left waits for the endpoint to restart. Locks
+//! The conversation specification allows a head to stall. A proposal with no resends left waits for the endpoint to restart. Locks
 //! that were split by faults or by a Byzantine author wait for a re-anchor. So these stages run in order, each only if
 //! work remains: run until idle, reconnect the transport, restart every endpoint, restart the Router as a new instance.
 //! After that, every honest post must be certified at every honest member.
@@ -130,7 +130,7 @@ impl World {
         all
     }
 
-    /// Whether the specification allows silent Byzantine members to stall this conversation forever.
+    /// Whether the conversation specification allows silent Byzantine members to stall this conversation forever.
     ///
     /// A GENESIS needs every member's signature. If an honest member staged one, it has them all and must be certified,
     /// unless another GENESIS was staged too. A later stall is allowed only if all of these are true:

@@ -1,5 +1,5 @@
 //! Simulates conversations: several engines with their stores, one Router, and injected faults. Everything runs
-//! in one thread under virtual time (docs/decisions/0011-conversation-simulation.md).
+//! in one thread under virtual time (docs/decisions/0005-simulation.md).
 //!
 //! - `world`: the event queue; `shell`: runs each engine; `network`: connects the engines to the Router;
 //! - `member`, `router`, `agents`: the participants; `crypto_cache`: results that members share, for speed;

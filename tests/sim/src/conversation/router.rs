@@ -1,7 +1,7 @@
 //! Simulates the Router, which orders each topic's messages within one instance and may drop old messages.
 //!
 //! It has two dialects. The backend's dialect deduplicates by the bytes of retained messages and never reports a
-//! conflict. The specification's dialect uses retry identities, which it may forget.
+//! conflict. The conversation specification's dialect uses retry identities, which it may forget.
 
 use std::{
     collections::{BTreeMap, BTreeSet, VecDeque},

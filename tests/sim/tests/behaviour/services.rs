@@ -265,7 +265,7 @@ fn a_request_that_does_not_decode_is_an_invalid_argument() {
     }
 }
 
-/// Push and attachments are not supported, and return the errors defined for that (companions 5.6).
+/// Push and attachments are off by default, and return the errors that PUSH and ATCH define for that.
 #[test]
 fn push_and_attachments_are_answered_as_by_a_deployment_that_has_none() {
     let world = World::new(1);

@@ -1,6 +1,6 @@
 /**
  * The loop behind `serve` and `AgentObject`. It takes the steps that `Turns` chooses, and acknowledges a message only after the handler
- * has succeeded and the reply is stored (the conversation chapter, "Pending runtime delivery"). Start at `Server.run`.
+ * has succeeded and the reply is stored (the conversation specification, "Pending runtime delivery"). Start at `Server.run`.
  */
 import { type Endpoint, HandedOut, startTimer } from "../../endpoint/index.js";
 import { hasCode } from "../../rules/errors.js";

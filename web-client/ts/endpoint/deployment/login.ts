@@ -1,4 +1,4 @@
-/** Finds out whose device an endpoint without a name is. The answer selects the store (decision 0066). */
+/** Finds out whose device an endpoint without a name is. The answer selects the store (decision 0065). */
 import { callOnce } from "../backend/calls.js";
 import { ConclaveError } from "../../rules/errors.js";
 import type { Connection } from "../transport/connection.js";

@@ -1,4 +1,4 @@
-/** Supplies and renews the proof of an endpoint's agent (docs/decisions/0026). The wasm module signs it. */
+/** Supplies and renews the proof of an endpoint's agent (docs/decisions/0013). The wasm module signs it. */
 import { Deferred } from "../../rules/util/deferred.js";
 import { isDeviceRetired, isProofRefused } from "./details.js";
 import { CallFailure, type End } from "./status.js";

@@ -13,7 +13,7 @@ const HEADER_BYTES = 5;
 export const MESSAGE = 0;
 /** The flag of trailers. */
 export const TRAILERS = 0x80;
-/** The flag of a head frame, which carries a call's headers (docs/decisions/0033). */
+/** The flag of a head frame, which carries a call's headers (docs/decisions/0012). */
 const HEAD = 0x40;
 /** The content type of a body of frames. */
 export const GRPC_WEB = "application/grpc-web+proto";

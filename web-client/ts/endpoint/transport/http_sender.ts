@@ -1,4 +1,4 @@
-/** Sends a call with `fetch`. From another origin, it avoids the CORS preflight where it can (docs/decisions/0033). */
+/** Sends a call with `fetch`. From another origin, it avoids the CORS preflight where it can (docs/decisions/0012). */
 import { type Fields, GRPC_WEB, type UnsharedBytes, withHead } from "./frames.js";
 import type { HttpSettings } from "./http_options.js";
 import { patientFetch } from "./patient_fetch.js";

@@ -1,5 +1,5 @@
 /**
- * Reads the data parts that Conclave's own programs write (decision 0045). Start at `readContent`.
+ * Reads the data parts that Conclave's own programs write (decision 0039). Start at `readContent`.
  *
  * A part counts only in its exact form and place. Otherwise a post could carry words that one reader shows and another leaves out.
  */

@@ -1,4 +1,4 @@
-//! Decides whose standing and share an agent has: its user's, or its own (decision 0066).
+//! Decides whose standing and share an agent has: its user's, or its own (decision 0065).
 //!
 //! Otherwise clearing a browser would end a block and renew a share.
 

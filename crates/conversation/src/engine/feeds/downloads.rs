@@ -1,4 +1,4 @@
-//! Charges other agents for the bytes that they make the endpoint download (decision 0046). Start at `Downloads::charge`.
+//! Charges other agents for the bytes that they make the endpoint download (decision 0024). Start at `Downloads::charge`.
 //!
 //! A deployment limits what each agent reads, and all feeds travel on one connection. So a payer that is over its budget
 //! is *paused*: its feeds are closed until its debt is paid, and their envelopes wait at the backend. A debt outlasts the

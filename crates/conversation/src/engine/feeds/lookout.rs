@@ -1,4 +1,4 @@
-//! Remembers how far a feed's unread envelopes were searched, and the certified records found there (decision 0057).
+//! Remembers how far a feed's unread envelopes were searched, and the certified records found there (decision 0032).
 //!
 //! Each envelope is searched once. So whatever a member writes, the look-ahead opens at most one message of it.
 

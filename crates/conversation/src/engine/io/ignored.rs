@@ -130,7 +130,7 @@ pub enum Ignored {
 
 impl Ignored {
     /// Whether honest members can cause many bytes to be ignored for this reason: posts that cross or are sent again, and
-    /// the catch-up of another member. A conversation pays for the downloads of every other reason (decision 0046).
+    /// the catch-up of another member. A conversation pays for the downloads of every other reason (decision 0024).
     pub(crate) fn is_routine(&self) -> bool {
         matches!(
             self,

@@ -178,6 +178,5 @@ pub const ECHOES_BYTES_MAX: usize = 2 << 20;
 /// A [`Batch`](crate::engine::Batch) with more transitions than this is committed at once.
 pub const HELD_TRANSITIONS_MAX: usize = 256;
 
-/// Maximum bytes of an outer message: a complete signed message with a body of 262,144 bytes
-/// (`harness-identity-router.md` 3.3).
+/// Maximum bytes of an outer message: a complete signed message with a body of 262,144 bytes.
 pub const OUTER_MESSAGE_BYTES_MAX: usize = 471_676;

@@ -1,4 +1,4 @@
-//! Timeouts, retry counts and backoff delays (reference section 5). All times are milliseconds.
+//! Timeouts, retry counts and backoff delays. All times are milliseconds.
 
 use conclave_crypto::Randomness;
 use conclave_crypto::randomness::random_array;

@@ -1,4 +1,4 @@
-//! Paces a broadcast: lets few conversations at a time publish a new proposal (decision 0056). Start at `Places::give`.
+//! Paces a broadcast: lets few conversations at a time publish a new proposal (decision 0032). Start at `Places::give`.
 //!
 //! A proposal keeps its place until the engine reads it back from the topic. That takes one trip, and more while the
 //! engine is busy with the answers to earlier proposals. It needs no other member, so an absent one holds no place.

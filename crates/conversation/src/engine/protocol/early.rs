@@ -1,4 +1,4 @@
-//! Decides which certified records are applied before the messages that led to them are read (decision 0057).
+//! Decides which certified records are applied before the messages that led to them are read (decision 0032).
 //!
 //! The member then neither signs nor votes for that record. This is safe only if nobody needs its vote. A certificate
 //! does not show that: a liar can hide its own vote from the others, and give the whole record to this member alone. A

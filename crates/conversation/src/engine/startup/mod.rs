@@ -1,4 +1,4 @@
-//! Verifies a store and builds the engine from it (`harness-client.md` 3.5). Start at `Startup`.
+//! Verifies a store and builds the engine from it. Start at `Startup`.
 //!
 //! Every row is verified before use. One invalid row fails the startup; nothing is repaired, skipped or deleted.
 

@@ -1,4 +1,4 @@
-//! Verifies certified records apart from their chain, so that other threads can do it (decision 0019).
+//! Verifies certified records apart from their chain, so that other threads can do it (decision 0053).
 //!
 //! A record's row is valid or not by itself, given its membership. [`Startup::delegate`](super::Startup::delegate) checks the
 //! chain and packs the rows, and a [`RecordChecker`] on any thread verifies their hashes and signatures.

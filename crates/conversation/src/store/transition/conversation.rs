@@ -1,4 +1,4 @@
-//! T1 and T2: bind the store to an agent, and store a local post's intent.
+//! Bind the store to an agent, and store a local post's intent.
 
 use super::{
     Decision, Read, ReadSet, Refusal, Sequence, Table, Write, put_once, row_of, sequence_read, take_number,
@@ -6,7 +6,7 @@ use super::{
 use crate::store::rows::{AnchorRow, ConversationStateRow, IdentityBindingRow, MembershipRow, PostIntentRow};
 use crate::store::{Key, Row};
 
-/// T1: bind the store to an agent. Conflicts if the store is bound to a different agent or card.
+/// Bind the store to an agent. Conflicts if the store is bound to a different agent or card.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct BindIdentity {
     /// The agent and its card.
@@ -94,7 +94,7 @@ impl Foundation {
     }
 }
 
-/// T2: store a local post's intent. Nothing about the post is sent before this is durable.
+/// Store a local post's intent. Nothing about the post is sent before this is durable.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct BindPostIntent {
     /// The foundation, if the post creates the conversation.

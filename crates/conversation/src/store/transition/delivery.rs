@@ -1,11 +1,11 @@
-//! T19: mark a delivery as acknowledged by the host.
+//! Mark a delivery as acknowledged by the host.
 
 use super::{Decision, Read, ReadSet, Refusal, Table};
 use crate::store::rows::{CertifiedRecordRow, Origin};
 use crate::store::{Key, Row};
 use crate::values::{ConversationId, DeliveryToken};
 
-/// T19: mark a delivery as acknowledged, in the row of its record.
+/// Mark a delivery as acknowledged, in the row of its record.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct AcknowledgeDelivery {
     /// The conversation.

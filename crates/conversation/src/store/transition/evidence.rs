@@ -1,4 +1,4 @@
-//! T6: store a signature or vote.
+//! Store a signature or vote.
 
 use conclave_crypto::AgentId;
 
@@ -10,7 +10,7 @@ use crate::store::rows::{
 use crate::store::{Key, Row};
 use crate::values::{ActionHash, AnchorHash, ConversationId, RecordHash};
 
-/// T6: store one signer's statement about a locked action, a staged record or a re-anchor candidate.
+/// Store one signer's statement about a locked action, a staged record or a re-anchor candidate.
 ///
 /// An action signature requires the lock on that action, and a durability vote requires the staged record. The local
 /// agent's own durability vote also requires the lock, and that no re-anchor away from the record's anchor is staged.
@@ -97,7 +97,7 @@ impl MergeEvidence {
     }
 }
 
-/// T6 for a record that is certified already: add one signer's statement to its row.
+/// Add one signer's statement to the row of a record that is certified already.
 ///
 /// The local agent's own durability vote requires that no re-anchor away from the record's anchor is staged.
 #[derive(Clone, Debug, PartialEq, Eq)]

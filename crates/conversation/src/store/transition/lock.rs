@@ -1,4 +1,4 @@
-//! T3 to T5: lock the one action that may be signed at a predecessor.
+//! Lock the one action that may be signed at a predecessor.
 
 use super::{Decision, Foundation, Read, ReadSet, Refusal, Table, put_once, require_state, row_of};
 use crate::store::rows::{EvidenceRow, ProposalLockRow, StagedRecordRow};
@@ -20,7 +20,7 @@ fn require_at_head(reads: &ReadSet, lock: &ProposalLockRow) -> Result<(), Refusa
     Ok(())
 }
 
-/// T3: lock the first candidate at the head. Another action there is a conflict.
+/// Lock the first candidate at the head. Another action there is a conflict.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LockProposal {
     /// The lock.
@@ -42,7 +42,7 @@ impl LockProposal {
     }
 }
 
-/// T4: lock a GENESIS and store its foundation.
+/// Lock a GENESIS and store its foundation.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LockGenesis {
     /// The foundation of the proposal.
@@ -82,7 +82,7 @@ impl LockGenesis {
     }
 }
 
-/// T5: move a lock to an action that a quorum signed, and delete the old action's signatures. Fails if the old action
+/// Move a lock to an action that a quorum signed, and delete the old action's signatures. Fails if the old action
 /// is staged.
 ///
 /// The whole certificate is stored with the lock, so that the endpoint cannot sign the second action after a crash.

@@ -1,4 +1,4 @@
-//! T14 to T18: add envelopes to the outbox, mark them as attempted, and remove them.
+//! Add envelopes to the outbox, mark them as attempted, and remove them.
 
 use conclave_crypto::MessageId;
 
@@ -32,7 +32,7 @@ fn enqueue_reads(outbound: &OutboundRow) -> Vec<Read> {
     ]
 }
 
-/// T14: add a signed envelope to the outbox.
+/// Add a signed envelope to the outbox.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Enqueue {
     /// The envelope.
@@ -49,7 +49,7 @@ impl Enqueue {
     }
 }
 
-/// T15: add the envelope that fulfils an obligation to the outbox. An obligation has one envelope at a time.
+/// Add the envelope that fulfils an obligation to the outbox. An obligation has one envelope at a time.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct AttachObligation {
     /// The record whose copy the envelope carries.
@@ -90,7 +90,7 @@ impl AttachObligation {
     }
 }
 
-/// T16: mark an envelope as attempted. `Existing` means that it already was, so this attempt is a retry.
+/// Mark an envelope as attempted. `Existing` means that it already was, so this attempt is a retry.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct BeginOutbound {
     /// The envelope's number.
@@ -125,7 +125,7 @@ impl BeginOutbound {
     }
 }
 
-/// T17: delete an envelope that the Router accepted. Repeating this has no effect.
+/// Delete an envelope that the Router accepted. Repeating this has no effect.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct CompleteOutbound {
     /// The envelope's number.
@@ -165,7 +165,7 @@ impl CompleteOutbound {
     }
 }
 
-/// T18: delete a set of envelopes atomically, and mark the listed obligations as unfulfilled again.
+/// Delete a set of envelopes atomically, and mark the listed obligations as unfulfilled again.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct DiscardOutbound {
     /// The envelopes exactly as stored.

@@ -1,4 +1,4 @@
-//! T10 to T13: stage, complete or adopt a re-anchor, and restart a conversation that has no record yet.
+//! Stage, complete or adopt a re-anchor, and restart a conversation that has no record yet.
 //!
 //! Completing a re-anchor deletes all candidates that leave the same anchor, and their votes. They can never complete
 //! once that anchor is no longer current.
@@ -20,7 +20,7 @@ pub struct HeadLock {
     pub record_hash: RecordHash,
 }
 
-/// T10: stage a re-anchor candidate before voting for it. Fails if another candidate has the same anchor and instance,
+/// Stage a re-anchor candidate before voting for it. Fails if another candidate has the same anchor and instance,
 /// or a successor of the head is staged.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct StageReanchor {
@@ -69,7 +69,7 @@ impl StageReanchor {
     }
 }
 
-/// T11 and T12: make a completed re-anchor the current anchor.
+/// Make a completed re-anchor the current anchor.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LeaveAnchor {
     /// The re-anchor, with its completion.
@@ -78,7 +78,7 @@ pub struct LeaveAnchor {
     pub anchor: AnchorRow,
     /// The action locked at the selected head. Its lock and all related rows are deleted.
     pub released: Option<HeadLock>,
-    /// Whether another member completed the re-anchor (T12). If not, its candidate must be staged here (T11).
+    /// Whether another member completed the re-anchor. If not, its candidate must be staged here.
     pub adopted: bool,
 }
 
@@ -186,7 +186,7 @@ impl LeaveAnchor {
     }
 }
 
-/// T13: replace an empty conversation's genesis anchor. Keeps its posts; deletes locks, records and evidence.
+/// Replace an empty conversation's genesis anchor. Keeps its posts; deletes locks, records and evidence.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RestartEmpty {
     /// The membership, exactly as stored.
@@ -197,7 +197,7 @@ pub struct RestartEmpty {
     pub anchor: AnchorRow,
 }
 
-/// The tables in which T13 deletes the conversation's rows.
+/// The tables whose rows are deleted when an empty conversation restarts.
 const EMPTIED: [Table; 5] = [
     Table::DisseminationObligations,
     Table::ProtocolEvidence,

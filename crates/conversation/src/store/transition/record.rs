@@ -1,4 +1,4 @@
-//! T7 to T9: staging a record, and certifying it.
+//! Staging a record, and certifying it.
 
 use super::evidence::require_no_candidate_away;
 use super::{
@@ -11,7 +11,7 @@ use crate::store::rows::{
 };
 use crate::store::{Key, Row};
 
-/// T7: store a record, and the obligation to send its copy, before voting for it.
+/// Store a record, and the obligation to send its copy, before voting for it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct StageRecord {
     /// The record.
@@ -59,7 +59,7 @@ pub enum Completion {
     Delivery(DeliveryState),
 }
 
-/// T8 and T9: append a record to the certified chain. Its one row replaces its lock, staged core, evidence, obligation and
+/// Append a record to the certified chain. Its one row replaces its lock, staged core, evidence, obligation and
 /// intent.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct CertifyRecord {
@@ -73,7 +73,7 @@ pub struct CertifyRecord {
     pub packed: PackedRecord,
     /// Whether it finishes a local post or creates a delivery.
     pub completion: Completion,
-    /// Whether the record arrived with both certificates (T9). If not, it must be staged already (T8).
+    /// Whether the record arrived with both certificates. If not, it must be staged already.
     pub received_whole: bool,
 }
 

@@ -1,4 +1,4 @@
-//! Shared test agents, keys and forgery helpers. The values come from reference section 11.3.
+//! Shared test agents, keys and forgery helpers.
 
 pub(crate) mod gcm_collision;
 pub(crate) mod hand_sealed;
@@ -138,7 +138,7 @@ impl Randomness for Scripted {
     }
 }
 
-/// Returns the random bytes of reference section 11.4 for this many recipients.
+/// Returns the fixed "random" bytes of the test vectors for this many recipients.
 pub(crate) fn scripted_seal(recipients: u8) -> Scripted {
     let mut bytes = vec![0x5a; 32];
     bytes.extend(0x10..=0x2f);

@@ -81,7 +81,7 @@ pub(super) fn check(history: &History) -> Vec<String> {
         require("copies", counted.copies, each);
         require("votes", counted.votes, each);
         require("heads", counted.heads, counted.proposals);
-        // The specification's Router gets none.
+        // The conversation specification's Router gets none.
         if counted.notices > 0 {
             require("notices", counted.notices, records);
         }

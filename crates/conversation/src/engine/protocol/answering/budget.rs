@@ -1,4 +1,4 @@
-//! Limits the bytes of catch-up answers that each other agent gets (decision 0046). Start at `AnswerBudget::wait_ms`.
+//! Limits the bytes of catch-up answers that each other agent gets (decision 0024). Start at `AnswerBudget::wait_ms`.
 //!
 //! A short request causes a long answer, and the deployment charges the agent that publishes it.
 

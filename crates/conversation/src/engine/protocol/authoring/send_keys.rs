@@ -1,4 +1,4 @@
-//! Finds the local posts of one conversation by the keys that the host gave them (decision 0046).
+//! Finds the local posts of one conversation by the keys that the host gave them (decision 0024).
 
 use std::collections::BTreeMap;
 

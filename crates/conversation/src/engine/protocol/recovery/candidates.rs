@@ -80,7 +80,7 @@ impl Candidates {
         }
     }
 
-    /// Decides the use of another member's vote for `body`, depending on its position (`harness-client.md` 4.8).
+    /// Decides the use of another member's vote for `body`, depending on its position.
     pub(crate) fn on_vote(
         &self,
         body: &ReanchorBody,

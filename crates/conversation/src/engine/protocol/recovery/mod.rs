@@ -1,5 +1,5 @@
-//! Decides when a conversation recovers, and what it does next ("Catch-up and Router restart", `harness-client.md` 4.5
-//! to 4.8). Start at [`Recovery`].
+//! Decides when a conversation recovers, and what it does next ("Catch-up and Router restart" in the conversation
+//! specification). Start at [`Recovery`].
 //!
 //! During a recovery run the conversation is fenced: it sends and processes only recovery traffic. It catches up,
 //! re-anchors if the Router instance changed, and then resumes by itself. A run begins when
