@@ -29,6 +29,7 @@ export type { ApprovalDecision, ApprovalResult, ApprovalTerms, AskedApproval } f
 export type { ApprovalOptions } from "./app/approvals/terms.js";
 export type { ApprovalStatus } from "./rules/approvals/received.js";
 export type { ApprovalOutcome, Verdict } from "./rules/content/statement.js";
+export { type JsonDifference, jsonDifferences } from "./rules/content/exact_json.js";
 export type { Reply } from "./app/serve/reply.js";
 export { serve } from "./app/serve/serve.js";
 export type * from "./app/serve/types.js";

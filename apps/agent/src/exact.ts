@@ -6,22 +6,11 @@
  */
 import { Buffer } from "node:buffer";
 import type { JsonValue } from "@conclave/client";
+import { type JsonDifference, jsonDifferences } from "@conclave/client/app";
 import { AgentError } from "./errors.js";
 
 /** More than a post can hold, also as indented JSON. */
 const INPUT_BYTES_MAX = 131_072;
-
-/** A string, a number, or a character of the structure. It is only used on valid JSON. */
-const TOKEN = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*|[{}[\],]/g;
-
-/** The keys and indexes that lead to a value. */
-export type Path = readonly (string | number)[];
-
-/** A place where the parsed value differs from the JSON text. */
-export interface Difference {
-  readonly path: Path;
-  readonly problem: string;
-}
 
 /** Bytes that were read to their end, with bounded memory. */
 export class Input {
@@ -70,9 +59,9 @@ export function exactJson(what: string, text: string): JsonValue {
 }
 
 /** Parses JSON of which only a part may be signed. Returns `undefined` if the text is not JSON. */
-export function parseJson(text: string): { value: JsonValue; differences: Iterable<Difference> } | undefined {
+export function parseJson(text: string): { value: JsonValue; differences: Iterable<JsonDifference> } | undefined {
   try {
-    return { value: JSON.parse(text) as JsonValue, differences: findDifferences(text) };
+    return { value: JSON.parse(text) as JsonValue, differences: jsonDifferences(text) };
   } catch {
     return undefined;
   }
@@ -89,44 +78,8 @@ export function isJsonInString(value: unknown): boolean {
 }
 
 /** For example: `--data.items[0] occurs twice`. */
-export function describeDifference(what: string, { path, problem }: Difference): string {
+export function describeDifference(what: string, { path, problem }: JsonDifference): string {
   return `${what}${path.map((step) => (typeof step === "number" ? `[${step}]` : `.${step}`)).join("")} ${problem}`;
-}
-
-function* findDifferences(json: string): Iterable<Difference> {
-  /** The open containers. An array has an index as its `step`, and an object has `keys`. */
-  const open: { step: string | number; keys?: Set<string> }[] = [];
-  const here = (problem: string): Difference => ({ path: open.map(({ step }) => step), problem });
-  let previous = "";
-  for (const [token] of json.matchAll(TOKEN)) {
-    const container = open.at(-1);
-    if (token === "{") open.push({ step: "", keys: new Set() });
-    else if (token === "[") open.push({ step: 0 });
-    else if (token === "}" || token === "]") open.pop();
-    else if (token === ",") {
-      if (typeof container?.step === "number") container.step += 1;
-    } else if (!token.startsWith('"')) {
-      const written = String(Number(token));
-      if (decimal(written) !== decimal(token)) yield here(`would become ${written}: send this number as a string`);
-    } else if (container?.keys !== undefined && (previous === "{" || previous === ",")) {
-      const key = (container.step = JSON.parse(token) as string);
-      if (container.keys.has(key)) yield here("occurs twice");
-      // Code that copies an object drops this key, as the MCP library does.
-      if (key === "__proto__") yield here("is not allowed as a key");
-      container.keys.add(key);
-    }
-    previous = token;
-  }
-}
-
-/** One text for all spellings of a number's size: `1.50` and `15e-1` both give `15e1`, which stands for 0.15 × 10. */
-function decimal(number: string): string {
-  const [, whole = "", fraction = "", exponent = "0"] = /^-?(\d+)\.?(\d*)(?:e(.+))?$/i.exec(number) ?? [];
-  if (whole === "") return number;
-  const digits = whole + fraction;
-  const first = digits.search(/[1-9]/);
-  if (first < 0) return "0";
-  return `${digits.slice(first, digits.search(/[1-9]0*$/) + 1)}e${whole.length - first + Number(exponent)}`;
 }
 
 const inexact = (message: string): AgentError => new AgentError("content-invalid", message);

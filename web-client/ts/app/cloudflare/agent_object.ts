@@ -21,12 +21,16 @@ import {
   type OpenOptions,
 } from "../../endpoint/index.js";
 import { ConclaveError } from "../../rules/errors.js";
+import type { Answer } from "../../rules/http/answer.js";
+import type { Call } from "../../rules/http/call.js";
 import type { AgentAddress, Message } from "../../rules/types.js";
 import { describeError } from "../../rules/util/foreign_error.js";
 import { isUrl } from "../../rules/util/kinds.js";
 import type { Reply } from "../serve/reply.js";
 import type { MessageContext } from "../serve/types.js";
 import { AwakeAgent } from "./awake_agent.js";
+import type { ApprovalCallback } from "./callbacks.js";
+import { HttpApprovals } from "./http_approvals.js";
 import { ownBackend } from "./own_backend.js";
 import { Schedule } from "./schedule.js";
 import { isSignedWith } from "./webhook.js";
@@ -81,7 +85,12 @@ export type AgentOptions = Omit<
  * ```
  */
 export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
-  readonly #schedule = new Schedule(this.ctx.storage);
+  readonly #http = new HttpApprovals(this.ctx.storage, {
+    use: (action) => this.use(action),
+    approvalCallback: () => this.approvalCallback?.(),
+    onError: (error) => this.onError(error),
+  });
+  readonly #schedule = new Schedule(this.ctx.storage, () => this.#http.callbacks.dueAt);
   #awake: AwakeAgent | undefined;
 
   /**
@@ -111,6 +120,12 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
    * A result comes again, with `wasStored`, if this method throws or the object is reset in it. So act only once for each `key`.
    */
   protected onApproval?(result: ApprovalResult): Reply | Promise<Reply>;
+
+  /**
+   * Says where to tell a program that a request of {@link routeApprovals} has ended, if the request has a `state`. Called for each
+   * attempt. An attempt that fails goes to {@link AgentObject.onError}, and is repeated for about a week.
+   */
+  protected approvalCallback?(): ApprovalCallback | undefined;
 
   /** Called when an opening or a message fails, which an alarm tries again, and when a reply can never be sent. By default it logs the error. */
   protected onError(error: unknown): void {
@@ -192,6 +207,11 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
     return (await this.#answerWebhook(request)).status;
   }
 
+  /** @internal A call that `routeApprovals` has admitted. */
+  conclaveApprovals(call: Call, body: ReadableStream | null): Promise<Answer> {
+    return this.#http.answer(call, body);
+  }
+
   async #answerWebhook(request: Request): Promise<Response> {
     const identity = this.#identity();
     if (identity === undefined) return new Response(null, { status: 404 });
@@ -205,6 +225,7 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
   async alarm(): Promise<void> {
     // The app has deleted the object's storage.
     if (this.#identity() === undefined) return;
+    this.#http.callbacks.sendDue();
     const over = new AbortController();
     await this.#whenAwake((agent) => {
       this.#schedule.stillOpen();
@@ -221,7 +242,10 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
   #wake(): AwakeAgent {
     const agent = new AwakeAgent(() => this.#open(), this.#schedule, {
       onMessage: (message, context) => this.onMessage?.(message, context),
-      onApproval: (result) => this.onApproval?.(result),
+      onApproval: (result) => {
+        this.#http.ended(result.key);
+        return this.onApproval?.(result);
+      },
       // In a task of its own, so that an error in it cannot stop the agent.
       onError: (error) => void Promise.resolve().then(() => this.onError(error)),
     });
@@ -238,6 +262,7 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
     if (typeof url !== "string" && !isUrl(url))
       throw new ConclaveError("invalid-options", "`webhook` is not an address");
     const endpoint = await openInObject(this.ctx.storage, { ...options, wasm } as OpenOptions);
+    this.#http.opened(endpoint);
     return { endpoint, webhook: { url, signingKey } };
   }
 

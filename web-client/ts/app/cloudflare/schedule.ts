@@ -8,7 +8,7 @@
  * | has closed with work left | after a delay that doubles while the obstacle stays the same |
  * | has closed with nothing left | a day after the last daily one |
  *
- * An approval that expires, or that looks for new devices, moves the alarm of a closed agent forward.
+ * An approval that expires, or that looks for new devices, moves the alarm of a closed agent forward. So does a callback.
  */
 import type { ObjectStorage } from "../../endpoint/index.js";
 
@@ -39,11 +39,13 @@ const delayMs = ({ first, longest }: typeof AFTER_RESET, count: number): number 
 
 export class Schedule {
   readonly #storage: ObjectStorage;
+  readonly #callbacksDueAt: () => number;
   /** Whether a webhook has come that no opening will answer yet. */
   #isCalled = false;
 
-  constructor(storage: ObjectStorage) {
+  constructor(storage: ObjectStorage, callbacksDueAt = () => Infinity) {
     this.#storage = storage;
+    this.#callbacksDueAt = callbacksDueAt;
   }
 
   get isDailyWorkDue(): boolean {
@@ -84,7 +86,7 @@ export class Schedule {
     const failures = obstacle === undefined ? 0 : obstacle === before.obstacle ? before.failures + 1 : 1;
     this.#write({ unclosed: 0, obstacle, failures });
     const dueAt = obstacle === undefined ? before.dailyAt : Date.now() + delayMs(AFTER_FAILURE, failures);
-    this.#setAlarm(this.#isCalled ? Date.now() : Math.min(dueAt, approvalsDueAt));
+    this.#setAlarm(this.#isCalled ? Date.now() : Math.min(dueAt, approvalsDueAt, this.#callbacksDueAt()));
   }
 
   #read(): Stored {

@@ -1,4 +1,6 @@
-/** Checks that a request is the deployment's webhook, signed as in Standard Webhooks. */
+/** Standard Webhooks: checks the deployment's webhook, and signs the callbacks of approvals. */
+import { fromBase64url } from "../../rules/util/base64url.js";
+import { shortBody } from "./short_body.js";
 
 /** The deployment's bodies have under 300 bytes. */
 const BODY_BYTES_MAX = 4_096;
@@ -9,26 +11,37 @@ const TOLERANCE_MS = 300_000;
 /** The deployment sends one signature: HMAC-SHA256 in base64. */
 const SIGNATURE = /(?:^| )v1,([A-Za-z0-9+/]{43}=)(?: |$)/;
 
+const SECRET = /^whsec_([A-Za-z0-9+/]{32,86}={0,2})$/;
+
 export async function isSignedWith(signingKey: Uint8Array<ArrayBuffer>, request: Request): Promise<boolean> {
   const [id, seconds, signatures] = ["id", "timestamp", "signature"].map((name) =>
     request.headers.get(`webhook-${name}`),
   );
   const signature = SIGNATURE.exec(signatures ?? "")?.[1];
   const isRecent = Math.abs(Number(seconds) * 1_000 - Date.now()) <= TOLERANCE_MS;
-  const body = id && signature && isRecent ? await shortBody(request).catch(() => undefined) : undefined;
-  if (body === undefined || signature === undefined) return false;
-  const signed = Uint8Array.from([...new TextEncoder().encode(`${id}.${seconds}.`), ...body]);
-  const key = await crypto.subtle.importKey("raw", signingKey, { name: "HMAC", hash: "SHA-256" }, false, ["verify"]);
-  const claimed = Uint8Array.from(atob(signature), (character) => character.charCodeAt(0));
-  return crypto.subtle.verify("HMAC", key, claimed, signed);
+  if (!id || signature === undefined || !isRecent) return false;
+  const body = await shortBody(request.body, BODY_BYTES_MAX).catch(() => undefined);
+  if (body === undefined) return false;
+  const signed = await signedBytes(id, seconds ?? "", body);
+  return crypto.subtle.verify("HMAC", await keyOf(signingKey), fromBase64url(signature), signed);
 }
 
-/** Returns `undefined` for a body that is too long, without reading the rest. */
-async function shortBody({ body }: Request): Promise<number[] | undefined> {
-  const [reader, bytes] = [body?.getReader(), [] as number[]];
-  for (let piece = await reader?.read(); piece?.done === false; piece = await reader?.read()) {
-    if (bytes.length + piece.value.length > BODY_BYTES_MAX) return void (await reader?.cancel());
-    bytes.push(...piece.value);
-  }
-  return bytes;
+/** Returns the headers that sign `body` now. Throws if the secret has another form. */
+export async function signedHeaders(secret: string | undefined, id: string, body: string): Promise<object> {
+  const encoded = SECRET.exec(secret ?? "")?.[1];
+  if (encoded === undefined) throw new Error("the secret must be `whsec_`, and then 24 to 64 bytes in base64");
+  const seconds = String(Math.floor(Date.now() / 1_000));
+  const key = await keyOf(fromBase64url(encoded));
+  const signature = new Uint8Array(await crypto.subtle.sign("HMAC", key, await signedBytes(id, seconds, body)));
+  return {
+    "webhook-id": id,
+    "webhook-timestamp": seconds,
+    "webhook-signature": `v1,${btoa(String.fromCharCode(...signature))}`,
+  };
 }
+
+const signedBytes = (id: string, seconds: string, body: Blob | string): Promise<ArrayBuffer> =>
+  new Blob([`${id}.${seconds}.`, body]).arrayBuffer();
+
+const keyOf = (bytes: Uint8Array<ArrayBuffer>): Promise<CryptoKey> =>
+  crypto.subtle.importKey("raw", bytes, { name: "HMAC", hash: "SHA-256" }, false, ["sign", "verify"]);

@@ -1,0 +1,147 @@
+/** The object's half of approvals over HTTP (decision 0075). Start at `#perform`. */
+import type { Endpoint, ObjectStorage } from "../../endpoint/index.js";
+import type { Party } from "../../rules/content/statement.js";
+import { ConclaveError } from "../../rules/errors.js";
+import { Allowance } from "../../rules/http/allowance.js";
+import { type Answer, failure } from "../../rules/http/answer.js";
+import { parseAsking, type Parts, partsOf, parseWithdrawal } from "../../rules/http/body.js";
+import { type BodyLabel, type Call, invalid, type ListCall, tooLarge } from "../../rules/http/call.js";
+import { Ledger } from "../approvals/ledger.js";
+import { findApproval, listFrom, submitApproval, withdrawApproval } from "../approvals/request.js";
+import type { ApprovalResult } from "../approvals/result.js";
+import type { ApprovalOptions } from "../approvals/terms.js";
+import { type CallbackHandlers, Callbacks } from "./callbacks.js";
+import { shortBody } from "./short_body.js";
+import { Waits } from "./waits.js";
+
+const WAITS_MAX = 256;
+/** More than the waits, so that those never keep a withdrawal out. */
+const CALLS_MAX = 2 * WAITS_MAX;
+/** An isolate has 128 MB, and a file is in memory several times until it is uploaded. */
+const BODY_BYTES_MAX = 32 * 1_048_576;
+
+type Body = ReadableStream<Uint8Array> | null;
+
+/** An approval as a caller gets it. */
+interface View {
+  readonly id: string;
+  readonly key: string;
+  readonly status: string;
+  readonly receipt?: string;
+}
+
+interface Host extends CallbackHandlers {
+  /** Opens the agent, and keeps it open until `action` ends. */
+  use<T>(action: (endpoint: Endpoint) => Promise<T>): Promise<T>;
+}
+
+export class HttpApprovals {
+  readonly callbacks: Callbacks;
+  readonly #host: Host;
+  readonly #waits = new Waits();
+  readonly #calls = new Allowance(CALLS_MAX, `the agent is answering ${CALLS_MAX} calls`);
+  readonly #waiting = new Allowance(WAITS_MAX, `${WAITS_MAX} calls are waiting: call without \`wait\`, or later`);
+  readonly #bytes = new Allowance(BODY_BYTES_MAX, "the agent is busy with the files of other calls");
+
+  constructor(storage: ObjectStorage, host: Host) {
+    this.#host = host;
+    this.callbacks = new Callbacks(storage, host);
+  }
+
+  /** Ends the waits as soon as an outcome is stored. The hand-over may come much later, behind a slow handler of the app. */
+  opened(endpoint: Endpoint): void {
+    const ledger = endpoint.part(Ledger);
+    const look = async (key: string): Promise<void> => {
+      if ((await ledger.find(key))?.ending !== undefined) this.#waits.ended(key);
+    };
+    ledger.watch((key) => key !== undefined && this.#waits.has(key) && void look(key).catch(() => undefined));
+  }
+
+  /** A result is handed over. That happens at least once, also across resets. */
+  ended(key: string): void {
+    this.#waits.ended(key);
+    this.callbacks.ended(key);
+  }
+
+  async answer(call: Call, body: Body): Promise<Answer> {
+    try {
+      return { status: 200, body: await this.#calls.spend(1, () => this.#perform(call, body)) };
+    } catch (thrown) {
+      if (thrown instanceof ConclaveError) return failure(thrown);
+      throw thrown;
+    }
+  }
+
+  #perform(call: Call, body: Body): Promise<object> {
+    if (call.kind === "list") return this.#host.use((endpoint) => pageOf(endpoint, call));
+    if (call.kind === "withdraw") return this.#withParts(call.body, body, (parts) => this.#withdraw(parts));
+    // A call that cannot wait is refused before it asks anybody.
+    return this.#waiting.spend(call.waitMs > 0 ? 1 : 0, async () => {
+      const key = call.kind === "find" ? call.key : await this.#withParts(call.body, body, (parts) => this.#ask(parts));
+      return this.#waits.during(key, call.waitMs, async (isEnded) => {
+        const view = await this.#view(key);
+        return view.status === "open" && (await isEnded) ? this.#view(key) : view;
+      });
+    });
+  }
+
+  #withParts<T>(label: BodyLabel, body: Body, work: (parts: Parts) => Promise<T>): Promise<T> {
+    return this.#bytes.spend(label.bytesMax, async () => work(await read(label, body)));
+  }
+
+  /** Returns the request's key. */
+  #ask(parts: Parts): Promise<string> {
+    const { to, state, options: given } = parseAsking(parts);
+    const options = given as unknown as ApprovalOptions;
+    const { key } = options;
+    return this.#host.use(async (endpoint) => {
+      const result = await submitApproval(endpoint, to as Party, options);
+      // Only now, so that a refused call cannot replace the `state` of the request that has its key.
+      if (result === undefined && state !== undefined) {
+        const ledger = endpoint.part(Ledger);
+        this.callbacks.expect(key, (await ledger.get(key)).request.hash, state);
+        // A quick result may have been handed over already.
+        if ((await ledger.get(key)).ending !== undefined) this.callbacks.ended(key);
+      }
+      return key;
+    });
+  }
+
+  #withdraw(parts: Parts): Promise<View> {
+    const { key, ...options } = parseWithdrawal(parts);
+    return this.#host.use(async (endpoint) => endedView(await withdrawApproval(endpoint, key as string, options)));
+  }
+
+  #view(key: string): Promise<View> {
+    return this.#host.use(async (endpoint) => {
+      const found = await findApproval(endpoint, key);
+      if (found === undefined) throw new ConclaveError("not-found", "no approval has this key");
+      return found.result ? endedView(found.result) : { id: found.id, key, status: "open" };
+    });
+  }
+}
+
+async function endedView(result: ApprovalResult): Promise<View> {
+  const { id, key, outcome } = result;
+  return { id, key, status: outcome, receipt: await (await result.receipt()).text() };
+}
+
+/** Reads at most `limit` approvals, also if few of them have the status. Only `open` has an index. */
+async function pageOf(endpoint: Endpoint, { status: wanted, since, until, limit, after }: ListCall): Promise<object> {
+  const approvals = [];
+  let left = limit;
+  const options = { since, until, status: wanted === "open" ? wanted : undefined };
+  for await (const [place, { id, key, status, to, text, askedAt, expiresAt }] of listFrom(endpoint, options, after)) {
+    if (status === (wanted ?? status)) approvals.push({ id, key, status, to, text, askedAt, expiresAt });
+    if ((left -= 1) === 0) return { approvals, next: place };
+  }
+  return { approvals, next: null };
+}
+
+async function read({ format, contentType, bytesMax }: BodyLabel, body: Body): Promise<Parts> {
+  const bytes = await shortBody(body, bytesMax);
+  if (bytes === undefined) throw tooLarge("the body", bytesMax);
+  if (format === "json") return { json: new Uint8Array(await bytes.arrayBuffer()), files: [] };
+  const form = new Response(bytes, { headers: { "content-type": contentType } }).formData();
+  return partsOf(await form.catch(() => Promise.reject(invalid("the body is not a valid form"))));
+}

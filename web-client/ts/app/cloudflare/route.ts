@@ -1,0 +1,91 @@
+/** The Worker's half of approvals over HTTP (decision 0075). It finds the caller's agent, and passes the call to that object. */
+import { ConclaveError, hasCode } from "../../rules/errors.js";
+import { type Answer, failure } from "../../rules/http/answer.js";
+import { type Call, parseCall, resourceOf } from "../../rules/http/call.js";
+import { describeError } from "../../rules/util/foreign_error.js";
+
+const SECRET_LENGTH_MIN = 32;
+
+/** Who has sent a request, in the form that `routeConclave` takes too. */
+export type Caller = { readonly agent: string } | { readonly user: string } | null | undefined;
+
+/** The options of {@link routeApprovals}. */
+export interface RouteApprovalsOptions {
+  /**
+   * Returns the agent as which the caller may ask, or `null`. `agent` is the object's name for `getByName`: never take it from the
+   * request unchecked. The request has no body and no cookies. A `user` is refused. See {@link agentWithSecret}.
+   */
+  readonly authenticate: (request: Request) => Caller | Promise<Caller>;
+}
+
+interface Agents {
+  getByName(name: string): { conclaveApprovals(call: Call, body: ReadableStream | null): Promise<Answer> };
+}
+
+/**
+ * Lets programs in any language ask for approvals through an {@link AgentObject}, under `/conclave/approvals`. `agents` is the
+ * binding of its class. Resolves with `null` for every other request, and has then not read its body.
+ *
+ * A caller can ask, withdraw and read as its agent, but cannot approve. {@link AgentObject.onApproval} gets these results too.
+ *
+ * @example
+ * ```ts
+ * const authenticate = agentWithSecret("shop", env.APPROVALS_SECRET);
+ * return (await routeApprovals(request, env.Shop, { authenticate })) ?? myApp(request);
+ * ```
+ */
+export async function routeApprovals(
+  request: Request,
+  agents: { getByName(name: string): object },
+  options: RouteApprovalsOptions,
+): Promise<Response | null> {
+  if (resourceOf(new URL(request.url)) === undefined) return null;
+  const { status, body } = await answer(request, agents as Agents, options).catch((thrown: unknown) => {
+    if (thrown instanceof ConclaveError) return failure(thrown, hasCode(thrown, "unimplemented") ? 405 : undefined);
+    // Usually the object was reset. The text may be the app's, so only the log gets it.
+    console.error(`a call for approvals failed: ${describeError(thrown)}`);
+    return failure(
+      new ConclaveError("unavailable", "the Worker has failed, and its log says why", { retryable: true }),
+    );
+  });
+  const headers = { "cache-control": "no-store", ...(status === 401 && { "www-authenticate": "Bearer" }) };
+  return Response.json(body, { status, headers });
+}
+
+async function answer(request: Request, agents: Agents, { authenticate }: RouteApprovalsOptions): Promise<Answer> {
+  const { method, url } = request;
+  const headers = new Headers(request.headers);
+  const forbidden = (who: string) =>
+    failure(new ConclaveError("permission-denied", `this route is for programs, and not for ${who}`), 403);
+  if (headers.has("origin")) return forbidden("pages");
+  // A browser adds cookies by itself. They are no reason to refuse, because some programs return those of a proxy.
+  headers.delete("cookie");
+  const login = (await authenticate(new Request(url, { method, headers }))) ?? {};
+  if ("user" in login) return forbidden("users");
+  if (!("agent" in login) || typeof login.agent !== "string")
+    return failure(
+      new ConclaveError("unauthenticated", "send the agent's secret as `Authorization: Bearer SECRET`"),
+      401,
+    );
+  const call = parseCall(method, new URL(url), headers);
+  return agents.getByName(login.agent).conclaveApprovals(call, request.body);
+}
+
+/**
+ * Makes an `authenticate` for {@link routeApprovals}: a request with `Authorization: Bearer SECRET` may ask as `agent`. The time that
+ * the comparison takes tells nothing about the secret. **If `secret` is missing or has under 32 characters, every caller is refused.**
+ */
+export function agentWithSecret(
+  agent: string,
+  secret: string | undefined,
+): (request: Request) => Promise<{ readonly agent: string } | null> {
+  return async ({ headers }) => {
+    const given = /^bearer +(.+)$/i.exec(headers.get("authorization") ?? "")?.[1];
+    if (given === undefined || secret === undefined || secret.length < SECRET_LENGTH_MIN) return null;
+    // Web Crypto compares two MACs in constant time.
+    const bytes = (text: string) => new TextEncoder().encode(text);
+    const key = await crypto.subtle.generateKey({ name: "HMAC", hash: "SHA-256" }, false, ["sign", "verify"]);
+    const mac = await crypto.subtle.sign("HMAC", key, bytes(secret));
+    return (await crypto.subtle.verify("HMAC", key, mac, bytes(given))) ? { agent } : null;
+  };
+}

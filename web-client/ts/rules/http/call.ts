@@ -1,0 +1,114 @@
+/** Parses the method, the address and the headers of a call for approvals. `docs/approvals.openapi.yaml` describes the calls. */
+import { FILE_BYTES_MAX } from "../content/fields.js";
+import { type ApprovalOutcome, OUTCOMES } from "../content/statement.js";
+import { ConclaveError } from "../errors.js";
+
+/** More than a request can hold, also as indented JSON. */
+export const JSON_BYTES_MAX = 131_072;
+/** The largest file, with room for the JSON and the parts' headers. */
+export const FORM_BYTES_MAX = FILE_BYTES_MAX + 1_048_576;
+
+/** Proxies often end a silent connection after a minute. */
+const WAIT_SECONDS_MAX = 50;
+const PAGE_MAX = 100;
+const CURSOR = /^[\w/-]{1,128}$/;
+
+/** What the headers say of a body that has not been read. */
+export interface BodyLabel {
+  readonly format: "json" | "form";
+  /** The whole header, with a form's boundary. */
+  readonly contentType: string;
+  /** The declared length, or else the format's limit. */
+  readonly bytesMax: number;
+}
+
+export interface ListCall {
+  readonly kind: "list";
+  readonly status: "open" | ApprovalOutcome | undefined;
+  readonly since: number | undefined;
+  readonly until: number | undefined;
+  readonly limit: number;
+  readonly after: string | undefined;
+}
+
+export type Call =
+  | { readonly kind: "request"; readonly waitMs: number; readonly body: BodyLabel }
+  | { readonly kind: "find"; readonly waitMs: number; readonly key: string }
+  | { readonly kind: "withdraw"; readonly body: BodyLabel }
+  | ListCall;
+
+export const invalid = (message: string) => new ConclaveError("invalid-options", message);
+
+export const tooLarge = (what: string, bytesMax: number) =>
+  new ConclaveError("too-large", `${what} has more than ${bytesMax} bytes`);
+
+/** Returns which of the API's paths this is. Any other path is the app's. */
+export function resourceOf({ pathname }: URL): string | undefined {
+  const match = /^\/conclave\/approvals(\/find|\/withdraw)?\/?$/.exec(pathname);
+  return match ? (match[1] ?? "/") : undefined;
+}
+
+/** @throws `invalid-options`, `too-large`, or `unimplemented` for another method. */
+export function parseCall(method: string, url: URL, headers: Headers): Call {
+  switch (`${method} ${resourceOf(url)}`) {
+    case "POST /":
+      return { kind: "request", waitMs: waitMsOf(parametersOf(url, "wait").wait), body: labelOf(headers, true) };
+    case "GET /find": {
+      const { key = "", wait } = parametersOf(url, "key", "wait");
+      return { kind: "find", key, waitMs: waitMsOf(wait) };
+    }
+    case "POST /withdraw":
+      parametersOf(url);
+      return { kind: "withdraw", body: labelOf(headers, false) };
+    case "GET /":
+      return parseList(url);
+    default:
+      throw new ConclaveError("unimplemented", `${url.pathname} does not take ${method}`);
+  }
+}
+
+function parseList(url: URL): ListCall {
+  const { after, ...given } = parametersOf(url, "status", "since", "until", "limit", "after");
+  const statuses = ["open", ...OUTCOMES] as const;
+  const status = statuses.find((one) => one === given.status);
+  if (status !== given.status) throw invalid(`\`status\` is one of: ${statuses.join(", ")}`);
+  if (after !== undefined && !CURSOR.test(after)) throw invalid("`after` is the `next` of the previous page");
+  return {
+    kind: "list",
+    status,
+    since: wholeNumber("since", given.since, 0, Number.MAX_SAFE_INTEGER),
+    until: wholeNumber("until", given.until, 0, Number.MAX_SAFE_INTEGER),
+    limit: wholeNumber("limit", given.limit, 1, PAGE_MAX) ?? PAGE_MAX,
+    after,
+  };
+}
+
+function parametersOf<Name extends string>({ searchParams }: URL, ...names: Name[]): Partial<Record<Name, string>> {
+  const found: Partial<Record<Name, string>> = {};
+  for (const [given, value] of searchParams) {
+    const name = names.find((one) => one === given);
+    if (name === undefined) throw invalid(`this call has no parameter \`${given}\``);
+    if (name in found) throw invalid(`the parameter \`${name}\` occurs twice`);
+    found[name] = value;
+  }
+  return found;
+}
+
+function wholeNumber(name: string, text: string | undefined, least: number, most: number): number | undefined {
+  if (text === undefined) return undefined;
+  if (/^\d+$/.test(text) && Number(text) >= least && Number(text) <= most) return Number(text);
+  throw invalid(`\`${name}\` is a whole number from ${least} to ${most}`);
+}
+
+const waitMsOf = (text: string | undefined): number => (wholeNumber("wait", text, 0, WAIT_SECONDS_MAX) ?? 0) * 1_000;
+
+function labelOf(headers: Headers, mayBeForm: boolean): BodyLabel {
+  const contentType = headers.get("content-type") ?? "";
+  const isForm = mayBeForm && /^multipart\/form-data\s*;/i.test(contentType);
+  if (!isForm && !/^application\/json\s*(;\s*charset="?utf-8"?)?$/i.test(contentType))
+    throw invalid(`send \`Content-Type: application/json\`${mayBeForm ? ", or `multipart/form-data` with files" : ""}`);
+  const limit = isForm ? FORM_BYTES_MAX : JSON_BYTES_MAX;
+  const declared = wholeNumber("Content-Length", headers.get("content-length") ?? undefined, 0, Infinity) ?? limit;
+  if (declared > limit) throw tooLarge("the body", limit);
+  return { format: isForm ? "form" : "json", contentType, bytesMax: declared };
+}
