@@ -47,6 +47,26 @@ describe("the site", () => {
     });
   }
 
+  test("the home page cuts off no sample, and shows its two pictures alike and nearly at their own size", async () => {
+    for (const viewport of [PHONE, { width: 900, height: 900 }, DESK]) {
+      const page = await visit("/", { viewport });
+      const cut = await page
+        .locator("html, pre, .table")
+        .evaluateAll((all) => all.filter((one) => one.scrollWidth > one.clientWidth).map((one) => one.textContent));
+      assert.deepEqual(cut, []);
+      const [first, second] = await Promise.all([0, 1].map((at) => page.locator(".shots img").nth(at).boundingBox()));
+      assert.deepEqual([first.width, first.height].map(Math.round), [second.width, second.height].map(Math.round));
+      assert.equal(...(viewport === PHONE ? [first.x, second.x] : [first.y, second.y]));
+      // The pictures have two pixels for each one of the window that they show.
+      const shown = await page
+        .locator(".shots img")
+        .first()
+        .evaluate((image) => image.naturalWidth / 2);
+      assert.ok(first.width >= 0.85 * shown, `${first.width} of ${shown} pixels`);
+      await page.close();
+    }
+  });
+
   test("a link to an agent leads to the demo", async () => {
     const page = await visit("about:blank");
     await page.route("**/demo/main.js", (route) => route.abort());
@@ -77,12 +97,16 @@ describe("the site", () => {
     for (const [query, address] of [
       ["delivery-pending", "/docs/errors/#sending"],
       ["CONCLAVE_ALLOWED_ORIGINS", "/docs/configuration/#who-may-call"],
+      ["team", "/docs/approvals/#ask-a-team"],
+      ["JWT", "/docs/login/#jwt-login-with-openid-connect"],
       ["safty numb", "/docs/keys/#safety-numbers"],
       ["can the server read it?", "/docs/questions/#can-the-server-read-it"],
     ]) {
       await page.getByRole("combobox").fill(query);
       await page.locator(`[role=option]:nth-child(-n+3)[href="${address}"]`).waitFor();
     }
+    await page.getByRole("combobox").fill("LangGraph");
+    await page.locator('[role=option]:first-child[href^="/docs/python/"]').waitFor();
     await assertAccessible(page);
     const second = await page.getByRole("option").nth(1).getAttribute("href");
     for (const key of ["Escape", "Control+k", "ArrowDown", "ArrowDown", "ArrowUp", "Enter"])

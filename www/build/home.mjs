@@ -18,8 +18,9 @@ export function buildHome(site) {
   write(site, "/home/picture.css", styles);
   return buildPage(site, "home", "/", {
     picture: before + after,
-    start: section("Your own app, without Rust"),
+    start: section("Make your own app"),
     approval: section("Ask for approval"),
+    compare: section("Compare approvals"),
     example: section("Send and receive"),
     fit: section("Is it for you?"),
     weak: section("Where it is weak"),

@@ -8,8 +8,8 @@ import { ApprovalApp } from "../../tests/support/approval_app.mjs";
 import { launch } from "../../tests/support/browser.mjs";
 import { temporaryFolder } from "../../tests/support/deployment.mjs";
 
-/** Narrow, so that a phone can show the pictures' text. Twice the pixels, for sharp screens. */
-const WINDOW = { viewport: { width: 560, height: 1200 }, deviceScaleFactor: 2, locale: "en-GB" };
+/** A phone's width, so that a phone shows the pictures' text at its own size. Twice the pixels, for sharp screens. */
+const WINDOW = { viewport: { width: 360, height: 1400 }, deviceScaleFactor: 2, locale: "en-GB" };
 const MARGIN = 14;
 
 /** Writes the band of the page that has `element`. Playwright itself cannot write WebP. */

@@ -41,7 +41,8 @@ const checkList = /* @__PURE__ */ optionCheck<ListApprovalsOptions>({ since: tru
 /**
  * Asks one or several users, on all their devices, or programs for approval. Resolves when the request has ended.
  *
- * After a restart, call it again with the same key: it resumes, or resolves with the stored result.
+ * After a restart, call it again with the same key: it resumes, or resolves with the stored result. Only `expiresAt` may differ then.
+ * Files are compared by name, type and bytes, so do not write the current time into a file that you generate.
  *
  * @example
  * ```ts

@@ -72,7 +72,11 @@ export function handlePush(
   return handled;
 }
 
-/** Closes a notification of {@link handlePush}, and focuses the app or opens its page. It ignores the app's other notifications. */
+/**
+ * Closes a notification of {@link handlePush}, and focuses the app or opens its page. It ignores the app's other notifications.
+ *
+ * To find the app, it sends the text `conclave: is the app open?` to your pages. Ignore that in your own `message` listener.
+ */
 export function handleNotificationClick(event: NotificationClickEvent): void {
   event.waitUntil(Tray.follow(event.notification));
 }

@@ -1,4 +1,13 @@
-/** Writes the posts of questions and approvals. `readContent` reads them, and `docs/approvals.md` shows their form. */
+/**
+ * Writes the posts of questions and approvals, which `readContent` reads. Each has one of these data parts, and ends with a context.
+ * A question has its text and files before that part, and a request has its files after it.
+ *
+ *     { "conclave": "approval", "statements": [{ "card": {}, "payload": { "kind": "request" }, "jws": "…" }] }
+ *     { "conclave": "hello" }
+ *     { "conclave": "question", "answers": { "type": "boolean" }, "deadline": 1798171200000, "key": "ship-7", "input": {} }
+ *     { "conclave": "answer", "question": "pit_…", "value": true }
+ *     { "conclave": "refusal", "question": "pit_…", "reason": "Still testing" }
+ */
 import { withContext } from "../content/context.js";
 import type { FilePart, PostContext, QuestionForm } from "../content/read.js";
 import type { Statement } from "../content/statement.js";

@@ -1,4 +1,4 @@
-/** Questions and their responses as the content of ordinary posts. `docs/agents.md` shows the JSON. */
+/** Questions and their responses as the content of ordinary posts. `approvals/format.ts` shows the JSON. */
 import { withContext } from "./context.js";
 import { type FilePart, type PostResponse, readContent } from "./read.js";
 import { ConclaveError } from "../errors.js";

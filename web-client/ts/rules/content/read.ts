@@ -59,7 +59,12 @@ export interface PostApproval {
   readonly decisions: readonly Statement<DecisionPayload>[];
 }
 
-/** A file that a post names. Pass it to `Endpoint.download`. */
+/**
+ * A file that a post names. Pass it to `Endpoint.download`.
+ *
+ * In the post, it is a data part with `conclave: "file"` and exactly these fields. The deployment serves the encrypted file at
+ * `/files/DIGEST`. That is AES-256-GCM under `key`, with a nonce of 12 zero bytes and the tag appended.
+ */
 export interface FilePart {
   /** The author's word, which may be any text. Show it with {@link markHidden}, and save under {@link safeFileName}. */
   readonly name: string;
@@ -71,7 +76,7 @@ export interface FilePart {
   readonly sha256: string;
   /** The SHA-256 of the encrypted file, in hexadecimal. It is the file's name at the deployment. */
   readonly digest: string;
-  /** The secret that decrypts the file. */
+  /** The secret that decrypts the file: 32 random bytes as unpadded base64url, used for this file only. */
   readonly key: string;
 }
 
