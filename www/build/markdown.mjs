@@ -3,6 +3,7 @@
 /** @import { RendererRule, Token } from "markdown-it" */
 import Slugger from "github-slugger";
 import MarkdownIt from "markdown-it";
+import { claimsInCheckout, LIST_FILE, listedIn, tablesOf } from "../../xtask/scripts/list.mjs";
 import { resolveLink } from "./addresses.mjs";
 import { codeBlock, escapeHtml } from "./code.mjs";
 import { read } from "./files.mjs";
@@ -41,6 +42,12 @@ Object.assign(markdown.renderer.rules, RULES);
  * because an empty line would spread a list's items apart.
  */
 const MARKERS = /^<!-- (begin|end) .*-->$|^ *<!-- Test: .*-->\n/gm;
+
+/** A page's Markdown. The tables of requirements are made here, so that a new test changes no committed page. */
+const sourceOf = (/** @type {string} */ file) =>
+  read(file)
+    .replace(MARKERS, "")
+    .replace(/^<!-- requirements -->$/m, () => tablesOf(listedIn(read(LIST_FILE)), claimsInCheckout().claims));
 
 /** @param {Token} inline */
 const textOf = (inline) =>
@@ -113,7 +120,7 @@ function renderSection(file, [open, heading, _close, ...body], slugger) {
 export function renderMarkdown(file) {
   /** @type {Token[][]} */
   const groups = [];
-  for (const token of markdown.parse(read(file).replace(MARKERS, ""), {})) {
+  for (const token of markdown.parse(sourceOf(file), {})) {
     if (token.type === "heading_open") groups.push([]);
     groups.at(-1)?.push(token);
     if (groups.length === 0) break;

@@ -20,7 +20,7 @@ const HITS_MAX = 12;
 const LOAD_MS = 30_000;
 
 /** Pages about the project's past and its insides rank below the guides. */
-const BACKGROUND = /\/(decisions|changelog|architecture|tests|benchmarks)\//;
+const BACKGROUND = /\/(decisions|requirements|changelog|architecture|tests|benchmarks)\//;
 
 /** Downloads and indexes the text. Rejects if the download fails. */
 export async function loadSearch(): Promise<Search> {

@@ -1,33 +1,57 @@
-// Reads the list of requirements, and compares it with the specification's tables.
+// Reads the list of requirements, finds each one's tests, and writes both as tables for the site.
 
 import { parse } from "smol-toml";
-import { idsIn } from "./claims.mjs";
+import { readFile, sourceFiles } from "./checkout.mjs";
+import { idsIn, scan } from "./claims.mjs";
+
+export const LIST_FILE = "tests/requirements.toml";
+
+/** @typedef {{ group: string, id: string, text: string }} Requirement */
+/** @typedef {{ id: string, place: string, test: string }} Claim `place` is `file:line`. */
 
 /**
- * Returns the sorted ids of the list `toml`. Throws if it has none, has one twice, or has an entry that is no id.
+ * Returns the requirements of the list `toml`, in its order. Throws if it has none, has one twice, or has an entry that
+ * is not an id with a line of text.
  * @param {string} toml
+ * @returns {Requirement[]}
  */
 export function listedIn(toml) {
-  const { held } = parse(toml);
-  if (!Array.isArray(held) || held.length === 0) throw new Error("`held` must be a list of ids");
-  const ranges = held.map(String);
-  const ids = ranges.flatMap(idsIn).sort();
-  const wrong = ranges.find((range) => idsIn(range).length === 0) ?? ids.find((id, at) => id === ids[at + 1]);
-  if (wrong !== undefined) throw new Error(`\`${wrong}\` stands twice, or is not an id or a range of ids`);
-  return ids;
+  const listed = Object.entries(parse(toml)).flatMap(([group, entries]) => {
+    if (typeof entries !== "object") throw new Error(`\`${group}\` must stand in a group`);
+    return Object.entries(entries).map(([id, text]) => {
+      if (idsIn(id)[0] !== id || typeof text !== "string" || !/^.+$/.test(text))
+        throw new Error(`\`${id}\` must be an id with one line of text`);
+      return { group, id, text };
+    });
+  });
+  if (listed.length === 0) throw new Error("the list must have requirements");
+  const repeated = listed.find(({ id }, at) => listed.findIndex((other) => other.id === id) !== at);
+  if (repeated) throw new Error(`\`${repeated.id}\` must stand only once`);
+  return listed;
+}
+
+/** Returns the checkout's claims by id, and the places of ids that no test follows. */
+export function claimsInCheckout() {
+  const scanned = sourceFiles().map((file) => scan(file, readFile(file)));
+  const all = scanned.flatMap((found) => found.claims);
+  return { claims: Map.groupBy(all, ({ id }) => id), dangling: scanned.flatMap((found) => found.dangling) };
 }
 
 /**
- * Says how the `listed` ids with `prefix` differ from the first column of `table`, whose columns are separated by tabs.
- * @param {string[]} listed
- * @param {string} prefix
- * @param {string} table
+ * Returns Markdown with a heading and a table for each group. A requirement has one row for each file of its tests.
+ * @param {Requirement[]} listed
+ * @param {Map<string, Claim[]>} claims
  */
-export function differences(listed, prefix, table) {
-  const theirs = table.split("\n").flatMap((row) => idsIn(row.split("\t")[0]));
-  const ours = listed.filter((id) => id.startsWith(prefix));
-  return [
-    ...theirs.filter((id) => !ours.includes(id)).map((id) => `${id} is not listed`),
-    ...ours.filter((id) => !theirs.includes(id)).map((id) => `${id} is listed and does not exist`),
-  ];
+export function tablesOf(listed, claims) {
+  /** @param {string} text */
+  const plain = (text) => text.replace(/[\\`*_[\]<>|&]/g, "\\$&");
+  /** @param {Requirement} requirement */
+  const rows = ({ id, text }) =>
+    [...Map.groupBy(claims.get(id) ?? [], ({ place }) => place.split(":")[0])].map(([file, found], at) => {
+      const tests = `\`${file}\`: ${found.map(({ test }) => plain(test)).join("; ")}`;
+      return at === 0 ? `| ${id} | ${text} | ${tests} |` : `| | | ${tests} |`;
+    });
+  return [...Map.groupBy(listed, ({ group }) => group)]
+    .flatMap(([group, all]) => [`## ${group}`, "", "| Id | Rule | Tests |", "|---|---|---|", ...all.flatMap(rows), ""])
+    .join("\n");
 }

@@ -1,22 +1,47 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { differences, listedIn } from "./list.mjs";
+import { readFile } from "./checkout.mjs";
+import { LIST_FILE, listedIn, tablesOf } from "./list.mjs";
 
-const LISTED = ["API-210", "API-211", "API-250", "CONV-A01"];
+const LIST = '[Streams]\nAPI-250 = "Started is first."\n["The store"]\nCONV-G02 = "Inspecting writes nothing."';
 
-test("a list has ids and ranges", () => {
-  assert.deepEqual(listedIn('held = ["API-250", "API-210..211", "CONV-A01"]'), LISTED);
+test("a list has groups of ids, each with its text", () => {
+  assert.deepEqual(listedIn(LIST), [
+    { group: "Streams", id: "API-250", text: "Started is first." },
+    { group: "The store", id: "CONV-G02", text: "Inspecting writes nothing." },
+  ]);
 });
 
-test("an id that stands twice, or is none, is refused", () => {
-  for (const text of ['held = ["API-210", "API-210"]', 'held = ["API-2"]', "held = []", "x = 1", "held = 1"])
-    assert.throws(() => listedIn(text), /stands twice|list of ids/, text);
+test("an empty list, a repeated or malformed id, and an id without a line of text are refused", () => {
+  const lists = [
+    "",
+    'API-210 = "a"',
+    '[a]\nAPI-210 = "a"\n[b]\nAPI-210 = "b"',
+    '[a]\nAPI-2 = "a"',
+    '[a]\n"API-210..211" = "a"',
+    '[a]\nAPI-210 = ""',
+    '[a]\nAPI-210 = "a\\nb"',
+  ];
+  for (const list of lists) assert.throws(() => listedIn(list), /must/, list);
 });
 
-test("a table that has other ids differs", () => {
-  assert.deepEqual(differences(LISTED, "API-", "id\ttitle\nAPI-210\ta\nAPI-211\tb\nAPI-250\tas API-299\n"), []);
-  assert.deepEqual(differences(LISTED, "API-", "API-210\nAPI-211\nAPI-299\n"), [
-    "API-299 is not listed",
-    "API-250 is listed and does not exist",
+test("no requirement has left the list", () => {
+  const ids = listedIn(readFile(LIST_FILE)).map(({ id }) => id);
+  assert.deepEqual([ids.filter((id) => id.startsWith("API-")).length, ids.length], [56, 246]);
+});
+
+test("a table has a row for each file of tests, and a test's name cannot break it", () => {
+  const claims = [
+    { id: "API-250", place: "a.rs:1", test: "it_starts" },
+    { id: "API-250", place: "b.mjs:2", test: "a | <b>" },
+    { id: "API-250", place: "a.rs:9", test: "again" },
+  ];
+  const lines = tablesOf(listedIn(LIST).slice(0, 1), new Map([["API-250", claims]])).split("\n");
+  assert.deepEqual(lines.filter(Boolean), [
+    "## Streams",
+    "| Id | Rule | Tests |",
+    "|---|---|---|",
+    "| API-250 | Started is first. | `a.rs`: it\\_starts; again |",
+    "| | | `b.mjs`: a \\| \\<b\\> |",
   ]);
 });

@@ -1,48 +1,17 @@
 // `cargo xtask requirements [PREFIX…] [--missing]`: lists every requirement with the tests that claim it. It fails if a
 // requirement has no test, or if a test claims an id that tests/requirements.toml does not list.
 
-import fs from "node:fs";
-import path from "node:path";
 import { parseArgs } from "node:util";
-import { scan } from "./claims.mjs";
-import { differences, listedIn } from "./list.mjs";
-
-const ROOT = path.join(import.meta.dirname, "../..");
-const LIST_FILE = "tests/requirements.toml";
-const SOURCES = ["apps", "crates", "edge", "proto", "tests", "web-client", "www"];
-const BUILT_FOLDERS = new Set(["target", "node_modules", ".wrangler", "dist", "pkg"]);
-
-/** The specification's tables, by the prefix of their ids. They are checked only if they lie next to the checkout. */
-const TABLES = { "API-": "../shared/requirements/backend-api.tsv", "CONV-": "../shared/requirements/conversation.tsv" };
-
-/** @param {string} file */
-const read = (file) => fs.readFileSync(path.join(ROOT, file), "utf8");
-
-/**
- * @param {string} folder
- * @returns {string[]}
- */
-function sourcesIn(folder) {
-  return fs.readdirSync(path.join(ROOT, folder), { withFileTypes: true }).flatMap((entry) => {
-    const file = `${folder}/${entry.name}`;
-    if (entry.isDirectory()) return BUILT_FOLDERS.has(entry.name) ? [] : sourcesIn(file);
-    return /\.(rs|m?[jt]s|tsx)$/.test(file) ? [file] : [];
-  });
-}
+import { readFile } from "./checkout.mjs";
+import { claimsInCheckout, LIST_FILE, listedIn } from "./list.mjs";
 
 function readList() {
   try {
-    return listedIn(read(LIST_FILE));
+    return listedIn(readFile(LIST_FILE));
   } catch (error) {
     return fail(`${LIST_FILE}: ${/** @type {Error} */ (error).message}`);
   }
 }
-
-/** @param {string[]} listed */
-const differencesFromTables = (listed) =>
-  Object.entries(TABLES)
-    .filter(([, table]) => fs.existsSync(path.join(ROOT, table)))
-    .flatMap(([prefix, table]) => differences(listed, prefix, read(table)));
 
 /** @param {string} message @returns {never} */
 function fail(message) {
@@ -56,35 +25,29 @@ const { values, positionals: prefixes } = parseArgs({
 });
 const listed = readList();
 for (const prefix of prefixes) {
-  if (!listed.some((id) => id.startsWith(prefix)))
+  if (!listed.some(({ id }) => id.startsWith(prefix)))
     fail(`no requirement begins with ${prefix}: ids look like API-221 or CONV-A01`);
 }
 
-const scanned = SOURCES.flatMap(sourcesIn).map((file) => scan(file, read(file)));
-const claims = Map.groupBy(
-  scanned.flatMap((found) => found.claims),
-  ({ id }) => id,
-);
-const missing = listed.filter((id) => !claims.has(id));
+const { claims, dangling } = claimsInCheckout();
+const missing = listed.filter(({ id }) => !claims.has(id));
 
-for (const id of values.missing ? missing : listed) {
+for (const { id, text } of values.missing ? missing : listed) {
   if (prefixes.length > 0 && !prefixes.some((prefix) => id.startsWith(prefix))) continue;
-  console.log(claims.has(id) ? id : `${id}  NO TEST`);
+  console.log(`${id}  ${text}${claims.has(id) ? "" : "  NO TEST"}`);
   for (const { place, test } of claims.get(id) ?? []) console.log(`    ${place}  ${test}`);
 }
 console.log(`${listed.length} requirements: ${listed.length - missing.length} with tests, ${missing.length} missing`);
-for (const place of scanned.flatMap((found) => found.dangling))
-  console.error(`${place} has requirement ids with no test below them`);
+for (const place of dangling) console.error(`${place} has requirement ids with no test below them`);
 
 const faults = [
   ...[...claims]
-    .filter(([id]) => !listed.includes(id))
+    .filter(([claimed]) => !listed.some(({ id }) => id === claimed))
     .map(
       ([id, found]) =>
         `${id} is claimed by ${found.map(({ place }) => place).join(", ")} and not listed in ${LIST_FILE}`,
     ),
-  ...differencesFromTables(listed),
-  ...missing.map((id) => `${id} has no test`),
+  ...missing.map(({ id }) => `${id} has no test`),
 ];
 if (faults.length > 0) {
   console.error([`error: ${faults.length} requirements are not in order`, ...faults].join("\n  "));

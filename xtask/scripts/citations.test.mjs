@@ -1,0 +1,50 @@
+import assert from "node:assert/strict";
+import path from "node:path";
+import { test } from "node:test";
+import { allFiles, readFile } from "./checkout.mjs";
+import { Citable } from "./citations.mjs";
+
+const TEXT_FILE = /\.(md|rs|m?[jt]s|tsx|py|proto|toml|ya?ml|jsonc|sh|css|html|patch|txt)$/;
+const DECISION = /^docs\/decisions\/\d{4}-/;
+const DECISIONS_MAX = 45;
+
+/** @param {string} file @param {string} text */
+function faultsOf(file, text) {
+  const files = { "docs/decisions/0001-a.md": "# A\n## The `first` step", "crates/a/lib.rs": "", [file]: text };
+  return new Citable(Object.keys(files), (name) => files[name]).faultsOf(file);
+}
+
+test("citations of what exists pass", () => {
+  const page = "[a](decisions/0001-a.md#the-first-step), [b](../crates/a/), [c](https://a.example/c.md), `[d](e)`";
+  assert.deepEqual(faultsOf("docs/b.md", page), []);
+  assert.deepEqual(faultsOf("b.rs", '// Decision 0001 is in `0001-a.md`.\nwrite("notes.md");'), []);
+});
+
+test("a missing page, decision, file or anchor is found, and so is a paper without a name", () => {
+  for (const comment of ["`gone.md` 3.1", "decisions 0001 and 0002", "the chapter", "reference section 5", "issue 12"])
+    assert.equal(faultsOf("b.rs", `/// See ${comment}.`).length, 1, comment);
+  for (const link of ["../crates/b", "decisions/0001-a.md#gone", "#gone", "0001-a.md"])
+    assert.deepEqual(faultsOf("docs/b.md", `[a](${link})`), [`docs/b.md: the link ${link} is dead`]);
+});
+
+test("no comment or page cites anything that a reader of the repository cannot open", () => {
+  const files = allFiles();
+  const citable = new Citable(files, readFile);
+  // This file has the examples above.
+  const checked = files.filter((file) => TEXT_FILE.test(file) && !file.endsWith(path.basename(import.meta.filename)));
+  assert.ok(checked.includes("README.md") && checked.includes("crates/conversation/src/lib.rs"));
+  assert.deepEqual(
+    checked.flatMap((file) => citable.faultsOf(file)),
+    [],
+  );
+});
+
+test(`there are at most ${DECISIONS_MAX} decisions, and their list has each`, () => {
+  const pages = allFiles("docs/decisions").filter((file) => DECISION.test(file));
+  const list = readFile("docs/decisions/README.md");
+  assert.ok(pages.length <= DECISIONS_MAX, `there are ${pages.length}: correct or extend a page that exists`);
+  assert.deepEqual(
+    pages.filter((page) => !list.includes(`(${path.basename(page)})`)),
+    [],
+  );
+});
