@@ -11,6 +11,7 @@ import { archiveName, writeChecksums } from "../init/release_folder.mjs";
 import { copy, readJson, scratchFolder, writeJson } from "../shared/files.mjs";
 import { GATEWAY_PREFIX, GATEWAY_PROGRAM, manifest } from "../shared/package.mjs";
 import { copyWorker } from "../shared/runtime_config.mjs";
+import { addRepository, repositoryIn } from "./repository.mjs";
 import { writeVerifyPage } from "./verify_module.mjs";
 import { readWranglerFile } from "./wrangler_file.mjs";
 
@@ -27,6 +28,7 @@ const {
 });
 
 checkVersions();
+const repository = values["for-npm"] ? repositoryIn(fs.readFileSync("Cargo.toml", "utf8")) : undefined;
 fs.rmSync(output, { recursive: true, force: true });
 fs.mkdirSync(output, { recursive: true });
 for (const [name, folder] of [
@@ -36,6 +38,7 @@ for (const [name, folder] of [
   copy(path.join(folder, archiveName(name)), path.join(output, archiveName(name)));
 }
 packCommand(values.gateway.map(packGateway));
+if (repository !== undefined) for (const archive of fs.globSync(`${output}/*.tgz`)) addRepository(archive, repository);
 writeChecksums(output);
 
 /** All packages share one version, and depend on the versions that the tests run. */

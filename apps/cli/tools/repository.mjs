@@ -1,0 +1,34 @@
+// Writes the repository's address into a packed npm package. npm refuses provenance for a package without it.
+
+import { execFileSync } from "node:child_process";
+import fs from "node:fs";
+import path from "node:path";
+import { parse } from "smol-toml";
+import { readJson, scratchFolder, writeJson } from "../shared/files.mjs";
+
+/**
+ * Returns the address from the text of the root's Cargo.toml, the one place that has it. Throws if it is not filled in.
+ * @param {string} manifest
+ */
+export function repositoryIn(manifest) {
+  const { repository } = /** @type {{ package: { repository: string } }} */ (parse(manifest).workspace).package;
+  if (new URL(repository).hostname.endsWith(".invalid"))
+    throw new Error("fill in `repository` in Cargo.toml before you build packages for npm");
+  return repository;
+}
+
+/**
+ * Sets `repository` in the archive's package.json, and keeps every other file as it is.
+ * @param {string} archive @param {string} address
+ */
+export function addRepository(archive, address) {
+  const [cwd, file] = [scratchFolder(), path.resolve(archive)];
+  // Only the listed files go back, because npm's registry refuses entries for folders.
+  const names = execFileSync("tar", ["-tzf", file]);
+  execFileSync("tar", ["-xzf", file], { cwd });
+  const manifest = path.join(cwd, "package/package.json");
+  writeJson(manifest, { ...readJson(manifest), repository: { type: "git", url: `git+${address}.git` } });
+  fs.writeFileSync(path.join(cwd, "names"), names);
+  // The variable keeps the tar of macOS from adding files of its own.
+  execFileSync("tar", ["-czf", file, "-T", "names"], { cwd, env: { ...process.env, COPYFILE_DISABLE: "1" } });
+}

@@ -1,0 +1,73 @@
+// Checks what tests and publishes the project on a code host: `.ci/run`, the workflows, and the address in the packages.
+
+import assert from "node:assert/strict";
+import { execFileSync, spawnSync } from "node:child_process";
+import fs from "node:fs";
+import path from "node:path";
+import { test } from "node:test";
+import { scratchFolder } from "../../apps/cli/shared/files.mjs";
+import { addRepository, repositoryIn } from "../../apps/cli/tools/repository.mjs";
+import { allFiles, readFile, ROOT } from "./checkout.mjs";
+
+/** @param {string} file @param {string} text */
+function write(file, text) {
+  fs.mkdirSync(path.dirname(file), { recursive: true });
+  fs.writeFileSync(file, text, { mode: 0o755 });
+}
+
+/**
+ * Runs `.ci/run` in `folder/clone`, with a cargo that prints what it gets and exits with `STATUS`.
+ * @param {string} folder @param {Record<string, string>} [variables]
+ */
+function runCi(folder, variables) {
+  write(`${folder}/clone/.ci/run`, readFile(".ci/run"));
+  write(`${folder}/bin/cargo`, '#!/bin/sh\necho "$* with ${CONCLAVE_PUBLIC_RECORDS-nothing}"\nexit "${STATUS:-0}"\n');
+  const env = { PATH: `${folder}/bin:${process.env.PATH}`, CI: "true", ...variables };
+  return spawnSync(`${folder}/clone/.ci/run`, { env, encoding: "utf8" });
+}
+
+test("without the public records, CI runs all else and says what it skipped", () => {
+  const { status, stdout } = runCi(scratchFolder(), { CONCLAVE_PUBLIC_RECORDS: "" });
+  assert.equal(status, 0);
+  assert.match(stdout, /^xtask test with nothing\nxtask test --rest with nothing\n\n\*\*\* SKIPPED: .*public_records/);
+});
+
+test("CI takes the public records from the variable, or else from beside the clone", () => {
+  const folder = scratchFolder();
+  write(`${folder}/shared/vectors/certified-records-2026.1021.3.json`, "{}");
+  assert.match(runCi(folder, { CONCLAVE_PUBLIC_RECORDS: "/named.json" }).stdout, /^xtask test with \/named.json\n/);
+  const { stdout } = runCi(folder);
+  assert.match(stdout, /^xtask test with .*certified-records/);
+  assert.doesNotMatch(stdout, /SKIPPED: .*public_records/);
+});
+
+test("CI fails if a test fails", () => {
+  assert.equal(runCi(scratchFolder(), { STATUS: "3" }).status, 3);
+});
+
+// The runner's dots do not show a skipped test, so `.ci/run` reports this one.
+const skip = spawnSync("actionlint", ["-version"]).error !== undefined && "actionlint is not on the PATH";
+
+test("actionlint accepts the workflows", { skip }, () => {
+  const { status, stdout } = spawnSync("actionlint", allFiles(".github/workflows"), { cwd: ROOT, encoding: "utf8" });
+  assert.equal(status, 0, stdout);
+});
+
+test("a package for npm gets the repository's address, and keeps its files", () => {
+  const cwd = scratchFolder();
+  const files = ["package/package.json", "package/verify/node_modules/a.js"];
+  for (const file of files) write(path.join(cwd, file), '{"name":"a"}');
+  /** @param {string[]} options */
+  const tar = (...options) => execFileSync("tar", options, { cwd, encoding: "utf8" });
+  tar("-czf", "a.tgz", ...files);
+  addRepository(path.join(cwd, "a.tgz"), repositoryIn('workspace.package.repository = "https://code.example/a"'));
+  assert.deepEqual(tar("-tzf", "a.tgz").trim().split("\n"), files);
+  assert.deepEqual(JSON.parse(tar("-xzOf", "a.tgz", files[0])), {
+    name: "a",
+    repository: { type: "git", url: "git+https://code.example/a.git" },
+  });
+});
+
+test("no package is made for npm while the repository's address is not filled in", () => {
+  assert.throws(() => repositoryIn('workspace.package.repository = "https://example.invalid/a"'), /fill in/);
+});
