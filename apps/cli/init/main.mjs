@@ -12,7 +12,15 @@ import { archiveName, checkArchive, gatewaysIn, ownReleaseFolder } from "./relea
 
 /** The folders in `templates/`, each with its own lines for `.dev.vars`. The folder `common` is added to each. */
 const TEMPLATES = new Map([
-  ["react", ["# Only for your own machine: see worker/login.ts.", "STAND_IN_LOGIN=local"]],
+  [
+    "react",
+    [
+      "# Only for your own machine: see worker/login.ts.",
+      "STAND_IN_LOGIN=local",
+      "# Lets your programs ask for approvals over HTTP. README.md says how to set one when you deploy.",
+      `APPROVALS_SECRET=whsec_${randomBytes(32).toString("base64")}`,
+    ],
+  ],
   ["plain", []],
 ]);
 

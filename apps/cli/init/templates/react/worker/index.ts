@@ -1,5 +1,6 @@
-// The Worker: Conclave's backend at /conclave/, and the app's own routes at /api/.
+// The Worker: Conclave's backend at /conclave/, approvals for your programs at /conclave/approvals, and the app's own routes at /api/.
 
+import { agentWithSecret, routeApprovals } from "@conclave/client/cloudflare";
 import { routeConclave } from "conclave/worker";
 import { authenticate, routeLogin } from "./login.ts";
 
@@ -8,7 +9,11 @@ export { Shop } from "./shop.ts";
 
 export default {
   async fetch(request, env, ctx) {
-    return (await routeConclave(request, env, ctx, { authenticate })) ?? routeApp(request, env);
+    return (
+      (await routeConclave(request, env, ctx, { authenticate })) ??
+      (await routeApprovals(request, env.Shop, { authenticate: agentWithSecret("shop", env.APPROVALS_SECRET) })) ??
+      routeApp(request, env)
+    );
   },
 } satisfies ExportedHandler<Env>;
 
@@ -27,6 +32,7 @@ async function routeOrders(request: Request, env: Env): Promise<Response> {
   const login = await authenticate(request);
   if (login === null) return answer(401);
   const id = new URL(request.url).searchParams.get("id") ?? crypto.randomUUID();
+  // A user chooses this key. It has no slash, so it cannot take a program's key such as "refund/7".
   if (!/^[\w-]{1,64}$/.test(id)) return answer(400);
 
   const shop = env.Shop.getByName("shop");

@@ -27,11 +27,18 @@ export class Shop extends AgentObject<Env> {
 
   /** Runs when the request has ended, even days later. `input` has the person's edit. */
   protected onApproval({ key, outcome, input }: ApprovalResult) {
+    const { supplier, quantity } = (input ?? {}) as { supplier?: string; quantity: number };
+    // A program that has asked over HTTP acts by itself.
+    if (supplier !== "Oak & Iron") return undefined;
     if (outcome !== "approved" && outcome !== "edited") return "I have ordered nothing.";
-    const { quantity } = input as { quantity: number };
     // After a crash this runs again. Give your supplier `key` as its idempotency key, so that it delivers once.
     this.ctx.storage.kv.put(`order/${key}`, { quantity });
     return `Thank you. I have ordered the chairs: ${quantity} for ${quantity * 410} EUR.`;
+  }
+
+  /** Where a program that has asked over HTTP hears that its request has ended. */
+  protected approvalCallback() {
+    return { url: this.env.APPROVALS_CALLBACK, secret: this.env.APPROVALS_SECRET };
   }
 
   /** Answers a chat message. This is where a model would go. */
