@@ -1,6 +1,7 @@
 // Measures an approval from the click to the asker's result. The asker and each device run in Node, each in a process of
 // its own, behind a slow link. docs/benchmarks.md explains the rows.
 
+import { HttpApprovals } from "../support/http_approvals.mjs";
 import { Machine } from "../support/machine.mjs";
 import { Relay } from "../support/relay.mjs";
 import { SOON_MS } from "../support/until.mjs";
@@ -12,6 +13,8 @@ const RUNS = isQuick ? 1 : 3;
 const MANY = isQuick ? 20 : 100;
 /** The trip of the link on which a device is killed, and the time from its click until then. */
 const CUT_OFF_MS = 100;
+/** The programs that ask over HTTP at once, and the approvals that they share. */
+const [CALLERS, RUSH] = isQuick ? [4, 10] : [20, 50];
 
 const machine = new Machine([process.execPath]);
 let relay, asker;
@@ -107,6 +110,34 @@ async function run() {
   return { one, known, isCounted, many };
 }
 
+/** Compares the slowest approval of a rush with one alone, from the call to the receipt. Each caller has a user who approves at once. */
+async function reportRush() {
+  const http = new HttpApprovals();
+  try {
+    await http.start();
+    const devices = [];
+    while (devices.length < CALLERS) devices.push(await http.device(newName("user"), "shop"));
+    const slowestMs = async (callers, count) => {
+      const ends = await http.rush("shop", callers, count);
+      if (ends.some(({ status }) => status !== "approved")) throw new Error("an approval has another outcome");
+      return Math.max(...ends.map(({ ms }) => ms));
+    };
+    // The first request to a device also begins its conversation.
+    await slowestMs(devices, CALLERS);
+    for (const [tripMs, link, goal] of [
+      [TRIP_MS, "on the slow link", 3],
+      [0, "without delay", null],
+    ]) {
+      http.link.tripMs = tripMs;
+      const turns = [];
+      while (turns.length < RUNS) turns.push([await slowestMs(devices.slice(0, 1), 1), await slowestMs(devices, RUSH)]);
+      reportTurns(`over HTTP, the slowest of ${RUSH} from ${CALLERS} callers, over one, ${link}`, turns, "ms", goal);
+    }
+  } finally {
+    await http.stop();
+  }
+}
+
 try {
   await machine.start({ ...WITH_USERS, CONCLAVE_LIMITS_FACTOR: "100" });
   relay = await Relay.start(machine.url);
@@ -125,3 +156,4 @@ try {
   relay?.stop();
   await machine.stop();
 }
+await reportRush();

@@ -175,6 +175,22 @@ describe("the quick start", () => {
     await phone.getByText("Nothing to approve").waitFor();
   });
 
+  test("a program asks over HTTP with the secret that init has made, and the person approves on the page", async () => {
+    const { phone } = story;
+    const [, secret] = /^APPROVALS_SECRET=(whsec_.{44})$/m.exec(user.read(".dev.vars"));
+    const body = JSON.stringify({ to: `user:${USER}`, key: "refund/7", text: "Refund 80 EUR?" });
+    const ask = (headers) =>
+      fetch(`${origin}/conclave/approvals?wait=50`, {
+        method: "POST",
+        headers: { "content-type": "application/json", ...headers },
+        body,
+      });
+    assert.equal((await ask(COOKIE)).status, 401);
+    const [answer] = await Promise.all([ask({ authorization: `Bearer ${secret}` }), press(phone, "Approve")]);
+    assert.equal((await answer.json()).status, "approved");
+    await story.laptop.getByText("Nothing to approve").waitFor();
+  });
+
   test("a tab warns before it closes with a decision that has not left", async () => {
     const { laptop } = story;
     await press(laptop, "Start a purchase");
