@@ -5,6 +5,7 @@ const SUBCOMMANDS = new Map([
   ["init", { summary: "Create an approval app in a new folder", module: "./init/main.mjs" }],
   ["dev", { summary: "Serve the backend, the site and your app on this machine", module: "./dev/main.mjs" }],
   ["deploy", { summary: "Check your Worker, and put it on your Cloudflare account", module: "./deploy/main.mjs" }],
+  ["check", { summary: "Try the main paths of a deployment, and say what fails", module: "./check/main.mjs" }],
   [
     "bundle",
     { summary: "Write what `dev` serves into one folder, for your own Linux server", module: "./bundle/main.mjs" },

@@ -65,7 +65,7 @@ describe("conclave deploy", () => {
     deploy.process.stdin.end("deploy\n");
     const output = await finished(deploy);
     assert.match(output, /cannot move/);
-    assert.match(output, /--url https:\/\/chat\.example\.workers\.dev\/conclave/);
+    assert.match(output, /conclave check https:\/\/chat\.example\.workers\.dev\/conclave/);
 
     const [upload] = cloudflare.uploads;
     assert.deepEqual(Object.keys(valuesOf(upload, "durable_object_namespace")), CLASSES);

@@ -68,8 +68,10 @@ export const main = defineCommand(
         `Its new secrets (${Object.keys(missing).join(", ")}) are in ${secretsFile(settings.name)}: keep a copy.`,
       );
     if (origins.length > 0) {
-      console.log(`\n  Open it   ${origins[0]}/\n  Check it  npx conclave operate status --url ${origins[0]}/conclave`);
-      console.log("            (with your own prefix, if you gave one to routeConclave)\n");
+      console.log(`\n  Open it   ${origins[0]}/\n  Check it  npx conclave check ${origins[0]}/conclave`);
+      console.log(
+        "            (with your own prefix, if you gave one to routeConclave; --help explains a login and an agent)\n",
+      );
     }
   },
 );

@@ -89,6 +89,7 @@ export const main = defineCommand(
       `${MANAGER} run dev`,
     ];
     console.log(`\nYour app is ready. Start it with:\n\n  ${steps.join("\n  ")}\n`);
+    console.log("After you deploy it, `npx conclave check URL` tries its main paths, and says what fails.\n");
   },
 );
 

@@ -26,18 +26,19 @@ export function keepSecrets(/** @type {string} */ name, /** @type {Kept} */ kept
   writeJson(secretsFile(name), kept, writePrivately);
 }
 
-/** Finds the token by the address, so that a mistyped address never receives it. */
-export function operatorTokenFor(/** @type {string} */ url) {
+/** Finds a secret by the address, so that a mistyped address never receives it. */
+export function secretFor(/** @type {string} */ url, /** @type {string} */ name) {
   if (!URL.canParse(url)) return undefined;
-  return keptWithToken().find(({ origins }) => origins.includes(new URL(url).origin))?.secrets.CONCLAVE_OPERATOR_TOKEN;
+  return keptWith(name).find(({ origins }) => origins.includes(new URL(url).origin))?.secrets[name];
 }
 
-/** The addresses whose operator token is kept in this folder. */
-export const originsWithToken = () => keptWithToken().flatMap(({ origins }) => origins);
+/** The operator's token for an address, if it is kept in this folder. */
+export const operatorTokenFor = (/** @type {string} */ url) => secretFor(url, "CONCLAVE_OPERATOR_TOKEN");
 
-function keptWithToken() {
+/** The addresses whose operator token is kept in this folder. */
+export const originsWithToken = () => keptWith("CONCLAVE_OPERATOR_TOKEN").flatMap(({ origins }) => origins);
+
+function keptWith(/** @type {string} */ name) {
   const files = fs.existsSync(FOLDER) ? fs.readdirSync(FOLDER) : [];
-  return files
-    .map((file) => readSecrets(path.basename(file, ".json")))
-    .filter(({ secrets }) => secrets.CONCLAVE_OPERATOR_TOKEN);
+  return files.map((file) => readSecrets(path.basename(file, ".json"))).filter(({ secrets }) => secrets[name]);
 }

@@ -74,8 +74,8 @@ function packCommand(/** @type {string[]} */ gateways) {
   const folder = scratchFolder();
   for (const name of fs.readdirSync("apps/cli"))
     if (!NOT_SHIPPED.includes(name)) copy(path.join("apps/cli", name), path.join(folder, name));
-  // Only `verify` imports the client. As a bundled dependency, it would make Bun ask the registry for that name.
-  copy("target/client-package", path.join(folder, "verify/node_modules/@conclave/client"));
+  // `check` and `verify` import this as `#client/…`. As a bundled dependency, it would make Bun ask the registry for that name.
+  copy("target/client-package", path.join(folder, "dist/client"));
   copy("web-client/ts/rules/util/foreign_error.js", path.join(folder, "shared/foreign_error.mjs"));
   copy("target/site", path.join(folder, "dist/site"));
   copy("apps/gateway/systemd", path.join(folder, "dist/systemd"));

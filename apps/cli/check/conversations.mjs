@@ -1,0 +1,174 @@
+// The steps that need agents. The check opens two in memory, which write to each other and to the deployment's own agent.
+
+/** @import { Approval, Approvals } from "#client/app" */
+/** @import { AgentAddress } from "#client/node" */
+/** @import { Link } from "./link.mjs" */
+/** @import { Step } from "./step.mjs" */
+import { randomBytes } from "node:crypto";
+import { setTimeout } from "node:timers/promises";
+import { approvals, retireDevice, verifyApproval } from "#client/app";
+import { Endpoint, readFiles } from "#client/node";
+import { Fault, Skip, repeat, stopwatch, within } from "./step.mjs";
+
+const POSTS = 4;
+const FILE_BYTES = 1024 * 1024;
+
+/** An `AgentObject` closes 10 to 20 seconds after its last envelope. */
+const FALLS_ASLEEP_SECONDS = 25;
+
+/** How long the agent gets for its reply, which it would otherwise keep for a device that never returns. */
+const REPLY_QUIET_MS = 1_000;
+
+const CLEAN_UP_SECONDS = 10;
+const NOTE = "This is a test by `conclave check`.";
+
+/**
+ * @typedef {object} Settings
+ * @property {AgentAddress} [agent] The deployment's own agent.
+ * @property {string} [ask] The path that makes that agent ask for an approval. It contains `{key}`.
+ * @property {() => boolean} storesFiles
+ * @property {(name: string) => Promise<string | undefined>} admissionToken
+ */
+
+const newName = () => `check-${randomBytes(6).toString("hex")}`;
+
+export class ConversationSteps {
+  #link;
+  #settings;
+  /** @type {Endpoint[]} */
+  #endpoints = [];
+  /** @type {string[]} */
+  #leftovers = [];
+
+  /** @param {Link} link @param {Settings} settings */
+  constructor(link, settings) {
+    this.#link = link;
+    this.#settings = settings;
+  }
+
+  /** @type {Step[]} The approval comes first, because an agent registers at its first use. */
+  steps = [
+    { name: "post", needs: "publish", run: (signal) => this.#post(signal) },
+    { name: "file", needs: "post", run: (signal) => this.#file(signal) },
+    { name: "approval", needs: "post", run: (signal) => this.#approval(signal) },
+    { name: "webhook", needs: "post", waitsSeconds: FALLS_ASLEEP_SECONDS, run: (signal) => this.#webhook(signal) },
+  ];
+
+  /** Retires the devices and closes the agents. Returns what stays on the deployment. */
+  async cleanUp() {
+    const agents = this.#endpoints.map(async (endpoint) => {
+      const left = endpoint.user ? await retire(endpoint) : `the name ${endpoint.name}, which stays taken`;
+      await within(CLEAN_UP_SECONDS, () => endpoint.close()).catch(() => undefined);
+      return left;
+    });
+    return [...(await Promise.all(agents)), ...this.#leftovers];
+  }
+
+  async #post(/** @type {AbortSignal} */ signal) {
+    const elapsedMs = stopwatch();
+    const [author, reader] = [await this.#open(signal), await this.#open(signal)];
+    const opened = `2 agents opened in ${elapsedMs()} ms`;
+    this.#leftovers.push("the envelopes of their posts, until they expire");
+    return `${await repeat(POSTS, () => author.send(reader.address, NOTE, { signal }))}; ${opened}`;
+  }
+
+  /** Prefers a device, which can be retired. A name is taken for ever. */
+  async #open(/** @type {AbortSignal} */ signal) {
+    const options = { ...this.#link.clientOptions, store: ":memory:", storageName: newName(), signal };
+    const name = newName();
+    const endpoint = await Endpoint.open(options)
+      .catch(after("no-user", () => Endpoint.open({ ...options, name })))
+      .catch(
+        after("not-admitted", async () => {
+          const admissionToken = await this.#settings.admissionToken(name);
+          if (admissionToken === undefined)
+            throw new Skip("the Registry admits no new name; set CONCLAVE_COOKIE or CONCLAVE_OPERATOR_TOKEN");
+          this.#link.hide(admissionToken);
+          return Endpoint.open({ ...options, name, admissionToken });
+        }),
+      );
+    this.#link.hide(endpoint.user?.slice("user:".length));
+    this.#endpoints.push(endpoint);
+    return endpoint;
+  }
+
+  async #file(/** @type {AbortSignal} */ signal) {
+    if (!this.#settings.storesFiles()) throw new Skip("the deployment stores no files; see CONCLAVE_FILES_ENABLED");
+    const [author, reader] = this.#endpoints;
+    const upMs = stopwatch();
+    const part = await author.attach(new File([randomBytes(FILE_BYTES)], "check.bin"), { signal });
+    const [up, downMs] = [upMs(), stopwatch()];
+    this.#leftovers.push("a file of 1 MiB, until it expires");
+    // The download checks the file's hashes.
+    await reader.download(readFiles([part])[0], { signal });
+    return `1 MiB up in ${up} ms, down in ${downMs()} ms`;
+  }
+
+  /** Rejects, so that the app acts on nothing. The user's other requests have other keys, and stay open. */
+  async #approval(/** @type {AbortSignal} */ signal) {
+    const { agent, ask } = this.#settings;
+    const [device] = this.#endpoints;
+    if (!agent || !ask) throw new Skip("needs --agent and --ask; --help has those of the starter app");
+    if (!device.user) throw new Skip("needs a user who is signed in; set CONCLAVE_COOKIE");
+    const key = newName();
+    const askedMs = stopwatch();
+    const url = new URL(this.#link.url).origin + ask.replaceAll("{key}", key);
+    const index = this.#leftovers.push(`perhaps an open request ${key}: reject it in the app`) - 1;
+    const { ok } = await this.#link.fetch(url, { method: "POST", headers: this.#link.headers, signal });
+    if (!ok) throw new Fault("route-refused", "the path of --ask answered with an error");
+
+    const list = approvals(device, { from: [agent] });
+    const isOurs = (/** @type {Approval} */ request) => request.key.includes(key);
+    await requestIn(list, isOurs, signal);
+    const asked = askedMs();
+    const request = await requestIn(list, (one) => isOurs(one) && one.isReady, signal);
+    const decidedMs = stopwatch();
+    await request.reject({ note: NOTE });
+    await requestIn(list, (one) => isOurs(one) && one.decidedAt !== undefined, signal);
+    const decided = decidedMs();
+    const expect = /** @type {const} */ ({ asker: agent, to: request.to, key: request.key, outcome: "rejected" });
+    await verifyApproval(await request.receipt(), { registryKey: await device.registryKey(), expect, signal });
+    this.#leftovers[index] = `the rejected request ${key}`;
+    return `asked in ${asked} ms, valid receipt ${decided} ms after the rejection`;
+  }
+
+  /** The deployment cannot reach this computer. But a post needs the agent's signature, and only a webhook wakes the agent for it. */
+  async #webhook(/** @type {AbortSignal} */ signal) {
+    const { agent } = this.#settings;
+    if (!agent) throw new Skip("needs --agent: a webhook cannot reach this computer, but it can wake your agent");
+    const [author] = this.#endpoints;
+    if (!(await author.isRegistered(agent, { signal }))) throw new Fault("unknown-agent", `${agent} is not registered`);
+    await setTimeout(FALLS_ASLEEP_SECONDS * 1000, undefined, { signal });
+    const elapsedMs = stopwatch();
+    this.#leftovers.push(`a message in the history of ${agent}`);
+    await author.send(agent, NOTE, { signal });
+    const signed = elapsedMs();
+    await author.settled({ quietMs: REPLY_QUIET_MS, signal });
+    return `the agent signed in ${signed} ms; that took a webhook, unless it was still awake`;
+  }
+}
+
+/** A handler for `catch`, which goes on with `next` after an error with this code. @type {<T>(code: string, next: () => Promise<T>) => (error: unknown) => Promise<T>} */
+const after = (code, next) => (error) => (Object(error).code === code ? next() : Promise.reject(error));
+
+function retire(/** @type {Endpoint} */ device) {
+  return within(CLEAN_UP_SECONDS, (signal) => retireDevice(device, device.address, { signal })).then(
+    () => `the retired device ${device.name}`,
+    () => `the device ${device.name}, which is still active: retire it in the app`,
+  );
+}
+
+/**
+ * Waits for a request in the list.
+ * @param {Approvals} list @param {(request: Approval) => boolean} matches @param {AbortSignal} signal @returns {Promise<Approval>}
+ */
+function requestIn(list, matches, signal) {
+  return new Promise((resolve) => {
+    const look = () => {
+      const request = list.get().requests.find(matches);
+      if (request) resolve(request);
+    };
+    signal.addEventListener("abort", list.subscribe(look));
+    look();
+  });
+}

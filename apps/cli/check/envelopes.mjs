@@ -1,0 +1,105 @@
+// The steps that need no agent: they reach the backend, and publish and read envelopes on topics of their own.
+
+/** @import { Link } from "./link.mjs" */
+/** @import { Step } from "./step.mjs" */
+/** @import { Carrier } from "./streams.mjs" */
+import { randomBytes } from "node:crypto";
+import { Backend, topics } from "#client/backend";
+import { Fault, Skip, repeat, stopwatch } from "./step.mjs";
+import { Stream, responseBody, webSocket } from "./streams.mjs";
+
+const PUBLISHES = 6;
+
+/** A stream's deliveries share one CPU limit. This many should pass the free plan's. */
+const DELIVERIES = 12;
+
+/** The paths of a backend alone, and of one in an app's Worker. */
+const USUAL_PREFIXES = ["", "/conclave"];
+
+/** How long a guess at another path may take, in milliseconds. */
+const GUESS_MS = 3_000;
+
+export class EnvelopeSteps {
+  #link;
+  /** @type {Backend | undefined} */
+  #backend;
+  #published = 0;
+
+  constructor(/** @type {Link} */ link) {
+    this.#link = link;
+  }
+
+  /** @type {Step[]} */
+  steps = [
+    { name: "reach", run: (signal) => this.#reach(signal) },
+    { name: "publish", needs: "reach", run: (signal) => this.#publishAndRead(signal) },
+    { name: "stream", needs: "publish", run: (signal) => this.#stream(responseBody, signal) },
+    {
+      name: "socket",
+      needs: "publish",
+      run: async (signal) => {
+        if (typeof WebSocket !== "function") throw new Skip("this Node has no WebSocket; use Node 22 or later");
+        return this.#stream(webSocket, signal);
+      },
+    },
+  ];
+
+  /** The deployment's configuration, once it has answered. */
+  get configuration() {
+    return this.#backend?.configuration;
+  }
+
+  /** Says what stays on the deployment. */
+  get leftovers() {
+    const days = Math.ceil((this.configuration?.retention.welcomeSeconds ?? 0) / 86_400);
+    return this.#published > 0 ? [`${this.#published} small envelopes, which expire in ${days} days`] : [];
+  }
+
+  async #reach(/** @type {AbortSignal} */ signal) {
+    const elapsedMs = stopwatch();
+    try {
+      this.#backend = await Backend.connect({ ...this.#link.clientOptions, signal });
+    } catch (error) {
+      throw new Fault("refused", this.#link.printable(error), await this.#otherUrl(signal));
+    }
+    return `${elapsedMs()} ms`;
+  }
+
+  /** Looks for a backend at the usual paths of the same host. It sends no login. */
+  async #otherUrl(/** @type {AbortSignal} */ outer) {
+    const { origin } = new URL(this.#link.url);
+    const signal = AbortSignal.any([outer, AbortSignal.timeout(GUESS_MS)]);
+    const urls = USUAL_PREFIXES.map((prefix) => origin + prefix).filter((url) => url !== this.#link.url);
+    return Promise.any(urls.map((url) => Backend.connect({ url, signal }).then(() => url))).catch(() => undefined);
+  }
+
+  async #publishAndRead(/** @type {AbortSignal} */ signal) {
+    const key = randomBytes(32);
+    const times = await repeat(PUBLISHES, () => this.#publish(key, randomBytes(32), signal));
+    let count = 0;
+    for await (const _ of this.#connected.query(topics.welcomes(key), { signal })) count += 1;
+    if (count !== PUBLISHES) throw new Fault("wrong", `${PUBLISHES} envelopes were published, but ${count} were read`);
+    return times;
+  }
+
+  /** Measures from each publish to its arrival on the open stream. @param {Carrier} carrier @param {AbortSignal} signal */
+  async #stream(carrier, signal) {
+    const key = randomBytes(32);
+    const stream = new Stream(carrier(this.#link, topics.bytes(topics.welcomes(key)), signal));
+    await stream.read();
+    return repeat(DELIVERIES, () => {
+      const data = randomBytes(32);
+      return Promise.all([this.#publish(key, data, signal), stream.read(data)]);
+    });
+  }
+
+  /** A Welcome is the envelope that may contain any bytes. @param {Uint8Array} installationKey @param {Uint8Array} data @param {AbortSignal} signal */
+  async #publish(installationKey, data, signal) {
+    await this.#connected.publish([{ kind: "welcome", installationKey, data }], { signal });
+    this.#published += 1;
+  }
+
+  get #connected() {
+    return /** @type {Backend} */ (this.#backend);
+  }
+}

@@ -1,0 +1,133 @@
+// `conclave check`: goes through the main paths of a running deployment, and prints a report without secrets.
+
+/** @import { Result } from "./step.mjs" */
+import { Deployment } from "../operate/deployment.mjs";
+import { EXIT, defineCommand, wholeNumber } from "../shared/command_line.mjs";
+import { UsageFailure, secureUrl } from "../shared/failure.mjs";
+import { manifest } from "../shared/package.mjs";
+import { operatorTokenFor, secretFor } from "../shared/secrets.mjs";
+import { ConversationSteps } from "./conversations.mjs";
+import { EnvelopeSteps } from "./envelopes.mjs";
+import { Link } from "./link.mjs";
+import { runStep } from "./step.mjs";
+
+/** What a shell reports for a command that Ctrl-C has ended. */
+const EXIT_INTERRUPTED = 130;
+
+const DETAILS = `URL is the backend's address, with its prefix. These environment variables let the check in:
+  CONCLAVE_CREDENTIAL      An API key or a token. The key that \`conclave deploy\` made in this folder is found by the address.
+  CONCLAVE_COOKIE          For an app with a login: the \`cookie\` header of a test user's browser.
+  CONCLAVE_OPERATOR_TOKEN  Only if the Registry wants a token for each name. It is found like the key.
+
+The check leaves two retired devices or two names, some envelopes and a file, and lists them. It rejects the
+request that --ask makes, and sends --agent one message. Run it while nobody else uses that agent.
+Exits with 0 if no step failed, even if some were skipped, with 1 if one failed, and with 130 after Ctrl-C.
+
+For the starter app:
+  conclave check https://my-app.example.org/conclave --agent shop --ask "/api/orders?id={key}"`;
+
+const check = defineCommand(
+  {
+    about: "Tries the main paths of a running deployment. Says what fails and what to do, and prints the times.",
+    argument: "URL",
+    options: {
+      agent: { type: "string", usage: "--agent NAME", help: "An AgentObject of the deployment, for a webhook to wake" },
+      ask: {
+        type: "string",
+        usage: "--ask PATH",
+        help: "A POST to this path makes that agent ask the user. {key} stands for the request's key",
+      },
+      timeout: { type: "string", usage: "--timeout SECONDS", help: "The deadline of each step [default: 30]" },
+      json: { type: "boolean", usage: "--json", help: "Print the report as JSON" },
+    },
+    details: DETAILS,
+  },
+  async ({ agent, ask, timeout = "30", json }, address) => {
+    const { origin, pathname } = secureUrl(address, "URL");
+    const url = origin + pathname.replace(/\/+$/, "");
+    const seconds = wholeNumber("--timeout", timeout, 600);
+    if (ask !== undefined && !(agent && ask.startsWith("/") && ask.includes("{key}")))
+      throw new UsageFailure("--ask needs --agent, and a path that starts with / and contains {key}");
+
+    const link = new Link(url, {
+      credential: secret("CONCLAVE_CREDENTIAL") ?? secretFor(url, "CONCLAVE_AUTH_API_KEY_app"),
+      cookie: secret("CONCLAVE_COOKIE"),
+    });
+    const operatorToken = secret("CONCLAVE_OPERATOR_TOKEN") ?? operatorTokenFor(url);
+    link.hide(operatorToken);
+    const envelopes = new EnvelopeSteps(link);
+    const conversations = new ConversationSteps(link, {
+      agent: agent ? `agent:${agent.replace(/^agent:/, "")}` : undefined,
+      ask,
+      storesFiles: () => envelopes.configuration?.attachments !== undefined,
+      admissionToken: async (name) =>
+        operatorToken && (await new Deployment(url, operatorToken).call("name-token", { name, seconds })).token,
+    });
+
+    // A second Ctrl-C finds no listener, and also ends the cleaning up.
+    const interrupted = new AbortController();
+    process.once("SIGINT", () => interrupted.abort());
+    const print = (/** @type {string} */ text) => json || console.log(text);
+    const startedAt = new Date().toISOString();
+    print(`Checking ${url} at ${startedAt}\n`);
+
+    /** @type {Result[]} */
+    const results = [];
+    for (const step of [...envelopes.steps, ...conversations.steps]) {
+      const isReady = !step.needs || results.some((result) => result.step === step.needs && result.outcome === "ok");
+      const reason = interrupted.signal.aborted ? "interrupted" : !isReady && `needs the step "${step.needs}"`;
+      /** @type {Result} */
+      const result = reason
+        ? { step: step.name, outcome: "skipped", detail: reason }
+        : await runStep(step, link, seconds, interrupted.signal);
+      results.push(result);
+      print(linesOf(result));
+    }
+
+    const left = [...envelopes.leftovers, ...(await conversations.cleanUp())];
+    const versions = {
+      command: manifest.version,
+      backend: envelopes.configuration ? link.printable(envelopes.configuration.serverVersion) : "unknown",
+      node: `${process.versions.node} on ${process.platform}-${process.arch}`,
+      cloudflare: link.location ?? "not seen",
+    };
+    console.log(
+      json ? JSON.stringify({ url, startedAt, versions, results, left }, null, 2) : summaryOf(results, versions, left),
+    );
+    if (interrupted.signal.aborted) return EXIT_INTERRUPTED;
+    return results.some(({ outcome }) => outcome === "failed") ? EXIT.failed : EXIT.done;
+  },
+);
+
+/** Ends the process itself, because a connection that a broken deployment never closes would keep it alive. @type {typeof check} */
+export async function main(program, words) {
+  const code = await check(program, words);
+  await new Promise((resolve) => process.stdout.write("", resolve));
+  process.exit(code);
+}
+
+/** Reads a value that goes into a header. The error does not quote it. */
+function secret(/** @type {string} */ variable) {
+  const value = process.env[variable]?.trim() || undefined;
+  if (value !== undefined && !/^[ -~]+$/.test(value)) throw new UsageFailure(`${variable} must be one line of ASCII`);
+  return value;
+}
+
+function linesOf(/** @type {Result} */ result) {
+  const head = `${result.step.padEnd(10)}${result.outcome.padEnd(9)}`;
+  if (result.outcome !== "failed") return head + result.detail;
+  return [head + result.problem, `Do:   ${result.advice}`, `Seen: ${result.seen}`].join(`\n${" ".repeat(head.length)}`);
+}
+
+/** @param {Result[]} results @param {Record<string, string>} versions @param {string[]} left */
+function summaryOf(results, { command, backend, node, cloudflare }, left) {
+  const counts = ["ok", "failed", "skipped"].map(
+    (outcome) => `${results.filter((result) => result.outcome === outcome).length} ${outcome}`,
+  );
+  return [
+    `\n${counts.join(", ")}.`,
+    `Command ${command}, backend ${backend}, Node ${node}. Cloudflare's data centre: ${cloudflare}.`,
+    ...(left.length > 0 ? ["Left on the deployment:", ...left.map((item) => `  ${item}`)] : []),
+    "This report has your address, but no credential, cookie or user id. You can send it to Conclave's maintainers.",
+  ].join("\n");
+}

@@ -1,0 +1,77 @@
+// Opens each kind of stream by hand. The client would fall back to the next kind, and so hide the fault that the check looks for.
+
+/** @import { Link } from "./link.mjs" */
+import { on } from "node:events";
+import { unescape } from "node:querystring";
+import { Fault } from "./step.mjs";
+
+/** @typedef {(link: Link, topic: Uint8Array, signal: AbortSignal) => AsyncGenerator<Uint8Array, string>} Carrier It returns how it ended. */
+
+const SERVICE = "/xmtp.backend.v1.SubscriptionService";
+
+/** A protobuf field with fewer than 128 bytes. */
+const field = (/** @type {number} */ number, /** @type {number[]} */ bytes) => [
+  (number << 3) | 2,
+  bytes.length,
+  ...bytes,
+];
+const topicQuery = (/** @type {Uint8Array} */ topic) => field(1, field(1, [...topic]));
+const frame = (/** @type {number[]} */ message) => Uint8Array.of(0, 0, 0, 0, message.length, ...message);
+
+/** The field `id` of a subscription's first update. */
+const FIRST_UPDATE_ID = [1 << 3, 1];
+
+/** @type {Carrier} */
+export async function* responseBody(link, topic, signal) {
+  const headers = { ...link.headers, "content-type": "application/grpc-web+proto", "x-grpc-web": "1" };
+  const body = frame(field(1, topicQuery(topic)));
+  const response = await link.fetch(`${link.url}${SERVICE}/SubscribeStatic`, { method: "POST", headers, body, signal });
+  if (response.body === null) throw new Fault("refused", "the stream was refused");
+  try {
+    yield* response.body;
+    return "the response ended";
+  } catch (error) {
+    return link.printable(error);
+  }
+}
+
+/** @type {Carrier} */
+export async function* webSocket(link, topic, signal) {
+  // Unlike a browser's, Node's WebSocket takes headers.
+  const options = /** @type {never} */ ({ headers: link.headers });
+  const socket = new WebSocket(`${link.url.replace(/^http/, "ws")}${SERVICE}/Subscribe`, options);
+  socket.binaryType = "arraybuffer";
+  socket.onopen = () => socket.send(frame(field(1, [...FIRST_UPDATE_ID, ...field(2, topicQuery(topic))])));
+  let end = "the WebSocket failed";
+  socket.onclose = ({ code }) => (end = `the WebSocket closed with code ${code}`);
+  signal.addEventListener("abort", () => socket.close());
+  for await (const [{ data }] of on(socket, "message", { signal, close: ["close", "error"] }))
+    yield new Uint8Array(data);
+  return end;
+}
+
+/** Looks for known bytes in a stream. */
+export class Stream {
+  #chunks;
+  #hasBegun = false;
+
+  /** @param {ReturnType<Carrier>} chunks */
+  constructor(chunks) {
+    this.#chunks = chunks;
+  }
+
+  /** Reads until `data` has arrived. Without `data`, it reads the first bytes. */
+  async read(data = Buffer.alloc(0)) {
+    for (let recent = Buffer.alloc(0); ; ) {
+      const { done, value } = await this.#chunks.next();
+      if (done) {
+        // The backend's last frame has its reason, if the backend ended the stream.
+        const reason = /grpc-message: ?(.*)/.exec(recent.toString("latin1"))?.[1];
+        throw new Fault(reason ? "refused" : this.#hasBegun ? "cut" : "unopened", reason ? unescape(reason) : value);
+      }
+      recent = Buffer.concat([recent.subarray(-data.length), value]);
+      if (recent.includes(data)) break;
+    }
+    this.#hasBegun = true;
+  }
+}

@@ -1,0 +1,221 @@
+// Runs the packed `conclave check` against the starter app and the plain backend. A proxy plays Cloudflare's faults.
+// The link has no delay: the command only measures it.
+
+import assert from "node:assert/strict";
+import fs from "node:fs";
+import http from "node:http";
+import net from "node:net";
+import { pipeline } from "node:stream";
+import { after, before, describe, test } from "node:test";
+import { pathToFileURL } from "node:url";
+import { listen } from "../support/listen.mjs";
+import { RELEASE, UserMachine, finished, pressCtrlC } from "../support/release.mjs";
+
+const USER = "dana@example.org";
+const COOKIE = { CONCLAVE_COOKIE: `stand-in-user=${USER}` };
+const SHOP = ["--agent", "shop", "--ask", "/api/orders?id={key}"];
+const API_KEY = "k".repeat(32);
+const OPERATOR_TOKEN = "o".repeat(32);
+
+/** The starter's Worker, with routes that break its bucket and its webhooks, and one that reads a request. */
+const BREAKABLE = `
+import app, { Shop as Plain } from "./index.ts";
+export * from "./index.ts";
+let losesWebhooks = false;
+export class Shop extends Plain {
+  conclaveWebhook(request) { return losesWebhooks ? 204 : super.conclaveWebhook(request); }
+  async outcome(key) { return (await this.findApproval(key)).result?.outcome ?? "open"; }
+}
+const ROUTES = {
+  "/api/outcome": (env, key) => env.Shop.getByName("shop").outcome(key),
+  "/api/lose-webhooks": () => (losesWebhooks = true),
+  "/api/lose-bucket": (env) => {
+    Object.getPrototypeOf(env.ConclaveArchive).put = async () => {
+      throw new Error("put: The specified bucket does not exist. (10006)");
+    };
+    return true;
+  },
+};
+export default {
+  async fetch(request, env, ctx) {
+    const { pathname, search } = new URL(request.url);
+    return pathname in ROUTES ? Response.json(await ROUTES[pathname](env, search.slice(1))) : app.fetch(request, env, ctx);
+  },
+};`;
+
+const user = new UserMachine();
+let testing;
+
+before(async () => {
+  await user.unpack("conclave").unpack("@conclave/client").run(0, "init", "app", "--from", RELEASE, "--no-install");
+  user.link("wrangler");
+  fs.renameSync(user.file("node_modules"), user.file("app/node_modules"));
+  user.folder = user.file("app");
+  testing = await import(pathToFileURL(user.file("node_modules/conclave/testing/index.mjs")).href);
+});
+after(() => user.stop());
+
+function start(variables, ...words) {
+  const { env } = user;
+  user.env = { ...env, ...variables };
+  const child = user.start(["check", ...words]);
+  user.env = env;
+  return child;
+}
+
+/** Runs the check. `verdicts` has each step's fault, or else its outcome. */
+async function check(code, variables, ...words) {
+  const child = start(variables, "--json", ...words);
+  const output = await finished(child, code);
+  for (const secret of [USER, ...Object.values(variables)]) assert.ok(!output.includes(secret), output);
+  const report = JSON.parse(child.lines.join("\n"));
+  const verdicts = Object.fromEntries(report.results.map(({ step, outcome, fault }) => [step, fault ?? outcome]));
+  return { ...report, verdicts, output };
+}
+
+const STEPS = ["reach", "publish", "stream", "socket", "post", "file", "approval", "webhook"];
+
+/** Asserts the verdicts in the order of the steps. The remaining steps must be skipped. */
+function assertVerdicts({ verdicts, output }, ...expected) {
+  assert.deepEqual(verdicts, Object.fromEntries(STEPS.map((step, at) => [step, expected[at] ?? "skipped"])), output);
+}
+
+/** Starts a proxy. `answer(request, response)` returns true if it has taken a request. `onSocket(client)` sees each WebSocket. */
+async function proxy(t, target, { answer, onSocket }) {
+  const server = http.createServer((request, response) => {
+    if (answer?.(request, response)) return;
+    const upstream = http.request(target + request.url, { method: request.method, headers: request.headers }, (from) =>
+      from.on("error", () => response.destroy()).pipe(response.writeHead(from.statusCode, from.headers)),
+    );
+    request.pipe(upstream);
+    response.on("close", () => upstream.destroy());
+    upstream.on("error", () => response.destroy());
+  });
+  server.on("upgrade", ({ url, headers }, client) => {
+    const upstream = net.connect(Number(new URL(target).port), "127.0.0.1");
+    const fields = Object.entries(headers).map(([name, value]) => `${name}: ${value}\r\n`);
+    upstream.write(`GET ${url} HTTP/1.1\r\n${fields.join("")}\r\n`);
+    pipeline(client, upstream, client, () => undefined);
+    onSocket?.(client, upstream);
+  });
+  t.after(() => server.close().closeAllConnections());
+  return listen(server);
+}
+
+describe("conclave check, on the starter app", () => {
+  let app;
+
+  before(async () => {
+    user.write("worker/breakable.js", BREAKABLE);
+    const main =
+      '"main": "worker/breakable.js", "r2_buckets": [{ "binding": "ConclaveArchive", "bucket_name": "files" }]';
+    user.write("wrangler.jsonc", user.read("wrangler.jsonc").replace('"main": "worker/index.ts"', main));
+    app = await testing.startApp({ config: user.file("wrangler.jsonc") });
+  });
+  after(() => app?.stop());
+
+  test("passes every step, decides only its own request, and retires its devices", async () => {
+    await app.fetch("/api/orders?id=real", { method: "POST", headers: { cookie: COOKIE.CONCLAVE_COOKIE } });
+    const report = await check(0, COOKIE, app.url, ...SHOP);
+    assertVerdicts(report, ...STEPS.map(() => "ok"));
+    assert.equal(report.left.filter((item) => item.startsWith("the retired device")).length, 2);
+    const outcome = async (key) => (await app.fetch(`/api/outcome?${key}`)).json();
+    assert.equal(await outcome(/rejected request ([\w-]+)/.exec(report.output)[1]), "rejected");
+    assert.equal(await outcome("real"), "open");
+  });
+
+  test("names a missing login, and finds the prefix", async () => {
+    assertVerdicts(await check(1, {}, app.url), "ok", "no-login");
+    const report = await check(1, {}, app.origin);
+    assertVerdicts(report, "wrong-prefix");
+    assert.ok(report.results[0].advice.includes(app.url));
+  });
+
+  test("Ctrl-C ends it, and it still retires its devices", async () => {
+    const child = start(COOKIE, app.url, "--agent", "shop");
+    await child.line(/^approval +skipped/);
+    assert.equal(await pressCtrlC(child), 130);
+    assert.match(child.lines.join("\n"), /webhook +skipped +interrupted[^]*(the retired device[^]*){2}/);
+  });
+
+  test("names a missing bucket, and an agent that no webhook wakes", async () => {
+    await app.fetch("/api/lose-bucket");
+    await app.fetch("/api/lose-webhooks");
+    const report = await check(1, COOKIE, app.url, "--agent", "shop", "--timeout", "15");
+    assertVerdicts(report, "ok", "ok", "ok", "ok", "ok", "missing-bucket", "skipped", "agent-asleep");
+  });
+});
+
+describe("conclave check, on the plain backend", () => {
+  const KEY = { CONCLAVE_CREDENTIAL: API_KEY };
+  let backend;
+
+  before(async () => {
+    const vars = {
+      CONCLAVE_AUTH_ENABLED: "true",
+      CONCLAVE_AUTH_API_KEY_app: API_KEY,
+      CONCLAVE_OPERATOR_TOKEN: OPERATOR_TOKEN,
+      CONCLAVE_REGISTRY_POLICY: "token",
+    };
+    backend = await testing.startBackend({ vars });
+  });
+  after(() => backend?.stop());
+
+  test("uses the secrets that deploy has kept, and skips the steps that need an agent", async (t) => {
+    const secrets = { CONCLAVE_AUTH_API_KEY_app: API_KEY, CONCLAVE_OPERATOR_TOKEN: OPERATOR_TOKEN };
+    user.write(".conclave/secrets/plain.json", JSON.stringify({ origins: [backend.origin], secrets }));
+    t.after(() => fs.rmSync(user.file(".conclave/secrets"), { recursive: true }));
+    const output = await finished(start({}, backend.url));
+    assert.match(output, /^post +ok +first \d+ ms[^]*^webhook +skipped +needs --agent[^]*^6 ok, 0 failed, 2 skipped/m);
+    assert.match(output, /backend \d+\.\d+\.\d+[^]*the name check-\w+, which stays taken/);
+  });
+
+  test("names a wrong credential, and an address at which nothing listens", async () => {
+    assertVerdicts(await check(1, { CONCLAVE_CREDENTIAL: "w".repeat(32) }, backend.url), "ok", "wrong-login");
+    const server = net.createServer();
+    const url = await listen(server);
+    server.close();
+    assertVerdicts(await check(1, {}, url), "unreachable");
+  });
+
+  test("names Cloudflare's pages, also one that a retry gets past", async (t) => {
+    for (const [fault, status, body, headers, times] of [
+      ["challenge", 403, "<title>Just a moment...</title>", { "cf-mitigated": "challenge" }, Infinity],
+      ["daily-limit", 429, "error code: 1027", {}, Infinity],
+      ["cpu-limit", 503, "error code: 1102", {}, 1],
+    ]) {
+      let count = 0;
+      const answer = (_, response) =>
+        count++ < times && response.writeHead(status, { ...headers, "cf-ray": "8f2b-AMS" }).end(body);
+      const report = await check(1, KEY, await proxy(t, backend.url, { answer }));
+      assertVerdicts(report, fault);
+      assert.equal(report.versions.cloudflare, "AMS");
+    }
+  });
+
+  test("names a buffered stream, and a WebSocket that is refused", async (t) => {
+    const answer = (request) => request.url.endsWith("/SubscribeStatic");
+    const url = await proxy(t, backend.url, { answer, onSocket: (client) => client.destroy() });
+    assertVerdicts(await check(1, KEY, url, "--timeout", "5"), "ok", "ok", "buffered-stream", "no-socket");
+  });
+
+  test("names a WebSocket that breaks off, as at the free plan's CPU limit", async (t) => {
+    // The handshake and the stream's start take at most three chunks, and each delivery takes another.
+    let chunks = 0;
+    const onSocket = (client, upstream) => upstream.on("data", () => ++chunks === 6 && client.destroy());
+    assertVerdicts(await check(1, KEY, await proxy(t, backend.url, { onSocket })), "ok", "ok", "ok", "stream-cut");
+  });
+
+  test("hides a credential that the server sends back", async (t) => {
+    const answer = ({ url }, response) =>
+      url.endsWith("/Publish") &&
+      response.writeHead(200, { "grpc-status": 16, "grpc-message": `not ${API_KEY}` }).end();
+    const report = await check(1, KEY, await proxy(t, backend.url, { answer }));
+    assert.match(report.results[1].seen, /not \[hidden\]/);
+  });
+
+  test("sends a login to no address without TLS, and refuses a path without a key", async () => {
+    assert.match(await finished(start(KEY, "http://app.example"), 2), /must start with https/);
+    assert.match(await finished(start(KEY, backend.url, "--agent=shop", "--ask=/api/orders"), 2), /contains \{key\}/);
+  });
+});

@@ -1,0 +1,79 @@
+// The rules by which `conclave check` names a fault. The answers have the forms in which Cloudflare and the backend send them.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { diagnose } from "../../apps/cli/check/diagnosis.mjs";
+
+const http = (status, text = "", headers = {}) => ({ status, text, headers });
+const grpc = (status, text) => http(200, text, { "grpc-status": String(status) });
+const failed = (step, code, answers = [], more = {}) =>
+  diagnose({ step, answers, error: { code, text: "it failed" }, hasLogin: false, ...more });
+const passed = (answers) => diagnose({ step: "publish", answers, hasLogin: false });
+
+test("one answer proves a known fault, in any step, and even if a retry got past it", () => {
+  for (const [fault, answer] of [
+    ["challenge", http(403, "<title>Just a moment...</title>", { "cf-mitigated": "challenge" })],
+    ["cpu-limit", http(503, "error code: 1102")],
+    ["cpu-limit", http(503, '<span class="cf-error-code">1102</span>')],
+    ["cpu-limit", grpc(14, "Durable Object exceeded its CPU time limit and was reset.")],
+    ["daily-limit", http(429, "<h1>Error 1027</h1>")],
+    ["daily-limit", grpc(14, "the store failed: Exceeded allowed rows written in Durable Objects free tier.")],
+    ["rate-limit", http(429, '{"status":429,"error_code":1015}')],
+    ["blocked", http(403, "error code: 1010")],
+    ["blocked", http(403, "<h1>Sorry, you have been blocked</h1>")],
+    ["access", http(302, "", { location: "https://team.cloudflareaccess.com/cdn-cgi/access/login/app" })],
+    ["no-worker", http(404, "error code: 1042")],
+    ["exception", http(500, "error code: 1101")],
+    ["missing-bucket", http(503, "put: The specified bucket does not exist. (10006)")],
+    ["missing-bucket", grpc(14, "old envelopes or files are in a bucket that is no longer bound as ConclaveArchive")],
+    ["not-open", grpc(14, "CONCLAVE_OPEN: credentials are off on a public address, so nothing is served.")],
+    ["invalid-variable", grpc(14, "the deployment's configuration cannot be used")],
+  ]) {
+    assert.equal(failed("reach", "late", [http(502), answer]).fault, fault);
+    assert.equal(passed([answer]).fault, fault);
+  }
+});
+
+test("a step that reached its end is fine after other answers", () => {
+  assert.equal(passed([]), undefined);
+  assert.equal(passed([grpc(5, "no such name"), http(502), http(500, "error code: 11020")]), undefined);
+});
+
+test("a refused login is missing or wrong, by what was sent", () => {
+  for (const answer of [grpc(16, "no"), grpc(7, "no"), http(401)]) {
+    assert.equal(failed("publish", "unauthenticated", [answer]).fault, "no-login");
+    assert.equal(failed("publish", "unauthenticated", [answer], { hasLogin: true }).fault, "wrong-login");
+  }
+});
+
+test("a page in place of the backend means a wrong prefix, and no answer means that nothing listens", () => {
+  for (const status of [200, 404, 405]) assert.equal(failed("reach", "refused", [http(status)]).fault, "wrong-prefix");
+  const otherUrl = "https://app.example/conclave";
+  assert.ok(failed("reach", "refused", [grpc(12, "no such method")], { otherUrl }).advice.includes(otherUrl));
+  assert.equal(failed("reach", "refused").fault, "unreachable");
+  assert.equal(failed("reach", "refused", [http(502)]).fault, "unknown");
+});
+
+test("a failure without an answer is read by its step", () => {
+  for (const [step, code, fault] of [
+    ["stream", "late", "buffered-stream"],
+    ["stream", "cut", "stream-cut"],
+    ["socket", "unopened", "no-socket"],
+    ["socket", "cut", "stream-cut"],
+    ["webhook", "late", "agent-asleep"],
+    ["webhook", "unknown-agent", "unknown-agent"],
+    ["approval", "late", "no-approval"],
+    ["approval", "route-refused", "wrong-route"],
+    ["approval", "invalid-file", "unknown"],
+    ["post", "late", "unknown"],
+  ])
+    assert.equal(failed(step, code).fault, fault, `${step} ${code}`);
+  assert.equal(failed("stream", "late", [http(502)]).fault, "unknown");
+});
+
+test("the evidence has the status, the number and the ray, and never a foreign page", () => {
+  const page = http(429, "<h1>Error 1015</h1> Your IP: 192.0.2.7", { "cf-ray": "8f2b-AMS" });
+  assert.equal(passed([page]).seen, "HTTP 429, Cloudflare error 1015, ray 8f2b-AMS");
+  assert.equal(failed("post", "late", [http(500, "Hello, Dana")]).seen, "it failed; HTTP 500");
+  assert.equal(failed("post", "late", [grpc(13, "a bug")]).seen, "it failed; gRPC status 13, a bug");
+});
