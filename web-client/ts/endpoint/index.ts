@@ -11,6 +11,7 @@ export type { Values } from "./values.js";
 export type { StoreOptions } from "./opening/store.js";
 export type { KeyedPost } from "./posts/sending.js";
 export type { WebhookTarget } from "./push.js";
+export { withDeadline } from "./time/deadline.js";
 export { delay } from "./time/delay.js";
 export { startTimer } from "./time/timer.js";
 

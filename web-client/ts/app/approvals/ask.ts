@@ -4,7 +4,7 @@
  */
 import { checkResponse, type QuestionResponse } from "../../rules/content/question.js";
 import { type AnswerSchema, type Check, compile, isEqual, isObject } from "../../rules/content/schema.js";
-import { type Endpoint, HandedOut, type KeyedPost, startTimer } from "../../endpoint/index.js";
+import { type Endpoint, HandedOut, type KeyedPost, withDeadline } from "../../endpoint/index.js";
 import { type FilePart, isTime, readContent } from "../../rules/content/read.js";
 import { ConclaveError } from "../../rules/errors.js";
 import type { AgentAddress, Content } from "../../rules/types.js";
@@ -182,12 +182,7 @@ function until<T>(
   signal: AbortSignal,
   work: (end: AbortSignal) => Promise<T>,
 ): Promise<T> {
-  const end = following(signal);
-  const cancel = startTimer(() => end.abort(), Math.max(deadline - endpoint.now(), 0));
-  return work(end.signal).finally(() => {
-    cancel();
-    end.abort();
-  });
+  return withDeadline({ ms: Math.max(deadline - endpoint.now(), 0) }, signal, work);
 }
 
 async function responseOf(

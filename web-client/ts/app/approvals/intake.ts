@@ -3,12 +3,13 @@ import type { Endpoint } from "../../endpoint/index.js";
 import { helloContent } from "../../rules/approvals/format.js";
 import type { AgentAddress } from "../../rules/types.js";
 import { isAgent } from "../../rules/addresses.js";
+import { DAY_MS } from "../../rules/util/time.js";
 import { Desk } from "./desk.js";
 import { storeOnce } from "./store_once.js";
 import { Reader } from "./reader.js";
 
 /** A device that was not opened for this long is idle, and gets no requests. So it says hello once in each such period. */
-const HELLO_EVERY_MS = 30 * 86_400_000;
+const HELLO_EVERY_MS = 30 * DAY_MS;
 
 const ignore = (): void => undefined;
 

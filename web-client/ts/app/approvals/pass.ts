@@ -1,5 +1,5 @@
 /** One pass of an asker over one approval: gives an `Inquiry` its facts, and takes its steps. Start at `Pass.run`. */
-import { type Endpoint, startTimer } from "../../endpoint/index.js";
+import { type Endpoint, withDeadline } from "../../endpoint/index.js";
 import { type Asked, type Line, retired, weighed, withEnding, withPass } from "../../rules/approvals/asked.js";
 import { approvalContent } from "../../rules/approvals/format.js";
 import { type Conclusion, Inquiry, type Step, type Stored } from "../../rules/approvals/inquiry.js";
@@ -8,14 +8,16 @@ import { ConclaveError } from "../../rules/errors.js";
 import type { AgentAddress } from "../../rules/types.js";
 import { checkDevice } from "../../rules/users/judgement.js";
 import { isUser } from "../../rules/addresses.js";
-import { following } from "../../rules/util/abort.js";
 import { signStatement } from "../receipt/statements.js";
 import { deviceOf, recipientsOf } from "../users/devices.js";
 import { Ledger } from "./ledger.js";
 import { storeOnce } from "./store_once.js";
 
 /** How long one step may wait for the deployment. A later pass tries it again. */
-const STEP_MS_MAX = 15_000;
+const STEP_LIMIT = {
+  ms: 15_000,
+  late: () => new ConclaveError("network-unavailable", "the deployment does not answer", { retryable: true }),
+};
 
 /** How far the asker has read its conversations. */
 export interface Reading {
@@ -105,18 +107,12 @@ export class Pass {
   }
 
   async #attempt(step: Step, asked: Asked, closed: AbortSignal): Promise<void> {
-    const limit = following(closed);
-    const late = () => new ConclaveError("network-unavailable", "the deployment does not answer", { retryable: true });
-    const cancel = startTimer(() => limit.abort(late()), STEP_MS_MAX);
     try {
-      await this.#take(step, asked, limit.signal);
+      await withDeadline(STEP_LIMIT, closed, (signal) => this.#take(step, asked, signal));
       this.#inquiry.took(step, "done");
     } catch (thrown) {
       this.#failures.push(thrown);
       this.#inquiry.took(step, "failed");
-    } finally {
-      cancel();
-      limit.abort();
     }
   }
 

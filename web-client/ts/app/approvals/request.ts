@@ -1,10 +1,10 @@
 /** The asker's functions. Each resumes all open approvals of the endpoint, and leaves the work to its `Asker`. */
-import { type Endpoint, startTimer } from "../../endpoint/index.js";
+import { type Endpoint, withDeadline } from "../../endpoint/index.js";
 import { type Asked, INDEX } from "../../rules/approvals/asked.js";
 import { withdrawal } from "../../rules/approvals/inquiry.js";
 import { deadlineOf, END_OF_TIME, sortable } from "../../rules/approvals/times.js";
 import { OUTCOMES, type Party } from "../../rules/content/statement.js";
-import { abortable, following } from "../../rules/util/abort.js";
+import { abortable } from "../../rules/util/abort.js";
 import { optionCheck } from "../../rules/util/options.js";
 import { Asker } from "./asker.js";
 import { Ledger } from "./ledger.js";
@@ -183,11 +183,9 @@ async function expiredIfDue(endpoint: Endpoint, asked: Asked): Promise<Asked> {
 /** A request that was dated by a wrong local clock could expire as soon as the endpoint learns the deployment's. */
 async function connected(endpoint: Endpoint, signal: AbortSignal | undefined): Promise<void> {
   if (endpoint.state.connection.state !== "connecting") return;
-  const waiting = following(signal);
-  const cancel = startTimer(() => waiting.abort(), CONNECTING_MS_MAX);
-  for await (const event of endpoint.events({ signal: waiting.signal }))
-    if (event.kind === "connection" && event.state !== "connecting") break;
-  cancel();
-  waiting.abort();
+  await withDeadline({ ms: CONNECTING_MS_MAX }, signal, async (waiting) => {
+    for await (const event of endpoint.events({ signal: waiting }))
+      if (event.kind === "connection" && event.state !== "connecting") break;
+  });
   signal?.throwIfAborted();
 }

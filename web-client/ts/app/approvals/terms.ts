@@ -11,11 +11,12 @@ import { toBase64url } from "../../rules/util/base64url.js";
 import { describeError } from "../../rules/util/foreign_error.js";
 import { tagOf } from "../../rules/util/kinds.js";
 import { optionCheck } from "../../rules/util/options.js";
+import { DAY_MS } from "../../rules/util/time.js";
 import { signStatement } from "../receipt/statements.js";
 import { userOf } from "../users/devices.js";
 import { conflict, parseKey, requireFits, Subject } from "./subject.js";
 
-const OPEN_MS_DEFAULT = 7 * 86_400_000;
+const OPEN_MS_DEFAULT = 7 * DAY_MS;
 const SALT_BYTES = 16;
 
 /** `Endpoint.now` follows the local clock unless the two differ by seconds. A smaller difference is the time between two readings. */

@@ -11,13 +11,12 @@
  * An approval that expires, or that looks for new devices, moves the alarm of a closed agent forward. So does a callback.
  */
 import type { ObjectStorage } from "../../endpoint/index.js";
+import { backoffMs, DAY_MS, HOUR_MS } from "../../rules/util/time.js";
 
 const KEY = "conclave.schedule";
 
-const DAY_MS = 86_400_000;
-
 /** The first and the longest delay in milliseconds. An agent that crashes its isolate must not do so every second. */
-const AFTER_RESET = { first: 2_000, longest: 3_600_000 };
+const AFTER_RESET = { first: 2_000, longest: HOUR_MS };
 const AFTER_FAILURE = { first: 10_000, longest: DAY_MS };
 
 /** Why work is left: the endpoint has failed, or the app has failed at the delivery with this `sequence` and at no later one. */
@@ -33,9 +32,6 @@ interface Stored {
   /** When the daily work is due, in milliseconds since the epoch. */
   readonly dailyAt: number;
 }
-
-const delayMs = ({ first, longest }: typeof AFTER_RESET, count: number): number =>
-  Math.min(first * 2 ** (count - 1), longest);
 
 export class Schedule {
   readonly #storage: ObjectStorage;
@@ -70,7 +66,7 @@ export class Schedule {
 
   /** An alarm has gone off while the agent is open. */
   stillOpen(): void {
-    this.#setAlarm(Date.now() + delayMs(AFTER_RESET, this.#read().unclosed));
+    this.#setAlarm(Date.now() + backoffMs(AFTER_RESET, this.#read().unclosed));
   }
 
   /** The open agent has finished some work, or has lived for minutes. So the earlier resets were no loop of crashes. */
@@ -85,7 +81,7 @@ export class Schedule {
     const before = this.#read();
     const failures = obstacle === undefined ? 0 : obstacle === before.obstacle ? before.failures + 1 : 1;
     this.#write({ unclosed: 0, obstacle, failures });
-    const dueAt = obstacle === undefined ? before.dailyAt : Date.now() + delayMs(AFTER_FAILURE, failures);
+    const dueAt = obstacle === undefined ? before.dailyAt : Date.now() + backoffMs(AFTER_FAILURE, failures);
     this.#setAlarm(this.#isCalled ? Date.now() : Math.min(dueAt, approvalsDueAt, this.#callbacksDueAt()));
   }
 

@@ -1,10 +1,10 @@
 /** Looks users up for one endpoint, and keeps the answers in its values. Start at `Directory.devices`. */
-import { type Endpoint, startTimer, type Values } from "../../endpoint/index.js";
+import { type Endpoint, type Values, withDeadline } from "../../endpoint/index.js";
 import { idOf, isUserId } from "../../rules/addresses.js";
 import { looksLikeDevice, principalOf, userKey } from "../../rules/users/principal.js";
 import { ConclaveError, hasCode } from "../../rules/errors.js";
 import type { AgentAddress, UserAddress } from "../../rules/types.js";
-import { abortable, following } from "../../rules/util/abort.js";
+import { abortable } from "../../rules/util/abort.js";
 import {
   type Device,
   type DeviceList,
@@ -15,7 +15,7 @@ import {
 } from "../../rules/users/device_list.js";
 
 /** The longest wait for an answer, including the waits at a rate limit. */
-const LOOKUP_MS_MAX = 10_000;
+const LOOKUP_LIMIT = { ms: 10_000, late: () => new Error("no answer in time") };
 /** For this long after a failed lookup, stored answers are used without a new attempt. A thread checks many posts at once. */
 const PAUSE_AFTER_FAILURE_MS = 10_000;
 
@@ -155,16 +155,11 @@ export class Directory {
   }
 
   async #ask(by: UserAddress | AgentAddress) {
-    const deadline = following(this.#closed.signal);
-    const cancel = startTimer(() => deadline.abort(new Error("no answer in time")), LOOKUP_MS_MAX);
     try {
-      return await this.#registry.lookUp(by, deadline.signal);
+      return await withDeadline(LOOKUP_LIMIT, this.#closed.signal, (signal) => this.#registry.lookUp(by, signal));
     } catch (thrown) {
       this.#failedAt = Date.now();
       throw thrown;
-    } finally {
-      cancel();
-      deadline.abort();
     }
   }
 

@@ -1,4 +1,5 @@
 /** Keeps a device among its user's active ones, which are the five that were opened last, within 30 days. */
+import { DAY_MS } from "../../rules/util/time.js";
 import { callOnce } from "../backend/calls.js";
 import type { Connection } from "../transport/connection.js";
 import { delayAfter, waitOut } from "../transport/retry.js";
@@ -9,7 +10,6 @@ const REPORT_OPENED = {
   response: { fields: {} },
 } as const;
 
-const DAY_MS = 86_400_000;
 /** The longest pause after a report that failed. Until one succeeds, a device that had dropped out gets no posts. */
 const RETRY_MS_MAX = 60_000;
 

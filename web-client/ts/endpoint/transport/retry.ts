@@ -1,4 +1,5 @@
 /** Decides which failures are retried, and after what delay (API-284), for calls, subscriptions and the wasm module. */
+import { backoffMs } from "../../rules/util/time.js";
 import { startTimer } from "../time/timer.js";
 import type { Code, End } from "./status.js";
 
@@ -47,7 +48,7 @@ export function credentialCodeOf(end: End): "credential-failed" | "unauthenticat
 
 /** Milliseconds to wait after `failures` failures in a row. 20% jitter keeps clients from retrying together. */
 export function delayAfter(failures: number, longestMs = LONGEST_DELAY_MS): number {
-  const delay = Math.min(FIRST_DELAY_MS * 2 ** (failures - 1), longestMs);
+  const delay = backoffMs({ first: FIRST_DELAY_MS, longest: longestMs }, failures);
   return delay * (0.8 + 0.4 * Math.random());
 }
 

@@ -6,13 +6,14 @@
 import type { FilePart } from "../content/read.js";
 import type { DecisionPayload, OutcomePayload, Party, RequestPayload } from "../content/statement.js";
 import type { AgentAddress } from "../types.js";
+import { backoffMs, DAY_MS } from "../util/time.js";
 import type { Checked } from "./check.js";
 import { deadlineOf, sortable, timeOf } from "./times.js";
 
 /** For this long after the end, a new device still gets the request, with its outcome. */
 export const LATECOMERS_MS = 600_000;
 
-const HAND_OVER_RETRY_MS = { first: 10_000, longest: 86_400_000 };
+const HAND_OVER_RETRY_MS = { first: 10_000, longest: DAY_MS };
 
 /** An outcome, with the decisions that it names. */
 export interface Ending {
@@ -74,9 +75,8 @@ export function withPass(asked: Asked, seen: Asked, pass: Due | undefined): Aske
 
 /** Counts an attempt before it begins, and sets the next. So a handler that crashes its object also runs ever more rarely. */
 export function handingOver(asked: Asked, now: number): Asked {
-  const attempts = asked.handOver?.attempts ?? 0;
-  const waitMs = Math.min(HAND_OVER_RETRY_MS.first * 2 ** attempts, HAND_OVER_RETRY_MS.longest);
-  return { ...asked, handOver: { at: now + waitMs, attempts: attempts + 1 } };
+  const attempts = (asked.handOver?.attempts ?? 0) + 1;
+  return { ...asked, handOver: { at: now + backoffMs(HAND_OVER_RETRY_MS, attempts), attempts } };
 }
 
 export const decisionIn = ({ state }: Line): Checked<DecisionPayload> | undefined =>

@@ -6,6 +6,7 @@
  */
 import type { ApprovalOutcome, DecisionPayload, Party, RequestPayload } from "../content/statement.js";
 import type { AgentAddress } from "../types.js";
+import { backoffMs, DAY_MS } from "../util/time.js";
 import { type Asked, decisionIn, type Due, LATECOMERS_MS, type Line } from "./asked.js";
 import type { Checked } from "./check.js";
 import { outcomeOf } from "./outcome.js";
@@ -14,10 +15,8 @@ import { deadlineOf, timeOf } from "./times.js";
 /** A request goes to at most this many devices of each addressee. Only that addressee can use them up. */
 export const DEVICES_MAX = 100;
 
-const DAY_MS = 86_400_000;
-
 /** The wait after a pass that has failed. It doubles with each further one, up to the daily look. */
-const RETRY_MS_FIRST = 2_000;
+const RETRY_MS = { first: 2_000, longest: DAY_MS };
 
 /** An outcome to sign. */
 export interface Conclusion {
@@ -98,7 +97,7 @@ export class Inquiry {
     const latest = ending === undefined && now < expiry ? Math.min(dailyLook, expiry) : dailyLook;
     // A device that takes no posts fails every pass. The long wait that it has caused must not hold for another's decision.
     const attempts = lines.some(({ state }) => state.kind === "new") ? 0 : (pass?.attempts ?? 0);
-    const retry = { at: Math.min(now + RETRY_MS_FIRST * 2 ** attempts, latest), attempts: attempts + 1 };
+    const retry = { at: Math.min(now + backoffMs(RETRY_MS, attempts + 1), latest), attempts: attempts + 1 };
     // A device that never gets the outcome shows the request as expired by itself.
     const isGivenUp = ending !== undefined && now > Math.max(expiry, timeOf(ending.outcome) + LATECOMERS_MS);
     if ([...this.#tried.values()].includes("failed")) return isGivenUp ? undefined : retry;

@@ -5,6 +5,7 @@
  * - A conversation keeps its order. Only a sender whose message has failed, or is held, is overtaken by the other members.
  * - The steps that may wait for the network take no handler's slot, and each rank has its own slots for them.
  */
+import { backoffMs } from "../util/time.js";
 
 /** A message is checked, then handled, and then finished: its reply is stored, and it is acknowledged. */
 export type Step = "check" | "handle" | "finish";
@@ -188,7 +189,7 @@ export class Turns<T extends Job> {
 
   #setAside(job: T, kind: "failed" | "held", now: number): number {
     const lane = this.#toBack(this.#stop(job));
-    const waitMs = Math.min(this.#firstRetryMs * 2 ** lane.failures++, RETRY_MS_MAX);
+    const waitMs = backoffMs({ first: this.#firstRetryMs, longest: RETRY_MS_MAX }, ++lane.failures);
     lane.phase = { kind, until: now + waitMs };
     // The sender may be blocked or retired by then.
     if (lane.step === "handle") lane.step = "check";

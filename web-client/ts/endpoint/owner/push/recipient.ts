@@ -7,16 +7,17 @@
 import type { Rpc } from "../../backend/calls.js";
 import { ConclaveError, type ErrorCode } from "../../../rules/errors.js";
 import { fromBase64url, toBase64url } from "../../../rules/util/base64url.js";
+import { DAY_MS, HOUR_MS } from "../../../rules/util/time.js";
 import { pushError, REGISTER_BROWSER, REGISTER_WEBHOOK, statusOf, UNREGISTER, UPDATE } from "./calls.js";
 
 /** The most adds and removes in one call (PUSH-264). */
 const CHANGES_MAX = 1_000;
 
 /** The length of an epoch of the HMAC keys (PUSH-230). */
-const EPOCH_MS = 30 * 86_400_000;
+const EPOCH_MS = 30 * DAY_MS;
 
 /** How often a running endpoint renews its recipient. A recipient lasts at least a day. */
-export const RENEW_MS = 6 * 3_600_000;
+export const RENEW_MS = 6 * HOUR_MS;
 
 /** How often one update starts again, because the backend has another recipient than the row says. */
 const RESTARTS_MAX = 2;

@@ -1,0 +1,13 @@
+/** Lengths of time in milliseconds, and the wait between two attempts. */
+export const HOUR_MS = 3_600_000;
+export const DAY_MS = 86_400_000;
+
+/** The first and the longest wait. */
+export interface Backoff {
+  readonly first: number;
+  readonly longest: number;
+}
+
+/** The wait after `failures` failures in a row, counted from 1. It doubles with each. */
+export const backoffMs = ({ first, longest }: Backoff, failures: number): number =>
+  Math.min(first * 2 ** (failures - 1), longest);
