@@ -5,7 +5,7 @@ import path from "node:path";
 import { after, before, test } from "node:test";
 import { Endpoint } from "../../target/client-package/dist/node.js";
 import { memory } from "../../target/client-package/dist/endpoint/node/memory_host.js";
-import { ANY, writeValue } from "../../target/client-package/dist/endpoint/owner/value_rows.js";
+import { ANY, listValues, writeValue } from "../../target/client-package/dist/endpoint/owner/value_rows.js";
 import { Deployment, temporaryFolder } from "../support/deployment.mjs";
 import { until } from "../support/until.mjs";
 
@@ -91,4 +91,13 @@ test("full values refuse only a write that needs more room", async () => {
   await assert.rejects(write("b", "1"), { name: "ConclaveError", code: "quota-exceeded" });
   await write("a", "");
   assert.deepEqual(await write("b", "123456789"), ["", "123456789"]);
+});
+
+test("a list reads no row that lacks its prefix", async () => {
+  const database = await memory.upgrade("memory:ranges", 1, ["local"], () => []);
+  for (const key of ["a/1", "a/2", "a0", "b"]) await writeValue(database, [key, "1"], ANY);
+  let read;
+  const transact = (...[isWrite, tables, lookups, decide]) =>
+    database.transact(isWrite, tables, lookups, (rows) => ((read = rows.flat().length), decide(rows)));
+  assert.deepEqual([(await listValues({ transact }, "a/", "", 64)).length, read], [2, 2]);
 });

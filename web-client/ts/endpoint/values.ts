@@ -1,6 +1,6 @@
 /** Small JSON values in the agent's store. The store's owner reads and writes them, in `owner/value_rows.ts`. */
 import { ConclaveError } from "../rules/errors.js";
-import { ANY, type RawValue } from "./owner/value_rows.js";
+import { ANY, PAGE_ROWS_MAX, type RawValue } from "./owner/value_rows.js";
 import type { EndpointClient } from "./tabs/endpoint_client.js";
 
 const VALUE_LENGTH_MAX = 131_072;
@@ -11,8 +11,8 @@ const ATTEMPTS_MAX = 1_000;
  * JSON values under text keys, in the agent's store. All tabs see the same values, and no other agent sees them. A write is on disk
  * when it resolves. Values move with the agent, and `Endpoint.reset` deletes them.
  *
- * A key has 1 to 1,024 characters, and a value at most 131,072 as JSON. All values together may have 256 MiB. This package uses the
- * keys that begin with `threads/`, `users/`, `notifications/` and `approvals/`.
+ * A key has 1 to 1,024 characters, and a value at most 131,072 as JSON. All values together may have 256 MiB, and 4 GiB in an
+ * `AgentObject`. This package uses the keys that begin with `threads/`, `users/`, `notifications/` and `approvals/`.
  *
  * Every method throws {@link ConclaveError} if the store fails, for an invalid key or value and if the endpoint is closed.
  */
@@ -33,11 +33,11 @@ export interface Values {
   /** Returns the values whose keys begin with `prefix`, in the order of the keys. */
   list<T = unknown>(prefix: string): Promise<[key: string, value: T][]>;
   /**
-   * Like `list`, but returns only the next few after a key. An empty page is the end.
+   * Like `list`, from the first key after `after`. It reads ever longer pages, so a caller that stops early has read few rows.
    *
    * @internal
    */
-  page<T>(prefix: string, after: string): Promise<[key: string, value: T][]>;
+  scan<T>(prefix: string, after: string): AsyncGenerator<[key: string, value: T], undefined>;
   /**
    * Like `update`. The same commit deletes the index entries of the old value, and writes those of the new one. `entriesOf` returns
    * their keys and values. Nothing else may write those keys, and their changes are not reported.
@@ -81,6 +81,13 @@ export function valuesOf(client: EndpointClient): Values {
   const read = async (key: string) => client.call("readValue", [keyOf(key)]);
   const write = async (key: string, json: string, expected: string, others: RawValue[] = []) =>
     client.call("writeValue", [keyOf(key), json, expected, JSON.stringify(others)]);
+  async function* scanFrom<T>(prefix: string, after: string, limit: number): AsyncGenerator<[string, T], undefined> {
+    for (; ; limit = Math.min(4 * limit, PAGE_ROWS_MAX)) {
+      const page = await client.call("listValues", [prefix === "" ? "" : keyOf(prefix), after, limit]);
+      for (const [key, json] of page) yield [(after = key), parse(json)];
+      if (page.length < limit) return;
+    }
+  }
   const values: Values = {
     get: async (key) => parse(await read(key)),
     put: async (key, value) => void (await write(key, jsonOf(value), ANY)),
@@ -102,18 +109,12 @@ export function valuesOf(client: EndpointClient): Values {
       throw new ConclaveError("persistence-failed", "other writers keep changing this value", { retryable: true });
     },
 
-    async page<T>(prefix: string, after: string) {
-      const page = await client.call("listValues", [prefix === "" ? "" : keyOf(prefix), after]);
-      return page.map(([key, json]): [string, T] => [key, parse(json)]);
-    },
+    scan: (prefix, after) => scanFrom(prefix, after, 2),
 
     async list<T>(prefix: string) {
       const all: [string, T][] = [];
-      for (;;) {
-        const page = await values.page<T>(prefix, all.at(-1)?.[0] ?? "");
-        if (page.length === 0) return all;
-        all.push(...page);
-      }
+      for await (const entry of scanFrom<T>(prefix, "", PAGE_ROWS_MAX)) all.push(entry);
+      return all;
     },
   };
   return values;

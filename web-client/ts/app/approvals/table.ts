@@ -1,7 +1,6 @@
 /** Records in an endpoint's values, with indexes that change in the same commit. */
 import type { Endpoint, Values } from "../../endpoint/index.js";
 
-/** It sorts after the records, because a read of one page also touches the rows that follow it. */
 const INDEXES = "approvals/sorted/";
 
 /** An entry of an index. */
@@ -51,17 +50,11 @@ export class Table<Row> {
   }
 }
 
-/** Yields the entries of an index in order, one page at a time, from the first whose place sorts after `after`. */
+/** Yields the entries of an index in order, from the first whose place sorts after `after`. */
 export async function* scan(endpoint: Endpoint, index: string, after = ""): AsyncGenerator<Entry, undefined> {
   const prefix = INDEXES + index;
-  for (let last = prefix + after; ; ) {
-    const page = await endpoint.values.page<string>(prefix, last);
-    if (page.length === 0) return;
-    for (const [key, target] of page) {
-      last = key;
-      yield { place: key.slice(prefix.length), target };
-    }
-  }
+  for await (const [key, target] of endpoint.values.scan<string>(prefix, prefix + after))
+    yield { place: key.slice(prefix.length), target };
 }
 
 /** The time with which an entry's place begins. */

@@ -19,6 +19,9 @@ const LOOKUP_LIMIT = { ms: 10_000, late: () => new Error("no answer in time") };
 /** For this long after a failed lookup, stored answers are used without a new attempt. A thread checks many posts at once. */
 const PAUSE_AFTER_FAILURE_MS = 10_000;
 
+/** An index of the lists: the user of each retired device. */
+const RETIRED = "users/retired/";
+
 const LIST = "users/list/";
 /** A user id may contain any character, and a value's key may not. */
 const listKey = (user: UserAddress): string => LIST + encodeURIComponent(idOf(user));
@@ -125,12 +128,11 @@ export class Directory {
     return (await this.#values.get<DeviceList>(listKey(user)))?.devices;
   }
 
-  /** Searches all stored lists for a retired device, without a lookup. */
+  /** Returns the agent if a stored list has it as a retired device. It makes no lookup. */
   async findRetired(agent: AgentAddress): Promise<Device | undefined> {
-    const lists = await this.#values.list<DeviceList>(LIST);
-    return lists
-      .flatMap(([key, list]) => devicesOf(list, userOfKey(key) as UserAddress, this.asks))
-      .find((device) => device.agent === agent && device.state === "retired");
+    const user = await this.#values.get<UserAddress>(RETIRED + agent);
+    const list = user && (await this.#values.get<DeviceList>(listKey(user)));
+    return list && devicesOf(list, user, this.asks).find((device) => device.agent === agent);
   }
 
   /** The users that have a stored list. */
@@ -148,8 +150,11 @@ export class Directory {
   }
 
   async #store(user: UserAddress, devices: readonly Listed[], askedAt: number): Promise<DeviceList> {
-    const list = await this.#values.update<DeviceList>(listKey(user), (before) =>
-      withAnswer(before, devices, askedAt, Date.now()),
+    const list = await this.#values.updateIndexed<DeviceList>(
+      listKey(user),
+      (before) => withAnswer(before, devices, askedAt, Date.now()),
+      (list) =>
+        new Map(list.devices.flatMap(({ agent, state }) => (state === "retired" ? [[RETIRED + agent, user]] : []))),
     );
     return list as DeviceList;
   }

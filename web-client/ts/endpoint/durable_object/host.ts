@@ -6,6 +6,9 @@ import type { ObjectStorage } from "./storage.js";
 /** The most that an object stores on Cloudflare. */
 const QUOTA_BYTES = 10e9;
 
+/** About a million approvals. Their posts need the rest of the storage. */
+const VALUES_BYTES_MAX = 4 * 2 ** 30;
+
 const nothing = (): void => undefined;
 
 const NO_PEERS: Peers = {
@@ -18,6 +21,7 @@ const NO_PEERS: Peers = {
 
 export function objectHost(storage: ObjectStorage): Host {
   return {
+    valuesBytesMax: VALUES_BYTES_MAX,
     describe: () => "this Durable Object",
     peers: () => NO_PEERS,
     withLock: (_store, action) => action(),

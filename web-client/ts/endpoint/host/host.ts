@@ -10,8 +10,17 @@ export type Key = readonly (string | number)[];
 
 export type Row = readonly [key: Key, value: unknown];
 
-/** A read of at most `limit` rows, in key order: the one `at` a key, those `below` a prefix, or those `after` a key. */
-export type Lookup = readonly [table: string, kind: "at" | "below" | "after", key: Key, limit: number];
+/**
+ * A read of at most `limit` rows, in key order: the one `at` a key, those `below` a prefix, or those `after` a key. The last kind
+ * stops before the key `end`, if there is one.
+ */
+export type Lookup = readonly [
+  table: string,
+  kind: "at" | "below" | "after",
+  key: Key,
+  limit: number,
+  end?: Key | undefined,
+];
 
 /** Stores a value; a file takes only bytes. Without a value it deletes the row, and without a key all rows. */
 export type Change = readonly [table: string, key?: Key, value?: unknown];
@@ -60,6 +69,8 @@ export interface Peers {
 
 /** Keeps stores, and connects their users. A caller can pass its own; see `HOST` in `select.ts`. */
 export interface Host extends Databases {
+  /** The most bytes of an agent's values, if it is not the default. */
+  readonly valuesBytesMax?: number;
   /** Where a store is, in words for an error message. */
   describe?(store: string): string;
   /** The absolute path of a store that is a file. */

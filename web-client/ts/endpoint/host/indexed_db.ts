@@ -169,7 +169,10 @@ function wrap(database: IDBDatabase): Database {
   return wrapped;
 }
 
-function read(transaction: IDBTransaction, [table, kind, key, limit]: Lookup): { request: IDBRequest; rows(): Row[] } {
+function read(
+  transaction: IDBTransaction,
+  [table, kind, key, limit, end]: Lookup,
+): { request: IDBRequest; rows(): Row[] } {
   const store = transaction.objectStore(table);
   if (kind === "at") {
     const request = store.get(key as IDBValidKey);
@@ -177,7 +180,9 @@ function read(transaction: IDBTransaction, [table, kind, key, limit]: Lookup): {
   }
   // An array sorts after every number and string, so it serves as an upper bound.
   const range =
-    kind === "below" ? IDBKeyRange.bound(key, [...key, []], false, true) : IDBKeyRange.bound(key, [[]], true, true);
+    kind === "below"
+      ? IDBKeyRange.bound(key, [...key, []], false, true)
+      : IDBKeyRange.bound(key, end ?? [[]], true, true);
   const [values, keys] = [store.getAll(range, limit), store.getAllKeys(range, limit)];
   const pair = (found: readonly unknown[]): Row[] => keys.result.map((rowKey, index) => [rowKey as Key, found[index]]);
   return { request: keys, rows: () => pair(values.result) };

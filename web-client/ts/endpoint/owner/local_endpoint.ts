@@ -120,12 +120,16 @@ const OPERATIONS = {
     events.changed({ kind: "acknowledgment", id });
   }),
   readValue: operation([String], ({ handle }, key) => readValue(handle.database(), key)),
-  listValues: operation([String, String], ({ handle }, prefix, after) => listValues(handle.database(), prefix, after)),
-  writeValue: operation([String, String, String, String], async ({ handle, events }, key, json, expected, others) => {
-    const values = await writeValue(handle.database(), [key, json], expected, JSON.parse(others) as RawValue[]);
-    if (values[0] !== values[1]) events.changed({ kind: "value", key });
-    return values;
-  }),
+  listValues: operation([String, String, Number], ({ handle }, ...page) => listValues(handle.database(), ...page)),
+  writeValue: operation(
+    [String, String, String, String],
+    async ({ handle, events, host }, key, json, expected, othersJson) => {
+      const others = JSON.parse(othersJson) as RawValue[];
+      const values = await writeValue(handle.database(), [key, json], expected, others, host.valuesBytesMax);
+      if (values[0] !== values[1]) events.changed({ kind: "value", key });
+      return values;
+    },
+  ),
   history: operation([String, String], ({ handle }, address, queryJson) => handle.history(address, queryJson)),
   signHead: operation([String, Number, Number], ({ handle }, conversationId, placesToAsk, sinceMs) =>
     handle.sign_head(conversationId, placesToAsk, sinceMs),

@@ -1,10 +1,12 @@
 /** Reads and writes the rows of `Endpoint.values`. They are local values of the store, so they move and are deleted with it. */
 import { ConclaveError } from "../../rules/errors.js";
-import type { Change, Database, Lookup, Row } from "../host/host.js";
+import type { Change, Database, Key, Lookup, Row } from "../host/host.js";
 
-/** The bytes of all values' keys and values. */
+/** The bytes of all values' keys and values, unless the host allows more. */
 const VALUES_BYTES_MAX = 256 << 20;
-const PAGE_ROWS = 64;
+
+/** The most values in one page. */
+export const PAGE_ROWS_MAX = 64;
 
 /** See `src/store/mod.rs`. */
 const TABLE = "local";
@@ -28,9 +30,26 @@ export async function readValue(database: Database, key: string): Promise<string
   return json;
 }
 
-/** Reads a page of the values with a prefix: those after a key, or with the empty key the first. An empty page is the end. */
-export async function listValues(database: Database, prefix: string, after: string): Promise<RawValue[]> {
-  const following: Lookup = [TABLE, "after", [SCOPE, after || prefix], PAGE_ROWS];
+/**
+ * The first key that sorts after all those with a prefix. Hosts agree only on the order of ASCII, so with another last character a
+ * read also touches the rows that follow.
+ */
+function endOf(prefix: string): Key | undefined {
+  const last = prefix.charCodeAt(prefix.length - 1);
+  return last < 0x7f ? [SCOPE, prefix.slice(0, -1) + String.fromCharCode(last + 1)] : undefined;
+}
+
+/** Reads the values with a prefix: those after a key, or with the empty key the first. Fewer than `limit` are the last. */
+export async function listValues(
+  database: Database,
+  prefix: string,
+  after: string,
+  limit: number,
+): Promise<RawValue[]> {
+  const count = limit < PAGE_ROWS_MAX ? Math.max(Math.floor(limit), 1) : PAGE_ROWS_MAX;
+  // IndexedDB refuses a range that ends before it begins.
+  const end = after === "" || after.startsWith(prefix) ? endOf(prefix) : undefined;
+  const following: Lookup = [TABLE, "after", [SCOPE, after || prefix], count, end];
   let rows: Row[] = [];
   await database.transact(false, [TABLE], after ? [following] : [at(prefix), following], (found) => {
     rows = found.flat().filter(([[scope, key]]) => scope === SCOPE && String(key).startsWith(prefix));
