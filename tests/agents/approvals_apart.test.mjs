@@ -134,7 +134,14 @@ test("a decision that was read stays, also when a block hides its notice", async
 
 test("on a new device, a click counts before the 100 requests ahead of it are certified, and ended ones come in pages", async (t) => {
   const busy = await program(t, "busy");
-  for (let count = 0; count < 100; count++) await submitApproval(busy, "user:kim", { ...ORDER, key: `order ${count}` });
+  const order = (count) => submitApproval(busy, "user:kim", { ...ORDER, key: `order ${count}` });
+  for (let count = 0; count < 99; count++) await order(count);
+  // An addressee has at most 100 open requests, also if they are made side by side. A repeated call needs no room.
+  const last = await Promise.allSettled([order(99), order(100), order(0)]);
+  assert.deepEqual(
+    last.map(({ reason }) => reason?.code),
+    [undefined, "resource-exhausted", undefined],
+  );
   const list = approvals(await device(t, "kim"), { from: [busy.address] });
   t.after(list.subscribe(() => undefined));
   await until("all requests", () => list.get().requests.length === 100, 3 * SOON_MS);

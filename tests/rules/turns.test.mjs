@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Turns } from "../../target/client-package/dist/rules/serve/turns.js";
 
-/** A message is named by its sender and a number, such as `ann 1`, and perhaps its conversation: `ann 1 team`. */
+/** A message is named by its sender and a number, such as `ann 1`, and perhaps its conversation: `ann 1 team`. `ann:a` is a device. */
 class Desk {
   now = 0;
   /** The running steps, by the name of their message. */
@@ -27,7 +27,7 @@ class Desk {
   settle(slow = /^$/) {
     for (let turn; (turn = this.turns.start(this.now)); ) {
       if (turn.step === "handle" || slow.test(turn.job.name)) this.running.set(turn.job.name, turn);
-      else if (turn.step === "check") this.turns.advance(turn.job, "handle");
+      else if (turn.step === "check") this.turns.advance(turn.job, "handle", /^\w+(?=:)/.exec(turn.job.name)?.[0]);
       else this.turns.done(turn.job);
     }
     return [...this.running].flatMap(([name, { step }]) => (step === "handle" ? [name] : []));
@@ -130,4 +130,22 @@ test("a message that is read twice is handled once", () => {
   const desk = new Desk().add("known", "ann 1");
   desk.turns.add({ name: "again", sender: "ann", conversation: "ann", sequence: 0 }, "known");
   assert.deepEqual([desk.order(), desk.turns.isBusy, desk.turns.dueAt], [["ann 1"], false, Infinity]);
+});
+
+test("a user with many devices delays another by one handler", () => {
+  const desk = new Desk().add("known", "eve:a 1", "eve:b 1", "eve:c 1", "eve:a 2", "ann:a 1", "ann:a 2");
+  assert.deepEqual(desk.order(), ["eve:a 1", "ann:a 1", "eve:b 1", "ann:a 2", "eve:c 1", "eve:a 2"]);
+  assert.equal(desk.turns.isBusy, false);
+});
+
+test("a step does not look at the other conversations that wait", () => {
+  const turns = new Turns(1, 1_000);
+  let looks = 0;
+  for (let at = 0; at < 1_000; at++) {
+    const job = { sender: `${at}`, conversation: `${at}` };
+    turns.add(Object.defineProperty(job, "sequence", { get: () => ((looks += 1), at) }), "known");
+  }
+  looks = 0;
+  turns.done(turns.start(0).job);
+  assert.ok(looks < 10, `${looks} looks`);
 });

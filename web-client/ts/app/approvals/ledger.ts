@@ -1,7 +1,17 @@
 /** The approvals that an endpoint has asked for. `rules/approvals/asked.ts` says what is stored. */
 import type { Endpoint } from "../../endpoint/index.js";
-import { type Asked, INDEX, indexesOfAsked, indexesOfLine, type Line } from "../../rules/approvals/asked.js";
+import {
+  type Asked,
+  INDEX,
+  indexesOfAsked,
+  indexesOfLine,
+  isOpenAt,
+  type Line,
+  OPEN_MAX,
+} from "../../rules/approvals/asked.js";
 import type { Stored } from "../../rules/approvals/inquiry.js";
+import { sortable } from "../../rules/approvals/times.js";
+import type { Party } from "../../rules/content/statement.js";
 import { ConclaveError } from "../../rules/errors.js";
 import type { AgentAddress } from "../../rules/types.js";
 import { Queues } from "../../rules/util/queues.js";
@@ -16,6 +26,8 @@ export class Ledger {
   readonly #lines: Table<Line>;
   readonly #listeners = new Set<Listener>();
   readonly #creations = new Queues<string>();
+  /** The addressees of the requests that are not stored yet, by key. Calls that run side by side must count each other. */
+  readonly #making = new Map<string, readonly Party[]>();
 
   constructor(endpoint: Endpoint) {
     this.#endpoint = endpoint;
@@ -46,14 +58,37 @@ export class Ledger {
     return { asked, lines: await this.linesOf(asked) };
   }
 
-  /** Stores what `make` returns, unless the key has an approval. Returns what is stored afterwards, which may be another request. */
-  findOrCreate(key: string, make: () => Promise<Asked>): Promise<Asked> {
+  /**
+   * Stores what `make` returns, unless the key has an approval. Returns what is stored afterwards, which may be another request.
+   *
+   * @throws `resource-exhausted`, before it calls `make`, if one of `to` has too many open requests.
+   */
+  findOrCreate(key: string, to: readonly Party[], make: () => Promise<Asked>): Promise<Asked> {
     return this.#creations.run(key, async () => {
       const found = await this.find(key);
       if (found !== undefined) return found;
-      const made = await make();
-      return this.#asked.change(key, (stored = made) => stored);
+      const ahead = [...this.#making];
+      this.#making.set(key, to);
+      try {
+        for (const addressee of to) {
+          const unstored = ahead.flatMap(([other, others]) => (others.includes(addressee) ? other : []));
+          await this.#requireRoom(addressee, new Set(unstored));
+        }
+        const made = await make();
+        return await this.#asked.change(key, (stored = made) => stored);
+      } finally {
+        this.#making.delete(key);
+      }
     });
+  }
+
+  /** `open` begins with the keys of the requests that are being made for the addressee. */
+  async #requireRoom(addressee: Party, open: Set<string>): Promise<void> {
+    for await (const { place, target } of this.scan(INDEX.to(addressee), sortable(this.#endpoint.now())))
+      if (isOpenAt(place)) open.add(target);
+    if (open.size < OPEN_MAX) return;
+    const message = `${addressee} has ${OPEN_MAX} open requests: wait until one ends, or withdraw one`;
+    throw new ConclaveError("resource-exhausted", message, { retryable: true });
   }
 
   /** Like `get`, but first waits for the calls of `findOrCreate` that have begun with this key. */

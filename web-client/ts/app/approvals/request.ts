@@ -50,8 +50,9 @@ const checkList = /* @__PURE__ */ optionCheck<ListApprovalsOptions>({ since: tru
  * const { outcome } = await requestApproval(shop, team, { key: "refund-7", text: "Refund 400 EUR?", need: 2 });
  * ```
  *
- * @throws {@link client!ConclaveError ConclaveError} for an invalid argument, and `idempotency-conflict` if the key was used for
- * another request. Also the errors of `attach` and `isRegistered`, the final ones of `send` and `listDevices` if no device was
+ * @throws {@link client!ConclaveError ConclaveError} for an invalid argument, `idempotency-conflict` if the key was used for
+ * another request, and `resource-exhausted` if an addressee has 100 open requests of this agent.
+ * Also the errors of `attach` and `isRegistered`, the final ones of `send` and `listDevices` if no device was
  * reached, the failure that ends the endpoint, or the signal's reason.
  */
 export async function requestApproval(
@@ -88,7 +89,7 @@ export async function submitApproval(
     return signed;
   };
   // Before the asker resumes, which may end this approval.
-  const found = await abortable(ledger.findOrCreate(terms.key, sign), signal);
+  const found = await abortable(ledger.findOrCreate(terms.key, terms.to, sign), signal);
   const asker = endpoint.part(Asker);
   await terms.requireSame(found);
   const { asked, obstacle } = await abortable(asker.pass(terms.key), signal);

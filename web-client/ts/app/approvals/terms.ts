@@ -89,8 +89,8 @@ function parseEditable(editable: unknown, input: unknown, need: number): Approva
 
 export class Terms {
   readonly key: string;
+  readonly to: readonly Party[];
   readonly #endpoint: Endpoint;
-  readonly #to: readonly Party[];
   readonly #need: number;
   readonly #editable: ApprovalOptions["editable"] | null;
   readonly #subject: Subject;
@@ -102,9 +102,9 @@ export class Terms {
     checkOptions(options);
     this.#endpoint = endpoint;
     this.key = parseKey(options?.key);
-    this.#to = parseAddressees(to, endpoint.user ?? endpoint.address);
+    this.to = parseAddressees(to, endpoint.user ?? endpoint.address);
     const { need = 1, expiresAt = Date.now() + OPEN_MS_DEFAULT } = options;
-    if (!Number.isInteger(need) || need < 1 || need > Math.min(NEED_MAX, this.#to.length))
+    if (!Number.isInteger(need) || need < 1 || need > Math.min(NEED_MAX, this.to.length))
       throw refuse(`\`need\` is a whole number from 1 to ${NEED_MAX}, and at most the number of different addressees`);
     this.#need = need;
     // This refuses most requests that are too large before their files are uploaded. `sign` has the exact size.
@@ -122,7 +122,7 @@ export class Terms {
       throw refuse(
         `\`expiresAt\` has passed: it is a time, not a duration, and this machine's clock says ${isoTime(Date.now())}`,
       );
-    for (const agent of this.#to.filter(isAgent)) {
+    for (const agent of this.to.filter(isAgent)) {
       // A user may open the app later. But an agent that nobody knows is a mistake in its name.
       if (!(await endpoint.isRegistered(agent, signal && { signal })))
         throw new ConclaveError("unknown-agent", `the Registry does not know ${agent}`);
@@ -136,7 +136,7 @@ export class Terms {
       kind: "request",
       at: isoTime(at),
       key: this.key,
-      to: this.#to,
+      to: this.to,
       need: this.#need,
       text: subject.text,
       input: subject.input ?? null,
@@ -152,7 +152,7 @@ export class Terms {
   /** @throws `idempotency-conflict` if a stored request differs in anything but its deadline. */
   async requireSame({ request, files }: Asked): Promise<void> {
     const { to, need, editable, text, input } = request.statement.payload;
-    if (!isEqual(to, this.#to)) throw conflict("other addressees");
+    if (!isEqual(to, this.to)) throw conflict("other addressees");
     if (need !== this.#need) throw conflict("another `need`");
     // A request has `null` for an absent input.
     await this.#subject.requireSame({ text, files, input: input ?? (this.#subject.input === null ? null : undefined) });

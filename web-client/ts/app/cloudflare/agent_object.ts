@@ -32,6 +32,7 @@ import { AwakeAgent } from "./awake_agent.js";
 import type { ApprovalCallback } from "./callbacks.js";
 import { HttpApprovals } from "./http_approvals.js";
 import { ownBackend } from "./own_backend.js";
+import { ReplyDebts } from "./reply_debts.js";
 import { Schedule } from "./schedule.js";
 import { isSignedWith } from "./webhook.js";
 
@@ -127,7 +128,10 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
    */
   protected approvalCallback?(): ApprovalCallback | undefined;
 
-  /** Called when an opening or a message fails, which an alarm tries again, and when a reply can never be sent. By default it logs the error. */
+  /**
+   * Called when an opening or a message fails, which an alarm tries again, when a reply can never be sent, and when a limit keeps the
+   * agent from working. By default it logs the error.
+   */
   protected onError(error: unknown): void {
     console.error(`the agent in ${this.#identity()?.objectName} failed: ${describeError(error)}`);
   }
@@ -240,7 +244,7 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
   }
 
   #wake(): AwakeAgent {
-    const agent = new AwakeAgent(() => this.#open(), this.#schedule, {
+    const agent = new AwakeAgent(() => this.#open(), this.#schedule, new ReplyDebts(this.ctx.storage), {
       onMessage: (message, context) => this.onMessage?.(message, context),
       onApproval: (result) => {
         this.#http.ended(result.key);

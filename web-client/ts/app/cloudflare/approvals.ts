@@ -4,8 +4,9 @@
  * Nobody waits for a decision: its post wakes the object, and an alarm does the rest. An opening reads only what is due.
  */
 import type { Endpoint } from "../../endpoint/index.js";
-import { type Asked, handingOver, INDEX } from "../../rules/approvals/asked.js";
+import { type Asked, handingOver, INDEX, OPEN_MAX, partyAt } from "../../rules/approvals/asked.js";
 import { withContext } from "../../rules/content/context.js";
+import { ResultTurns } from "../../rules/object/result_turns.js";
 import type { Content } from "../../rules/types.js";
 import { Deferred } from "../../rules/util/deferred.js";
 import { Asker } from "../approvals/asker.js";
@@ -15,10 +16,14 @@ import { storeOnce } from "../approvals/store_once.js";
 import { timeIn } from "../approvals/table.js";
 import { limited } from "../serve/limited.js";
 import type { Reply } from "../serve/reply.js";
+import type { InTurn } from "../serve/server.js";
 import { deviceOf } from "../users/devices.js";
 
 /** Work that is still due when the agent closes has met a store that fails. It must not keep the object awake. */
 const OVERDUE_WAIT_MS = 10_000;
+
+/** How many due results compete for a turn. One addressee's requests cannot all be ahead of another's. */
+const DUE_MAX = 2 * OPEN_MAX;
 
 export interface ApprovalHandlers {
   onApproval(result: ApprovalResult): Reply | Promise<Reply>;
@@ -29,11 +34,14 @@ export class ObjectApprovals {
   readonly #endpoint: Endpoint;
   readonly #handlers: ApprovalHandlers;
   readonly #ledger: Ledger;
+  readonly #inTurn: InTurn;
+  readonly #turns = new ResultTurns();
   #changed = new Deferred();
 
-  constructor(endpoint: Endpoint, handlers: ApprovalHandlers) {
+  constructor(endpoint: Endpoint, handlers: ApprovalHandlers, inTurn: InTurn) {
     this.#endpoint = endpoint;
     this.#handlers = handlers;
+    this.#inTurn = inTurn;
     this.#ledger = endpoint.part(Ledger);
     this.#ledger.watch(() => this.#changed.resolve());
     endpoint.part(Asker).onFailure = (error) => handlers.onError(error);
@@ -41,15 +49,20 @@ export class ObjectApprovals {
 
   /** Hands the results that are due to the app, one at a time. */
   async handleAll(): Promise<void> {
-    this.#changed = new Deferred();
-    const now = this.#endpoint.now();
-    for await (const entry of this.#ledger.scan(INDEX.handOver)) {
-      if (timeIn(entry) > now) return;
-      await this.#handle(entry.target).catch((error: unknown) => this.#handlers.onError(error));
+    // A store that fails leaves a result due.
+    const failed = new Set<string>();
+    for (;;) {
+      this.#changed = new Deferred();
+      const next = this.#turns.take(await this.#due(failed));
+      if (next === undefined) return;
+      await this.#handle(next.key).catch((error: unknown) => {
+        failed.add(next.key);
+        this.#handlers.onError(error);
+      });
     }
   }
 
-  /** Resolves when an approval has changed since the last `handleAll` began. */
+  /** Resolves when an approval has changed since `handleAll` has last looked. */
   arrival(): Promise<void> {
     return this.#changed.promise;
   }
@@ -61,13 +74,25 @@ export class ObjectApprovals {
     return Date.now() + (waitMs < -OVERDUE_WAIT_MS ? OVERDUE_WAIT_MS : waitMs);
   }
 
+  async #due(without: ReadonlySet<string>): Promise<{ key: string; party: string }[]> {
+    const due = [];
+    const now = this.#endpoint.now();
+    for await (const entry of this.#ledger.scan(INDEX.handOver)) {
+      if (timeIn(entry) > now || due.length === DUE_MAX) break;
+      if (!without.has(entry.target)) due.push({ key: entry.target, party: partyAt(entry.place) });
+    }
+    return due;
+  }
+
   async #handle(key: string): Promise<void> {
     const endpoint = this.#endpoint;
     // The devices get the outcome before the reply.
     const { asked } = await endpoint.part(Asker).pass(key);
     const result = resultOf(endpoint, asked, asked.handOver?.attempts !== 0) as ApprovalResult;
-    await this.#ledger.change(key, (stored) => handingOver(stored, endpoint.now()));
-    const reply = await limited("onApproval", () => this.#handlers.onApproval(result));
+    const reply = await this.#inTurn(async () => {
+      await this.#ledger.change(key, (stored) => handingOver(stored, endpoint.now()));
+      return limited("onApproval", () => this.#handlers.onApproval(result));
+    });
     if (reply !== undefined) await this.#reply(asked, reply);
     await this.#ledger.change(key, (stored) => ({ ...stored, handOver: undefined }));
   }

@@ -1,9 +1,11 @@
 /** One opening of an object's agent. It handles messages until nothing has happened for a while, and closes. Start at `#run`. */
 import { delay, type Endpoint, startTimer, type WebhookTarget } from "../../endpoint/index.js";
+import { LimitReports } from "../../rules/object/limits.js";
 import { abortable, following } from "../../rules/util/abort.js";
 import { Server } from "../serve/server.js";
 import type { MessageHandler } from "../serve/types.js";
 import { type ApprovalHandlers, ObjectApprovals } from "./approvals.js";
+import type { ReplyDebts } from "./reply_debts.js";
 import type { Schedule } from "./schedule.js";
 
 /** How long the agent stays after the last envelope. For half of this time, other members send no second wake-up. */
@@ -25,11 +27,21 @@ export interface App extends ApprovalHandlers {
   readonly onMessage: MessageHandler;
 }
 
+/** Ends when the endpoint closes. */
+async function reportLimits(endpoint: Endpoint, app: App): Promise<void> {
+  const reports = new LimitReports();
+  for await (const event of endpoint.events()) {
+    const error = reports.take(event, Date.now());
+    if (error !== undefined) app.onError(error);
+  }
+}
+
 export class AwakeAgent {
   /** Resolves when the endpoint is closed and the next alarm is set. */
   readonly closed: Promise<void>;
   readonly #opened: Promise<Opened>;
   readonly #schedule: Schedule;
+  readonly #debts: ReplyDebts;
   #isClosing = false;
   /** The calls of `use` that have not ended. */
   #users = 0;
@@ -39,8 +51,9 @@ export class AwakeAgent {
   /** Settles when the app's latest call is over. */
   #lastTurn: Promise<unknown> = Promise.resolve();
 
-  constructor(open: () => Promise<Opened>, schedule: Schedule, app: App) {
+  constructor(open: () => Promise<Opened>, schedule: Schedule, debts: ReplyDebts, app: App) {
     this.#schedule = schedule;
+    this.#debts = debts;
     schedule.opening();
     this.#opened = open();
     this.closed = this.#run(app).then(
@@ -85,13 +98,14 @@ export class AwakeAgent {
       const { endpoint, webhook } = opened;
       // The same call before closing reports a failure. Messages are handled meanwhile.
       endpoint.enablePush(webhook).catch(() => undefined);
-      const approvals = new ObjectApprovals(endpoint, app);
+      const approvals = new ObjectApprovals(endpoint, app, (work) => this.#inTurn(work));
+      void reportLimits(endpoint, app);
       const server = (this.#server = this.#serverFor(endpoint, app, closing.signal));
       serving = server.run().then(() => {
         if (!closing.signal.aborted) throw new Error("the app has closed the agent's endpoint");
       });
       serving.catch((error: unknown) => closing.abort(error));
-      do await this.#inTurn(() => approvals.handleAll());
+      do await approvals.handleAll();
       while (!((await this.#waitForWork(opened, approvals, closing.signal)) === "none" && this.#isIdle()));
       return [server.newestSetAside, await approvals.dueAt()];
     } finally {
@@ -107,6 +121,7 @@ export class AwakeAgent {
       signal,
       firstRetryMs: FIRST_RETRY_MS,
       inTurn: (work) => this.#inTurn(work),
+      replies: this.#debts,
       onEvent: (event) => {
         if (event.kind === "acknowledged") {
           this.#schedule.provedStable();
@@ -116,7 +131,7 @@ export class AwakeAgent {
     });
   }
 
-  /** Calls the app for one thing at a time, in the order of asking. So the results that are due come between two messages. */
+  /** Calls the app for one thing at a time, in the order of asking. So messages and results alternate. */
   #inTurn<T>(work: () => Promise<T>): Promise<T> {
     const turn = this.#lastTurn.then(work);
     this.#lastTurn = turn.catch(() => undefined);

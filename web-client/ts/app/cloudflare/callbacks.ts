@@ -4,6 +4,7 @@
  */
 import type { ObjectStorage } from "../../endpoint/index.js";
 import { describeError } from "../../rules/util/foreign_error.js";
+import { backoffMs, DAY_MS } from "../../rules/util/time.js";
 import { limited } from "../serve/limited.js";
 import { signedHeaders } from "./webhook.js";
 
@@ -35,7 +36,7 @@ const AT_ONCE = 3;
 const ANSWER_MS_MAX = 10_000;
 
 /** The delay doubles, so the attempts take about a week. The first is not shorter than an attempt. */
-const RETRY_MS = { first: ANSWER_MS_MAX, longest: 86_400_000 };
+const RETRY_MS = { first: ANSWER_MS_MAX, longest: DAY_MS };
 const ATTEMPTS_MAX = 20;
 
 interface Row {
@@ -89,7 +90,7 @@ export class Callbacks {
     const due = "SELECT * FROM conclave_callbacks WHERE due_at <= ? ORDER BY due_at LIMIT ?";
     for (const row of this.#query<Row>(due, now, AT_ONCE)) {
       if (this.#sending.size === AT_ONCE || this.#sending.has(row.key)) continue;
-      const dueAt = now + Math.min(RETRY_MS.first * 2 ** row.attempts, RETRY_MS.longest);
+      const dueAt = now + backoffMs(RETRY_MS, row.attempts + 1);
       this.#query("UPDATE conclave_callbacks SET due_at = ?, attempts = attempts + 1 WHERE key = ?", dueAt, row.key);
       this.#sending.add(row.key);
       this.#attempt(row).catch((error: unknown) => this.#handlers.onError(error));

@@ -18,6 +18,15 @@ export type Reply = string | Content | undefined | void;
 
 const NO_ANSWER = "this agent has no answer in the required form";
 
+/** One attempt to store a reply. */
+interface Attempt {
+  readonly signal: AbortSignal;
+  /** Gets each post that this attempt has stored. */
+  onStored(content: Content): void;
+  /** Gets the error of a post that can never be sent. */
+  onDropped(error: unknown): void;
+}
+
 export class Replier {
   readonly #endpoint: Endpoint;
   readonly #message: Message;
@@ -31,27 +40,26 @@ export class Replier {
     this.#reply = { kind: "given", value: reply };
   }
 
-  /** Safe to repeat. It throws if a later attempt may succeed. A post that can never be sent goes to `onDropped`. */
-  async send(signal: AbortSignal, onDropped: (error: unknown) => void): Promise<void> {
+  /** Safe to repeat. It throws if a later attempt may succeed. */
+  async send(attempt: Attempt): Promise<void> {
     const { address, hash } = this.#message;
-    const content =
-      (await this.#endpoint.findSent(address, hash))?.content ?? (await this.#storeFirst(signal, onDropped));
-    if (content !== undefined) await this.#copyToUser(content, signal, onDropped);
+    const content = (await this.#endpoint.findSent(address, hash))?.content ?? (await this.#storeFirst(attempt));
+    if (content !== undefined) await this.#copyToUser(content, attempt);
   }
 
   /** Returns the content that was stored, if any. */
-  async #storeFirst(signal: AbortSignal, onDropped: (error: unknown) => void): Promise<Content | undefined> {
+  async #storeFirst(attempt: Attempt): Promise<Content | undefined> {
     const message = this.#message;
     try {
       // An agent that has asked would otherwise wait until its deadline.
       const reply = this.#reply.kind === "bad" ? readQuestion(message)?.refuse(NO_ANSWER) : this.#reply.value;
-      return reply === undefined ? undefined : await this.#store(message.address, this.#contentOf(reply), signal);
+      return reply === undefined ? undefined : await this.#store(message.address, this.#contentOf(reply), attempt);
     } catch (error) {
       if (!hasCode(error, "content-invalid", "blocked")) throw error;
       if (this.#reply.kind === "bad") return undefined;
       this.#reply = { kind: "bad" };
-      onDropped(error);
-      return this.#storeFirst(signal, onDropped);
+      attempt.onDropped(error);
+      return this.#storeFirst(attempt);
     }
   }
 
@@ -66,8 +74,9 @@ export class Replier {
   }
 
   /** Posts a direct reply to the other devices of the author's user. A response is only for the device that asked. */
-  async #copyToUser(content: Content, signal: AbortSignal, onDropped: (error: unknown) => void): Promise<void> {
+  async #copyToUser(content: Content, attempt: Attempt): Promise<void> {
     const [endpoint, { kind, author, hash }] = [this.#endpoint, this.#message];
+    const { signal, onDropped } = attempt;
     const { body, context, question, response } = readContent(content);
     if (kind !== "direct" || (question ?? response) !== undefined) return;
     // The message is in another conversation, so a copy cannot name it.
@@ -81,12 +90,13 @@ export class Replier {
     const devices = user && (await recipientsOf(endpoint, user, { signal }).catch(unlessPassing));
     for (const device of devices ?? []) {
       if ((await endpoint.findSent(device, hash)) === undefined)
-        await this.#store(device, copy, signal).catch(unlessPassing);
+        await this.#store(device, copy, attempt).catch(unlessPassing);
     }
   }
 
-  async #store(to: Address, content: Content, signal: AbortSignal): Promise<Content> {
+  async #store(to: Address, content: Content, { signal, onStored }: Attempt): Promise<Content> {
     await this.#endpoint.sendOnce(to, this.#message.hash, content, { until: "stored", signal });
+    onStored(content);
     return content;
   }
 }

@@ -18,7 +18,7 @@ const checkOptions = /* @__PURE__ */ optionCheck<ServeOptions>(
  * - If the handler throws, the message comes again after a wait that grows from a second to five minutes. It also comes again after a
  *   crash, unless its reply was stored. Meanwhile that sender's later messages in the conversation wait.
  * - A reply that cannot be sent, such as one over 32 KB, is reported once. If the message was a question, it is refused.
- * - The senders take turns, and each conversation keeps its order.
+ * - The senders take turns, all devices of a user as one, and each conversation keeps its order.
  * - The handler gets no message of a blocked agent or a retired device, and no copy, signal or step of an approval.
  *
  * @example

@@ -5,7 +5,7 @@
 import { type Endpoint, HandedOut, startTimer } from "../../endpoint/index.js";
 import { hasCode } from "../../rules/errors.js";
 import { type Job, type Rank, type Step, Turns } from "../../rules/serve/turns.js";
-import type { AgentAddress, Delivery, UserAddress } from "../../rules/types.js";
+import type { AgentAddress, Content, Delivery, UserAddress } from "../../rules/types.js";
 import type { PostKind } from "../../rules/users/judgement.js";
 import { isUser } from "../../rules/addresses.js";
 import { following } from "../../rules/util/abort.js";
@@ -21,11 +21,19 @@ const FIRST_RETRY_MS = 1_000;
 
 const FOR_THE_HANDLER: readonly PostKind[] = ["message", "question", "response"];
 
+/** Runs a handler when the host lets it. The handler's time limit begins then. */
+export type InTurn = <T>(work: () => Promise<T>) => Promise<T>;
+
 /** What an `AgentObject` chooses beside the public options. */
 interface Hosting {
   readonly firstRetryMs?: number;
-  /** Runs a handler when the host lets it. The handler's time limit begins then. */
-  readonly inTurn?: <T>(work: () => Promise<T>) => Promise<T>;
+  readonly inTurn?: InTurn;
+  /** Limits the replies that one party can cause. */
+  readonly replies?: {
+    /** Why the party's messages must wait, if they must. */
+    refusal(party: string): string | undefined;
+    charge(party: string, reply: Content): void;
+  };
 }
 
 /** It has no content while it waits for the handler, so a long queue takes little memory. */
@@ -131,7 +139,7 @@ export class Server {
           ? this.#handle(work)
           : this.#finish(work));
       if (next === "hold") return this.#turns.hold(work, Date.now());
-      if (next !== "done") return this.#turns.advance(work, next);
+      if (next !== "done") return this.#turns.advance(work, next, isUser(work.from) ? work.from : undefined);
       this.#turns.done(work);
       this.#tell({ kind: "acknowledged", id, sender });
     } catch (error) {
@@ -160,7 +168,10 @@ export class Server {
     if (!FOR_THE_HANDLER.includes(kind)) return end(work, { acknowledge });
     if (device === "unaccepted") return this.#hold(work, `${sender} is held back until that device is accepted`);
     work.from = from;
-    if (device === "ok") return "handle";
+    if (device === "ok") {
+      const refusal = this.#options.replies?.refusal(from);
+      return refusal === undefined ? "handle" : this.#hold(work, refusal);
+    }
     this.#tell({ kind: "dropped", id, sender, error: new Error(`${sender} is a retired device`) });
     return end(work, { acknowledge });
   }
@@ -189,10 +200,12 @@ export class Server {
     });
   }
 
-  async #finish({ id, sender, ending }: Work): Promise<Next> {
-    await ending?.replier?.send(this.#ending.signal, (error) =>
-      this.#tell({ kind: "reply-dropped", id, sender, error }),
-    );
+  async #finish({ id, sender, from, ending }: Work): Promise<Next> {
+    await ending?.replier?.send({
+      signal: this.#ending.signal,
+      onStored: (content) => this.#options.replies?.charge(from, content),
+      onDropped: (error) => this.#tell({ kind: "reply-dropped", id, sender, error }),
+    });
     await ending?.acknowledge().catch((thrown: unknown) => {
       // Another process came first.
       if (!hasCode(thrown, "not-found")) throw thrown;

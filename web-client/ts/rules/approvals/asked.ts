@@ -13,6 +13,9 @@ import { deadlineOf, sortable, timeOf } from "./times.js";
 /** For this long after the end, a new device still gets the request, with its outcome. */
 export const LATECOMERS_MS = 600_000;
 
+/** How many requests of one asker may be open for one addressee. */
+export const OPEN_MAX = 100;
+
 const HAND_OVER_RETRY_MS = { first: 10_000, longest: DAY_MS };
 
 /** An outcome, with the decisions that it names. */
@@ -110,16 +113,25 @@ export const INDEX = {
   handOver: "hand-over/",
 } as const;
 
+const ENDED = "/ended";
+
+/** Whether a place in `INDEX.to` belongs to a request without an outcome. */
+export const isOpenAt = (place: string): boolean => !place.endsWith(ENDED);
+
+/** The party of a place in `INDEX.handOver`. A team's first addressee stands for the team. */
+export const partyAt = (place: string): string => decodeURIComponent(place.slice(place.lastIndexOf("/") + 1));
+
 export function indexesOfAsked({ request, ending, pass, handOver }: Asked): string[] {
-  const entry = (index: string, time: number | undefined): string[] =>
-    time === undefined ? [] : [`${index}${sortable(time)}/${request.hash}`];
+  const entry = (index: string, time: number | undefined, mark = ""): string[] =>
+    time === undefined ? [] : [`${index}${sortable(time)}/${request.hash}${mark}`];
+  const { to } = request.statement.payload;
   const sentUntil = ending ? timeOf(ending.outcome) + LATECOMERS_MS : deadlineOf(request);
   return [
     ...entry(INDEX.all, timeOf(request)),
     ...entry(INDEX.open, ending ? undefined : timeOf(request)),
-    ...request.statement.payload.to.flatMap((addressee) => entry(INDEX.to(addressee), sentUntil)),
+    ...to.flatMap((addressee) => entry(INDEX.to(addressee), sentUntil, ending ? ENDED : "")),
     ...entry(INDEX.due, pass?.at),
-    ...entry(INDEX.handOver, handOver?.at),
+    ...entry(INDEX.handOver, handOver?.at, `/${encodeURIComponent(to[0] ?? "")}`),
   ];
 }
 

@@ -1,0 +1,40 @@
+/** Turns the events about limits into errors for an object's `onError`, because nobody else watches its endpoint. Does no I/O. */
+import { ConclaveError } from "../errors.js";
+import type { EndpointEvent } from "../events.js";
+
+/** A shorter wait at a rate limit only spreads a burst. */
+const WAIT_MS_MIN = 5_000;
+
+/** Strangers can cause events without end. */
+const REPORTS_MAX = 100;
+
+const reached = (message: string) => new ConclaveError("resource-exhausted", message, { retryable: true });
+
+function errorOf(event: EndpointEvent, now: number): ConclaveError | undefined {
+  if (event.kind === "limit" && (event.retryAt ?? 0) - now >= WAIT_MS_MIN)
+    return reached(`the agent waits, because the deployment refuses it at the limit ${event.category}`);
+  if (event.kind === "share" && event.usedUpBy !== null)
+    return reached(`${event.address} is not read, because ${event.usedUpBy} has used up its share: call \`accept\``);
+  if (event.kind === "member-full" && event.isFull)
+    return reached(`${event.member} does not read ${event.address}, because a share of its store is used up`);
+  if (event.kind === "invitation" && event.isWaiting)
+    return reached(`the invitation of ${event.from} waits: call \`accept\`, or raise the strangers' share`);
+  if (event.kind === "storage" && event.pressure !== "none")
+    return new ConclaveError("quota-exceeded", `the store is ${event.pressure === "full" ? "" : "nearly "}full`);
+  return undefined;
+}
+
+/** The reports of one opening. */
+export class LimitReports {
+  readonly #reported = new Set<string>();
+
+  /** Returns the error that an event stands for, unless it was returned before. */
+  take(event: EndpointEvent, now: number): ConclaveError | undefined {
+    const error = errorOf(event, now);
+    if (error === undefined || this.#reported.has(error.message)) return undefined;
+    // A limit of the whole agent must be reported also after a flood of invitations.
+    if ("address" in event && this.#reported.size >= REPORTS_MAX) return undefined;
+    this.#reported.add(error.message);
+    return error;
+  }
+}

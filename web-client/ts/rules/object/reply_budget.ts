@@ -1,0 +1,32 @@
+/**
+ * Limits the replies that other parties can make an `AgentObject` publish. The deployment gives an agent 512 MiB a day, and the app's
+ * requests and outcomes need their part of it. Does no I/O.
+ */
+import { DAY_MS } from "../util/time.js";
+
+/** The bytes of one day. When all parties together have used theirs, each may still use its `reserve`. */
+export const REPLY_BYTES = { party: 16 << 20, all: 128 << 20, reserve: 64 << 10 };
+
+/** A post is published as a notice, a proposal and a record, with signatures and votes. */
+const POST = { copies: 3, overheadBytes: 4_096 };
+
+/** What one party, or all together, have caused on one day of UTC. */
+export interface Debt {
+  readonly day: number;
+  readonly bytes: number;
+}
+
+const dayOf = (now: number): number => Math.floor(now / DAY_MS);
+const owed = (debt: Debt | undefined, now: number): number => (debt?.day === dayOf(now) ? debt.bytes : 0);
+
+/** The debt after one more post, whose content has `contentBytes`. */
+export const charged = (debt: Debt | undefined, contentBytes: number, now: number): Debt => ({
+  day: dayOf(now),
+  bytes: owed(debt, now) + POST.copies * contentBytes + POST.overheadBytes,
+});
+
+/** Whose budget keeps a party's messages waiting, if any does. */
+export function usedUpBudget(own: Debt | undefined, all: Debt | undefined, now: number): "party" | "all" | undefined {
+  if (owed(own, now) >= REPLY_BYTES.party) return "party";
+  return owed(all, now) >= REPLY_BYTES.all && owed(own, now) >= REPLY_BYTES.reserve ? "all" : undefined;
+}

@@ -1,0 +1,16 @@
+/** Chooses the result that an object hands to its app next. Parties take turns, as with messages. Does no I/O. */
+export class ResultTurns {
+  /** When each party was served last, counted in turns. */
+  readonly #served = new Map<string, number>();
+  #turn = 0;
+
+  /** Of the results that are due, takes the first one of the party that has waited longest. */
+  take<T extends { readonly party: string }>(due: readonly T[]): T | undefined {
+    const servedAt = ({ party }: T): number => this.#served.get(party) ?? -1;
+    const [next] = [...due].sort((one, other) => servedAt(one) - servedAt(other));
+    // Without a queue nobody has to wait, so the parties need no memory.
+    if (next === undefined) this.#served.clear();
+    else this.#served.set(next.party, this.#turn++);
+    return next;
+  }
+}

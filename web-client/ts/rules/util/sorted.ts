@@ -1,0 +1,47 @@
+/** A set whose items are sorted by a number. Among equal numbers, the item that was set first comes first. */
+export class Sorted<T> {
+  readonly #items: T[] = [];
+  readonly #keys = new Map<T, number>();
+
+  get size(): number {
+    return this.#items.length;
+  }
+
+  get first(): T | undefined {
+    return this.#items[0];
+  }
+
+  /** `Infinity` if the set is empty. */
+  get firstKey(): number {
+    return this.#keys.get(this.#items[0] as T) ?? Infinity;
+  }
+
+  /** A copy, so the set may change during a loop. */
+  items(): T[] {
+    return [...this.#items];
+  }
+
+  /** Adds an item, or moves it. */
+  set(item: T, key: number): void {
+    this.delete(item);
+    this.#items.splice(this.#countUpTo(key), 0, item);
+    this.#keys.set(item, key);
+  }
+
+  delete(item: T): void {
+    const key = this.#keys.get(item);
+    if (key === undefined) return;
+    this.#items.splice(this.#items.lastIndexOf(item, this.#countUpTo(key) - 1), 1);
+    this.#keys.delete(item);
+  }
+
+  #countUpTo(key: number): number {
+    let [low, high] = [0, this.#items.length];
+    while (low < high) {
+      const middle = (low + high) >>> 1;
+      if ((this.#keys.get(this.#items[middle] as T) as number) > key) high = middle;
+      else low = middle + 1;
+    }
+    return low;
+  }
+}
