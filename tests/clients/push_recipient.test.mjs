@@ -26,6 +26,8 @@ const refusal = (code) => new CallFailure({ ...localEnd(code, "planted"), isFrom
 /** A store, an engine's list of topics, and a backend with room for one recipient. */
 class World {
   row;
+  rounds = new Map();
+  instance = "first";
   wanted = [];
   nowMs = 600.5 * EPOCH_MS;
   /** `{ url, topics }`; `topics` maps each topic to its first epoch. */
@@ -37,13 +39,16 @@ class World {
   fault = () => undefined;
 
   open() {
-    return new Recipient(this.row, {
-      store: async (row) => {
+    const recipient = new Recipient(this.row, {
+      store: async (row, rounds) => {
         this.fault();
         this.row = row;
+        for (const [name, round] of rounds)
+          round === undefined ? this.rounds.delete(name) : this.rounds.set(name, round);
         this.fault();
       },
-      topics: async () => this.wanted.map((name) => `${name} ${text("key")}`),
+      rounds: async (names) => new Map([...this.rounds].filter(([name]) => names.includes(name))),
+      instance: () => this.instance,
       call: async ({ path }, request) => {
         const method = path.split("/").at(-1);
         this.calls.push(method);
@@ -54,6 +59,12 @@ class World {
       },
       now: () => this.nowMs,
       onDropped: () => (this.dropped += 1),
+    });
+    // By default an update sees everything.
+    const update = recipient.update.bind(recipient);
+    const look = (names, stored) => async () => ({ listed: names.map((name) => [name, text("key")]), stored });
+    return Object.assign(recipient, {
+      update: (names = this.wanted, stored = this.rounds) => update(look(names, stored)),
     });
   }
 
@@ -102,6 +113,7 @@ test("after any crashes, lost answers and restores, one update leaves exactly th
       () => (world.wanted = range(6).filter(() => draw(2) === 0)),
       () => (world.nowMs += draw(2) * EPOCH_MS),
       () => (world.backend = undefined),
+      () => (world.instance = `instance ${draw(3)}`),
       // An old backup has a topic that the client has long forgotten.
       () =>
         world.backend?.topics.size === world.wanted.length &&
@@ -143,6 +155,21 @@ test("only differences are sent, 1,000 at a time, and an idle recipient is renew
   assert.equal(await callsOf(recipient), 1);
   assert.equal(await callsOf(world.open()), 1);
   assert.equal(world.topics.length, 2_001);
+});
+
+test("an update that sees a few topics leaves the others alone, and its row does not grow with them", async () => {
+  const world = new World();
+  world.wanted = range(500);
+  await world.enabled(WEBHOOK);
+  const recipient = world.open();
+  assert.equal(await recipient.update([topic(0), topic(500)], new Map()), undefined);
+  assert.deepEqual([world.topics.length, world.calls], [501, ["UpdateSubscriptions"]]);
+  assert.ok(world.row.length < 500);
+
+  const { round } = recipient;
+  world.instance = "restored";
+  await recipient.update([topic(0)], new Map());
+  assert.deepEqual([recipient.round, world.rounds.get(topic(0)), world.topics.length], [round + 1, round + 1, 501]);
 });
 
 // PUSH-262

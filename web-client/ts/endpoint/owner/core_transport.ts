@@ -48,10 +48,16 @@ export class CoreTransport {
   #earlyConfiguration: Promise<unknown> | undefined;
   readonly #closed = new AbortController();
   readonly #limitWaits: LimitWaits;
+  #routerInstance: string | undefined;
 
   constructor(connection: Connection, onLimit: (event: LimitEvent) => void = () => undefined) {
     this.#limitWaits = new LimitWaits(onLimit);
     this.connection = connection.forAgent(this.#proofs);
+  }
+
+  /** `undefined` until the feed has been online. */
+  get routerInstance(): string | undefined {
+    return this.#routerInstance;
   }
 
   /** Begins everything that the feed and the first proof need. None of it needs the agent, which may still be registering. */
@@ -86,7 +92,11 @@ export class CoreTransport {
   }
 
   open_feed(listener: (event: FeedEvent) => void): Feed {
-    return new Feed(this.connection, listener, this.#early);
+    const noting = (event: FeedEvent): void => {
+      if (event.kind === "online") this.#routerInstance = event.instance;
+      listener(event);
+    };
+    return new Feed(this.connection, noting, this.#early);
   }
 
   reconnect_now(): void {

@@ -194,7 +194,7 @@ export async function openLocalEndpoint(
   const handle = await opening
     .finally(() => pool.close())
     .catch((thrown: unknown) => Promise.reject(withStoreNamed(fromCore(thrown), name, host, store)));
-  const push = new PushFollower(handle, transport.connection, events);
+  const push = new PushFollower(handle, transport, events);
   const { retired } = transport;
   void whenAborted(retired).then(() => events.retired());
   if (principalId !== undefined) {

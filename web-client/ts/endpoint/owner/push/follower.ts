@@ -5,9 +5,11 @@ import { type ConclaveError, hasCode } from "../../../rules/errors.js";
 import type { PushStateEvent } from "../../../rules/events.js";
 import type { Connection } from "../../transport/connection.js";
 import { delayAfter, waitOut } from "../../transport/retry.js";
+import type { CoreTransport } from "../core_transport.js";
 import type { EventHub } from "../event_hub.js";
 import { callPush, GET_KEY, pushError } from "./calls.js";
-import { Recipient, RENEW_MS, type Target } from "./recipient.js";
+import { type Listed, type Look, Recipient, RENEW_MS, type Target } from "./recipient.js";
+import { PushRows } from "./rows.js";
 
 /** The least time between two updates in the background, so that a flood of invitations shares its calls and its writes. */
 const GAP_MS = 250;
@@ -21,6 +23,8 @@ export class PushFollower {
   /** Resolves when the stored state has been reported. Never rejects. */
   readonly loaded: Promise<unknown>;
   readonly #recipient: Promise<Recipient>;
+  readonly #handle: Handle;
+  readonly #rows: PushRows;
   readonly #connection: Connection;
   readonly #events: EventHub;
   readonly #closed = new AbortController();
@@ -30,13 +34,17 @@ export class PushFollower {
   #free: Promise<unknown>;
   #reported = OFF;
 
-  constructor(handle: Handle, connection: Connection, events: EventHub) {
+  constructor(handle: Handle, transport: CoreTransport, events: EventHub) {
+    const [{ connection }, rows] = [transport, new PushRows(handle.database())];
+    this.#handle = handle;
+    this.#rows = rows;
     this.#connection = connection;
     this.#events = events;
-    this.#recipient = handle.push_row().then((stored) => {
+    this.#recipient = rows.recipient().then((stored) => {
       const recipient = new Recipient(stored, {
-        store: (row) => handle.set_push_row(row),
-        topics: (isProgram, wantsInvitations) => handle.push_topics(isProgram, wantsInvitations),
+        store: rows.store,
+        rounds: rows.rounds,
+        instance: () => transport.routerInstance,
         call: (rpc, value) => this.#call(rpc, value),
         now: () => Date.now() + connection.clockOffsetMs,
         onDropped: (error) => this.#report(true, error),
@@ -109,7 +117,7 @@ export class PushFollower {
     const result = this.#free.then(async () => {
       const recipient = await this.#recipient;
       await change?.(recipient);
-      const problem = await recipient.update().catch((thrown: unknown) => {
+      const problem = await recipient.update(this.#look).catch((thrown: unknown) => {
         // A failure of the store has an event of its own.
         if (hasCode(thrown, "network-unavailable", "unauthenticated", "credential-failed", "resource-exhausted"))
           this.#report(true, thrown);
@@ -121,6 +129,14 @@ export class PushFollower {
     this.#free = result.catch(() => undefined);
     return result;
   }
+
+  readonly #look: Look = async (target) => {
+    const lines = await this.#handle.push_topics(
+      target.kind === "webhook",
+      target.kind === "browser" && target.requests,
+    );
+    return { listed: lines.map((line) => line.split(" ") as unknown as Listed), stored: await this.#rows.between() };
+  };
 
   #report(isEnabled: boolean, problem: ConclaveError | undefined): void {
     const event: PushStateEvent = problem

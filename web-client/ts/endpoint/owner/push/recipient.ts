@@ -2,7 +2,7 @@
  * This agent's recipient at the backend (PUSH, section 5). Start at `Recipient.update`.
  *
  * Every change is stored before the call that makes it. So after a crash or a lost answer, the next update knows what the backend
- * may have, and can also remove it.
+ * may have, and can also remove it. Each subscription has a row of its own, so an update costs only as much as the topics that it sees.
  */
 import type { Rpc } from "../../backend/calls.js";
 import { ConclaveError, type ErrorCode } from "../../../rules/errors.js";
@@ -47,30 +47,50 @@ interface Row {
   readonly target?: Target | undefined;
   /** What the backend has. `stale` must be unregistered first, and `retargeted` needs `Register` but keeps its topics. */
   readonly phase: "absent" | "retargeted" | "registered" | "stale";
-  /** The topics that the backend has, with keys around `epoch`. */
-  readonly topics: readonly string[];
-  /** The topics that it may have. */
-  readonly unsure: readonly string[];
+  /** All subscriptions are made again in each round. One begins with each new recipient, epoch of the keys and Router instance. */
+  readonly round: number;
   readonly epoch: number;
+  readonly instance?: string | undefined;
+  /** The first round of the backend's recipient. The backend has the topics that were subscribed to since then. */
+  readonly firstRound: number;
+  /** The number of those topics. */
+  readonly count: number;
+  /** The topics of the calls that had no answer. Whatever their rows say, the backend may have them or not. */
+  readonly unsure: readonly string[];
   /** Lasts until the app enables push again. Each code but `target-gone` also stops the updates (PUSH-262). */
   readonly problem?: { readonly code: ErrorCode; readonly message: string } | undefined;
 }
 
+/** The round in which each topic was last subscribed to. */
+export type Rounds = ReadonlyMap<string, number>;
+
+/** A topic and its HMAC key, in base64url. */
+export type Listed = readonly [topic: string, key: string | undefined];
+
+/** The topics that one update sees. */
+export interface View {
+  /** Those that should have a subscription, the most important first. */
+  readonly listed: readonly Listed[];
+  /** Stored subscriptions. Those that are not listed are removed. */
+  readonly stored: Rounds;
+}
+
+/** Returns the view of a target's topics. */
+export type Look = (target: Target) => Promise<View>;
+
 /** What a {@link Recipient} uses. */
 export interface Surroundings {
-  /** Resolves when the row is on disk. */
-  store(row: string): Promise<void>;
-  /** See `push_topics` in `src/endpoint/push.rs`. */
-  topics(isProgram: boolean, wantsInvitations: boolean): Promise<string[]>;
+  /** Writes the row and the rounds of some topics in one commit. `undefined` deletes a topic's row. */
+  store(row: string, rounds: readonly (readonly [topic: string, round: number | undefined])[]): Promise<void>;
+  rounds(topics: readonly string[]): Promise<Rounds>;
+  /** The Router's instance; `undefined` until the endpoint has been online. */
+  instance(): string | undefined;
   call(rpc: Rpc, value: object): Promise<unknown>;
   /** The deployment's time, in milliseconds since the epoch. */
   now(): number;
   /** Called when the backend has dropped a webhook, which is then registered again. */
   onDropped(error: ConclaveError): void;
 }
-
-/** A topic and its HMAC key, in base64url. */
-type Listed = [topic: string, key: string | undefined];
 
 const random = (): string => toBase64url(crypto.getRandomValues(new Uint8Array(32)));
 
@@ -86,10 +106,16 @@ export class Recipient {
   /** Without a stored row, draws the id and the secrets (PUSH-201). */
   constructor(stored: string | undefined, around: Surroundings) {
     this.#around = around;
-    this.#row =
-      stored === undefined
-        ? { id: random(), secret: random(), signingKey: random(), phase: "absent", topics: [], unsure: [], epoch: 0 }
-        : (JSON.parse(stored) as Row);
+    this.#row = {
+      ...{ id: random(), secret: random(), signingKey: random(), phase: "absent" },
+      ...{ round: 0, epoch: 0, firstRound: 0, count: 0, unsure: [] },
+      ...JSON.parse(stored ?? "{}"),
+    };
+  }
+
+  /** It changes whenever all subscriptions must be made again. */
+  get round(): number {
+    return this.#row.round;
   }
 
   get isEnabled(): boolean {
@@ -122,31 +148,24 @@ export class Recipient {
   }
 
   /**
-   * Makes the backend's recipient match the wish and the engine's topics, and renews it. Makes no call if nothing is due. Returns
+   * Makes the backend's recipient match the wish and the topics that `look` sees, and renews it. Makes no call if nothing is due. Returns
    * a problem that a retry would not cure.
    *
    * @throws {@link ConclaveError} if a retry may help, or the errors of the store.
    */
-  async update(): Promise<ConclaveError | undefined> {
+  async update(look: Look): Promise<ConclaveError | undefined> {
     try {
       for (let restarts = 0; restarts <= RESTARTS_MAX; restarts += 1) {
         if (this.#row.phase === "stale") await this.#unregister();
         const { target, phase, problem } = this.#row;
         if (target === undefined || (problem !== undefined && problem.code !== "target-gone")) return this.problem;
         if (phase !== "registered") await this.#register(target);
-        const listed = await this.#around.topics(
-          target.kind === "webhook",
-          target.kind === "browser" && target.requests,
-        );
-        if (!(await this.#subscribe(target, listed))) continue;
-        if (listed.length <= this.#room) return this.problem;
-        return new ConclaveError(
-          "resource-exhausted",
-          `only ${this.#room} of ${listed.length} topics have a subscription`,
-          {
-            retryable: true,
-          },
-        );
+        await this.#beginRoundIfDue();
+        const lacking = await this.#subscribe(target, await look(target));
+        if (lacking === 0) return this.problem;
+        if (lacking === "again") continue;
+        const message = `only ${this.#row.count} of ${this.#row.count + lacking} topics have a subscription`;
+        return new ConclaveError("resource-exhausted", message, { retryable: true });
       }
     } catch (thrown) {
       if (!(thrown instanceof ConclaveError && ["unimplemented", "invalid-argument"].includes(thrown.code)))
@@ -164,7 +183,7 @@ export class Recipient {
       // A deployment without push has no recipient either.
       if (statusOf(thrown) !== "not-found" && pushError(thrown).code !== "unimplemented") throw pushError(thrown);
     });
-    await this.#save({ phase: "absent", topics: [], unsure: [] });
+    await this.#save(this.#absent());
   }
 
   async #register(target: Target): Promise<void> {
@@ -184,40 +203,66 @@ export class Recipient {
     await this.#save({ phase: "registered" });
   }
 
-  /** Sends the differences to `listed`. Returns `false` if the recipient must be registered again first (PUSH-260). */
-  async #subscribe(target: Target, listed: readonly string[]): Promise<boolean> {
-    const epoch = Math.floor(this.#around.now() / EPOCH_MS);
-    if (epoch !== this.#row.epoch)
-      await this.#save({ epoch, topics: [], unsure: [...this.#row.topics, ...this.#row.unsure] });
+  /** A Router that was restored may have forgotten which topics to watch. */
+  async #beginRoundIfDue(): Promise<void> {
+    const before = this.#row;
+    const [epoch, instance] = [Math.floor(this.#around.now() / EPOCH_MS), this.#around.instance() ?? before.instance];
+    const isDue = epoch !== before.epoch || instance !== (before.instance ?? instance);
+    if (isDue || instance !== before.instance)
+      await this.#save({ epoch, instance, round: before.round + Number(isDue) });
+  }
+
+  /**
+   * Sends the differences to a view. Returns how many listed topics have found no room, or `again` if the recipient must be
+   * registered again first (PUSH-260).
+   */
+  async #subscribe(target: Target, { listed, stored }: View): Promise<number | "again"> {
+    const unread = [...listed.map(([topic]) => topic), ...this.#row.unsure].filter((topic) => !stored.has(topic));
+    const rounds = new Map([...stored, ...(await this.#around.rounds(unread))]);
     for (;;) {
-      const keys = new Map(listed.slice(0, this.#room).map((line) => line.split(" ") as Listed));
-      const sure = new Set(this.#row.topics);
-      const removes = [...sure, ...this.#row.unsure].filter((topic) => !keys.has(topic)).slice(0, CHANGES_MAX);
-      const adds = [...keys].filter(([topic]) => !sure.has(topic)).slice(0, CHANGES_MAX - removes.length);
-      if (adds.length + removes.length === 0 && this.#around.now() < this.#renewAt) return true;
-      const count = await this.#change(adds, removes);
+      const unsure = new Set(this.#row.unsure);
+      const held = [...rounds.keys()].filter((topic) => this.#isCounted(rounds, topic)).length;
+      const unseen = this.#row.count - held;
+      const keys = new Map(listed.slice(0, Math.max(this.#room - unseen, 0)));
+      const removes = [...new Set([...unsure, ...rounds.keys()])]
+        .filter((topic) => !keys.has(topic))
+        .slice(0, CHANGES_MAX);
+      const adds = [...keys]
+        .filter(([topic]) => unsure.has(topic) || rounds.get(topic) !== this.#row.round)
+        .slice(0, CHANGES_MAX - removes.length);
+      if (adds.length + removes.length === 0 && this.#around.now() < this.#renewAt) return listed.length - keys.size;
+      const count = await this.#change(adds, removes, rounds);
       if (count === "full") {
         // The deployment does not publish its limit, so search for it. The list begins with the most important topics.
-        this.#room = Math.floor((keys.size + (keys.size > sure.size ? sure.size : 0)) / 2);
+        this.#room = unseen + Math.floor((keys.size + (keys.size > held ? held : 0)) / 2);
       } else if (count === "dropped") {
         await this.#onDropped(target);
-        return false;
-      } else if (this.#row.unsure.length === 0 && count !== this.#row.topics.length) {
+        return "again";
+      } else if (this.#row.unsure.length === 0 && count !== this.#row.count) {
         // A restored backend may also have the topic of an agent that is blocked by now, and no call lists the topics.
         await this.#save({ phase: "stale" });
-        return false;
+        return "again";
       }
     }
   }
 
-  /** Makes one call of `UpdateSubscriptions`. Returns the number of topics that the backend has then. */
-  async #change(adds: readonly Listed[], removes: readonly string[]): Promise<number | "full" | "dropped"> {
-    const added = adds.map(([topic]) => topic);
-    const changed = new Set([...added, ...removes]);
-    const others = (topics: readonly string[]) => topics.filter((topic) => !changed.has(topic));
+  #isCounted(rounds: Rounds, topic: string): boolean {
+    return (rounds.get(topic) ?? -1) >= this.#row.firstRound;
+  }
+
+  /** Makes one call of `UpdateSubscriptions`, and keeps `rounds` current. Returns the number of topics that the backend has then. */
+  async #change(
+    adds: readonly Listed[],
+    removes: readonly string[],
+    rounds: Map<string, number>,
+  ): Promise<number | "full" | "dropped"> {
     const before = this.#row;
-    const [topics, unsure] = [others(before.topics), others(before.unsure)];
-    if (changed.size > 0) await this.#save({ topics, unsure: [...unsure, ...changed] });
+    const changed = new Map([
+      ...adds.map(([topic]) => [topic, before.round] as const),
+      ...removes.map((topic) => [topic, undefined] as const),
+    ]);
+    const unsure = before.unsure.filter((topic) => !changed.has(topic));
+    if (changed.size > 0) await this.#save({ unsure: [...unsure, ...changed.keys()] });
     const subscriptions = adds.map(([topic, key]) => ({
       topic: fromBase64url(topic),
       // The key is the same in the previous, the current and the next epoch.
@@ -233,7 +278,10 @@ export class Recipient {
       await this.#save(before);
       return "full";
     }
-    if (changed.size > 0) await this.#save({ topics: [...topics, ...added], unsure });
+    const replaced = [...changed.keys()].filter((topic) => this.#isCounted(rounds, topic)).length;
+    if (changed.size > 0) await this.#save({ unsure, count: before.count - replaced + adds.length }, [...changed]);
+    for (const topic of removes) rounds.delete(topic);
+    for (const [topic] of adds) rounds.set(topic, before.round);
     this.#renewAt = this.#around.now() + RENEW_MS;
     return (answer as { topicCount: number }).topicCount;
   }
@@ -244,7 +292,7 @@ export class Recipient {
       code: "target-gone",
       message: "the deployment has dropped this target: it was dead, or not renewed in time",
     } as const;
-    await this.#save({ phase: "absent", topics: [], unsure: [], problem: kind === "browser" ? problem : undefined });
+    await this.#save({ ...this.#absent(), problem: kind === "browser" ? problem : undefined });
     if (kind === "webhook") this.#around.onDropped(new ConclaveError(problem.code, problem.message));
   }
 
@@ -256,9 +304,14 @@ export class Recipient {
     });
   }
 
-  async #save(change: Partial<Row>): Promise<void> {
+  #absent(): Partial<Row> {
+    const round = this.#row.round + 1;
+    return { phase: "absent", round, firstRound: round, count: 0, unsure: [] };
+  }
+
+  async #save(change: Partial<Row>, rounds: Parameters<Surroundings["store"]>[1] = []): Promise<void> {
     const row = { ...this.#row, ...change };
-    await this.#around.store(JSON.stringify(row));
+    await this.#around.store(JSON.stringify(row), rounds);
     this.#row = row;
   }
 }

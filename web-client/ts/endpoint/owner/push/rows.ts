@@ -1,0 +1,58 @@
+/** The stored rows of a `Recipient`. They are local values of the store, so they move and are deleted with it. */
+import type { Change, Database, Lookup, Row } from "../../host/host.js";
+import { readRows } from "../../host/rows.js";
+import type { Rounds, Surroundings } from "./recipient.js";
+
+/** See `src/store/mod.rs`. */
+const TABLE = "local";
+const RECIPIENT = ["push"];
+const SCOPE = "push-topic";
+const PAGE_ROWS = 1_000;
+
+/** It sorts after every text in base64url. */
+const AFTER_ALL = "~";
+
+const bytesOf = (text: string): Uint8Array => new TextEncoder().encode(text);
+const textOf = ([, value]: Row): string => new TextDecoder().decode(value as Uint8Array);
+const roundsOf = (rows: readonly Row[]): Rounds => new Map(rows.map((row) => [String(row[0][1]), Number(textOf(row))]));
+
+export class PushRows {
+  readonly #database: Database;
+
+  constructor(database: Database) {
+    this.#database = database;
+  }
+
+  /** `undefined` if push was never enabled. */
+  async recipient(): Promise<string | undefined> {
+    const [row] = await readRows(this.#database, [TABLE, "at", RECIPIENT, 1]);
+    return row && textOf(row);
+  }
+
+  readonly store: Surroundings["store"] = (row, rounds) =>
+    this.#database.transact(true, [TABLE], [], () => [
+      [TABLE, RECIPIENT, bytesOf(row)],
+      ...rounds.map(
+        ([topic, round]): Change => [TABLE, [SCOPE, topic], round === undefined ? round : bytesOf(`${round}`)],
+      ),
+    ]);
+
+  readonly rounds: Surroundings["rounds"] = async (topics) => {
+    let rows: Row[] = [];
+    const lookups = topics.map((topic): Lookup => [TABLE, "at", [SCOPE, topic], 1]);
+    if (topics.length > 0)
+      await this.#database.transact(false, [TABLE], lookups, (found) => void (rows = found.flat()));
+    return roundsOf(rows);
+  };
+
+  /** The subscriptions after one topic, up to and including another. By default all. */
+  async between(after = "", last = AFTER_ALL): Promise<Rounds> {
+    const rows: Row[] = [];
+    for (;;) {
+      const from = rows.at(-1)?.[0] ?? [SCOPE, after];
+      const page = await readRows(this.#database, [TABLE, "after", from, PAGE_ROWS, [SCOPE, last, 0]]);
+      rows.push(...page);
+      if (page.length < PAGE_ROWS) return roundsOf(rows);
+    }
+  }
+}
