@@ -10,16 +10,18 @@ import { temporaryFolder } from "../../tests/support/deployment.mjs";
 
 /** A phone's width, so that a phone shows the pictures' text at its own size. Twice the pixels, for sharp screens. */
 const WINDOW = { viewport: { width: 360, height: 1400 }, deviceScaleFactor: 2, locale: "en-GB" };
-const MARGIN = 14;
+const MARGIN = 11;
 
-/** Writes the band of the page that has `element`. Playwright itself cannot write WebP. */
+/** Both pictures have this height, so that they line up. Choose it so that neither ends inside a line of text. */
+const HEIGHT = 518;
+
+/** Writes the band of the page that begins with `element`. Playwright itself cannot write WebP. */
 async function takePicture(name, element) {
   const page = element.page();
   await page.mouse.move(0, 0);
   await page.evaluate(() => (document.activeElement.blur(), scrollTo(0, 0)));
   const box = await element.boundingBox();
-  const [y, height] = [box.y - MARGIN, box.height + 2 * MARGIN];
-  const clip = { x: 0, y, width: WINDOW.viewport.width, height, scale: WINDOW.deviceScaleFactor };
+  const clip = { x: 0, y: box.y - MARGIN, width: WINDOW.viewport.width, height: HEIGHT, scale: WINDOW.deviceScaleFactor };
   const session = await page.context().newCDPSession(page);
   const { data } = await session.send("Page.captureScreenshot", { format: "webp", quality: 85, clip });
   fs.writeFileSync(new URL(`../../docs/${name}.webp`, import.meta.url), data, "base64");
@@ -31,7 +33,7 @@ try {
   const page = await app.signIn(await app.newDevice(WINDOW));
   await app.ask(page.context());
   await page.getByRole("button", { name: "Approve" }).click({ trial: true });
-  await takePicture("approval", page.getByRole("article").filter({ hasText: "Waiting for you" }));
+  await takePicture("approval", page.getByRole("button", { name: "Start a purchase" }));
   await app.approve(page);
   await app.showsApproved(page);
   const report = await app.check(await app.newDevice(WINDOW), await app.saveEvidence(page, folder.path));
