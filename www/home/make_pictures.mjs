@@ -21,7 +21,13 @@ async function takePicture(name, element) {
   await page.mouse.move(0, 0);
   await page.evaluate(() => (document.activeElement.blur(), scrollTo(0, 0)));
   const box = await element.boundingBox();
-  const clip = { x: 0, y: box.y - MARGIN, width: WINDOW.viewport.width, height: HEIGHT, scale: WINDOW.deviceScaleFactor };
+  const clip = {
+    x: 0,
+    y: box.y - MARGIN,
+    width: WINDOW.viewport.width,
+    height: HEIGHT,
+    scale: WINDOW.deviceScaleFactor,
+  };
   const session = await page.context().newCDPSession(page);
   const { data } = await session.send("Page.captureScreenshot", { format: "webp", quality: 85, clip });
   fs.writeFileSync(new URL(`../../docs/${name}.webp`, import.meta.url), data, "base64");
