@@ -100,6 +100,7 @@ fn is_intermediate(transition: &Transition) -> bool {
             | Transition::AddLateEvidence(_)
             | Transition::StageRecord(_)
             | Transition::KeepNotice(_)
+            | Transition::KeepDebts(_)
             | Transition::Enqueue(_)
             | Transition::AttachObligation(_)
             | Transition::CompleteOutbound(_)

@@ -49,10 +49,28 @@ impl Engine {
             let is_read = self.topics.is_read(&id);
             strangers += usize::from(is_read && self.is_paced(Feed::Conversation(id)));
             if is_read && strangers <= STRANGERS_WOKEN_MAX {
-                self.wake(&id, builder);
+                self.open_conversation(&id, builder);
             } else if let Some(conversation) = self.conversations.get(&id) {
                 conversation.show_status(builder);
             }
+        }
+    }
+
+    /// Wakes a conversation that nobody has written to. A program that sleeps does so at every start, so its entry remembers
+    /// that it has asked to catch up.
+    pub(super) fn open_conversation(&mut self, id: &ConversationId, builder: &mut StepBuilder<'_>) {
+        let (Some(conversation), Some(watched)) = (self.conversations.get_mut(id), self.topics.get_mut(id))
+        else {
+            return;
+        };
+        let instance = self.shared.instance();
+        if conversation.open(
+            watched.row().asked_instance == instance,
+            &mut self.shared,
+            builder,
+        ) {
+            watched.on_asked(instance);
+            self.save(id, builder);
         }
     }
 

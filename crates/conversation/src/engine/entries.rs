@@ -69,7 +69,7 @@ impl Engine {
         for id in self.topics.by_priority(ids) {
             let is_wanted = |watched: &Watched| watched.is_read() && !watched.is_strangers();
             if self.topics.get(&id).is_some_and(is_wanted) {
-                self.wake(&id, builder);
+                self.open_conversation(&id, builder);
             }
             self.start_reading(Feed::Conversation(id), builder);
             self.seek_secret(id, builder);

@@ -47,6 +47,7 @@
 //! | `noticing` | handles notices, and tells `notices` and `nudges` what the protocol did |
 //! | `entries` | stores entries, and opens and closes their feeds |
 //! | `publishing` | starts publishes, and handles their outcomes |
+//! | `debts` | stores what other agents owe a program that sleeps |
 //! | `queries`, `activity`, `memory_use` | answer the shell's questions |
 //! | `batch` | joins steps into one commit |
 
@@ -65,6 +66,7 @@ mod activity;
 mod batch;
 mod choices;
 mod connection;
+mod debts;
 mod entries;
 mod invitations;
 #[cfg(test)]
@@ -83,6 +85,7 @@ use std::collections::VecDeque;
 use conclave_crypto::RegistryKeys;
 
 use self::contacts::Contacts;
+use self::debts::StoredDebts;
 use self::feeds::Feeds;
 use self::io::StepBuilder;
 use self::notices::Notices;
@@ -117,6 +120,7 @@ pub struct Engine {
     announcer: Announcer,
     contacts: Contacts,
     feeds: Feeds,
+    debts: StoredDebts,
     places: Places,
     own_post_ids: OwnPostIds,
     /// See [`Work::opened`].
@@ -145,6 +149,7 @@ impl Engine {
             topics,
             announcer: Announcer::default(),
             feeds,
+            debts: StoredDebts::default(),
             places: Places::default(),
             opened: 0,
             waiting: VecDeque::new(),

@@ -1,6 +1,6 @@
 //! Carries notices between the topic, the protocol and `notices`. Start at `take_notice` and `follow_facts`.
 
-use conclave_crypto::AgentId;
+use conclave_crypto::{AgentCard, AgentId};
 
 use super::Engine;
 use super::io::limits::UNFINISHED_SENDS_MAX;
@@ -122,15 +122,19 @@ impl Engine {
         }
     }
 
-    /// Handles the host's wish to wake the programs that its unfinished conversations wait for.
-    pub(super) fn nudge(&mut self) {
-        for (id, conversation) in &self.conversations {
+    /// Handles the host's wish to wake the programs that its unfinished conversations wait for. No nudge wakes a device.
+    pub(super) fn nudge(&mut self, builder: &mut StepBuilder<'_>) {
+        let local_id = self.shared.local_id();
+        let may_be_program = |card: &AgentCard| card.agent_id() != local_id && card.user().is_none();
+        for (id, conversation) in &mut self.conversations {
             if let Some(watched) = self.topics.get_mut(id)
+                && watched.membership().cards().iter().any(may_be_program)
                 && watched.is_read()
                 && !watched.is_strangers()
                 && conversation.stall(&self.shared).is_some()
             {
                 self.announcer.nudge(watched);
+                conversation.on_nudge(&mut self.shared, builder);
             }
         }
     }

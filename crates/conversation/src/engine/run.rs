@@ -29,6 +29,7 @@ impl Touched {
     fn by(input: &Input) -> Self {
         match input {
             Input::RouterInstance { .. }
+            | Input::Nudge
             | Input::SendOutcome {
                 outcome: SendOutcome::RouterRestarted { .. },
                 ..
@@ -54,7 +55,6 @@ impl Touched {
             )
             | Input::Choice(_)
             | Input::AskForHeads { .. }
-            | Input::Nudge
             | Input::Acknowledge { .. }
             | Input::SendOutcome { .. } => Touched::None,
         }
@@ -95,6 +95,7 @@ impl Engine {
         let mut builder = StepBuilder::new(context);
         if self.shared.fatal().is_none() {
             self.begin_sending(&mut builder);
+            self.keep_debts(&mut builder);
         }
         builder.step
     }
@@ -133,7 +134,7 @@ impl Engine {
                 };
                 self.send_head_message(&conversation_id, request);
             }
-            Input::Nudge => self.nudge(),
+            Input::Nudge => self.nudge(builder),
             Input::Timer(timer) => self.on_timer(timer, unread, builder),
             Input::SendOutcome { attempt, outcome } => self.on_outcome(attempt, &outcome, builder),
         }

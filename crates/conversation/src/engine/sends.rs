@@ -151,7 +151,7 @@ impl Engine {
         self.own_post_ids.insert(&new_id);
         self.notice_own_post(&id, builder);
         if let Some(conversation) = self.conversations.get_mut(&id) {
-            conversation.try_proposing(&mut self.shared, builder);
+            conversation.on_posted(&mut self.shared, builder);
         }
         Ok(())
     }

@@ -55,6 +55,8 @@ tables! {
     WatchedConversations = "watched_conversations",
     /// The open notices: posts of any member that were announced and are not certified.
     Notices = "notices",
+    /// What other agents owe a program that sleeps. At most one row.
+    Debts = "debts",
     /// The next number of each sequence.
     Sequences = "sequences",
     /// The changes that are not in their own tables yet, and the number of commits. Only `LiveRows` uses it.
@@ -77,6 +79,7 @@ impl Table {
                 | Table::TransportCursors
                 | Table::Sequences
                 | Table::Notices
+                | Table::Debts
         )
     }
 }

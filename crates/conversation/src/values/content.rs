@@ -1,8 +1,10 @@
 //! A post's content: a nonempty, size-limited array of text and JSON parts. Start at `Content`.
 
+use std::sync::Arc;
+
 use conclave_crypto::canonical_json::{self, CanonicalJsonError, Limits};
 use serde::de::Error as _;
-use serde::{Deserialize, Deserializer, Serialize};
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use serde_json::Value;
 
 use super::{CONTENT_BYTES_MAX, CONTENT_DEPTH_MAX};
@@ -57,10 +59,9 @@ pub enum ContentError {
 
 /// A post's content: 1 part or more, at most [`CONTENT_BYTES_MAX`] canonical bytes and [`CONTENT_DEPTH_MAX`] levels.
 ///
-/// Numbers are normalized to their canonical form, so contents with equal encodings compare equal.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-#[serde(transparent)]
-pub struct Content(Vec<ContentPart>);
+/// It is kept as its canonical text, which its clones share. As a tree, 32 KB of `{"":{"":…}}` would take 6 MiB.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Content(Arc<str>);
 
 impl Content {
     /// Validates and normalizes locally created parts.
@@ -72,14 +73,13 @@ impl Content {
             parts.into_iter().for_each(dismantle);
             return Err(error);
         }
-        // Encode and decode again to normalize every number (1.0 becomes 1).
         let bytes = canonical_json::try_encode(&parts)?;
         check_length(bytes.len())?;
-        let limits = Limits {
-            bytes_max: CONTENT_BYTES_MAX,
-            depth_max: CONTENT_DEPTH_MAX,
-        };
-        Ok(Self(canonical_json::decode(&bytes, limits)?))
+        Ok(Self::of_canonical(&bytes))
+    }
+
+    fn of_canonical(bytes: &[u8]) -> Self {
+        Self(str::from_utf8(bytes).expect("canonical JSON is UTF-8").into())
     }
 
     /// Creates content with one text part.
@@ -102,17 +102,23 @@ impl Content {
         };
         let parts: Vec<ContentPart> = canonical_json::decode(bytes, limits)?;
         check_shape(&parts)?;
-        Ok(Self(parts))
+        Ok(Self::of_canonical(bytes))
     }
 
     /// The content's RFC 8785 bytes, at most [`CONTENT_BYTES_MAX`].
     pub fn encode(&self) -> Vec<u8> {
-        canonical_json::encode(&self.0)
+        self.0.as_bytes().to_vec()
     }
 
-    /// The parts, at least one.
-    pub fn parts(&self) -> &[ContentPart] {
-        &self.0
+    /// Parses the parts, at least one. Their numbers are normalized: 1.0 is 1.
+    pub fn parts(&self) -> Vec<ContentPart> {
+        canonical_json::read(self.0.as_bytes()).expect("the text was made from parts")
+    }
+}
+
+impl Serialize for Content {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        self.parts().serialize(serializer)
     }
 }
 
@@ -120,10 +126,7 @@ impl<'de> Deserialize<'de> for Content {
     /// Reads content inside a larger value, whose decoder checks that the bytes are canonical.
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         let parts = Vec::<ContentPart>::deserialize(deserializer)?;
-        check_shape(&parts).map_err(D::Error::custom)?;
-        let bytes = canonical_json::encode(&parts);
-        check_length(bytes.len()).map_err(D::Error::custom)?;
-        Ok(Self(parts))
+        Self::new(parts).map_err(D::Error::custom)
     }
 }
 
@@ -184,6 +187,16 @@ fn dismantle(part: ContentPart) {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn nested_content_is_kept_as_its_text_and_only_once() {
+        let nested = format!("{}0{}", r#"{"":"#.repeat(20), "}".repeat(20));
+        let text = format!(r#"[{{"type":"data","value":[{}]}}]"#, vec![nested; 300].join(","));
+        let content = Content::decode(text.as_bytes()).unwrap();
+        assert_eq!(&*content.0, text);
+        assert!(Arc::ptr_eq(&content.0, &content.clone().0));
+        assert_eq!(canonical_json::encode(&content), text.as_bytes());
+    }
 
     #[test]
     fn a_part_from_the_host_is_an_object_with_exactly_its_two_members() {

@@ -5,6 +5,7 @@ use conclave_conversation::engine::limits::{
     ANSWER_RESERVE_PER_AGENT, ANSWERS_OF_ALL_AGENTS, ANSWERS_PER_AGENT, REPEATED_ANSWER_INTERVAL_MS,
 };
 use conclave_conversation::membership::Membership;
+use conclave_conversation::store::Table;
 
 use super::scenario::{inject, recovered, request};
 use super::world::World;
@@ -80,6 +81,24 @@ fn a_request_beyond_the_budget_is_answered_later_without_a_retry_and_no_replay_r
     assert_eq!(world.count(&pair, "incomplete"), 1);
     world.run_out();
     assert_eq!(world.count(&pair, "incomplete"), 2);
+}
+
+#[test]
+fn a_program_that_sleeps_keeps_an_agents_debt_until_it_is_paid() {
+    let mut world = World::new(2);
+    world.set_policy(0, |policy| policy.sleeps = true);
+    let pair = world.everyone();
+    assert!(world.post(1, &pair, &long_text()) && world.post(0, &pair, "a reply"));
+    let debts = |world: &World| world.members[0].store.snapshot().keys(Table::Debts).count();
+    assert_eq!(debts(&world), 0, "posts are no debt");
+    world.crash(1);
+    repeat_request(&mut world, &[&pair]);
+    world.restart(0);
+    assert!(repeat_request(&mut world, &[&pair]) < PAGE_BYTES);
+    assert_eq!(debts(&world), 1);
+    world.now_ms += 2 * ANSWERS_PER_AGENT.burst_ms();
+    world.restart(0);
+    assert_eq!(debts(&world), 0);
 }
 
 mod thorough {

@@ -136,6 +136,20 @@ fn a_pause_is_charged_for_the_page_that_was_on_its_way() {
 }
 
 #[test]
+fn a_program_that_sleeps_does_not_download_a_new_burst_of_junk_at_each_start() {
+    let mut world = paced(1, 0);
+    world.set_policy(0, |policy| policy.sleeps = true);
+    let flooded = invite(&mut world, &[50]);
+    store_junk(&mut world, &flooded, MIB, 12 * MIB);
+    for _ in 0..4 {
+        world.settle();
+        world.pass(SECONDS * 1_000 / 4);
+        world.restart(0);
+    }
+    require_within(&world, 0, DOWNLOADS_PER_PAYER);
+}
+
+#[test]
 fn a_change_of_topic_is_charged_although_no_envelope_has_arrived() {
     let mut world = paced(3, 2);
     for number in 0..10 {

@@ -33,6 +33,7 @@ mod recorded_store;
 mod recovering;
 mod repeating;
 mod restarts;
+mod resting;
 mod returning;
 mod scenario;
 mod secrets;

@@ -20,7 +20,7 @@ use super::world::World;
 const FIVE: [&str; 5] = ["a1", "a2", "a3", "a4", "a5"];
 
 fn text(post: &PostIntent) -> String {
-    match post.content.parts() {
+    match post.content.parts().as_slice() {
         [ContentPart::Text { text }] => text.clone(),
         other => panic!("{other:?}"),
     }

@@ -76,7 +76,8 @@ fn a_program_that_only_repeats_itself_wakes_nobody_and_a_person_does() {
         for member in [0, 1] {
             let before = world.router.log.len();
             assert_eq!(wake_after(&mut world, member, 60_000), expected);
-            assert!(world.router.log.len() > before, "it sends its messages again");
+            // Member 1's signature is news to member 0, and member 0's copies are none to member 1.
+            assert_eq!(world.router.log.len() > before, !sleeps || member == 0);
         }
     }
 }

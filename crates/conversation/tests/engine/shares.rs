@@ -1,12 +1,13 @@
 //! Tests the shares of member 0's store.
 
+use conclave_conversation::engine::limits::SHARE_GROWTH_DAYS;
 use conclave_conversation::engine::{Choice, Effect, Input, TimerId};
 use conclave_conversation::membership::Membership;
 use conclave_conversation::store::{Key, Read, Table};
 use conclave_conversation::test_support::router_instance;
 
 use super::byhand::completed;
-use super::scenario::{body, inject};
+use super::scenario::{body, founded, inject};
 use super::strangers::begin;
 use super::world::World;
 
@@ -59,6 +60,67 @@ fn a_contacts_posts_wait_when_its_share_is_used_up_and_both_sides_are_told() {
     );
     world.restart(0);
     assert!(fill(&mut world, 1, &pair) > 1);
+}
+
+#[test]
+fn a_share_grows_each_day_so_that_it_ends_no_conversation_whose_owner_only_reads() {
+    let mut world = World::new(2);
+    world.set_policy(0, |policy| policy.contact_bytes = SMALL);
+    know(&mut world, 1);
+    let pair = world.everyone();
+    let certified = fill(&mut world, 1, &pair);
+    world.pass(SHARE_GROWTH_DAYS * 86_400_000);
+    assert_eq!(world.chain(0, &pair).len(), certified + 1, "the post that waited");
+    world.restart(0);
+    assert!((1..=certified).contains(&fill(&mut world, 1, &pair)));
+}
+
+#[test]
+fn the_owners_questions_pay_for_their_answers_but_its_echoes_do_not() {
+    for (questions, ends) in [(3, false), (1, true)] {
+        let mut world = World::new(2);
+        world.set_policy(0, |policy| policy.contact_bytes = SMALL);
+        let pair = world.everyone();
+        let has_ended = (0..12).any(|_| {
+            world.restart(0);
+            !((0..questions).all(|_| world.post(0, &pair, "may I?")) && world.post(1, &pair, "you may"))
+        });
+        assert_eq!(has_ended, ends, "{questions}");
+    }
+}
+
+#[test]
+fn a_stranger_that_makes_a_friend_reply_pays_for_the_replies() {
+    let mut world = World::new(3);
+    world.set_policy(0, |policy| {
+        (policy.contact_bytes, policy.beginner_bytes) = (SMALL, 2 * SMALL)
+    });
+    know(&mut world, 1);
+    let everyone = world.everyone();
+    assert!(world.post(2, &everyone, "say something"));
+    fill(&mut world, 1, &everyone);
+    assert_eq!(world.engine(0).contacts().next().unwrap().used_bytes, 0);
+    assert!(world.post(1, &world.membership(&[0, 1]), "my own share is whole"));
+}
+
+#[test]
+fn one_partys_open_notices_have_a_limit_and_their_posts_arrive_all_the_same() {
+    const POSTS: usize = 36;
+    let (mut world, pair) = founded(2);
+    world.choose(1, Choice::Accept(pair.clone()));
+    world.crash(1);
+    for _ in 0..POSTS {
+        world.post(0, &pair, &"x".repeat(32_000));
+    }
+    world.crash(0);
+    world.restart(1);
+    world.settle();
+    let open = world.engine(1).open_posts(pair.conversation_id());
+    let bytes: usize = open.map(|post| post.intent.content.encode().len()).sum();
+    assert!((1_000_000..=1 << 20).contains(&bytes), "{bytes}");
+    world.restart(0);
+    world.settle();
+    assert_eq!(world.chain(1, &pair).len(), 1 + POSTS);
 }
 
 #[test]

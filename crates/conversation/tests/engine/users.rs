@@ -22,7 +22,7 @@ fn device(number: usize, user: &str) -> Agent {
 }
 
 /// Each member is a device of its user.
-fn world_of(users: &[&str]) -> World {
+pub(crate) fn world_of(users: &[&str]) -> World {
     World::of(users.len(), |member, number| device(number, users[member]))
 }
 

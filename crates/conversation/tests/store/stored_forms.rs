@@ -38,6 +38,7 @@ fn rewritten(table: Table, key: &Value, text: &str) -> String {
         Table::TransportCursors => through::<TransportCursorRow>,
         Table::WatchedConversations => through::<WatchedConversationRow>,
         Table::Notices => through::<NoticeRow>,
+        Table::Debts => through::<DebtsRow>,
         Table::Sequences => through::<SequenceRow>,
     };
     let parts = key.as_array().unwrap().iter().map(|part| match part.as_str() {

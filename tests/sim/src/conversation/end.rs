@@ -221,7 +221,7 @@ impl World {
         self.history.learn_record(entry.record_hash, &entry.record_core);
         let (action, place) = self.history.records[&entry.record_hash];
         let intent = entry.record_core.post_intent();
-        let text = match intent.content.parts() {
+        let text = match intent.content.parts().as_slice() {
             [ContentPart::Text { text }] => text.clone(),
             _ => String::new(),
         };

@@ -6,11 +6,14 @@ use conclave_crypto::{AgentCard, AgentId, PrincipalId};
 use litemap::LiteMap;
 
 use super::parties::{Parties, Party};
+use crate::engine::io::limits::{OWN_BYTES_PER_EARNED_BYTE, SHARE_GROWTH_DAYS};
 use crate::engine::protocol::{Conversation, Conversations};
 use crate::engine::topics::{Topics, Watched};
 use crate::membership::Membership;
-use crate::store::rows::Consent;
+use crate::store::rows::{Consent, WatchedConversationRow};
 use crate::values::ConversationId;
+
+pub(super) const DAY_MS: u64 = 86_400_000;
 
 /// Estimates the stored bytes of a conversation without its records: three copies of each card, and a vote of each
 /// member for each re-anchor. Re-anchors count because a quorum of strangers can make any number of them.
@@ -28,6 +31,16 @@ pub(super) fn charges(
     let posts = conversation.certified_bytes().chain(conversation.locked_bytes());
     std::iter::once((watched.row().beginner_agent_id, foundation))
         .chain(posts.filter(|(_, bytes)| *bytes > 0))
+}
+
+/// A contact's share on the day `today`, by its entry.
+fn granted_bytes(entry: &WatchedConversationRow, contact_bytes: u64, today: u64) -> u64 {
+    let days = today.saturating_sub(entry.created_ms / DAY_MS);
+    let grown_bytes = contact_bytes.div_ceil(SHARE_GROWTH_DAYS).saturating_mul(days);
+    entry
+        .agreed_bytes
+        .saturating_add(contact_bytes)
+        .saturating_add(grown_bytes)
 }
 
 /// The bytes of all strangers' conversations.
@@ -59,9 +72,12 @@ pub(super) struct Account {
     pub(super) standing: Standing,
     /// Bytes of a contact's own posts.
     pub(super) used_bytes: u64,
-    pub(super) share_bytes: u64,
-    /// Bytes of strangers' posts in the unanswered conversations that this agent began. They are counted apart, so that
-    /// a stranger in a friend's group cannot use up the friend's share.
+    /// What the owner granted to a contact, with its daily growth.
+    granted_bytes: u64,
+    /// Bytes of the owner's certified posts in its direct conversations with this party.
+    addressed_bytes: u64,
+    /// Bytes of the posts in the unanswered conversations that this agent began, except for a contact's own. They are
+    /// counted apart, so that a stranger in a friend's group cannot use up the friend's share.
     pub(super) unanswered_bytes: u64,
     /// The agent posted into a conversation with us. So it knows us, and reads our direct topic. Never set for a user,
     /// whose other devices do not.
@@ -69,8 +85,14 @@ pub(super) struct Account {
 }
 
 impl Account {
+    /// The value of `used_bytes` at which a contact's posts wait.
+    pub(super) fn share_bytes(&self) -> u64 {
+        self.granted_bytes
+            .saturating_add(self.addressed_bytes / OWN_BYTES_PER_EARNED_BYTE)
+    }
+
     pub(super) fn is_used_up(&self) -> bool {
-        self.used_bytes >= self.share_bytes
+        self.used_bytes >= self.share_bytes()
     }
 }
 
@@ -79,6 +101,8 @@ impl Account {
 struct Bill {
     charges: Vec<(AgentId, u64)>,
     has_begun: bool,
+    /// In a direct conversation: the other member, and the bytes of the owner's certified posts.
+    addressed: Option<(AgentId, u64)>,
 }
 
 /// The accounts of all contacts and authors, and the strangers' total.
@@ -129,16 +153,20 @@ impl Ledger {
         self.accounts.entry(party).or_default()
     }
 
-    /// Whether an author's posts in this conversation count against a share of its own.
+    /// Whether an author's posts in this conversation count against a share of its own. Until the owner accepts it, the
+    /// beginner pays for all posts. Otherwise a stranger could make a contact reply until that one's share is used up.
     pub(super) fn has_own_share(&self, author: &AgentId, watched: &Watched) -> bool {
-        watched.row().consent.is_decided() || self.account(author).standing == Standing::Known
+        let is_beginner = self.party(author) == self.party(&watched.row().beginner_agent_id);
+        watched.row().consent.is_decided()
+            || (is_beginner && self.account(author).standing == Standing::Known)
     }
 
     pub(super) fn is_strangers(&self, watched: &Watched) -> bool {
         !self.has_own_share(&watched.row().beginner_agent_id, watched)
     }
 
-    /// Counts everything again. A contact's share is `contact_bytes` more than the owner last agreed to.
+    /// Counts everything again. A contact's share is `contact_bytes` more than the owner last agreed to, and grows each
+    /// day. `today` counts the days since the clock's start.
     pub(super) fn count(
         &mut self,
         topics: &Topics,
@@ -146,6 +174,7 @@ impl Ledger {
         local: &AgentId,
         own_user: Option<PrincipalId>,
         contact_bytes: u64,
+        today: u64,
     ) {
         self.strangers = Strangers::default();
         self.bills.clear();
@@ -163,31 +192,39 @@ impl Ledger {
                 Consent::Invited | Consent::Admitted => continue,
             };
             if let Some(peer) = watched.peer(local) {
-                let share_bytes = watched.row().agreed_bytes.saturating_add(contact_bytes);
-                self.decide(Party::of(peer), standing, share_bytes);
+                self.decide(
+                    Party::of(peer),
+                    standing,
+                    granted_bytes(watched.row(), contact_bytes, today),
+                );
             }
         }
         for (id, conversation) in conversations {
             if let Some(watched) = topics.get(id) {
-                self.count_one(watched, conversation);
+                self.count_one(watched, conversation, local);
             }
         }
     }
 
     /// Takes the owner's choice about one of a party's agents. A block of any of them counts, and so does the latest share.
-    fn decide(&mut self, party: Party, standing: Standing, share_bytes: u64) {
+    fn decide(&mut self, party: Party, standing: Standing, granted_bytes: u64) {
         let account = self.account_mut(party);
         if account.standing != Standing::Blocked {
             account.standing = standing;
         }
-        account.share_bytes = account.share_bytes.max(share_bytes);
+        account.granted_bytes = account.granted_bytes.max(granted_bytes);
     }
 
     /// Replaces one conversation's charges. No entry may have changed since the last [`count`](Self::count).
-    pub(super) fn count_one(&mut self, watched: &Watched, conversation: &Conversation) {
+    pub(super) fn count_one(&mut self, watched: &Watched, conversation: &Conversation, local: &AgentId) {
+        let own = conversation.certified_bytes().find(|(author, _)| author == local);
         let bill = Bill {
             charges: charges(watched, conversation).collect(),
             has_begun: conversation.has_begun(),
+            addressed: watched
+                .peer(local)
+                .map(AgentCard::agent_id)
+                .zip(own.map(|(_, bytes)| bytes)),
         };
         self.book(&bill, watched, u64::saturating_add);
         if let Some(old) = self.bills.insert(watched.id(), bill) {
@@ -197,6 +234,10 @@ impl Ledger {
 
     /// Adds a bill to the counts or takes it back, as `change` does.
     fn book(&mut self, bill: &Bill, watched: &Watched, change: fn(u64, u64) -> u64) {
+        if let Some((peer, bytes)) = bill.addressed {
+            let account = self.account_mut(self.party(&peer));
+            account.addressed_bytes = change(account.addressed_bytes, bytes);
+        }
         let beginner = self.party(&watched.row().beginner_agent_id);
         for &(author, bytes) in &bill.charges {
             let book = |count: &mut u64| *count = change(*count, bytes);

@@ -11,7 +11,7 @@ use std::cmp::Reverse;
 
 use conclave_crypto::{AgentCard, AgentId, PrincipalId};
 
-use self::ledger::Ledger;
+use self::ledger::{DAY_MS, Ledger};
 use self::shares::Shares;
 use crate::engine::io::limits::{INVITATIONS_MAX, INVITATIONS_PER_BEGINNER_MAX, INVITATIONS_PER_CONTACT_MAX};
 use crate::engine::io::{Effect, Policy, StepBuilder, TimerId};
@@ -74,6 +74,8 @@ pub(crate) struct Contacts {
     policy: Policy,
     ledger: Ledger,
     stale: Stale,
+    /// The day of the last review, counted from the clock's start. The contacts' shares grow with it.
+    today: u64,
     verdicts: u64,
 }
 
@@ -86,11 +88,12 @@ impl Contacts {
             policy,
             ledger: Ledger::default(),
             stale: Stale::Everything,
+            today: 0,
             verdicts: 0,
         }
     }
 
-    /// Notes that an entry changed, or that the strangers' share grew.
+    /// Notes that an entry changed, or that a share grew.
     pub(crate) fn on_change(&mut self) {
         self.stale = Stale::Everything;
     }
@@ -110,14 +113,17 @@ impl Contacts {
     }
 
     /// Decides again which conversations are read, if anything [changed](Self::on_change). Returns the entries that the
-    /// caller must update, and sets the timer for when the strangers' share grows.
+    /// caller must update, and sets the timer for when a share that is the limit now grows.
     pub(crate) fn review(
         &mut self,
         topics: &Topics,
         conversations: &Conversations,
         builder: &mut StepBuilder<'_>,
     ) -> Vec<Change> {
-        let mut changes = Vec::new();
+        let (mut changes, today) = (Vec::new(), builder.now_ms / DAY_MS);
+        if std::mem::replace(&mut self.today, today) != today {
+            self.on_change();
+        }
         let entries: Vec<&Watched> = match std::mem::replace(&mut self.stale, Stale::Bytes(Vec::new())) {
             Stale::Bytes(ids) if ids.is_empty() => return changes,
             Stale::Bytes(ids) => self.count_growth(&ids, topics, conversations, builder.now_ms),
@@ -128,13 +134,15 @@ impl Contacts {
         };
         self.verdicts += entries.len() as u64;
         let shares = Shares::new(&self.ledger, &self.policy, self.local_id, builder.now_ms);
-        if let Some(at_ms) = shares.grows_at_ms() {
-            builder.set_timer(TimerId::Room, at_ms);
-        }
+        let mut grows_at_ms = shares.grows_at_ms();
         for watched in entries {
             let (conversation_id, before) = (watched.id(), watched.verdict());
             let is_strangers = self.ledger.is_strangers(watched);
             let verdict = shares.verdict(watched, conversations.get(&conversation_id), is_strangers);
+            if matches!(verdict, Verdict::UsedUp(agent) if self.ledger.has_own_share(&agent, watched)) {
+                let tomorrow_ms = (today + 1) * DAY_MS;
+                grows_at_ms = Some(grows_at_ms.unwrap_or(tomorrow_ms).min(tomorrow_ms));
+            }
             if (Some(verdict), is_strangers) != (before, watched.is_strangers()) {
                 changes.push(Change {
                     conversation_id,
@@ -143,6 +151,9 @@ impl Contacts {
                     before,
                 });
             }
+        }
+        if let Some(at_ms) = grows_at_ms {
+            builder.set_timer(TimerId::Room, at_ms);
         }
         changes
     }
@@ -164,7 +175,7 @@ impl Contacts {
                 Shares::new(ledger, &self.policy, self.local_id, now_ms).levels(watched.membership())
             };
             let before = levels(&self.ledger);
-            self.ledger.count_one(watched, conversation);
+            self.ledger.count_one(watched, conversation, &self.local_id);
             concerns_all |= levels(&self.ledger) != before;
             grown.push(watched);
         }
@@ -201,7 +212,7 @@ impl Contacts {
     pub(crate) fn count(&mut self, topics: &Topics, conversations: &Conversations) {
         let (local_id, bytes) = (&self.local_id, self.policy.contact_bytes);
         self.ledger
-            .count(topics, conversations, local_id, self.own_user, bytes);
+            .count(topics, conversations, local_id, self.own_user, bytes, self.today);
     }
 
     /// The standing of a member of some entry.
@@ -243,7 +254,7 @@ impl Contacts {
             card,
             standing: account.standing,
             used_bytes: account.used_bytes,
-            share_bytes: account.share_bytes,
+            share_bytes: account.share_bytes(),
         })
     }
 

@@ -4,9 +4,9 @@
 
 use conclave_crypto::AgentId;
 
-use super::ledger::{Ledger, Standing, charges, foundation_bytes};
+use super::ledger::{DAY_MS, Ledger, Standing, charges, foundation_bytes};
 use crate::binding::FullNotice;
-use crate::engine::io::limits::{GREETING_BYTES_MAX, NEWCOMER_BYTES_MAX};
+use crate::engine::io::limits::{GREETING_BYTES_MAX, NEWCOMER_BYTES_MAX, NOTICE_BYTES_PER_PARTY_MAX};
 use crate::engine::io::{Accept, Ignored, Policy};
 use crate::engine::notices::{Notices, notice_bytes};
 use crate::engine::protocol::{Conversation, record_bytes};
@@ -14,8 +14,6 @@ use crate::engine::topics::{Topics, Verdict, Watched};
 use crate::membership::Membership;
 use crate::store::rows::Consent;
 use crate::values::{CONTENT_BYTES_MAX, MEMBERS_MAX, PostIntent};
-
-const DAY_MS: u64 = 86_400_000;
 
 /// The bytes of the longest first post of the largest group.
 const POST_BYTES_MAX: u64 = foundation_bytes(MEMBERS_MAX, 0) + record_bytes(CONTENT_BYTES_MAX, MEMBERS_MAX);
@@ -180,10 +178,13 @@ impl<'a> Shares<'a> {
             return false;
         }
         let is_same = |one: &AgentId, other: &AgentId| self.ledger.party(one) == self.ledger.party(other);
+        let own = open.charges().filter(|(_, of, _)| is_same(of, &author));
+        let party_bytes = own.map(|(.., bytes)| bytes).sum::<u64>() + bytes;
+        if party_bytes > NOTICE_BYTES_PER_PARTY_MAX {
+            return false;
+        }
         if self.ledger.has_own_share(&author, watched) {
-            let own = open.charges().filter(|(_, of, _)| is_same(of, &author));
-            return account.used_bytes + own.map(|(.., bytes)| bytes).sum::<u64>() + bytes
-                <= account.share_bytes;
+            return account.used_bytes + party_bytes <= account.share_bytes();
         }
         let (beginner, strangers) = (watched.row().beginner_agent_id, self.ledger.strangers());
         let mut own_bytes = self.ledger.account(&beginner).unanswered_bytes + bytes;

@@ -20,7 +20,7 @@ use self::pace::Pace;
 use crate::binding::{FRAME_BYTES_MAX, INVITATION_BYTES_MAX};
 use crate::engine::io::limits::{REMEMBERED_OPENED_MAX, STOPPED_READER_BYTES};
 use crate::engine::io::{Delivered, Effect, Feed, StepBuilder, TimerId, take};
-use crate::store::rows::TransportCursorRow;
+use crate::store::rows::{StoredDebt, TransportCursorRow};
 
 pub(crate) use self::downloads::Payer;
 pub(crate) use self::lookout::Lookout;
@@ -82,6 +82,18 @@ impl Feeds {
     /// The strangers' budgets, which also pay for what the engine sends in their conversations.
     pub(crate) fn pace_mut(&mut self) -> &mut Pace {
         &mut self.pace
+    }
+
+    /// Appends what other agents owe for downloads, and strangers for what was sent in their conversations.
+    pub(crate) fn list_debts(&mut self, debts: &mut Vec<StoredDebt>, now_ms: u64) {
+        self.downloads.list(debts, now_ms);
+        self.pace.list(debts, now_ms);
+    }
+
+    /// Takes a debt that was counted at `counted_ms`, if it is one of those.
+    pub(crate) fn restore_debt(&mut self, debt: &StoredDebt, counted_ms: u64) {
+        self.downloads.restore(debt, counted_ms);
+        self.pace.restore(debt, counted_ms);
     }
 
     /// The number of a feed's reader, if the feed is read.

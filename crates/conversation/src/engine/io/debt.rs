@@ -13,7 +13,7 @@ impl Debt {
         self.owed_ms = self
             .owed_ms
             .saturating_sub(now_ms.saturating_sub(self.counted_ms))
-            + more_ms;
+            .saturating_add(more_ms);
         self.counted_ms = now_ms;
         self.owed_ms
     }

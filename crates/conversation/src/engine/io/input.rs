@@ -79,7 +79,7 @@ pub enum TimerId {
     Backlog,
     /// The time at which a feed that was paused for its downloads is read again.
     Downloads,
-    /// The time at which the strangers' share of the store grows.
+    /// The time at which a share of the store grows.
     Room,
     /// The time to store the invitation feed's cursor, after many envelopes that changed nothing.
     InvitationCursor,
@@ -179,8 +179,8 @@ pub enum Input {
         /// Bit `i` is set to ask the member at index `i`.
         places: u32,
     },
-    /// The host wakes the programs in each conversation that waits for a member. A program that
-    /// [sleeps](super::Policy::sleeps) does so once a day, because a webhook can be lost.
+    /// The host wakes the programs in each conversation that waits for a member, unless all other members are devices. A
+    /// program that [sleeps](super::Policy::sleeps) does so once a day, because a webhook can be lost.
     Nudge,
     /// A timer fired.
     Timer(TimerId),

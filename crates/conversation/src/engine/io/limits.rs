@@ -84,6 +84,18 @@ pub const NEWCOMER_BYTES_MAX: u64 = 128 << 10;
 /// The same for the last quarter: enough for a short first post among four members.
 pub const GREETING_BYTES_MAX: u64 = 32 << 10;
 
+/// A known agent's share grows by its first size in this many days. So no share ends a conversation for good, even on a
+/// device that only reads.
+pub const SHARE_GROWTH_DAYS: u64 = 32;
+
+/// So many bytes of the owner's own direct posts add one byte to the addressee's share. That pays for the answer to each
+/// question. It is more than 1, so that an agent which echoes every post still has a limit.
+pub const OWN_BYTES_PER_EARNED_BYTE: u64 = 2;
+
+/// The estimated stored bytes of one party's open notices, in all conversations. The estimate counts content twice, so
+/// they take at most 1 MiB of memory. The post of a dropped notice shows when it is proposed or certified.
+pub const NOTICE_BYTES_PER_PARTY_MAX: u64 = 2 << 20;
+
 /// The downloads of one stranger's conversations together, and the wasted downloads of any other conversation.
 pub const DOWNLOADS_PER_PAYER: ByteRate = ByteRate {
     burst_bytes: 8 << 20,
@@ -112,6 +124,12 @@ pub const STOPPED_READER_BYTES: u64 = 1 << 20;
 
 /// Maximum payers whose downloads are remembered. A new one replaces the one that owes least.
 pub const DOWNLOAD_PAYERS_MAX: usize = 1_024;
+
+/// A program that sleeps stores a debt when that is this many milliseconds above the stored one. A start forgives no more.
+pub const UNSTORED_DEBT_MS_MAX: u64 = 2_000;
+
+/// It stores this many debts of each budget: their total, and the largest.
+pub const STORED_DEBTS_PER_BUDGET_MAX: usize = 64;
 
 /// After this many envelopes of the invitation topic without a commit, the cursor gets a commit of its own. Otherwise a
 /// short-lived process would never get past a flood.

@@ -52,6 +52,11 @@ impl Local {
         }
     }
 
+    /// See [`Policy::sleeps`].
+    pub(crate) fn sleeps(&self) -> bool {
+        self.policy.sleeps
+    }
+
     /// The membership of the direct conversation with an agent; `None` for the local agent.
     pub(crate) fn direct_with(&self, card: &AgentCard) -> Option<Membership> {
         Membership::from_cards(vec![self.card.clone(), card.clone()], &self.history).ok()

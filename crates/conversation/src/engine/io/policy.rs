@@ -20,7 +20,8 @@ pub enum Accept {
 pub struct Policy {
     /// Which invitations are accepted automatically.
     pub accept: Accept,
-    /// Stored bytes for the posts of one known agent, until the owner agrees to as many again. Default: 64 MiB.
+    /// Stored bytes for the posts of one known agent, until the owner agrees to as many again. The share grows by a
+    /// thirty-second each day, and by half of the owner's own posts to that agent. Default: 64 MiB.
     pub contact_bytes: u64,
     /// Stored bytes for all strangers' conversations together, and as many again for their unfinished first posts.
     /// Default: 64 MiB.
@@ -34,7 +35,8 @@ pub struct Policy {
     /// still, as in tests.
     pub is_paced: bool,
     /// Whether the agent is a program that webhooks wake. It then wakes other programs only with a proposal, signature
-    /// or vote that it makes for the first time. Default: false.
+    /// or vote that it makes for the first time. It repeats nothing that is on a topic until another member writes, and it
+    /// stores what other agents owe it. Default: false.
     pub sleeps: bool,
 }
 

@@ -13,6 +13,7 @@
 //! | `durability` | `ActionProgress` | when a record is staged, and when it is certified |
 //! | `answering` | `Answering` | whether a member's catch-up request is answered now, later or never, and with what |
 //! | `recovery` | `Recovery`, `Candidates`, `Dormancy` | when to catch up, and whether to vote for a re-anchor |
+//! | `rest` | `Rest` | whether messages that are on the topic already are sent again |
 //! | `early` | `EarlyRecords` | which missed records are applied without signing or voting |
 //! | `heads` | `Heads` | when to sign where the history ends, for another member |
 //! | `stall` | `Reported` | when the owner learns what a conversation waits for |
@@ -29,6 +30,7 @@ mod durability;
 mod early;
 mod heads;
 mod recovery;
+mod rest;
 mod stall;
 pub(crate) mod stored;
 mod voting;

@@ -22,7 +22,7 @@ use crate::engine::protocol::stored::{
 use crate::engine::protocol::{Conversations, Shared};
 use crate::engine::topics::{Topics, Watched};
 use crate::store::rows::{
-    CertifiedRecordRow, ConversationStateRow, IdentityBindingRow, PostIntentRow, Sequence,
+    CertifiedRecordRow, ConversationStateRow, DebtsRow, IdentityBindingRow, PostIntentRow, Sequence,
     WatchedConversationRow,
 };
 use crate::store::transition::BindIdentity;
@@ -279,7 +279,8 @@ impl<'a> Startup<'a> {
         let topics = Topics::new(watched, next_number(rows, Sequence::Watch)?);
         let feeds = Feeds::new(rows.rows()?);
         let notices = Notices::load(rows.rows()?, &conversations, &shared)?;
-        let engine = Engine::new(shared, conversations, notices, topics, feeds, &mut builder);
+        let mut engine = Engine::new(shared, conversations, notices, topics, feeds, &mut builder);
+        engine.restore_debts(rows.row(&DebtsRow::singleton_key())?.unwrap_or_default());
         Ok((engine, builder.step))
     }
 }

@@ -2,7 +2,7 @@
 //!
 //! A contact's entry is that of the direct conversation with it, whether or not this conversation has begun.
 
-use conclave_crypto::{AgentCard, AgentId, AgentKey, base64url};
+use conclave_crypto::{AgentCard, AgentId, AgentKey, RouterInstanceId, base64url};
 
 use super::announcing::{Announcing, Due};
 use super::beginning::needs_topic_signatures;
@@ -150,6 +150,11 @@ impl Watched {
     /// Notes that the owner agrees to a contact's new share, on top of `used_bytes`. The row changes.
     pub(crate) fn agree_to(&mut self, used_bytes: u64) {
         self.row.agreed_bytes = used_bytes;
+    }
+
+    /// Notes that a program that sleeps has asked to catch up at this Router instance. The row changes.
+    pub(crate) fn on_asked(&mut self, instance: Option<RouterInstanceId>) {
+        self.row.asked_instance = instance;
     }
 
     /// Applies what a verified invitation says.

@@ -4,6 +4,7 @@
 //! not trusted: startup and history reads verify it.
 
 mod certified;
+mod debts;
 mod ids;
 mod notice;
 mod send_key;
@@ -18,6 +19,7 @@ use crate::values::{ActionHash, AnchorHash, ConversationId, MembershipHash, Post
 pub use certified::{
     CertifiedRecordRow, DeliveryState, Origin, PackedAction, PackedRecord, PackedStatement, StatementForm,
 };
+pub use debts::{Budget, DebtsRow, StoredDebt};
 pub use ids::{Feed, SubjectId};
 pub use notice::NoticeRow;
 pub use send_key::{SEND_KEY_BYTES_MAX, SendKey, SendKeyError};

@@ -128,6 +128,9 @@ pub struct WatchedConversationRow {
     pub topic_signatures: Vec<String>,
     /// For a contact: the bytes that its posts took when the owner last agreed to a new share.
     pub agreed_bytes: u64,
+    /// For a program that sleeps: the Router instance at which it last asked to catch up although nobody had written.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub asked_instance: Option<RouterInstanceId>,
 }
 row!(WatchedConversationRow, WatchedConversations, |row| Key::of(
     row.conversation_id
@@ -153,6 +156,7 @@ impl WatchedConversationRow {
             owes_secret: false,
             topic_signatures: Vec::new(),
             agreed_bytes: 0,
+            asked_instance: None,
         }
     }
 }

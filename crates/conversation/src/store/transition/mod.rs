@@ -1,6 +1,7 @@
 //! The transitions: the atomic changes that a store supports. Start at `Transition` and `decide_batch`.
 
 mod conversation;
+mod debts;
 mod delivery;
 mod evidence;
 mod lock;
@@ -17,6 +18,7 @@ use super::{Decision, Key, Outcome, Read, ReadSet, Refusal, Row, Table, Write};
 use crate::values::ConversationId;
 
 pub use conversation::{BindIdentity, BindPostIntent, Foundation, RetireKey};
+pub use debts::KeepDebts;
 pub use delivery::AcknowledgeDelivery;
 pub use evidence::{AddLateEvidence, MergeEvidence};
 pub use lock::{LockGenesis, LockProposal, SupersedeLock};
@@ -83,6 +85,7 @@ transitions! {
     UnwatchConversation,
     KeepNotice,
     CloseNotice,
+    KeepDebts,
 }
 
 impl Transition {

@@ -70,7 +70,7 @@ pub(super) fn check(history: &History) -> Vec<String> {
 }
 
 fn text_of(intent: PostIntent) -> Option<String> {
-    match intent.content.parts() {
+    match intent.content.parts().as_slice() {
         [ContentPart::Text { text }] => Some(text.clone()),
         _ => None,
     }

@@ -48,20 +48,22 @@ impl Conversation {
             }
             Work::Resume => {
                 self.show_status(builder);
-                let resume = resume.unwrap_or_default();
-                self.send_again(&resume, shared, builder);
-                self.evaluate(shared, builder);
-                self.resume_proposal(&resume, shared, builder);
+                self.resume(&resume.unwrap_or_default(), shared, builder);
             }
         }
         self.show_wait(shared, builder);
     }
 
-    /// Queues the copies that are owed, and the local signature and vote for the locked action unless they are queued.
-    fn send_again(&self, resume: &Resume, shared: &mut Shared, builder: &mut StepBuilder<'_>) {
+    /// Queues the copies that are owed.
+    pub(super) fn send_owed(&self, resume: &Resume, shared: &mut Shared, builder: &mut StepBuilder<'_>) {
         for record_hash in resume.owed() {
             self.send_copy(record_hash, shared, builder);
         }
+    }
+
+    /// Queues the copies that are owed, and the local signature and vote for the locked action unless they are queued.
+    pub(super) fn send_again(&self, resume: &Resume, shared: &mut Shared, builder: &mut StepBuilder<'_>) {
+        self.send_owed(resume, shared, builder);
         let Some(locked) = self.voting.locked() else {
             return;
         };
@@ -79,6 +81,9 @@ impl Conversation {
     pub(crate) fn on_gap(&mut self, is_read: bool, shared: &mut Shared, builder: &mut StepBuilder<'_>) {
         if !self.dormancy.is_awake() || !is_read {
             return self.dormancy.put_off(Work::Recover);
+        }
+        if self.recovery.is_resting() {
+            return;
         }
         let reason = self
             .recovery
@@ -102,6 +107,22 @@ impl Conversation {
         shared: &mut Shared,
         builder: &mut StepBuilder<'_>,
     ) {
+        if self.fence(reason, resume, shared, builder) {
+            self.ask(shared, builder);
+        } else {
+            self.settle(shared, builder);
+        }
+        self.show_status(builder);
+    }
+
+    /// Begins a run that has sent nothing yet. Returns whether it must ask the members before it settles.
+    pub(super) fn fence(
+        &mut self,
+        reason: RecoveryReason,
+        resume: Option<Resume>,
+        shared: &mut Shared,
+        builder: &mut StepBuilder<'_>,
+    ) -> bool {
         builder.cancel_timer(TimerId::Resend(self.id()));
         shared.outbox.fence(self.id(), builder);
         shared.tell(&self.membership, Fact::Lost);
@@ -115,24 +136,26 @@ impl Conversation {
         }
         // The head's successor may be among the lost messages.
         self.early.clear();
-        if is_reanchoring && self.chain.is_empty() && !self.is_locked() {
-            // No GENESIS can be certified without the local signature, so there is nothing to request.
-            self.settle(shared, builder);
-        } else {
-            self.ask(shared, builder);
-        }
-        self.show_status(builder);
+        // No GENESIS can be certified without the local signature, so there is nothing to request. A program that sleeps
+        // is not awake for long enough to use up its retries, and so acts at once as `Task::SettleEmpty` does.
+        let may_be_certified = self.is_locked() && (self.is_staged() || !shared.local.sleeps());
+        !is_reanchoring || !self.chain.is_empty() || may_be_certified
     }
 
     /// Sends a new request for the local position.
     pub(super) fn ask(&mut self, shared: &mut Shared, builder: &mut StepBuilder<'_>) {
+        let task = self.next_request(shared);
+        self.carry_out(task, shared, builder);
+    }
+
+    /// Makes the run ask about the local position.
+    pub(super) fn next_request(&mut self, shared: &Shared) -> Task {
         let needs_everyone = self
             .candidates
             .earlier(shared.instance, &self.chain)
             .next()
             .is_some();
-        let task = self.recovery.ask(self.catch_up_request(shared), needs_everyone);
-        self.carry_out(task, shared, builder);
+        self.recovery.ask(self.catch_up_request(shared), needs_everyone)
     }
 
     /// Builds the request for the local position. Both hashes are null before GENESIS.
@@ -158,7 +181,7 @@ impl Conversation {
 
     /// Restarts a paused recovery, because the transport has reached the same Router instance again.
     pub(crate) fn on_reconnected(&mut self, shared: &mut Shared, builder: &mut StepBuilder<'_>) {
-        if self.dormancy.is_awake() {
+        if self.dormancy.is_awake() && !self.recovery.is_resting() {
             self.rearm(shared, builder);
         }
     }
@@ -258,6 +281,7 @@ impl Conversation {
         if let Some(resume) = &resume {
             self.send_again(resume, shared, builder);
         }
+        self.stir(shared, builder);
         self.evaluate(shared, builder);
         for (sender, proposal) in run.kept_mut().take_proposals() {
             if self.is_recovered() && !self.is_locked() {

@@ -40,6 +40,23 @@ impl Conversation {
         if !self.is_recovered() {
             return self.on_fenced(sender, plaintext, shared, builder);
         }
+        let taken = self.on_recovered(sender, plaintext, shared, builder);
+        // Two programs that sleep would otherwise answer each other's repetitions at every start.
+        let is_repetition = shared.local.sleeps() && taken == Err(Ignored::Duplicate);
+        if sender != shared.local_id && !is_repetition {
+            self.stir(shared, builder);
+        }
+        taken
+    }
+
+    /// Handles a member's message outside recovery.
+    fn on_recovered(
+        &mut self,
+        sender: AgentId,
+        plaintext: Plaintext,
+        shared: &mut Shared,
+        builder: &mut StepBuilder<'_>,
+    ) -> Result<(), Ignored> {
         match plaintext {
             Plaintext::Evidence(evidence) => self.on_evidence(&evidence, shared, builder),
             Plaintext::Packet(DirectPacket::ActionProposal(proposal)) => {

@@ -34,7 +34,7 @@ impl Conversation {
     }
 
     /// Proposes the oldest post, or restarts the paused recovery that keeps it back.
-    pub(crate) fn try_proposing(&mut self, shared: &mut Shared, builder: &mut StepBuilder<'_>) {
+    pub(super) fn try_proposing(&mut self, shared: &mut Shared, builder: &mut StepBuilder<'_>) {
         self.rearm(shared, builder);
         self.propose(shared, builder);
     }
@@ -66,6 +66,10 @@ impl Conversation {
         if !self.is_recovered() || shared.instance.is_none() {
             return;
         }
+        // A lock at the head is our proposal's, or one that no copy can replace.
+        if !self.rest.allows_resend(self.is_locked()) {
+            return;
+        }
         let id = self.id();
         match self
             .authoring
@@ -85,7 +89,7 @@ impl Conversation {
     }
 
     /// Opens the next post's proposal, if it can win the head and is not open yet. Returns whether it did.
-    fn open_proposal(&mut self, shared: &mut Shared) -> bool {
+    pub(super) fn open_proposal(&mut self, shared: &mut Shared) -> bool {
         let can_send = self.is_recovered() && shared.instance.is_some() && self.topic.has_secret;
         let Some(post) = self.intents.next().filter(|_| can_send && !self.early.has_head()) else {
             return false;
@@ -95,11 +99,15 @@ impl Conversation {
             return false;
         };
         let action_hash = action.hash();
-        self.voting.needs_proposal(&action_hash, &self.membership)
-            && self.authoring.open(action, action_hash, &shared.outbox)
+        let is_new = self.voting.needs_proposal(&action_hash, &self.membership)
+            && self.authoring.open(action, action_hash, &shared.outbox);
+        if is_new {
+            self.rest.on_proposed(shared.local.sleeps());
+        }
+        is_new
     }
 
-    fn send_proposal(&mut self, shared: &mut Shared, builder: &mut StepBuilder<'_>) {
+    pub(super) fn send_proposal(&mut self, shared: &mut Shared, builder: &mut StepBuilder<'_>) {
         self.queue_proposal(shared, builder);
         self.authoring.on_queued(&shared.outbox);
         self.authoring.start_waiting(self.id(), builder);

@@ -14,6 +14,7 @@ use crate::engine::protocol::answering::{AnswerBudget, Asker};
 use crate::engine::protocol::stored::Trust;
 use crate::membership::Membership;
 use crate::outer_message::seal_and_sign;
+use crate::store::rows::StoredDebt;
 use crate::store::transition::{AttachObligation, Enqueue};
 use crate::values::{ConversationId, EvidenceStatement, Plaintext, PostIntent, RecordHash};
 
@@ -108,6 +109,16 @@ impl Shared {
 
     pub(crate) fn deliveries_mut(&mut self) -> &mut Deliveries {
         &mut self.deliveries
+    }
+
+    /// Appends what other agents owe for catch-up answers.
+    pub(crate) fn list_debts(&mut self, debts: &mut Vec<StoredDebt>, now_ms: u64) {
+        self.answer_budget.list(debts, now_ms);
+    }
+
+    /// Takes a debt that was counted at `counted_ms`, if it is for catch-up answers.
+    pub(crate) fn restore_debt(&mut self, debt: &StoredDebt, counted_ms: u64) {
+        self.answer_budget.restore(debt, counted_ms);
     }
 
     /// Returns the conversations whose recovery ended since the last call.

@@ -74,6 +74,11 @@ impl Dormancy {
         self.work.take()
     }
 
+    /// The work that is put off.
+    pub(crate) fn work(&self) -> Option<Work> {
+        self.work
+    }
+
     pub(crate) fn take_resume(&mut self) -> Option<Resume> {
         self.resume.take()
     }

@@ -98,6 +98,17 @@ impl Recovery {
             .map_or(Task::Wait, |run| run.ask(request, needs_everyone))
     }
 
+    /// Leaves a run that is asking without retries, until there is activity.
+    pub(super) fn rest(&mut self) {
+        if let Some(run) = self.run_mut() {
+            run.rest();
+        }
+    }
+
+    pub(super) fn is_resting(&self) -> bool {
+        self.run().is_some_and(Run::is_resting)
+    }
+
     /// Handles the retry timer. `is_empty` says whether the conversation has no record yet.
     pub(super) fn on_timer(&mut self, is_empty: bool) -> Task {
         self.run_mut().map_or(Task::Wait, |run| run.on_timer(is_empty))

@@ -7,6 +7,8 @@
 //!              ▼  │                        │  ▼  │
 //!           Unanswered ── enough answers ──┘ Unfinished
 //! ```
+//!
+//! A program that sleeps goes from `Asking` to `Resting` at once, and activity brings it back.
 
 use std::collections::BTreeSet;
 
@@ -34,6 +36,8 @@ enum Needs {
 enum Phase {
     /// The request is sent and retried.
     Asking { needs: Needs, retries: u32 },
+    /// The request is not retried before there is activity.
+    Resting { needs: Needs },
     /// The request's retries ran out. Late answers still count.
     Unanswered,
     /// The position is the end of the history. The local re-anchor vote or staged successor is sent and retried.
@@ -122,6 +126,16 @@ impl Run {
         self.enter(Phase::Asking { needs, retries: 0 }, Task::Request)
     }
 
+    pub(super) fn rest(&mut self) {
+        if let Phase::Asking { needs, .. } = self.phase {
+            self.phase = Phase::Resting { needs };
+        }
+    }
+
+    pub(super) fn is_resting(&self) -> bool {
+        matches!(self.phase, Phase::Resting { .. })
+    }
+
     /// Counts a member's answer that it has no next item.
     pub(super) fn on_incomplete(&mut self, sender: AgentId) -> Result<Task, Ignored> {
         if !self.answered.insert(sender) {
@@ -146,13 +160,14 @@ impl Run {
                 self.enter(Phase::Settled { retries: retries + 1 }, Task::Repeat)
             }
             Phase::Settled { .. } => self.enter(Phase::Unfinished, Task::Wait),
-            Phase::Unanswered | Phase::Unfinished => Task::Wait,
+            Phase::Resting { .. } | Phase::Unanswered | Phase::Unfinished => Task::Wait,
         }
     }
 
     /// Restarts the retries if they ran out, after activity from a member, the host or the transport.
     pub(super) fn on_activity(&mut self) -> Task {
         match self.phase {
+            Phase::Resting { needs } => self.enter(Phase::Asking { needs, retries: 0 }, Task::Request),
             Phase::Unanswered => {
                 let needs = Needs::QuorumForGood;
                 self.enter(Phase::Asking { needs, retries: 0 }, Task::Request)
@@ -209,8 +224,11 @@ impl Run {
             Phase::Asking {
                 needs: Needs::EveryMember,
                 ..
+            }
+            | Phase::Resting {
+                needs: Needs::EveryMember,
             } => Some((RecoveryPhase::EveryMember, self.members - 1)),
-            Phase::Asking { .. } | Phase::Unanswered => {
+            Phase::Asking { .. } | Phase::Resting { .. } | Phase::Unanswered => {
                 Some((RecoveryPhase::CatchUp, readiness_answers(self.members)))
             }
             Phase::Settled { .. } | Phase::Unfinished => None,
@@ -220,7 +238,7 @@ impl Run {
     fn retries(&self) -> u32 {
         match self.phase {
             Phase::Asking { retries, .. } | Phase::Settled { retries } => retries,
-            Phase::Unanswered | Phase::Unfinished => CATCH_UP_RETRIES_MAX,
+            Phase::Resting { .. } | Phase::Unanswered | Phase::Unfinished => CATCH_UP_RETRIES_MAX,
         }
     }
 
@@ -251,9 +269,12 @@ impl Run {
         matches!(self.phase, Phase::Settled { .. } | Phase::Unfinished)
     }
 
-    /// Whether the retries ran out. Nothing is sent until [activity](Self::on_activity) restarts them.
+    /// Whether the run has no retries. Nothing is sent until [activity](Self::on_activity) restarts them.
     pub(crate) fn is_paused(&self) -> bool {
-        matches!(self.phase, Phase::Unanswered | Phase::Unfinished)
+        matches!(
+            self.phase,
+            Phase::Resting { .. } | Phase::Unanswered | Phase::Unfinished
+        )
     }
 
     /// Whether the anchor changed during this run.

@@ -1,0 +1,77 @@
+//! Decides when messages that are on the topic already are sent again (decision 0063). Start at `Rest`.
+//!
+//! A proposal that was read back stays on the topic for the backend's retention time, so a copy helps no absent member. A
+//! member that returns later than that asks to catch up, and this ends the rest.
+
+use crate::values::ActionHash;
+
+/// The locked action, and whether its record is staged.
+pub(super) type Reached = (ActionHash, bool);
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+enum Phase {
+    /// The open proposal is resent on its schedule.
+    #[default]
+    Active,
+    /// It is resent only until it is read back.
+    Quiet,
+    /// As `Quiet`, and the messages that a restart sends again were not sent. They were about this lock.
+    Withholding(Reached),
+}
+
+/// What the conversation must do when a rest may have ended.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[must_use]
+pub(super) enum Stirred {
+    Nothing,
+    /// Set the resend timer.
+    Wait,
+    /// Send the local signature, vote and proposal again.
+    Repeat,
+}
+
+/// Whether one conversation repeats itself. `sleeps` says whether the local agent is a program that starts anew for each
+/// piece of work.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Rest {
+    phase: Phase,
+}
+
+impl Rest {
+    /// Notes that a proposal was opened.
+    pub(super) fn on_proposed(&mut self, sleeps: bool) {
+        self.phase = if sleeps { Phase::Quiet } else { Phase::Active };
+    }
+
+    /// Notes that a restart found a lock. A program that sleeps has sent nothing about it, and any other agent one copy.
+    pub(super) fn on_restart(&mut self, found: Reached, sleeps: bool) {
+        self.phase = if sleeps {
+            Phase::Withholding(found)
+        } else {
+            Phase::Quiet
+        };
+    }
+
+    /// Whether the resend timer may send the open proposal again.
+    pub(super) fn allows_resend(&self, is_read_back: bool) -> bool {
+        !is_read_back || self.phase == Phase::Active
+    }
+
+    /// Ends the rest, because another member is there. What was withheld is needless once the action has moved on.
+    pub(super) fn end(&mut self, reached: Option<Reached>) -> Stirred {
+        match std::mem::take(&mut self.phase) {
+            Phase::Active => Stirred::Nothing,
+            Phase::Withholding(found) if Some(found) == reached => Stirred::Repeat,
+            Phase::Quiet | Phase::Withholding(_) => Stirred::Wait,
+        }
+    }
+
+    /// Decides whether a new local post brings a copy of the open proposal. The earlier copies may have expired.
+    pub(super) fn on_post(&mut self) -> bool {
+        let is_withheld = matches!(self.phase, Phase::Withholding(_));
+        if is_withheld {
+            self.phase = Phase::Quiet;
+        }
+        is_withheld
+    }
+}

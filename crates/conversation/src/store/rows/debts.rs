@@ -1,0 +1,71 @@
+//! The one row with the debts that other agents have run up at a program that sleeps.
+
+use conclave_crypto::AgentId;
+use serde::{Deserialize, Serialize};
+
+use crate::store::{Key, Row, Table};
+use crate::values::ConversationId;
+
+/// What a debt was run up for.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Budget {
+    /// Catch-up answers, to one agent or to all.
+    Answers,
+    /// Catch-up answers to one agent, while the budget of all was used up.
+    AnswerReserve,
+    /// Pages that were asked for the first time.
+    FirstPages,
+    /// Downloads of one stranger, of one conversation, or of all strangers.
+    Downloads,
+    /// Downloads of the invitation topic.
+    InvitationDownloads,
+    /// Catch-up answers in strangers' conversations.
+    StrangersAnswers,
+    /// Invitations and notices that were sent for strangers' conversations.
+    StrangersAnnouncements,
+}
+
+/// One debt. If it names neither an agent nor a conversation, it is the total of its budget.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct StoredDebt {
+    /// What it was run up for.
+    pub budget: Budget,
+    /// The agent that owes.
+    pub agent_id: Option<AgentId>,
+    /// The conversation that owes.
+    pub conversation_id: Option<ConversationId>,
+    /// The milliseconds that must pass until it is paid.
+    pub owed_ms: u64,
+}
+
+impl StoredDebt {
+    /// The total of a budget.
+    pub const fn total(budget: Budget, owed_ms: u64) -> Self {
+        StoredDebt {
+            budget,
+            agent_id: None,
+            conversation_id: None,
+            owed_ms,
+        }
+    }
+}
+
+/// The largest debts. The row is deleted when all of them are paid.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct DebtsRow {
+    /// When they were counted, in milliseconds on the engine's clock.
+    pub counted_ms: u64,
+    /// What was owed at that time.
+    pub debts: Vec<StoredDebt>,
+}
+row!(DebtsRow, Debts, |_row| DebtsRow::singleton_key());
+
+impl DebtsRow {
+    /// The key of the one row.
+    pub fn singleton_key() -> Key {
+        Key::of(1_u64)
+    }
+}

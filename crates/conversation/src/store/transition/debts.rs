@@ -1,0 +1,27 @@
+//! The transition for debts. No promise of the protocol rests on their row, so nothing is read to check it.
+
+use super::{Decision, Read, ReadSet, Refusal};
+use crate::store::Row;
+use crate::store::rows::DebtsRow;
+
+/// Replace the stored debts. Without any, their row is deleted.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct KeepDebts {
+    /// The new row.
+    pub row: DebtsRow,
+}
+
+impl KeepDebts {
+    pub(super) fn reads(&self) -> Vec<Read> {
+        Vec::new()
+    }
+
+    pub(super) fn decide(&self, _: &ReadSet) -> Result<Decision, Refusal> {
+        let row = &self.row;
+        Ok(Decision::applied(vec![if row.debts.is_empty() {
+            row.delete()
+        } else {
+            row.put()
+        }]))
+    }
+}

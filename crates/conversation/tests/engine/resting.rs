@@ -1,0 +1,163 @@
+//! Tests that member 0 does not repeat what is on a topic to a member that is away (decision 0063).
+
+use conclave_conversation::engine::Input;
+use conclave_conversation::engine::timing::RESENDS_MAX;
+use conclave_conversation::membership::Membership;
+
+use super::scenario::{founded, inject, recovered, request};
+use super::users::world_of;
+use super::world::World;
+
+/// Member 0 has posted, and all others are away.
+fn unanswered(members: usize, sleeps: bool) -> (World, Membership) {
+    let (mut world, everyone) = founded(members);
+    world.set_policy(0, |policy| policy.sleeps = sleeps);
+    (1..members).for_each(|member| world.crash(member));
+    world.send(0, &everyone, "anybody?");
+    world.run_out();
+    (world, everyone)
+}
+
+/// The kinds of the messages that member 0 publishes because of `cause`, until no timer is left.
+fn sent(world: &mut World, membership: &Membership, cause: impl FnOnce(&mut World)) -> Vec<&'static str> {
+    let before = world.kinds(membership).len();
+    cause(world);
+    world.run_out();
+    let kinds = world.kinds(membership).into_iter().skip(before);
+    kinds
+        .filter_map(|(sender, kind)| (sender == 0).then_some(kind))
+        .collect()
+}
+
+fn proposals(kinds: &[&str]) -> u32 {
+    kinds.iter().filter(|kind| **kind == "proposal").count() as u32
+}
+
+/// Restarts member 0 twice, and requires that it publishes nothing.
+#[track_caller]
+fn require_rest(world: &mut World) {
+    let before = world.router.log.len();
+    for _ in 0..2 {
+        world.restart(0);
+        world.attach(0);
+        world.run_out();
+    }
+    assert_eq!(world.router.log.len(), before);
+}
+
+#[test]
+fn a_program_that_sleeps_proposes_once_and_its_starts_send_nothing() {
+    let (mut world, pair) = unanswered(2, true);
+    assert_eq!(world.count(&pair, "proposal"), 2, "the first post, and this one");
+    require_rest(&mut world);
+    let kinds = sent(&mut world, &pair, |world| world.restart(1));
+    assert_eq!(kinds, ["copy", "vote"]);
+    assert_eq!(world.members[1].texts().pop().unwrap(), "anybody?");
+}
+
+// CONV-D11
+#[test]
+fn a_program_that_sleeps_proposes_again_what_it_has_not_read_back() {
+    let (mut world, pair) = founded(2);
+    world.set_policy(0, |policy| policy.sleeps = true);
+    world.send(0, &pair, "interrupted");
+    world.restart(0);
+    world.settle();
+    assert_eq!(world.chain(1, &pair).len(), 2);
+}
+
+#[test]
+fn a_post_behind_a_resting_proposal_sends_its_notice_and_one_copy() {
+    let (mut world, pair) = unanswered(2, true);
+    world.restart(0);
+    let kinds = sent(&mut world, &pair, |world| {
+        world.send(0, &pair, "still there?");
+    });
+    assert_eq!(kinds, ["head", "proposal", "notice"]);
+    require_rest(&mut world);
+}
+
+#[test]
+fn a_member_that_returns_after_the_messages_have_expired_gets_them_again() {
+    let (mut world, pair) = unanswered(2, true);
+    world.restart(0);
+    world.restart(1);
+    world.lose_unread(1, &pair);
+    world.settle();
+    assert_eq!(world.members[1].texts().pop().unwrap(), "anybody?");
+}
+
+// CONV-D11
+#[test]
+fn any_other_agent_sends_one_copy_at_a_restart_and_more_when_a_member_writes() {
+    let (mut world, pair) = unanswered(2, false);
+    assert_eq!(proposals(&sent(&mut world, &pair, |world| world.restart(0))), 1);
+    let asked = request(&world, &pair, 1, true);
+    let kinds = sent(&mut world, &pair, |world| {
+        inject(world, &pair, 1, asked);
+    });
+    assert_eq!(proposals(&kinds), RESENDS_MAX);
+}
+
+#[test]
+fn the_daily_nudge_resumes_a_conversation_with_a_program_and_skips_one_with_a_device() {
+    let (mut world, pair) = unanswered(2, true);
+    world.restart(0);
+    assert!(proposals(&sent(&mut world, &pair, |world| world.handle(0, Input::Nudge))) > 0);
+
+    let mut world = world_of(&["owner", "dana"]);
+    world.set_policy(0, |policy| policy.sleeps = true);
+    world.crash(1);
+    assert!(!world.post(0, &world.everyone(), "anybody?"));
+    world.restart(0);
+    let before = world.router.log.len();
+    world.handle(0, Input::Nudge);
+    world.run_out();
+    assert_eq!(world.router.log.len(), before);
+}
+
+#[test]
+fn after_a_router_restart_an_unfinished_conversation_asks_once_and_then_waits_for_a_member() {
+    let (mut world, pair) = unanswered(2, true);
+    world.crash(0);
+    world.restart_router(1);
+    assert_eq!(sent(&mut world, &pair, |world| world.restart(0)), ["request"]);
+    require_rest(&mut world);
+    world.restart(1);
+    world.run_out();
+    assert_eq!(world.members[1].texts().pop().unwrap(), "anybody?");
+    world.check(&pair);
+}
+
+#[test]
+fn after_a_router_restart_a_finished_conversation_recovers_only_for_a_post_of_either_side() {
+    for author in [0, 1] {
+        let (mut world, pair) = founded(2);
+        for member in [0, 1] {
+            world.set_policy(member, |policy| policy.sleeps = true);
+        }
+        let before = world.router.log.len();
+        world.restart_router(1);
+        require_rest(&mut world);
+        assert_eq!(world.router.log.len(), before);
+        assert!(world.post(author, &pair, "after the restart"));
+        assert!(recovered(&world, &[0, 1], &pair));
+    }
+}
+
+#[test]
+fn after_a_router_restart_a_first_post_that_nobody_has_seen_is_proposed_anew_once() {
+    let mut world = World::new(2);
+    let pair = world.everyone();
+    world.set_policy(0, |policy| policy.sleeps = true);
+    world.crash(1);
+    assert!(!world.post(0, &pair, "hello"));
+    assert_eq!(
+        proposals(&sent(&mut world, &pair, |world| world.restart_router(1))),
+        1
+    );
+    require_rest(&mut world);
+    world.restart(1);
+    world.run_out();
+    assert_eq!(world.members[1].texts(), ["hello"]);
+}
