@@ -38,6 +38,14 @@ extern "C" {
     #[wasm_bindgen(method, js_name = topicsChanged)]
     pub(crate) fn topics_changed(this: &Observer);
 
+    /// Reports that the conversation at `address` has left the memory of a lazy engine.
+    #[wasm_bindgen(method)]
+    pub(crate) fn unloaded(this: &Observer, address: &str);
+
+    /// Reports that a conversation is left alone for a day: for this damage, or because its loads end in resets.
+    #[wasm_bindgen(method, js_name = setAside)]
+    pub(crate) fn set_aside(this: &Observer, address: &str, damage: Option<String>);
+
     #[wasm_bindgen(method)]
     fn opening(this: &Observer, progress: JsValue);
 

@@ -2,20 +2,38 @@
 
 use std::rc::Rc;
 
-use conclave_conversation::engine::Input;
+use conclave_conversation::binding::Attendance;
+use conclave_conversation::engine::{Input, ResidenceInput};
 use conclave_conversation::store::Key;
 use conclave_conversation::values::ConversationId;
 
+use wasm_bindgen::prelude::*;
+
 use super::driver::{Driver, Message};
+use super::handle::Handle;
+use crate::failure::Failure;
 use crate::platform::now_ms;
 
 /// The store key of the time when the feeds were last read.
 pub(super) const ATTENDANCE: &str = "attendance";
 
+#[wasm_bindgen]
+impl Handle {
+    /// Notes that a sweep has compared every topic with how far it was read. A lazy engine reads only a few topics itself.
+    pub async fn swept(&self) -> Result<(), Failure> {
+        self.with_driver(Driver::mark_feeds_read).await
+    }
+}
+
 impl Driver {
-    /// After connecting, reports a gap in every conversation if the endpoint was offline beyond the retention period.
-    pub(super) fn check_for_gaps(&mut self) {
-        if self.attendance.may_have_missed(now_ms()) {
+    /// Handles a connection to the Router. Reports a gap in every conversation if the endpoint was offline beyond the
+    /// retention period.
+    pub(super) fn check_for_gaps(&mut self, connected: Input) {
+        let has_gap = self.attendance.find_gap(now_ms());
+        let until_ms = self.attendance.gap_until_ms();
+        self.handle(Input::Residence(ResidenceInput::Gap { until_ms }));
+        self.handle(connected);
+        if has_gap {
             let held: Vec<ConversationId> = self
                 .engine
                 .conversations()
@@ -25,7 +43,10 @@ impl Driver {
                 self.handle(Input::FeedGap { conversation_id });
             }
         }
-        self.mark_feeds_read();
+        // A lazy engine counts from its first connection, and then from each sweep.
+        if has_gap || !self.engine.is_lazy() || self.attendance == Attendance::default() {
+            self.mark_feeds_read();
+        }
     }
 
     /// Records that the feeds have been read up to now.

@@ -8,6 +8,7 @@ use std::task::{Poll, Waker};
 
 use conclave_conversation::engine::Delivery;
 use conclave_conversation::values::DeliveryToken;
+use conclave_crypto::AgentId;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("messages are already being read: an endpoint has one subscriber")]
@@ -22,6 +23,7 @@ pub(crate) struct SubscriptionId(pub(crate) u32);
 pub(crate) struct Deliveries {
     /// Ascending by sequence.
     unacknowledged: VecDeque<Delivery>,
+    next_sequence: u64,
     reader: Option<Reader>,
     subscriptions: u32,
     is_closed: bool,
@@ -82,17 +84,24 @@ impl Deliveries {
     }
 
     /// Queues another member's post and wakes the reader.
-    pub(crate) fn add(&mut self, delivery: Delivery) {
-        let sequence = delivery.delivery_sequence;
-        // The engine delivers in ascending order, so any other delivery is a duplicate.
-        if self
-            .unacknowledged
-            .back()
-            .is_none_or(|last| last.delivery_sequence < sequence)
-        {
-            self.unacknowledged.push_back(delivery);
+    ///
+    /// A conversation that is loaded late brings older deliveries. They get the next sequence, or the reader would skip them.
+    pub(crate) fn add(&mut self, mut delivery: Delivery) {
+        let is_queued = |queued: &Delivery| queued.delivery_token == delivery.delivery_token;
+        if delivery.delivery_sequence < self.next_sequence && self.unacknowledged.iter().any(is_queued) {
+            return;
         }
+        delivery.delivery_sequence = delivery.delivery_sequence.max(self.next_sequence);
+        self.next_sequence = delivery.delivery_sequence + 1;
+        self.unacknowledged.push_back(delivery);
         self.wake();
+    }
+
+    /// Whether a post of this author is queued.
+    pub(crate) fn has_from(&self, author: &AgentId) -> bool {
+        self.unacknowledged
+            .iter()
+            .any(|delivery| delivery.author_agent_id == *author)
     }
 
     /// Removes a delivery that the host has acknowledged.

@@ -15,7 +15,7 @@ use conclave_conversation::engine::{
 };
 use conclave_conversation::store::Read;
 use conclave_conversation::values::{ConversationId, DeliveryToken, PostId};
-use conclave_crypto::{AgentId, AgentKey};
+use conclave_crypto::{AgentId, AgentKey, AgentName};
 use futures_channel::{mpsc, oneshot};
 use futures_util::StreamExt as _;
 use gloo_timers::callback::Timeout;
@@ -103,6 +103,7 @@ pub(super) struct Driver {
     /// The stored conversations that the host has asked for, by address. A stored conversation is never removed.
     pub(super) located: RefCell<HashMap<String, ConversationId>>,
     pub(super) local_id: AgentId,
+    pub(super) local_name: AgentName,
     pub(super) pending: Pending,
     pub(super) attendance: Attendance,
     pub(super) traffic: Traffic,
@@ -220,7 +221,7 @@ impl Driver {
         self.batch.add(step);
     }
 
-    fn step(&mut self, input: Input) -> Step {
+    pub(super) fn step(&mut self, input: Input) -> Step {
         self.engine
             .handle_before(input, &*self.feeds, context(&mut BrowserRandomness))
     }
@@ -268,8 +269,7 @@ impl Driver {
         match event {
             FeedEvent::Online { router_instance_id } => {
                 self.observer.online();
-                self.handle(Input::RouterInstance { router_instance_id });
-                self.check_for_gaps();
+                self.check_for_gaps(Input::RouterInstance { router_instance_id });
             }
             FeedEvent::Offline { detail, retry_in_ms } => self.observer.offline(&detail, retry_in_ms),
             FeedEvent::Refused { detail } => {
@@ -282,7 +282,9 @@ impl Driver {
     }
 
     fn on_envelope(&mut self, FeedEnvelope { delivered, kept }: FeedEnvelope) {
-        self.mark_feeds_read();
+        if !self.engine.is_lazy() {
+            self.mark_feeds_read();
+        }
         self.traffic.on_envelope(self.engine.is_strangers(delivered.feed));
         if delivered.feed != Feed::Invitations {
             self.attendance.see_envelope(kept.0, kept.1);
@@ -383,6 +385,7 @@ impl Driver {
                 conversation_id,
                 agent_id,
             } => self.report_full_member(&conversation_id, agent_id),
+            Effect::Residence(event) => self.on_residence_event(event),
             Effect::Fatal { reason } => return Err(fatal(&reason)),
         }
         Ok(())
@@ -441,6 +444,7 @@ impl Driver {
         for id in self.timers.due(now_ms()) {
             match id {
                 TimerId::Commit => self.batch.hurry(),
+                TimerId::Round => self.make_round(),
                 _ => self.handle(Input::Timer(id)),
             }
         }
@@ -466,7 +470,7 @@ impl Driver {
     }
 }
 
-fn context(randomness: &mut BrowserRandomness) -> Context<'_> {
+pub(super) fn context(randomness: &mut BrowserRandomness) -> Context<'_> {
     Context {
         now_ms: now_ms(),
         randomness,

@@ -33,7 +33,7 @@ impl Handle {
                 places,
             }));
         }
-        let signed = self.with_driver(move |driver| {
+        let signed = self.in_conversation(conversation_id, move |driver| {
             driver
                 .engine
                 .sign_head(&conversation_id, since_ms as u64, now_ms())

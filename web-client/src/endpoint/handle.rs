@@ -11,6 +11,7 @@ use conclave_conversation::values::{Content, ContentPart, PostId};
 use conclave_crypto::{AgentCard, AgentId, AgentName, WireVersions, base64url, canonical_json};
 use futures_channel::oneshot;
 use futures_util::future::join_all;
+use serde_json::Value;
 use wasm_bindgen::prelude::*;
 use web_sys::AbortSignal;
 
@@ -21,6 +22,7 @@ use super::pending::{PendingSend, Until, interrupted, send_failure};
 use super::registry::{Registry, RegistryError};
 use super::send_keys::parse_key;
 use super::send_queue::{Position, SendQueue};
+use super::summaries;
 use crate::codes::Code;
 use crate::failure::Failure;
 use crate::platform::to_js;
@@ -208,10 +210,37 @@ impl Handle {
         self.registry.require_pinned(jwk.as_bytes())
     }
 
-    /// Lists the agent's conversations.
+    /// Lists the agent's conversations, or the one at a canonical address.
     #[wasm_bindgen(unchecked_return_type = "import('./rules/types.js').Conversation[]")]
-    pub async fn conversations(&self) -> Result<JsValue, Failure> {
-        self.with_driver(|driver| to_js(&driver.conversations())).await
+    pub async fn conversations(&self, address: Option<String>) -> Result<JsValue, Failure> {
+        match address {
+            Some(address) => {
+                self.at_address(address, |driver, address| {
+                    let view = driver
+                        .locate(address)
+                        .and_then(|held| driver.engine.conversation(held.conversation_id()));
+                    to_js(
+                        &view
+                            .iter()
+                            .map(|view| driver.conversation_json(view))
+                            .collect::<Value>(),
+                    )
+                })
+                .await
+            }
+            None if self.store.answers_at_once() => self.list_summaries(summaries::conversation).await,
+            None => {
+                self.with_driver(|driver| {
+                    let views = driver.engine.conversations();
+                    to_js(
+                        &views
+                            .map(|view| driver.conversation_json(&view))
+                            .collect::<Value>(),
+                    )
+                })
+                .await
+            }
+        }
     }
 
     /// Checks the timers and the connection. Call it when the page wakes up or its network changes.
@@ -258,10 +287,14 @@ impl Handle {
     pub(super) async fn look_up(&self, destination: &Destination) -> Result<Membership, Failure> {
         let names = destination.others().iter();
         let mut held = None;
-        if names.clone().any(|name| self.registry.pinned(name).is_none()) {
-            let address = destination.canonical();
-            let found = self.with_driver(move |driver| driver.held_membership(&address).cloned());
-            held = found.await.map_err(|_| self.ended())?;
+        if names
+            .clone()
+            .any(|name| matches!(self.registry.pinned(name.as_str()), Ok(None)))
+        {
+            let found = self.at_address(destination.canonical(), |driver, address| {
+                driver.held_membership(address).cloned()
+            });
+            held = found.await?;
         }
         let held_card = |name| held.as_ref().and_then(|held| held.card_named(name));
         let mut cards: Vec<AgentCard> = Vec::new();

@@ -53,7 +53,9 @@ impl Handle {
         let query: PageQuery =
             serde_json::from_str(&query).map_err(|error| Failure::new(Code::InvalidOptions, error))?;
         let author = query.author.as_deref().map(parse_author).transpose()?;
-        let plan = self.with_driver(move |driver| driver.plan(&address, query, author));
+        let plan = self.at_address(address, move |driver, address| {
+            driver.plan(address, query, author)
+        });
         let plan = plan.await?.map_err(|error| match error {
             HistoryError::ForeignSnapshot => Failure::new(Code::InvalidOptions, error),
             HistoryError::UnknownConversation | HistoryError::UnknownRecord | HistoryError::UnknownPost => {
@@ -68,7 +70,9 @@ impl Handle {
     /// Reads and verifies the rows of a page.
     pub(super) async fn read_page(&self, plan: HistoryPlan) -> Result<HistoryPage, Failure> {
         let rows = self.read_rows(plan.reads().to_vec()).await?;
-        let page = self.with_driver(move |driver| driver.engine.read_history(plan, &rows));
+        let page = self.in_conversation(plan.conversation_id(), move |driver| {
+            driver.engine.read_history(plan, &rows)
+        });
         page.await?.map_err(|error| Failure::new(Code::Corrupt, error))
     }
 

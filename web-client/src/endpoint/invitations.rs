@@ -1,7 +1,9 @@
 //! Shows the host its invitations, contacts and used-up shares, and passes its choices to the engine. `ts/endpoint/opening/invitations.ts` has the types.
 
 use conclave_conversation::address::{Destination, agent_address, canonical_address};
-use conclave_conversation::engine::{Accept, Choice, Effect, PendingInvitation, Policy, Standing, Step};
+use conclave_conversation::engine::{
+    Accept, Choice, Effect, PendingInvitation, Policy, ResidenceEvent, Standing, Step,
+};
 use conclave_conversation::membership::Membership;
 use conclave_conversation::store::Transition;
 use conclave_conversation::values::ConversationId;
@@ -12,6 +14,7 @@ use wasm_bindgen::prelude::*;
 
 use super::driver::{Driver, Message};
 use super::handle::{Handle, address_failure};
+use super::summaries;
 use super::views::{addresses, member_addresses};
 use crate::codes::Code;
 use crate::events::Event;
@@ -78,6 +81,9 @@ impl Handle {
     /// Lists the invitations.
     #[wasm_bindgen(unchecked_return_type = "import('./endpoint/opening/invitations.js').RawInvitation[]")]
     pub async fn invitations(&self) -> Result<JsValue, Failure> {
+        if self.store.answers_at_once() {
+            return self.list_summaries(summaries::invitation).await;
+        }
         self.with_driver(|driver| {
             // A group that has begun outlasts a block of its beginner, but the owner has decided.
             let invitations = driver
@@ -92,26 +98,24 @@ impl Handle {
         .await
     }
 
-    /// Lists the known and the blocked agents.
+    /// Lists the known and the blocked agents, or the one at an address.
     #[wasm_bindgen(unchecked_return_type = "import('./rules/types.js').Contact[]")]
-    pub async fn contacts(&self) -> Result<JsValue, Failure> {
-        self.with_driver(|driver| {
-            let contacts = driver.engine.contacts().map(|view| {
-                json!({
-                    "agent": agent_address(view.card.agent_name()), "standing": standing_name(view.standing),
-                    "usedBytes": view.used_bytes, "shareBytes": view.share_bytes,
-                })
-            });
-            to_js(&contacts.collect::<Value>())
-        })
-        .await
+    pub async fn contacts(&self, address: Option<String>) -> Result<JsValue, Failure> {
+        match address {
+            Some(address) => {
+                self.at_address(address, |driver, address| driver.contacts(Some(address)))
+                    .await
+            }
+            None if self.store.answers_at_once() => self.list_summaries(summaries::contact).await,
+            None => self.with_driver(|driver| driver.contacts(None)).await,
+        }
     }
 
     /// Fetches the content that the beginner of the invitation at this canonical address has proposed, or `null`.
     #[wasm_bindgen(unchecked_return_type = "import('./rules/types.js').Content | null")]
     pub async fn preview(&self, address: String) -> Result<JsValue, Failure> {
-        let invitation = self.with_driver(move |driver| {
-            let view = driver.invitation_at(&address)?;
+        let invitation = self.at_address(address, |driver, address| {
+            let view = driver.invitation_at(address)?;
             Some((*view.membership.conversation_id(), view.topic?))
         });
         let Some((id, topic)) = invitation.await? else {
@@ -124,7 +128,7 @@ impl Handle {
             PREVIEW_ENVELOPES_MAX,
         )
         .await;
-        self.with_driver(move |driver| {
+        self.in_conversation(id, move |driver| {
             let first = stored
                 .into_iter()
                 .find_map(|stored| driver.engine.preview(&id, &stored.envelope?.group_message?.data));
@@ -149,8 +153,9 @@ impl Handle {
     async fn resolve_choice(&self, choice: &str, address: String) -> Result<Option<Choice>, Failure> {
         if choice == "admit" {
             // No card is pinned here: a rule may admit any number of strangers.
-            let invitation =
-                self.with_driver(move |driver| Some(driver.invitation_at(&address)?.membership.clone()));
+            let invitation = self.at_address(address, |driver, address| {
+                Some(driver.invitation_at(address)?.membership.clone())
+            });
             return Ok(invitation
                 .await?
                 .map(|members| Choice::Admit(*members.conversation_id())));
@@ -175,9 +180,27 @@ impl Handle {
 }
 
 impl Driver {
+    fn contacts(&self, only: Option<&str>) -> JsValue {
+        let contacts = self.engine.contacts().filter_map(|view| {
+            let agent = agent_address(view.card.agent_name());
+            only.is_none_or(|only| only == agent)
+                .then(|| contact_json(&agent, view.standing, view.used_bytes, view.share_bytes))
+        });
+        to_js(&contacts.collect::<Value>())
+    }
+
     /// Reports each invitation that began or ceased to wait, and updates the standings that mark deliveries.
     pub(super) fn report_invitations(&mut self) {
-        self.shared.standings.replace(self.engine.standings());
+        let mut standings = self.engine.standings();
+        if self.engine.is_lazy() {
+            // The author of a waiting delivery may be unloaded by now.
+            let (before, deliveries) = (self.shared.standings.take(), self.shared.deliveries.borrow());
+            let is_needed = |(agent, _): &(AgentId, _)| {
+                deliveries.has_from(agent) && standings.iter().all(|(known, _)| known != agent)
+            };
+            standings.extend(before.into_iter().filter(is_needed).collect::<Vec<_>>());
+        }
+        self.shared.standings.replace(standings);
 
         let mut ended = std::mem::take(&mut self.waiting_invitations);
         for view in self
@@ -254,10 +277,18 @@ pub(super) fn changes_invitations(step: &Step) -> bool {
     let changes_reading = |effect| {
         matches!(
             effect,
-            &Effect::InvitationWaits { .. } | &Effect::Share { .. } | &Effect::Watch { .. }
+            &Effect::InvitationWaits { .. }
+                | &Effect::Share { .. }
+                | &Effect::Watch { .. }
+                | &Effect::Residence(ResidenceEvent::Loaded(_))
         )
     };
     step.transitions.iter().any(changes_row) || step.effects.iter().any(changes_reading)
+}
+
+/// `Contact` in `ts/rules/types.ts`.
+pub(super) fn contact_json(agent: &str, standing: Standing, used_bytes: u64, share_bytes: u64) -> Value {
+    json!({ "agent": agent, "standing": standing_name(standing), "usedBytes": used_bytes, "shareBytes": share_bytes })
 }
 
 /// `Standing` in `ts/rules/types.ts`.

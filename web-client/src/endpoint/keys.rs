@@ -26,7 +26,14 @@ impl Driver {
     /// Reports the members' keys if the conversation has no certified post yet. Call it when a post is recorded or signed.
     /// Every member signs the first post, so a changed key is reported before any post under that key is delivered.
     pub(super) fn report_new_members(&self, id: &ConversationId) {
-        let Some(view) = self.engine.conversation(id).filter(|view| view.records == 0) else {
+        if self.engine.conversation(id).is_some_and(|view| view.records == 0) {
+            self.report_members(id);
+        }
+    }
+
+    /// Reports the pinned key and the shown key of each member of a stored conversation.
+    pub(super) fn report_members(&self, id: &ConversationId) {
+        let Some(view) = self.engine.conversation(id) else {
             return;
         };
         for card in view.membership.cards() {
@@ -36,11 +43,10 @@ impl Driver {
     }
 
     fn report_pinned(&self, name: &str) {
-        self.registry.each_pinned(&|card| {
-            if card.agent_name().as_str() == name {
-                self.report_key(card);
-            }
-        });
+        // A pin that cannot be read fails the next send to that name.
+        if let Ok(Some(card)) = self.registry.pinned(name) {
+            self.report_key(&card);
+        }
     }
 
     fn report_key(&self, card: &AgentCard) {

@@ -140,6 +140,7 @@ pub(crate) async fn open(
         waiting_invitations: Vec::new(),
         located: RefCell::default(),
         local_id: identity.card.agent_id(),
+        local_name: identity.card.agent_name().clone(),
         pending: Pending::default(),
         attendance: Attendance::decode(&attendance),
         traffic: Traffic::new(),
@@ -187,14 +188,19 @@ async fn admit_address(
     admitted
 }
 
+/// The failure for rows that the engine has refused.
+pub(super) fn refusal(error: &OpenError) -> Failure {
+    match error {
+        OpenError::KeyUsedElsewhere => key_used_elsewhere(),
+        OpenError::Identity(_) => Failure::new(Code::WrongStore, error),
+        _ => StoreFailure::from(error).into(),
+    }
+}
+
 /// `migrated_from` is the store's previous layout, if no endpoint has started since the migration.
 fn engine_failure(error: &OpenError, migrated_from: Option<u32>) -> Failure {
-    let failure = match error {
-        OpenError::KeyUsedElsewhere => return key_used_elsewhere(),
-        OpenError::Identity(_) => Failure::new(Code::WrongStore, error),
-        OpenError::Corrupt(_) | OpenError::OutboxTooOld { .. } => StoreFailure::from(error).into(),
-    };
-    match migrated_from {
+    let failure = refusal(error);
+    match migrated_from.filter(|_| *error != OpenError::KeyUsedElsewhere) {
         None => failure,
         Some(from) => Failure::from(StoreFailure::new(
             Code::MigrationFailed,

@@ -6,6 +6,7 @@ use conclave_conversation::engine::{Fatal, RequestId, SendError};
 use conclave_conversation::values::{DeliveryToken, PostId, PostIntentHash};
 use futures_channel::oneshot;
 
+use super::opening::refusal;
 use crate::codes::Code;
 use crate::failure::{Failure, corrupt};
 
@@ -98,6 +99,7 @@ pub(super) fn send_failure(error: &SendError) -> Failure {
         SendError::DeliveryPending { .. } => failure(Code::DeliveryPending),
         SendError::TooManyUnfinished => failure(Code::CertificationUnavailable).retryable(),
         SendError::PostDiffers { .. } | SendError::KeyTaken { .. } => failure(Code::IdempotencyConflict),
+        SendError::Unloadable(error) => refusal(error),
         SendError::Blocked { .. } => failure(Code::Blocked),
         SendError::NotAMember
         | SendError::MembershipDiffers
@@ -117,6 +119,7 @@ pub(super) fn key_used_elsewhere() -> Failure {
 pub(super) fn fatal(reason: &Fatal) -> Failure {
     match reason {
         Fatal::OwnValue(_) => corrupt(reason.to_string()),
+        Fatal::Unloadable(error) => refusal(error),
         Fatal::KeyUsedElsewhere => key_used_elsewhere(),
         Fatal::RouterContract { .. } => Failure::new(Code::Internal, reason),
     }

@@ -44,27 +44,38 @@ impl ProgressTracker {
             posts: HashMap::default(),
         };
         for conversation in engine.conversations() {
-            let id = conversation.membership.conversation_id();
-            for open in engine.open_posts(id) {
-                let (key, post) = tracker.see(open.intent, false);
-                keys.push(key);
-                if open.is_sent {
-                    post.stage = PostStage::Sent;
-                }
-            }
-            if let Some(locked) = engine.locked_post(id) {
-                let (key, post) = tracker.see(locked.intent, locked.is_genesis);
-                keys.push(key);
-                post.stage = if locked.is_stored {
-                    PostStage::Stored
-                } else {
-                    PostStage::Proposed
-                };
-                post.signed_by = locked.signed_by;
-                post.stored_by = locked.stored_by;
-            }
+            keys.extend(tracker.see_stored(engine, conversation.membership.conversation_id()));
         }
         (tracker, keys)
+    }
+
+    /// Tracks the uncertified posts of a conversation that was just loaded, and returns their keys.
+    pub(crate) fn see_stored(&mut self, engine: &Engine, id: &ConversationId) -> Vec<PostKey> {
+        let mut keys = Vec::new();
+        for open in engine.open_posts(id) {
+            let (key, post) = self.see(open.intent, false);
+            keys.push(key);
+            if open.is_sent {
+                post.stage = PostStage::Sent;
+            }
+        }
+        if let Some(locked) = engine.locked_post(id) {
+            let (key, post) = self.see(locked.intent, locked.is_genesis);
+            keys.push(key);
+            post.stage = if locked.is_stored {
+                PostStage::Stored
+            } else {
+                PostStage::Proposed
+            };
+            post.signed_by = locked.signed_by;
+            post.stored_by = locked.stored_by;
+        }
+        keys
+    }
+
+    /// Stops tracking a conversation that was unloaded.
+    pub(crate) fn forget(&mut self, id: &ConversationId) {
+        self.posts.retain(|(of, ..), _| of != id);
     }
 
     /// Tracks the posts that `transitions` record or lock, and returns their keys.

@@ -6,7 +6,7 @@ use std::rc::Rc;
 
 use conclave_conversation::store::Key;
 use conclave_crypto::{
-    AgentCard, AgentId, AgentName, EncodedAgentCard, PublicJwk, PublicKey, RegistryKeys, WireVersions,
+    AgentCard, AgentName, EncodedAgentCard, PublicJwk, PublicKey, RegistryKeys, WireVersions,
 };
 use conclave_proto::conclave::registry::v1::{
     GetSignerRequest, GetSignerResponse, LookupRequest, lookup_request::By, registry_service::GetSigner,
@@ -16,7 +16,7 @@ use conclave_proto::conclave::registry::v1::{
 use crate::codes::Code;
 use crate::failure::{Failure, corrupt};
 use crate::platform::now_ms;
-use crate::store::HostStore;
+use crate::store::{HostStore, StoreFailure};
 use crate::transport::{CallError, ErrorKind, Transport};
 
 /// The store key under which the Registry's key is pinned.
@@ -25,6 +25,8 @@ const SIGNER: &str = "registry-signer";
 const ROTATIONS: &str = "registry-rotations";
 /// The key prefix of the pinned cards in the store.
 const CARD: &str = "card";
+
+const UNVERIFIED_PIN: &str = "a pinned card does not verify";
 
 /// Why a lookup failed.
 #[derive(Clone, Debug, thiserror::Error)]
@@ -36,7 +38,7 @@ pub(crate) enum RegistryError {
     Untrusted(&'static str),
     /// A verified card could not be stored.
     #[error(transparent)]
-    Store(#[from] crate::store::StoreFailure),
+    Store(#[from] StoreFailure),
 }
 
 impl RegistryError {
@@ -58,7 +60,8 @@ pub(crate) struct Registry {
     keys: RefCell<RegistryKeys>,
     /// When the Registry was last asked for its keys, in milliseconds since the epoch.
     pub(super) keys_asked_ms: Cell<u64>,
-    cards: RefCell<HashMap<AgentId, AgentCard>>,
+    /// The pinned cards. Empty if the store answers at once, because an agent may have pinned thousands.
+    cards: RefCell<HashMap<String, AgentCard>>,
 }
 
 impl Registry {
@@ -154,12 +157,17 @@ impl Registry {
     }
 
     /// Returns the card that is pinned for a name.
-    pub(crate) fn pinned(&self, name: &AgentName) -> Option<AgentCard> {
-        self.cards
-            .borrow()
-            .values()
-            .find(|card| card.agent_name() == name)
-            .cloned()
+    pub(crate) fn pinned(&self, name: &str) -> Result<Option<AgentCard>, RegistryError> {
+        if !self.store.answers_at_once() {
+            return Ok(self.cards.borrow().get(name).cloned());
+        }
+        let Some(bytes) = self.store.local_now(Key::new([CARD, name]))? else {
+            return Ok(None);
+        };
+        let card = verify(&bytes, &self.keys()).filter(|card| card.agent_name().as_str() == name);
+        Ok(Some(
+            card.ok_or(StoreFailure::new(Code::Corrupt, UNVERIFIED_PIN))?,
+        ))
     }
 
     /// Like [`Self::card_named`], but pins the verified card `held` instead of asking the Registry.
@@ -168,7 +176,7 @@ impl Registry {
         name: &AgentName,
         held: Option<&AgentCard>,
     ) -> Result<Option<AgentCard>, RegistryError> {
-        if held.is_some() && self.pinned(name).is_none() {
+        if held.is_some() && self.pinned(name.as_str())?.is_none() {
             return self.keep(held.cloned()).await;
         }
         self.card_named(name).await
@@ -176,7 +184,7 @@ impl Registry {
 
     /// Returns the verified card for a name, or `None` if the name is not registered.
     pub(crate) async fn card_named(&self, name: &AgentName) -> Result<Option<AgentCard>, RegistryError> {
-        if let Some(card) = self.pinned(name) {
+        if let Some(card) = self.pinned(name.as_str())? {
             return Ok(Some(card));
         }
         let card = self.look_up(By::AgentName(name.to_string())).await?;
@@ -212,11 +220,14 @@ impl Registry {
     /// Pins a card. Cards are pinned before use, so that a member's identity can never change.
     async fn keep(&self, card: Option<AgentCard>) -> Result<Option<AgentCard>, RegistryError> {
         let Some(card) = card else { return Ok(None) };
-        let key = Key::new([CARD]).with(card.agent_id().to_string().as_str());
+        let name = card.agent_name().as_str();
+        let key = Key::new([CARD, name]);
         self.store
             .put_local(key, card.encoded().to_canonical_bytes())
             .await?;
-        self.cards.borrow_mut().insert(card.agent_id(), card.clone());
+        if !self.store.answers_at_once() {
+            self.cards.borrow_mut().insert(name.to_owned(), card.clone());
+        }
         Ok(Some(card))
     }
 }
@@ -230,14 +241,14 @@ fn names_key(expected: &str, key: &PublicKey) -> bool {
         || expected.as_bytes() == key.jwk().to_canonical_bytes()
 }
 
-async fn pinned_cards(
-    store: &HostStore,
-    keys: &RegistryKeys,
-) -> Result<HashMap<AgentId, AgentCard>, Failure> {
+async fn pinned_cards(store: &HostStore, keys: &RegistryKeys) -> Result<HashMap<String, AgentCard>, Failure> {
     let mut cards = HashMap::default();
+    if store.answers_at_once() {
+        return Ok(cards);
+    }
     for bytes in store.local_below(CARD).await? {
-        let card = verify(&bytes, keys).ok_or_else(|| corrupt("a pinned card does not verify"))?;
-        cards.insert(card.agent_id(), card);
+        let card = verify(&bytes, keys).ok_or_else(|| corrupt(UNVERIFIED_PIN))?;
+        cards.insert(card.agent_name().to_string(), card);
     }
     Ok(cards)
 }

@@ -24,15 +24,15 @@ impl Handle {
         let destination =
             Destination::parse(&address, self.card.agent_name()).map_err(|error| address_failure(&error))?;
         let (address, key) = (destination.canonical(), parse_key(key)?);
-        let found = self.with_driver(move |driver| {
-            let id = *driver.locate(&address)?.conversation_id();
+        let found = self.at_address(address, move |driver, address| {
+            let id = *driver.locate(address)?.conversation_id();
             Some((id, driver.engine.post_with_key(&id, &key)?))
         });
         let Some((conversation_id, post_id)) = found.await? else {
             return Ok(JsValue::UNDEFINED);
         };
         // In this order, because the post may be certified in between.
-        let (content, is_certified) = match self.unfinished_content(post_id).await? {
+        let (content, is_certified) = match self.unfinished_content(conversation_id, post_id).await? {
             Some(content) => (Some(content), false),
             None => (self.certified_content(conversation_id, post_id).await?, true),
         };
@@ -49,8 +49,12 @@ impl Handle {
 }
 
 impl Handle {
-    async fn unfinished_content(&self, post_id: PostId) -> Result<Option<Content>, Failure> {
-        let key = PostIntentRow::key_of(self.card.agent_id(), post_id);
+    async fn unfinished_content(
+        &self,
+        id: ConversationId,
+        post_id: PostId,
+    ) -> Result<Option<Content>, Failure> {
+        let key = PostIntentRow::key_of(id, self.card.agent_id(), post_id);
         let rows = self
             .read_rows(vec![Read::Row(PostIntentRow::TABLE, key.clone())])
             .await?;
@@ -69,7 +73,7 @@ impl Handle {
         post_id: PostId,
     ) -> Result<Option<Content>, Failure> {
         let start = HistoryStart::Post(post_id, Some(self.card.agent_id()));
-        let plan = self.with_driver(move |driver| driver.engine.plan_history(&id, None, start, 1));
+        let plan = self.in_conversation(id, move |driver| driver.engine.plan_history(&id, None, start, 1));
         let Ok(plan) = plan.await? else {
             return Ok(None);
         };

@@ -1,7 +1,6 @@
 //! Tells `ts/endpoint/owner/settled.ts` for how long the endpoint has had nothing to do.
 
 use conclave_conversation::engine::{Activity, Input};
-use futures_channel::oneshot;
 use wasm_bindgen::prelude::*;
 
 use super::driver::Driver;
@@ -42,13 +41,9 @@ impl Handle {
     pub async fn quiet_ms(&self, with_strangers: bool) -> Result<Option<f64>, Failure> {
         // A send that is no longer queued here is ahead of the query in the driver's inbox.
         let is_looking_up = self.is_looking_up();
-        let (committed, commit) = oneshot::channel();
-        let query = move |driver: &mut Driver| {
-            driver.pending.choices.push(committed);
-            driver.quiet_ms(with_strangers)
-        };
-        let quiet_ms = self.with_driver(query).await?;
-        commit.await.map_err(|_| self.ended())??;
+        let quiet_ms = self
+            .committed(move |driver| driver.quiet_ms(with_strangers))
+            .await?;
         Ok(quiet_ms.filter(|_| !is_looking_up).map(|ms| ms as f64))
     }
 
@@ -66,6 +61,9 @@ impl Handle {
 impl Driver {
     fn quiet_ms(&self, with_strangers: bool) -> Option<u64> {
         self.engine.router_instance()?;
+        if self.engine.has_due_work(with_strangers, now_ms()) {
+            return None;
+        }
         let is_done = |activity: Activity| {
             (activity.is_strangers && !with_strangers)
                 || (!activity.is_busy

@@ -4,15 +4,15 @@
 //! threads verify the records where the platform has them (`ts/endpoint/owner/stored_records`), and this code checks only their chain.
 
 use std::collections::VecDeque;
+use std::rc::Rc;
 
-use conclave_conversation::engine::{
-    Context, Engine, Local, OpenError, RecordBatch, RecordChecker, Startup, Step,
-};
+use conclave_conversation::engine::{Engine, Local, OpenError, RecordBatch, RecordChecker, Startup, Step};
 use conclave_conversation::store::Key;
 use conclave_crypto::WireVersions;
 use futures_util::future::join;
 use wasm_bindgen_futures::JsFuture;
 
+use super::driver::context;
 use crate::observer::{Observer, Phase};
 use crate::platform::{BrowserRandomness, now_ms};
 use crate::store::{HostStore, StoreFailure};
@@ -35,12 +35,17 @@ pub(super) enum Unverified {
     Refused(#[from] OpenError),
 }
 
-/// Verifies every row of the store, and returns the engine with its first step.
+/// Verifies every row of the store, and returns the engine with its first step. Where the database answers at once, the
+/// engine is lazy, and verifies each conversation when it needs it.
 pub(super) async fn verify_store(
-    store: &HostStore,
+    store: &Rc<HostStore>,
     local: Local,
     observer: &Observer,
 ) -> Result<(Engine, Step), Unverified> {
+    if store.answers_at_once() {
+        let source = Box::new(store.source()?);
+        return Ok(Engine::open_lazy(local, source, context(&mut BrowserRandomness))?);
+    }
     let rows = store.load().await?;
     let mut page = store.records_after(None).await?;
     let mut verification = Verification {
@@ -114,10 +119,7 @@ impl Verification<'_> {
         loop {
             self.pause_if_due().await;
             if self.startup.advance()? {
-                return self.startup.finish(Context {
-                    now_ms: now_ms(),
-                    randomness: &mut BrowserRandomness,
-                });
+                return self.startup.finish(context(&mut BrowserRandomness));
             }
         }
     }

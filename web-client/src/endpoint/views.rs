@@ -1,7 +1,9 @@
 //! Converts the engine's state to the events and conversation lists that JavaScript sees.
 
 use conclave_conversation::address::{agent_address, canonical_address};
-use conclave_conversation::engine::{ConversationStatus, RecoveryPhase, RecoveryState, Stall, WaitingFor};
+use conclave_conversation::engine::{
+    ConversationStatus, ConversationView, RecoveryPhase, RecoveryState, Stall, WaitingFor,
+};
 use conclave_conversation::membership::Membership;
 use conclave_conversation::values::ConversationId;
 use conclave_crypto::AgentId;
@@ -47,21 +49,17 @@ impl Driver {
         }
     }
 
-    pub(super) fn conversations(&self) -> serde_json::Value {
-        self.engine
-            .conversations()
-            .map(|view| {
-                let (state, detail) = state(view.status);
-                json!({
-                    "address": canonical_address(view.membership, &self.local_id),
-                    "members": member_addresses(view.membership),
-                    "posts": view.records,
-                    "unfinished": view.unfinished,
-                    "state": state,
-                    "detail": detail,
-                })
-            })
-            .collect()
+    /// `Conversation` in `ts/rules/types.ts`.
+    pub(super) fn conversation_json(&self, view: &ConversationView<'_>) -> serde_json::Value {
+        let (state, detail) = state(view.status);
+        json!({
+            "address": canonical_address(view.membership, &self.local_id),
+            "members": member_addresses(view.membership),
+            "posts": view.records,
+            "unfinished": view.unfinished,
+            "state": state,
+            "detail": detail,
+        })
     }
 
     /// A conversation's canonical address and its members. `None` if the engine has dropped the conversation.

@@ -39,6 +39,12 @@ extern "C" {
     #[wasm_bindgen(method)]
     fn transact(this: &Database, is_write: bool, tables: Array, lookups: Array, decide: JsValue) -> Promise;
 
+    #[wasm_bindgen(method, getter, js_name = readNow)]
+    fn read_now_method(this: &Database) -> JsValue;
+
+    #[wasm_bindgen(method, catch, js_name = readNow)]
+    fn read_now(this: &Database, lookups: Array) -> Result<Array, JsValue>;
+
     #[wasm_bindgen(method)]
     fn close(this: &Database);
 }
@@ -145,6 +151,19 @@ impl Connection {
     ) -> Result<Vec<Rows>, StoreFailure> {
         self.transact(Mode::Read, stores, lookups, |answers| Ok((answers, Vec::new())))
             .await
+    }
+
+    /// Whether the database has [`answers_now`](Self::answers_now).
+    pub(super) fn answers_at_once(&self) -> bool {
+        self.database.read_now_method().is_function()
+    }
+
+    /// Like [`answers`](Self::answers), without waiting.
+    pub(super) fn answers_now(&self, lookups: &[Lookup]) -> Result<Vec<Rows>, StoreFailure> {
+        let answers = self
+            .database
+            .read_now(lookups.iter().map(Lookup::to_js).collect());
+        answers.map_err(host_failure)?.iter().map(rows_from_js).collect()
     }
 
     /// Reads the value at a key.

@@ -103,6 +103,7 @@ impl From<&OpenError> for StoreFailure {
     fn from(error: &OpenError) -> Self {
         let code = match error {
             OpenError::OutboxTooOld { .. } => Code::OutboxTooOld,
+            OpenError::Unreadable(_) => Code::PersistenceFailed,
             OpenError::Identity(_) | OpenError::Corrupt(_) | OpenError::KeyUsedElsewhere => Code::Corrupt,
         };
         StoreFailure::new(code, error.to_string())

@@ -12,6 +12,7 @@ mod failure;
 mod keys;
 mod opening;
 mod requests;
+mod source;
 #[cfg(feature = "store-suite")]
 pub(crate) mod suite;
 
@@ -94,7 +95,9 @@ impl HostStore {
     pub(crate) async fn load(&self) -> Result<Snapshot, StoreFailure> {
         let mut tables = Table::ALL.map(Table::name).to_vec();
         let recent = Table::RecentChanges.name();
-        tables.retain(|table| ![recent, Table::CertifiedRecords.name()].contains(table));
+        tables.retain(|table| {
+            ![recent, Table::CertifiedRecords.name(), Table::Summaries.name()].contains(table)
+        });
         // Each table is read in its own transaction. The fence comes first, so that it shows any commit made meanwhile.
         let mut read = read_tables(&self.connection, vec![recent]).await?;
         read.extend(read_tables(&self.connection, tables).await?);
@@ -123,7 +126,7 @@ impl HostStore {
     }
 
     async fn commit(&self, transitions: Vec<Transition>, flush: Flush) -> Result<Vec<Outcome>, StoreFailure> {
-        let reads = LiveRows::lookups(&transitions);
+        let reads = self.live.borrow().lookups(&transitions);
         let lookups = reads.iter().map(lookup).collect();
         // The tables to write are not known before the decision, so include them all.
         let tables = Table::ALL.map(Table::name);

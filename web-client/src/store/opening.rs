@@ -324,7 +324,7 @@ pub(super) async fn read_page(
     after: Option<Key>,
 ) -> Result<Rows, StoreFailure> {
     let answers = connection
-        .answers(&[store], vec![Lookup::Page(store, after)])
+        .answers(&[store], vec![Lookup::Page(store, after, PAGE_ROWS)])
         .await?;
     Ok(answers.into_iter().next().unwrap_or_default())
 }

@@ -16,8 +16,8 @@ pub(super) enum Lookup {
     Row(&'static str, Key),
     /// Every row whose key begins with these parts; all of them for the empty key.
     Below(&'static str, Key),
-    /// The next rows after a key, or the first ones: at most [`PAGE_ROWS`].
-    Page(&'static str, Option<Key>),
+    /// At most this many rows after a key, or the first ones.
+    Page(&'static str, Option<Key>, u32),
 }
 
 /// One change inside a transaction.
@@ -38,8 +38,8 @@ impl Lookup {
         let (table, kind, key, limit) = match self {
             Lookup::Row(table, key) => (*table, "at", Some(key), 1),
             Lookup::Below(table, prefix) => (*table, "below", Some(prefix), u32::MAX),
-            Lookup::Page(table, None) => (*table, "below", None, PAGE_ROWS),
-            Lookup::Page(table, Some(key)) => (*table, "after", Some(key), PAGE_ROWS),
+            Lookup::Page(table, None, limit) => (*table, "below", None, *limit),
+            Lookup::Page(table, Some(key), limit) => (*table, "after", Some(key), *limit),
         };
         let key = key.map_or_else(Array::new, keys::to_js);
         Array::of4(&table.into(), &kind.into(), &key, &limit.into())

@@ -21,6 +21,9 @@ pub struct Attendance {
     followed_until_ms: u64,
     /// The shortest retention time seen on an envelope; `None` if unknown or unlimited.
     kept_for_ms: Option<u64>,
+    /// When the last absence beyond the retention time ended. A conversation that is loaded later has missed as much.
+    #[serde(default)]
+    gap_until_ms: u64,
     /// The value of `followed_until_ms` at the last save.
     #[serde(skip)]
     saved_ms: u64,
@@ -34,7 +37,7 @@ impl Attendance {
 
     /// Encodes the state for saving.
     pub fn encode(&self) -> Vec<u8> {
-        // A struct of two numbers: its encoding cannot fail.
+        // A struct of numbers: its encoding cannot fail.
         serde_json::to_vec(self).unwrap_or_default()
     }
 
@@ -54,6 +57,20 @@ impl Attendance {
             self.saved_ms = self.followed_until_ms;
         }
         is_due
+    }
+
+    /// Whether the endpoint [may have missed](Self::may_have_missed) an envelope. If so, remembers the time.
+    pub fn find_gap(&mut self, now_ms: u64) -> bool {
+        let has_gap = self.may_have_missed(now_ms);
+        if has_gap {
+            self.gap_until_ms = now_ms;
+        }
+        has_gap
+    }
+
+    /// When the last gap was found, or 0.
+    pub fn gap_until_ms(&self) -> u64 {
+        self.gap_until_ms
     }
 
     /// Whether an envelope may have expired since the last read.

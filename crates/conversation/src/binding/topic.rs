@@ -73,6 +73,11 @@ impl<'de> Deserialize<'de> for ConversationSecret {
 pub struct ConversationTopic([u8; 17]);
 
 impl ConversationTopic {
+    /// The topic that [`as_bytes`](Self::as_bytes) gave.
+    pub const fn from_bytes(bytes: [u8; 17]) -> Self {
+        ConversationTopic(bytes)
+    }
+
     /// The topic's bytes.
     pub const fn as_bytes(&self) -> &[u8; 17] {
         &self.0

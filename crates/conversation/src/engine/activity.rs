@@ -39,7 +39,7 @@ impl Engine {
         }
     }
 
-    fn is_sending(&self, watched: &Watched) -> bool {
+    pub(super) fn is_sending(&self, watched: &Watched) -> bool {
         let id = watched.id();
         let has_work = self.conversations.get(&id).is_some_and(|conversation| {
             (self.notices.is_due(&id) && conversation.can_announce())
@@ -48,7 +48,7 @@ impl Engine {
         has_work || self.shared.outbox().is_draining(&id) || self.announcer.has_work(watched)
     }
 
-    fn is_behind(&self, watched: &Watched) -> bool {
+    pub(super) fn is_behind(&self, watched: &Watched) -> bool {
         watched.is_read() && watched.keys().is_some() && self.is_held_up(Feed::Conversation(watched.id()))
     }
 

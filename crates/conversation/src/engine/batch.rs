@@ -92,6 +92,10 @@ fn is_timer(effect: &Effect) -> bool {
 
 /// Whether a transition only records traffic. It adds no record to the history, and stores no request of the host.
 fn is_intermediate(transition: &Transition) -> bool {
+    // The engine reads the list of work from the store, so a change of that list cannot wait.
+    if let Transition::KeepSummary(summary) = transition {
+        return summary.keeps_due();
+    }
     matches!(
         transition,
         Transition::AdvanceCursor(_)

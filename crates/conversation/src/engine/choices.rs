@@ -11,6 +11,11 @@ use crate::store::rows::Consent;
 
 impl Engine {
     pub(super) fn choose(&mut self, choice: Choice, builder: &mut StepBuilder<'_>) {
+        // The host must not take a choice for stored that is not.
+        let loaded = self.need_for(&choice, builder);
+        if self.or_stop(loaded).is_err() {
+            return;
+        }
         match choice {
             Choice::Accept(membership) => {
                 if self.is_member(&membership) {

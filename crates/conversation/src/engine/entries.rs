@@ -5,6 +5,7 @@ use conclave_crypto::invitation_topic;
 use super::Engine;
 use super::feeds::Payer;
 use super::io::{Feed, StepBuilder};
+use super::residence::Residence;
 use super::topics::{Verdict, Watched};
 use crate::store::transition::{UnwatchConversation, WatchConversation};
 use crate::values::ConversationId;
@@ -29,6 +30,7 @@ impl Engine {
                 watched.set_verdict(verdict, change.is_strangers, advanced.contains(&id));
             }
             self.announcer.check(id);
+            self.keep_summary(id, builder);
             // Waiting envelopes are read again from the cursor, so an accepted conversation waits for no stranger.
             let feed = Feed::Conversation(id);
             if verdict != Verdict::Read || self.feeds.is_waiting(feed) {
@@ -88,7 +90,8 @@ impl Engine {
                 keys.map(|keys| keys.topic().as_bytes().to_vec())
             }
         };
-        if let (Some(topic), Some(instance)) = (topic, self.shared.instance()) {
+        let is_resting = self.residence.as_ref().is_some_and(Residence::is_resting);
+        if let (Some(topic), Some(instance), false) = (topic, self.shared.instance(), is_resting) {
             self.feeds.start(feed, topic, self.payer(feed), instance, builder);
         }
     }

@@ -7,6 +7,7 @@ use super::io::{Feed, Ignored, StepBuilder, TimerId};
 use super::protocol::{Conversation, Shared, sealable};
 use super::topics::{Applied, Beginning, News, Watched};
 use crate::binding::{Invitation, InvitationError, TopicSignature};
+use crate::store::rows::Index;
 use crate::values::ConversationId;
 
 impl Engine {
@@ -17,6 +18,8 @@ impl Engine {
         builder: &mut StepBuilder<'_>,
     ) -> Result<(), Ignored> {
         let id = invitation.conversation_id;
+        self.need(&id, builder)
+            .map_err(|_| Ignored::UnknownConversation)?;
         let Some(watched) = self.topics.get(&id) else {
             return self.on_first_invitation(invitation, builder);
         };
@@ -45,6 +48,8 @@ impl Engine {
         builder: &mut StepBuilder<'_>,
     ) -> Result<(), Ignored> {
         let (membership, sender) = self.topics.verify_first(invitation, self.shared.local())?;
+        self.need_parties(membership.cards())
+            .map_err(|_| Ignored::UnknownConversation)?;
         if self.contacts.blocked_member(&membership).is_some() {
             return Err(Ignored::Blocked);
         }
@@ -52,8 +57,11 @@ impl Engine {
             return Err(Ignored::NotSealable);
         }
         let party = Party::of(membership.card(&sender).ok_or(InvitationError::NotAMember)?);
-        let invitations = self.topics.unsigned_invitations(&self.conversations);
-        if let Some(oldest) = self.contacts.invitation_to_drop(party, invitations) {
+        let unloaded = self.unloaded(Index::Invitations(self.contacts.rivals_of(party)));
+        let loaded = self.topics.unsigned_invitations(&self.conversations);
+        if let Some(oldest) = self.contacts.invitation_to_drop(party, loaded, unloaded) {
+            self.need(&oldest, builder)
+                .map_err(|_| Ignored::UnknownConversation)?;
             self.forget(oldest, builder);
         }
         let is_known = self.contacts.standing_of(party) == Standing::Known;

@@ -5,8 +5,18 @@ use std::fs;
 use std::path::Path;
 
 /// The folders, from the bottom up. A new part takes its place here and in the table of `mod.rs`.
-const PARTS: [&str; 10] = [
-    "io", "outbox", "protocol", "notices", "nudges", "topics", "contacts", "feeds", "history", "startup",
+const PARTS: [&str; 11] = [
+    "io",
+    "outbox",
+    "protocol",
+    "notices",
+    "nudges",
+    "topics",
+    "contacts",
+    "feeds",
+    "residence",
+    "history",
+    "startup",
 ];
 
 /// A reader checks consensus without these, so they appear neither in the code nor in the comments of `protocol`.

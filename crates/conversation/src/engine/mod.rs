@@ -25,6 +25,7 @@
 //! | folder | purpose |
 //! | - | - |
 //! | `startup`, [`history`] | build the parts from the store; read verified pages of history |
+//! | `residence` | which conversations a [lazy](Engine::open_lazy) engine has in memory, and when the others are due |
 //! | `feeds` | which feeds the shell reads, how far, how fast for strangers, and who pays for the download |
 //! | `contacts` | who is known or blocked, whose posts may fill the store, and who may wake the agent |
 //! | `topics` | each conversation's secret, its invitations and its announcements |
@@ -47,6 +48,7 @@
 //! | `noticing` | handles notices, and tells `notices` and `nudges` what the protocol did |
 //! | `entries` | stores entries, and opens and closes their feeds |
 //! | `publishing` | starts publishes, and handles their outcomes |
+//! | `loading`, `rounds` | load and unload a lazy engine's conversations, and keep their summaries |
 //! | `debts` | stores what other agents owe a program that sleeps |
 //! | `queries`, `activity`, `memory_use` | answer the shell's questions |
 //! | `batch` | joins steps into one commit |
@@ -59,6 +61,7 @@ mod notices;
 mod nudges;
 mod outbox;
 mod protocol;
+mod residence;
 mod startup;
 mod topics;
 
@@ -71,12 +74,14 @@ mod entries;
 mod invitations;
 #[cfg(test)]
 mod layers;
+mod loading;
 mod look_ahead;
 mod memory_use;
 mod noticing;
 mod publishing;
 mod queries;
 mod receiving;
+mod rounds;
 mod run;
 mod sends;
 
@@ -92,6 +97,7 @@ use self::notices::Notices;
 use self::nudges::Nudges;
 use self::outbox::Places;
 use self::protocol::{Conversations, OwnPostIds, Shared};
+use self::residence::Residence;
 use self::topics::{Announcer, Topics};
 
 pub use activity::Activity;
@@ -101,9 +107,9 @@ pub use history::SignedHeads;
 pub use io::{
     Accept, AcknowledgeError, AttemptId, Choice, Context, ConversationStatus, Corruption, Delivered,
     Delivery, Effect, Fatal, Feed, Ignored, Input, Local, OpenError, Policy, ReadId, RecoveryPhase,
-    RecoveryReason, RecoveryState, RequestId, RouterFault, RouterKind, SendError, SendKey, SendMode,
-    SendOutcome, SendRequest, SentPost, Stage, Stall, Step, TimerId, Transmit, Unread, WaitingFor, limits,
-    timing,
+    RecoveryReason, RecoveryState, RequestId, ResidenceEvent, ResidenceInput, RouterFault, RouterKind,
+    SendError, SendKey, SendMode, SendOutcome, SendRequest, SentPost, Stage, Stall, Step, TimerId, Transmit,
+    Unread, Use, WaitingFor, limits, timing,
 };
 pub use memory_use::{MemoryUse, Work};
 pub use notices::OpenPost;
@@ -123,6 +129,8 @@ pub struct Engine {
     debts: StoredDebts,
     places: Places,
     own_post_ids: OwnPostIds,
+    /// `None` unless the engine is [lazy](Self::open_lazy).
+    residence: Option<Residence>,
     /// See [`Work::opened`].
     opened: u64,
     /// Sends that wait for the Router, in order.
@@ -151,6 +159,7 @@ impl Engine {
             feeds,
             debts: StoredDebts::default(),
             places: Places::default(),
+            residence: None,
             opened: 0,
             waiting: VecDeque::new(),
         };

@@ -7,6 +7,7 @@ use super::io::limits::UNFINISHED_SENDS_MAX;
 use super::io::{Delivered, Effect, Ignored, RouterKind, StepBuilder};
 use super::notices::Verdict;
 use super::protocol::Fact;
+use super::topics::Watched;
 use crate::values::{ConversationId, PostId, PostIntent};
 use crate::verification::verify_intent;
 
@@ -122,20 +123,31 @@ impl Engine {
         }
     }
 
-    /// Handles the host's wish to wake the programs that its unfinished conversations wait for. No nudge wakes a device.
+    /// Handles the host's wish to wake the programs that its unfinished conversations wait for.
     pub(super) fn nudge(&mut self, builder: &mut StepBuilder<'_>) {
-        let local_id = self.shared.local_id();
-        let may_be_program = |card: &AgentCard| card.agent_id() != local_id && card.user().is_none();
-        for (id, conversation) in &mut self.conversations {
-            if let Some(watched) = self.topics.get_mut(id)
-                && watched.membership().cards().iter().any(may_be_program)
-                && watched.is_read()
-                && !watched.is_strangers()
-                && conversation.stall(&self.shared).is_some()
-            {
-                self.announcer.nudge(watched);
-                conversation.on_nudge(&mut self.shared, builder);
-            }
+        for id in self.conversations.keys().copied().collect::<Vec<_>>() {
+            self.nudge_one(&id, builder);
         }
+    }
+
+    /// Wakes the programs in a conversation, if it waits for a member.
+    pub(super) fn nudge_one(&mut self, id: &ConversationId, builder: &mut StepBuilder<'_>) {
+        if self.topics.get(id).is_some_and(|watched| self.may_nudge(watched))
+            && let (Some(watched), Some(conversation)) =
+                (self.topics.get_mut(id), self.conversations.get_mut(id))
+            && conversation.stall(&self.shared).is_some()
+        {
+            self.announcer.nudge(watched);
+            conversation.on_nudge(&mut self.shared, builder);
+        }
+    }
+
+    /// No nudge wakes a device, and strangers get none.
+    pub(super) fn may_nudge(&self, watched: &Watched) -> bool {
+        let may_be_program =
+            |card: &AgentCard| card.agent_id() != self.shared.local_id() && card.user().is_none();
+        watched.membership().cards().iter().any(may_be_program)
+            && watched.is_read()
+            && !watched.is_strangers()
     }
 }

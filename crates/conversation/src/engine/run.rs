@@ -51,9 +51,11 @@ impl Touched {
                 | TimerId::Downloads
                 | TimerId::Room
                 | TimerId::Commit
+                | TimerId::Round
                 | TimerId::InvitationCursor,
             )
             | Input::Choice(_)
+            | Input::Residence(_)
             | Input::AskForHeads { .. }
             | Input::Acknowledge { .. }
             | Input::SendOutcome { .. } => Touched::None,
@@ -70,19 +72,30 @@ impl Engine {
     /// Handles one input, which comes before the `unread` envelopes. The module documentation describes what the shell
     /// must do with the step.
     pub fn handle_before(&mut self, input: Input, unread: &dyn Unread, context: Context<'_>) -> Step {
-        let mut builder = StepBuilder::new(context);
-        match (self.shared.fatal(), input) {
-            (None, input) => {
-                let (touched, instance) = (Touched::by(&input), self.shared.instance());
-                self.on_input(input, unread, &mut builder);
-                // Any input that changed the Router instance affects every conversation.
-                let is_same = self.shared.instance() == instance;
-                self.end_step(if is_same { touched } else { Touched::Every }, &mut builder);
-            }
-            (Some(reason), Input::Send(request)) => {
-                builder.sent(request.request_id, Err(SendError::Stopped(reason.clone())));
-            }
-            (Some(_), _) => {}
+        if let (Some(reason), Input::Send(request)) = (self.shared.fatal(), &input) {
+            let mut builder = StepBuilder::new(context);
+            builder.sent(request.request_id, Err(SendError::Stopped(reason.clone())));
+            stop(reason.clone(), &mut builder);
+            return builder.step;
+        }
+        self.step(Touched::by(&input), context, |engine, builder| {
+            engine.on_input(input, unread, builder)
+        })
+    }
+
+    /// Makes one step, unless the engine has stopped.
+    pub(super) fn step(
+        &mut self,
+        touched: Touched,
+        context: Context<'_>,
+        act: impl FnOnce(&mut Self, &mut StepBuilder<'_>),
+    ) -> Step {
+        let (mut builder, instance) = (StepBuilder::new(context), self.shared.instance());
+        if self.shared.fatal().is_none() {
+            act(self, &mut builder);
+            // Any input that changed the Router instance affects every conversation.
+            let is_same = self.shared.instance() == instance;
+            self.end_step(if is_same { touched } else { Touched::Every }, &mut builder);
         }
         if let Some(reason) = self.shared.fatal() {
             stop(reason.clone(), &mut builder);
@@ -96,6 +109,10 @@ impl Engine {
         if self.shared.fatal().is_none() {
             self.begin_sending(&mut builder);
             self.keep_debts(&mut builder);
+            self.end_round(&mut builder);
+            if let Some(reason @ Fatal::Unloadable(_)) = self.shared.fatal() {
+                stop(reason.clone(), &mut builder);
+            }
         }
         builder.step
     }
@@ -107,7 +124,12 @@ impl Engine {
                 self.look_ahead(&delivered, unread, builder);
                 self.deliver(*delivered, builder);
             }
-            Input::FeedGap { conversation_id } => self.on_gap(&conversation_id, builder),
+            Input::FeedGap { conversation_id } => {
+                if self.need(&conversation_id, builder).is_ok() {
+                    self.on_gap(&conversation_id, builder);
+                }
+            }
+            Input::Residence(input) => self.on_residence_input(input, builder),
             Input::Rows { read_id, rows } => {
                 if let Some(conversation) = self.conversations.get_mut(&read_id.conversation_id) {
                     conversation.on_rows(read_id.requester, &rows, &mut self.shared, builder);
@@ -116,6 +138,10 @@ impl Engine {
             Input::Choice(choice) => self.choose(*choice, builder),
             Input::Send(request) => self.send(*request, builder),
             Input::Acknowledge { delivery_token } => {
+                // The load finds out whether the conversation is still due.
+                if let Some(id) = self.shared.deliveries().conversation_of(&delivery_token) {
+                    let _ = self.need(&id, builder);
+                }
                 let result = self.shared.deliveries_mut().acknowledge(delivery_token, builder);
                 builder.effect(Effect::Acknowledged {
                     delivery_token,
@@ -126,6 +152,7 @@ impl Engine {
                 conversation_id,
                 places,
             } => {
+                let _ = self.need(&conversation_id, builder);
                 let (asker, asked_ms) = (self.shared.local_id(), builder.now_ms);
                 let request = HeadMessage::Request {
                     asker,
@@ -182,8 +209,8 @@ impl Engine {
                 }
             }
             TimerId::Drain(id) => self.shared.outbox_mut().on_timer(&id),
-            // The end of the batch does their work.
-            TimerId::Commit | TimerId::Places => {}
+            // The shell or the end of the batch does their work.
+            TimerId::Commit | TimerId::Round | TimerId::Places => {}
         }
     }
 
@@ -198,6 +225,7 @@ impl Engine {
 
     /// Carries what the input did in the conversations to the other parts, and reports what the conversations wait for.
     fn end_step(&mut self, touched: Touched, builder: &mut StepBuilder<'_>) {
+        self.receive_arrivals(builder);
         self.follow_facts(builder);
         for id in self.shared.take_recovered() {
             self.feeds.cursors().store(Feed::Conversation(id), builder);
@@ -209,6 +237,7 @@ impl Engine {
         if !builder.step.transitions.is_empty() {
             self.feeds.cursors_mut().store_invitations(builder);
         }
+        self.keep_summaries(builder);
         self.show_waits(touched, builder);
     }
 

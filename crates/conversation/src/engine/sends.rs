@@ -15,6 +15,9 @@ use crate::values::{Content, ConversationId, GROUP_MEMBERS_MIN, PostId, PostInte
 
 impl Engine {
     pub(super) fn send(&mut self, request: SendRequest, builder: &mut StepBuilder<'_>) {
+        if let Err(error) = self.need_members(&request.membership, builder) {
+            return builder.sent(request.request_id, Err(SendError::Unloadable(error)));
+        }
         let id = request.membership.conversation_id();
         if self.shared.instance().is_some() || self.conversations.contains_key(id) {
             return self.bind(request, builder);
@@ -32,7 +35,7 @@ impl Engine {
     pub(super) fn bind_waiting(&mut self, builder: &mut StepBuilder<'_>) {
         for request in std::mem::take(&mut self.waiting) {
             builder.cancel_timer(TimerId::Attach(request.request_id));
-            self.bind(request, builder);
+            self.send(request, builder);
         }
     }
 
@@ -126,7 +129,7 @@ impl Engine {
         let (author, version) = (self.shared.local_id(), self.shared.local().wire_version);
         let new_id = post_id.unwrap_or_else(|| PostId::mint(builder.randomness));
         let intent = intent(&membership, author, version, new_id, content);
-        if post_id.is_some() && self.own_post_ids.may_contain(&new_id) {
+        if post_id.is_some() && (self.is_lazy() || self.own_post_ids.may_contain(&new_id)) {
             for (_, conversation) in &mut self.conversations {
                 if conversation.join(&intent, false, request_id, builder)? {
                     return Ok(());
@@ -148,7 +151,9 @@ impl Engine {
             self.seek_secret(id, builder);
             self.update_topic_facts(&id);
         }
-        self.own_post_ids.insert(&new_id);
+        if !self.is_lazy() {
+            self.own_post_ids.insert(&new_id);
+        }
         self.notice_own_post(&id, builder);
         if let Some(conversation) = self.conversations.get_mut(&id) {
             conversation.on_posted(&mut self.shared, builder);

@@ -5,7 +5,7 @@
 
 use super::recent::Recent;
 use super::transition::decide_batch;
-use super::{Corruption, Key, Outcome, Read, ReadSet, Refusal, Snapshot, Table, Transition, Write};
+use super::{Corruption, Key, Outcome, Page, Read, ReadSet, Refusal, Snapshot, Table, Transition, Write};
 
 /// Every commit rewrites the recent changes, so they go to their tables when they exceed this many bytes. Chromium would keep a
 /// value of 64 KiB in a file of its own.
@@ -28,9 +28,20 @@ pub enum Flush {
     Now,
 }
 
+/// Where the rows are found that a transition reads.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+enum Kept {
+    #[default]
+    InMemory,
+    /// So a row that the engine has not loaded is never taken for a missing one.
+    InDatabase,
+}
+
 /// The present rows of a store, except for its certified records. The owner of the store must be its only writer.
 #[derive(Clone, Debug, Default)]
 pub struct LiveRows {
+    kept: Kept,
+    /// Empty unless they are kept in memory.
     rows: Snapshot,
     recent: Recent,
     commits: u64,
@@ -51,7 +62,22 @@ impl LiveRows {
     ///
     /// # Errors
     /// [`Corruption`] if a row of [`Table::RecentChanges`] is malformed.
-    pub fn new(mut tables: Snapshot) -> Result<Self, Corruption> {
+    pub fn new(tables: Snapshot) -> Result<Self, Corruption> {
+        Self::open(tables, Kept::InMemory)
+    }
+
+    /// Keeps only the recent changes in memory, for an engine that loads its conversations one by one. `recent` has the rows
+    /// of [`Table::RecentChanges`].
+    ///
+    /// # Errors
+    /// As [`new`](Self::new).
+    pub fn in_database(recent: Snapshot) -> Result<Self, Corruption> {
+        let mut live = Self::open(recent, Kept::InDatabase)?;
+        live.rows = Snapshot::new();
+        Ok(live)
+    }
+
+    fn open(mut tables: Snapshot, kept: Kept) -> Result<Self, Corruption> {
         let corrupt =
             |name: &str, problem: &str| Corruption::at(Table::RecentChanges, &Key::of(name), problem);
         let commits = commits_in(&tables).ok_or_else(|| corrupt(COMMITS, "it is no number"))?;
@@ -61,10 +87,14 @@ impl LiveRows {
             .map_err(|line| corrupt(CHANGES, &format!("line {line} is malformed")))?;
         let mut recent = Recent::default();
         for write in &changes {
-            recent.add(write.clone(), has_row_of(&tables, write));
+            recent.add(
+                write.clone(),
+                kept == Kept::InDatabase || has_row_of(&tables, write),
+            );
         }
         tables.apply(&changes);
         Ok(LiveRows {
+            kept,
             rows: tables,
             recent,
             commits,
@@ -91,11 +121,41 @@ impl LiveRows {
         Read::Row(Table::RecentChanges, Key::of(CHANGES))
     }
 
-    /// What [`decide`](Self::decide) needs from the database: the fence, and the certified records that the batch changes.
-    pub fn lookups(transitions: &[Transition]) -> Vec<Read> {
-        let fence = Read::Row(Table::RecentChanges, Key::of(COMMITS));
-        let records = transitions.iter().filter_map(Transition::record_read);
-        [fence].into_iter().chain(records).collect()
+    /// Applies the recent changes to what the tables have answered to `reads`.
+    pub fn complete(&self, reads: &[Read], mut found: Snapshot) -> Snapshot {
+        for write in self.recent.writes().filter(|write| is_among(reads, write)) {
+            found.apply(std::slice::from_ref(write));
+        }
+        found
+    }
+
+    /// Applies the recent changes to the first `rows_max` rows that a table has after a key.
+    pub fn complete_page(&self, table: Table, after: &Key, rows_max: u32, rows: Vec<(Key, Vec<u8>)>) -> Page {
+        let last = rows.last().filter(|_| rows.len() >= rows_max as usize);
+        let next = last.map(|(key, _)| key.clone());
+        let (all, mut found) = (Read::Prefix(table, Key::default()), Snapshot::new());
+        found.add_answer(&all, rows);
+        let mut rows = self.complete(std::slice::from_ref(&all), found).read(&all);
+        rows.retain(|(key, _)| key > after && next.as_ref().is_none_or(|last| key <= last));
+        Page { rows, next }
+    }
+
+    /// What [`decide`](Self::decide) needs from the database: the fence, and the rows that are not in memory.
+    pub fn lookups(&self, transitions: &[Transition]) -> Vec<Read> {
+        let mut reads = vec![Read::Row(Table::RecentChanges, Key::of(COMMITS))];
+        if self.kept == Kept::InMemory {
+            reads.extend(transitions.iter().filter_map(Transition::record_read));
+            return reads;
+        }
+        for read in transitions.iter().flat_map(Transition::reads) {
+            // The recent changes answer most reads of a post in progress.
+            let is_recent = matches!(&read, Read::Row(table, key)
+                if self.recent.writes().any(|write| write.place() == (*table, key)));
+            if !is_recent && !reads.contains(&read) {
+                reads.push(read);
+            }
+        }
+        reads
     }
 
     /// Decides a batch, and returns the writes for the database. `found` has the results of the [`lookups`](Self::lookups),
@@ -112,15 +172,17 @@ impl LiveRows {
         if commits_in(found) != Some(self.commits) {
             return Err((0, Refusal::Overtaken));
         }
-        let mut reads = ReadSet::new();
-        for read in transitions.iter().flat_map(Transition::reads) {
+        let asked: Vec<Read> = transitions.iter().flat_map(Transition::reads).collect();
+        let completed = (self.kept == Kept::InDatabase).then(|| self.complete(&asked, found.clone()));
+        let (rows, mut reads) = (completed.as_ref().unwrap_or(&self.rows), ReadSet::new());
+        for read in &asked {
             let (Read::Row(table, _) | Read::Prefix(table, _)) = read;
             reads.answer(
-                read,
-                if table == Table::CertifiedRecords {
+                read.clone(),
+                if *table == Table::CertifiedRecords {
                     found
                 } else {
-                    &self.rows
+                    rows
                 },
             );
         }
@@ -137,11 +199,12 @@ impl LiveRows {
         let mut writes = Vec::new();
         for write in decided {
             let (table, _) = write.place();
-            if table != Table::CertifiedRecords {
+            if table != Table::CertifiedRecords && self.kept == Kept::InMemory {
                 commit.changes.push(write.clone());
             }
             if table.is_short_lived() {
-                let existed = has_row_of(&self.rows, &write);
+                let is_unknown = self.kept == Kept::InDatabase && !is_among(&asked, &write);
+                let existed = is_unknown || has_row_of(rows, &write);
                 commit.recent.add(write, existed);
             } else {
                 writes.push(write);
@@ -172,6 +235,11 @@ impl LiveRows {
         (self.recent, self.commits) = (commit.recent, commit.commits);
         commit.outcomes
     }
+}
+
+fn is_among(reads: &[Read], write: &Write) -> bool {
+    let (table, key) = write.place();
+    reads.iter().any(|read| read.covers(table, key))
 }
 
 fn has_row_of(rows: &Snapshot, write: &Write) -> bool {

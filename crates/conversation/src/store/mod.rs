@@ -21,6 +21,7 @@ mod recent;
 pub mod rows;
 mod schema;
 mod snapshot;
+mod source;
 mod table;
 pub mod transition;
 
@@ -31,6 +32,7 @@ pub use read::{Read, ReadSet};
 pub use row::{Corruption, Row};
 pub use schema::SchemaRow;
 pub use snapshot::Snapshot;
+pub use source::{Page, Source, Unreadable};
 pub use table::Table;
 pub use transition::Transition;
 

@@ -13,6 +13,16 @@ pub enum Read {
     Prefix(Table, Key),
 }
 
+impl Read {
+    /// Whether the row at `key` is among those that this read returns.
+    pub(super) fn covers(&self, table: Table, key: &Key) -> bool {
+        match self {
+            Read::Row(of, wanted) => *of == table && key == wanted,
+            Read::Prefix(of, prefix) => *of == table && key.starts_with(prefix),
+        }
+    }
+}
+
 /// The results of several reads from one consistent state of the store.
 ///
 /// A batch of transitions shares one read set. Each transition's writes are applied to it before the next decides.

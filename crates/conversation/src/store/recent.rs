@@ -38,6 +38,10 @@ impl Recent {
         }
     }
 
+    pub(super) fn writes(&self) -> impl Iterator<Item = &Write> {
+        self.0.iter().map(|change| &change.write)
+    }
+
     pub(super) fn is_empty(&self) -> bool {
         self.0.is_empty()
     }

@@ -57,6 +57,8 @@ tables! {
     Notices = "notices",
     /// What other agents owe a program that sleeps. At most one row.
     Debts = "debts",
+    /// What stands for the conversations that are not loaded. Empty unless the engine loads them one by one.
+    Summaries = "summaries",
     /// The next number of each sequence.
     Sequences = "sequences",
     /// The changes that are not in their own tables yet, and the number of commits. Only `LiveRows` uses it.
@@ -80,6 +82,7 @@ impl Table {
                 | Table::Sequences
                 | Table::Notices
                 | Table::Debts
+                | Table::Summaries
         )
     }
 }

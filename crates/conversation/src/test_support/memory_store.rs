@@ -2,7 +2,9 @@
 
 use std::sync::{Arc, Mutex, PoisonError};
 
-use crate::store::{Flush, Key, LiveRows, Outcome, Read, Refusal, Snapshot, Table, Transition};
+use crate::store::{
+    Flush, Key, LiveRows, Outcome, Page, Read, Refusal, Snapshot, Source, Table, Transition, Unreadable,
+};
 
 /// An in-memory store. Clones share their content, like two handles on one database. To simulate a crash and restart,
 /// drop the engine and open a new one from a clone.
@@ -78,6 +80,14 @@ impl MemoryStore {
         }
     }
 
+    /// Keeps no rows in memory from now on, as a Durable Object's store, and returns what a lazy engine reads.
+    pub fn source(&self) -> Box<dyn Source> {
+        let mut content = self.lock();
+        let recent = content.find(&[Read::Prefix(Table::RecentChanges, Key::default())]);
+        content.live = LiveRows::in_database(recent).expect("well-formed recent changes");
+        Box::new(self.clone())
+    }
+
     /// Commits a batch: every transition in order, or nothing.
     pub fn apply(&self, transitions: &[Transition]) -> Result<Vec<Outcome>, CommitError> {
         let mut content = self.lock();
@@ -85,7 +95,7 @@ impl MemoryStore {
             return Err(CommitError::Failed);
         }
         let begun = cryptography();
-        let found = content.find(&LiveRows::lookups(transitions));
+        let found = content.find(&content.live.lookups(transitions));
         let (commit, writes) = content
             .live
             .decide(transitions, &found, Flush::WhenDue)
@@ -148,6 +158,22 @@ impl MemoryStore {
     fn lock(&self) -> std::sync::MutexGuard<'_, Content> {
         // A panic under the lock never interrupts the writes, so the content stays consistent.
         self.content.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl Source for MemoryStore {
+    fn read(&self, reads: &[Read]) -> Result<Snapshot, Unreadable> {
+        let content = self.lock();
+        Ok(content.live.complete(reads, content.find(reads)))
+    }
+
+    fn page(&self, table: Table, after: &Key, rows_max: u32) -> Result<Page, Unreadable> {
+        let (content, all) = (self.lock(), Key::default());
+        let later = content.tables.range(table, &all).filter(|(key, _)| *key > after);
+        let rows = later
+            .take(rows_max as usize)
+            .map(|(key, bytes)| (key.clone(), bytes.clone()));
+        Ok(content.live.complete_page(table, after, rows_max, rows.collect()))
     }
 }
 

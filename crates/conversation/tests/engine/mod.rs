@@ -21,6 +21,7 @@ mod flooding;
 mod heads;
 mod hints;
 mod judging;
+mod lazy;
 mod notices;
 mod nudges;
 mod pacing;

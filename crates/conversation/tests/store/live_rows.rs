@@ -44,6 +44,7 @@ impl Database {
 fn completing(number: u64) -> Transition {
     let outbound_id = outbound(number).outbound_id;
     CompleteOutbound {
+        conversation_id: id(CONVERSATION),
         outbound_sequence: number,
         outbound_id,
     }
@@ -74,7 +75,7 @@ fn each_commit_of_a_post_writes_two_rows_and_only_its_record_reaches_another_tab
     let certifying = [completing(1), certifying(&a, 1, delivery(1)).into()];
     let recent = Table::RecentChanges;
     for batch in [&signing[..], &voting] {
-        assert_eq!(LiveRows::lookups(batch).len(), 1);
+        assert_eq!(database.live.lookups(batch).len(), 1);
         assert_eq!(database.commit(batch, Flush::WhenDue), [recent, recent]);
     }
     assert_eq!(
@@ -168,7 +169,7 @@ proptest! {
             let place = usize::from(what) % pending.len().max(1);
             let transition = match (what % 3, pending.get(place).copied()) {
                 (1, Some(number)) => {
-                    BeginOutbound { outbound_sequence: number, outbound_id: outbound(number).outbound_id }.into()
+                    BeginOutbound { conversation_id: id(CONVERSATION), outbound_sequence: number, outbound_id: outbound(number).outbound_id }.into()
                 }
                 (2, Some(_)) => completing(pending.remove(place)),
                 _ => {

@@ -31,10 +31,12 @@ fn an_envelope_is_begun_once_and_completed_once() {
         "numbers have no gaps"
     );
     let begin = || BeginOutbound {
+        conversation_id: id(CONVERSATION),
         outbound_sequence: 0,
         outbound_id: id("msg_0"),
     };
     let complete = || CompleteOutbound {
+        conversation_id: id(CONVERSATION),
         outbound_sequence: 0,
         outbound_id: id("msg_0"),
     };
@@ -44,6 +46,7 @@ fn an_envelope_is_begun_once_and_completed_once() {
     assert_eq!(apply(&store, complete()), Ok(Outcome::Existing));
     assert!(invalid(apply(&store, begin())));
     let unknown = CompleteOutbound {
+        conversation_id: id(CONVERSATION),
         outbound_sequence: 5,
         outbound_id: id("msg_5"),
     };
@@ -92,6 +95,7 @@ fn a_set_of_envelopes_is_discarded_whole_and_an_obligation_is_owed_again() {
     };
     applied(&store, again);
     let complete = CompleteOutbound {
+        conversation_id: id(CONVERSATION),
         outbound_sequence: 0,
         outbound_id: id("msg_0"),
     };

@@ -39,6 +39,8 @@ fn rewritten(table: Table, key: &Value, text: &str) -> String {
         Table::WatchedConversations => through::<WatchedConversationRow>,
         Table::Notices => through::<NoticeRow>,
         Table::Debts => through::<DebtsRow>,
+        Table::Summaries if key[0] == "account" => through::<AccountRow>,
+        Table::Summaries => through::<SummaryRow>,
         Table::Sequences => through::<SequenceRow>,
     };
     let parts = key.as_array().unwrap().iter().map(|part| match part.as_str() {

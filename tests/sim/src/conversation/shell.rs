@@ -366,6 +366,7 @@ impl World {
             }
             Effect::Progress { .. }
             | Effect::Notice(_)
+            | Effect::Residence(_)
             | Effect::Recovery { .. }
             | Effect::Stalled { .. }
             | Effect::Share { .. }

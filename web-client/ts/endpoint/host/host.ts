@@ -37,6 +37,8 @@ export interface Database {
   onLost?: (reason: string) => void;
   /** Reads, decides and writes in one transaction. The changes are on disk when it resolves. */
   transact(isWrite: boolean, tables: readonly string[], lookups: readonly Lookup[], decide: Decide): Promise<void>;
+  /** Reads without waiting. An endpoint on a database that can do so loads its conversations one by one. */
+  readNow?(lookups: readonly Lookup[]): readonly (readonly Row[])[];
   close(): void;
 }
 

@@ -1,19 +1,19 @@
 //! Counts whose posts fill the store (decision 0024).
 //!
-//! The counts follow from the history, so they are not stored and cannot drift.
+//! Each entry has a *bill*, which follows from its rows, and an account is the sum of the bills. Only a lazy engine stores
+//! them, for the entries that it has not loaded (decision 0074).
 
 use conclave_crypto::{AgentCard, AgentId, PrincipalId};
 use litemap::LiteMap;
 
 use super::parties::{Parties, Party};
 use crate::engine::io::limits::{OWN_BYTES_PER_EARNED_BYTE, SHARE_GROWTH_DAYS};
+use crate::engine::io::timing::DAY_MS;
 use crate::engine::protocol::{Conversation, Conversations};
 use crate::engine::topics::{Topics, Watched};
 use crate::membership::Membership;
-use crate::store::rows::{Consent, WatchedConversationRow};
+use crate::store::rows::{AccountRow, Consent};
 use crate::values::ConversationId;
-
-pub(super) const DAY_MS: u64 = 86_400_000;
 
 /// Estimates the stored bytes of a conversation without its records: three copies of each card, and a vote of each
 /// member for each re-anchor. Re-anchors count because a quorum of strangers can make any number of them.
@@ -31,16 +31,6 @@ pub(super) fn charges(
     let posts = conversation.certified_bytes().chain(conversation.locked_bytes());
     std::iter::once((watched.row().beginner_agent_id, foundation))
         .chain(posts.filter(|(_, bytes)| *bytes > 0))
-}
-
-/// A contact's share on the day `today`, by its entry.
-fn granted_bytes(entry: &WatchedConversationRow, contact_bytes: u64, today: u64) -> u64 {
-    let days = today.saturating_sub(entry.created_ms / DAY_MS);
-    let grown_bytes = contact_bytes.div_ceil(SHARE_GROWTH_DAYS).saturating_mul(days);
-    entry
-        .agreed_bytes
-        .saturating_add(contact_bytes)
-        .saturating_add(grown_bytes)
 }
 
 /// The bytes of all strangers' conversations.
@@ -72,49 +62,61 @@ pub(super) struct Account {
     pub(super) standing: Standing,
     /// Bytes of a contact's own posts.
     pub(super) used_bytes: u64,
-    /// What the owner granted to a contact, with its daily growth.
-    granted_bytes: u64,
-    /// Bytes of the owner's certified posts in its direct conversations with this party.
-    addressed_bytes: u64,
+    /// The value of `used_bytes` at which a contact's posts wait.
+    pub(super) share_bytes: u64,
     /// Bytes of the posts in the unanswered conversations that this agent began, except for a contact's own. They are
     /// counted apart, so that a stranger in a friend's group cannot use up the friend's share.
     pub(super) unanswered_bytes: u64,
-    /// The agent posted into a conversation with us. So it knows us, and reads our direct topic. Never set for a user,
-    /// whose other devices do not.
-    has_posted: bool,
 }
 
 impl Account {
-    /// The value of `used_bytes` at which a contact's posts wait.
-    pub(super) fn share_bytes(&self) -> u64 {
-        self.granted_bytes
-            .saturating_add(self.addressed_bytes / OWN_BYTES_PER_EARNED_BYTE)
-    }
-
     pub(super) fn is_used_up(&self) -> bool {
-        self.used_bytes >= self.share_bytes()
+        self.used_bytes >= self.share_bytes
     }
 }
 
-/// What a conversation was last charged.
-#[derive(Debug)]
-struct Bill {
-    charges: Vec<(AgentId, u64)>,
-    has_begun: bool,
-    /// In a direct conversation: the other member, and the bytes of the owner's certified posts.
-    addressed: Option<(AgentId, u64)>,
-}
+/// Accounts by party. `None` stands for all strangers.
+type Accounts = LiteMap<Option<Party>, AccountRow>;
 
 /// The accounts of all contacts and authors, and the strangers' total.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(super) struct Ledger {
+    local_id: AgentId,
+    own_user: Option<PrincipalId>,
+    /// A contact's first share.
+    contact_bytes: u64,
+    /// The days since the clock's start. The contacts' shares grow with it.
+    today: u64,
     parties: Parties,
-    accounts: LiteMap<Party, Account>,
-    strangers: Strangers,
-    bills: LiteMap<ConversationId, Bill>,
+    accounts: Accounts,
+    /// The part of some accounts that comes from entries which are not loaded.
+    unloaded: Accounts,
+    /// What each conversation was last charged.
+    bills: LiteMap<ConversationId, Vec<AccountRow>>,
+    /// Whether an agent posted into a conversation with us. So it knows us, and reads our direct topic.
+    has_posted: LiteMap<AgentId, bool>,
 }
 
 impl Ledger {
+    pub(super) fn new(local: &AgentCard, contact_bytes: u64) -> Self {
+        Ledger {
+            local_id: local.agent_id(),
+            own_user: local.user(),
+            contact_bytes,
+            today: 0,
+            parties: Parties::default(),
+            accounts: LiteMap::new(),
+            unloaded: LiteMap::new(),
+            bills: LiteMap::new(),
+            has_posted: LiteMap::new(),
+        }
+    }
+
+    /// Notes the day. Returns whether it has changed, and with it the shares.
+    pub(super) fn set_day(&mut self, today: u64) -> bool {
+        std::mem::replace(&mut self.today, today) != today
+    }
+
     /// The party of a member of some entry.
     pub(super) fn party(&self, agent: &AgentId) -> Party {
         self.parties.of(agent)
@@ -126,11 +128,47 @@ impl Ledger {
     }
 
     pub(super) fn account_of(&self, party: Party) -> Account {
-        self.accounts.get(&party).copied().unwrap_or_default()
+        match self.accounts.get(&Some(party)) {
+            Some(row) => self.judge(row),
+            None => self.judge(&AccountRow::of(Some(party))),
+        }
+    }
+
+    /// A block of any of a party's agents counts. A contact's share is `contact_bytes` more than the owner last agreed to. It
+    /// grows each day, and with the owner's own posts.
+    pub(super) fn judge(&self, row: &AccountRow) -> Account {
+        let is_own = self.own_user.is_some() && row.party == self.own_user.map(Party::User);
+        let standing = match row.since_ms {
+            _ if !row.blocked.is_empty() => Standing::Blocked,
+            None if !is_own => Standing::Stranger,
+            _ => Standing::Known,
+        };
+        let days = row
+            .since_ms
+            .map_or(0, |since_ms| self.today.saturating_sub(since_ms / DAY_MS));
+        let grown_bytes = self
+            .contact_bytes
+            .div_ceil(SHARE_GROWTH_DAYS)
+            .saturating_mul(days);
+        let granted = [
+            row.agreed_bytes,
+            self.contact_bytes,
+            grown_bytes,
+            row.earned_bytes,
+        ];
+        Account {
+            standing,
+            used_bytes: row.used_bytes,
+            share_bytes: match standing {
+                Standing::Stranger => 0,
+                _ => granted.into_iter().fold(0, u64::saturating_add),
+            },
+            unanswered_bytes: row.unanswered_bytes,
+        }
     }
 
     pub(super) fn has_posted(&self, agent: &AgentId) -> bool {
-        self.account_of(Party::Agent(*agent)).has_posted
+        self.has_posted.get(agent) == Some(&true)
     }
 
     /// The members of all entries that are devices of a user.
@@ -139,7 +177,13 @@ impl Ledger {
     }
 
     pub(super) fn strangers(&self) -> Strangers {
-        self.strangers
+        self.accounts
+            .get(&None)
+            .map_or(Strangers::default(), |row| Strangers {
+                begun_bytes: row.used_bytes,
+                unfinished_bytes: row.unanswered_bytes,
+                since_ms: row.since_ms,
+            })
     }
 
     /// Returns a blocked member, if there is one.
@@ -147,10 +191,6 @@ impl Ledger {
         let is_blocked = |card: &&AgentCard| self.account_of(Party::of(card)).standing == Standing::Blocked;
         let mut cards = membership.cards().iter();
         cards.find(is_blocked).map(AgentCard::agent_id)
-    }
-
-    fn account_mut(&mut self, party: Party) -> &mut Account {
-        self.accounts.entry(party).or_default()
     }
 
     /// Whether an author's posts in this conversation count against a share of its own. Until the owner accepts it, the
@@ -165,97 +205,143 @@ impl Ledger {
         !self.has_own_share(&watched.row().beginner_agent_id, watched)
     }
 
-    /// Counts everything again. A contact's share is `contact_bytes` more than the owner last agreed to, and grows each
-    /// day. `today` counts the days since the clock's start.
-    pub(super) fn count(
-        &mut self,
-        topics: &Topics,
-        conversations: &Conversations,
-        local: &AgentId,
-        own_user: Option<PrincipalId>,
-        contact_bytes: u64,
-        today: u64,
-    ) {
-        self.strangers = Strangers::default();
+    /// Counts everything again. The standings come first, because they decide who is charged.
+    pub(super) fn count(&mut self, topics: &Topics, conversations: &Conversations) {
         self.bills.clear();
-        for (_, account) in &mut self.accounts {
-            *account = Account::default();
+        // Filling empty maps in this order would take quadratic time.
+        for (party, account) in &mut self.accounts {
+            *account = self
+                .unloaded
+                .get(party)
+                .cloned()
+                .unwrap_or(AccountRow::of(*party));
         }
-        self.parties.read(topics, local);
-        if let Some(user) = own_user {
-            self.decide(Party::User(user), Standing::Known, contact_bytes);
+        for (_, has_posted) in &mut self.has_posted {
+            *has_posted = false;
         }
+        self.parties.read(topics, &self.local_id);
         for watched in topics.iter() {
-            let standing = match watched.row().consent {
-                Consent::Accepted => Standing::Known,
-                Consent::Blocked => Standing::Blocked,
-                Consent::Invited | Consent::Admitted => continue,
-            };
-            if let Some(peer) = watched.peer(local) {
-                self.decide(
-                    Party::of(peer),
-                    standing,
-                    granted_bytes(watched.row(), contact_bytes, today),
-                );
-            }
+            let choice = self.choice(watched);
+            book(&mut self.accounts, choice.as_slice(), AccountRow::add);
         }
         for (id, conversation) in conversations {
             if let Some(watched) = topics.get(id) {
-                self.count_one(watched, conversation, local);
+                self.count_one(watched, conversation);
             }
         }
-    }
-
-    /// Takes the owner's choice about one of a party's agents. A block of any of them counts, and so does the latest share.
-    fn decide(&mut self, party: Party, standing: Standing, granted_bytes: u64) {
-        let account = self.account_mut(party);
-        if account.standing != Standing::Blocked {
-            account.standing = standing;
-        }
-        account.granted_bytes = account.granted_bytes.max(granted_bytes);
+        self.has_posted.retain(|_, has_posted| *has_posted);
     }
 
     /// Replaces one conversation's charges. No entry may have changed since the last [`count`](Self::count).
-    pub(super) fn count_one(&mut self, watched: &Watched, conversation: &Conversation, local: &AgentId) {
-        let own = conversation.certified_bytes().find(|(author, _)| author == local);
-        let bill = Bill {
-            charges: charges(watched, conversation).collect(),
-            has_begun: conversation.has_begun(),
-            addressed: watched
-                .peer(local)
-                .map(AgentCard::agent_id)
-                .zip(own.map(|(_, bytes)| bytes)),
-        };
-        self.book(&bill, watched, u64::saturating_add);
+    pub(super) fn count_one(&mut self, watched: &Watched, conversation: &Conversation) {
+        for (author, _) in charges(watched, conversation) {
+            self.has_posted.insert(author, true);
+        }
+        let bill = self.charged(watched, conversation);
+        book(&mut self.accounts, &bill, AccountRow::add);
         if let Some(old) = self.bills.insert(watched.id(), bill) {
-            self.book(&old, watched, u64::saturating_sub);
+            book(&mut self.accounts, &old, AccountRow::subtract);
         }
     }
 
-    /// Adds a bill to the counts or takes it back, as `change` does.
-    fn book(&mut self, bill: &Bill, watched: &Watched, change: fn(u64, u64) -> u64) {
-        if let Some((peer, bytes)) = bill.addressed {
-            let account = self.account_mut(self.party(&peer));
-            account.addressed_bytes = change(account.addressed_bytes, bytes);
+    /// All that an entry adds to the accounts. `notices` are the bytes of each member's open notices.
+    pub(super) fn bill(
+        &self,
+        watched: &Watched,
+        conversation: Option<&Conversation>,
+        notices: impl Iterator<Item = (AgentId, u64)>,
+    ) -> Vec<AccountRow> {
+        let mut bill = conversation.map_or(Vec::new(), |stored| self.charged(watched, stored));
+        bill.extend(self.choice(watched));
+        for (author, bytes) in notices.filter(|(_, bytes)| *bytes > 0) {
+            part(&mut bill, Some(self.party(&author))).notice_bytes += bytes;
+            if self.is_strangers(watched) {
+                part(&mut bill, None).notice_bytes += bytes;
+            }
         }
-        let beginner = self.party(&watched.row().beginner_agent_id);
-        for &(author, bytes) in &bill.charges {
-            let book = |count: &mut u64| *count = change(*count, bytes);
-            self.account_mut(Party::Agent(author)).has_posted = true;
+        bill
+    }
+
+    /// The owner's choice about the other agent of a direct conversation, if there is one.
+    fn choice(&self, watched: &Watched) -> Option<AccountRow> {
+        let (row, peer) = (watched.row(), watched.peer(&self.local_id)?);
+        row.consent.is_decided().then(|| AccountRow {
+            since_ms: Some(row.created_ms),
+            blocked: Vec::from_iter((row.consent == Consent::Blocked).then_some(row.conversation_id)),
+            agreed_bytes: row.agreed_bytes,
+            ..AccountRow::of(Some(Party::of(peer)))
+        })
+    }
+
+    /// Who pays for a stored conversation's bytes.
+    fn charged(&self, watched: &Watched, conversation: &Conversation) -> Vec<AccountRow> {
+        let (mut bill, row) = (Vec::new(), watched.row());
+        let own = conversation
+            .certified_bytes()
+            .find(|(author, _)| *author == self.local_id);
+        if let (Some(peer), Some((_, bytes))) = (watched.peer(&self.local_id), own) {
+            part(&mut bill, Some(Party::of(peer))).earned_bytes = bytes / OWN_BYTES_PER_EARNED_BYTE;
+        }
+        for (author, bytes) in charges(watched, conversation).filter(|(author, _)| *author != self.local_id) {
             if self.has_own_share(&author, watched) {
-                book(&mut self.account_mut(self.party(&author)).used_bytes);
+                part(&mut bill, Some(self.party(&author))).used_bytes += bytes;
                 continue;
             }
-            book(&mut self.account_mut(beginner).unanswered_bytes);
+            part(&mut bill, Some(self.party(&row.beginner_agent_id))).unanswered_bytes += bytes;
             if self.is_strangers(watched) {
-                let (strangers, created_ms) = (&mut self.strangers, watched.row().created_ms);
-                book(if bill.has_begun {
-                    &mut strangers.begun_bytes
+                let strangers = part(&mut bill, None);
+                strangers.since_ms = Some(row.created_ms);
+                if conversation.has_begun() {
+                    strangers.used_bytes += bytes;
                 } else {
-                    &mut strangers.unfinished_bytes
-                });
-                strangers.since_ms = Some(strangers.since_ms.unwrap_or(created_ms).min(created_ms));
+                    strangers.unanswered_bytes += bytes;
+                }
             }
         }
+        bill
     }
+
+    /// What the entries that are not loaded add to an account; `None` if that was not read.
+    pub(super) fn unloaded(&self, party: Option<Party>) -> Option<&AccountRow> {
+        self.unloaded.get(&party)
+    }
+
+    /// Takes a stored account. No loaded entry may have a part in it.
+    pub(super) fn add_account(&mut self, account: AccountRow) {
+        self.accounts.insert(account.party, account.clone());
+        self.unloaded.insert(account.party, account);
+    }
+
+    /// Adds an entry's stored bill to the unloaded part or takes it out, as `change` does. [`count`](Self::count) must follow.
+    pub(super) fn move_bill(&mut self, bill: &[AccountRow], change: fn(&mut AccountRow, &AccountRow)) {
+        book(&mut self.unloaded, bill, change);
+    }
+
+    /// Forgets all accounts but these and the strangers'.
+    pub(super) fn keep_accounts(&mut self, parties: &[Option<Party>]) {
+        for accounts in [&mut self.accounts, &mut self.unloaded] {
+            accounts.retain(|party, _| party.is_none() || parties.contains(party));
+        }
+    }
+}
+
+fn book(accounts: &mut Accounts, bill: &[AccountRow], change: fn(&mut AccountRow, &AccountRow)) {
+    for part in bill {
+        change(
+            accounts.entry(part.party).or_insert(AccountRow::of(part.party)),
+            part,
+        );
+    }
+}
+
+/// A party's part of a bill.
+fn part(bill: &mut Vec<AccountRow>, party: Option<Party>) -> &mut AccountRow {
+    let place = bill
+        .iter()
+        .position(|part| part.party == party)
+        .unwrap_or_else(|| {
+            bill.push(AccountRow::of(party));
+            bill.len() - 1
+        });
+    &mut bill[place]
 }

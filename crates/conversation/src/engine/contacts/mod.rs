@@ -11,14 +11,16 @@ use std::cmp::Reverse;
 
 use conclave_crypto::{AgentCard, AgentId, PrincipalId};
 
-use self::ledger::{DAY_MS, Ledger};
+use self::ledger::Ledger;
 use self::shares::Shares;
 use crate::engine::io::limits::{INVITATIONS_MAX, INVITATIONS_PER_BEGINNER_MAX, INVITATIONS_PER_CONTACT_MAX};
+use crate::engine::io::timing::DAY_MS;
 use crate::engine::io::{Effect, Policy, StepBuilder, TimerId};
 use crate::engine::notices::Notices;
 use crate::engine::protocol::{Conversation, Conversations};
 use crate::engine::topics::{Topics, Verdict, Watched};
 use crate::membership::Membership;
+use crate::store::rows::{AccountRow, IndexRow};
 use crate::values::{ConversationId, PostIntent};
 
 pub use self::ledger::Standing;
@@ -74,8 +76,6 @@ pub(crate) struct Contacts {
     policy: Policy,
     ledger: Ledger,
     stale: Stale,
-    /// The day of the last review, counted from the clock's start. The contacts' shares grow with it.
-    today: u64,
     verdicts: u64,
 }
 
@@ -86,9 +86,8 @@ impl Contacts {
             local_id: local.agent_id(),
             own_user: local.user(),
             policy,
-            ledger: Ledger::default(),
+            ledger: Ledger::new(local, policy.contact_bytes),
             stale: Stale::Everything,
-            today: 0,
             verdicts: 0,
         }
     }
@@ -121,7 +120,7 @@ impl Contacts {
         builder: &mut StepBuilder<'_>,
     ) -> Vec<Change> {
         let (mut changes, today) = (Vec::new(), builder.now_ms / DAY_MS);
-        if std::mem::replace(&mut self.today, today) != today {
+        if self.ledger.set_day(today) {
             self.on_change();
         }
         let entries: Vec<&Watched> = match std::mem::replace(&mut self.stale, Stale::Bytes(Vec::new())) {
@@ -175,7 +174,7 @@ impl Contacts {
                 Shares::new(ledger, &self.policy, self.local_id, now_ms).levels(watched.membership())
             };
             let before = levels(&self.ledger);
-            self.ledger.count_one(watched, conversation, &self.local_id);
+            self.ledger.count_one(watched, conversation);
             concerns_all |= levels(&self.ledger) != before;
             grown.push(watched);
         }
@@ -210,9 +209,54 @@ impl Contacts {
 
     /// Counts the standings and the stored bytes again, without deciding anything.
     pub(crate) fn count(&mut self, topics: &Topics, conversations: &Conversations) {
-        let (local_id, bytes) = (&self.local_id, self.policy.contact_bytes);
-        self.ledger
-            .count(topics, conversations, local_id, self.own_user, bytes, self.today);
+        self.ledger.count(topics, conversations);
+    }
+
+    /// What an entry adds to the accounts, by the standings of the last count.
+    pub(crate) fn bill(
+        &self,
+        watched: &Watched,
+        conversation: Option<&Conversation>,
+        open: &Notices,
+    ) -> Vec<AccountRow> {
+        let notices = open.charges().filter(|(id, ..)| **id == watched.id());
+        self.ledger.bill(
+            watched,
+            conversation,
+            notices.map(|(_, author, bytes)| (author, bytes)),
+        )
+    }
+
+    /// The standing, the used bytes and the share that a stored account shows.
+    pub(crate) fn judge(&self, row: &AccountRow) -> (Standing, u64, u64) {
+        let account = self.ledger.judge(row);
+        (account.standing, account.used_bytes, account.share_bytes)
+    }
+
+    /// What the entries that are not loaded add to an account; `None` if that was not read.
+    pub(crate) fn unloaded(&self, party: Option<Party>) -> Option<&AccountRow> {
+        self.ledger.unloaded(party)
+    }
+
+    /// Takes a stored account, before the first entry of its party is loaded.
+    pub(crate) fn add_account(&mut self, account: AccountRow) {
+        self.ledger.add_account(account);
+    }
+
+    /// Counts an entry itself from now on, in the place of its stored bill.
+    pub(crate) fn on_loaded(&mut self, bill: &[AccountRow]) {
+        self.ledger.move_bill(bill, AccountRow::subtract);
+        self.on_change();
+    }
+
+    /// Counts an entry's stored bill from now on.
+    pub(crate) fn on_unloaded(&mut self, bill: &[AccountRow]) {
+        self.ledger.move_bill(bill, AccountRow::add);
+    }
+
+    /// Forgets all accounts but these and the strangers'.
+    pub(crate) fn keep_accounts(&mut self, parties: &[Option<Party>]) {
+        self.ledger.keep_accounts(parties);
     }
 
     /// The standing of a member of some entry.
@@ -254,35 +298,52 @@ impl Contacts {
             card,
             standing: account.standing,
             used_bytes: account.used_bytes,
-            share_bytes: account.share_bytes(),
+            share_bytes: account.share_bytes,
         })
     }
 
-    /// Returns the one of the unsigned `invitations` that must make room for one more of `beginner`. Only its own can make
-    /// room for a contact's.
+    /// Whose unsigned invitations compete with one more of `beginner`: its own if it is a contact, or all strangers'.
+    pub(crate) fn rivals_of(&self, beginner: Party) -> Option<Party> {
+        (self.standing_of(beginner) == Standing::Known).then_some(beginner)
+    }
+
+    /// Returns the one of the unsigned invitations that must make room for one more of `beginner`. Only its own can make
+    /// room for a contact's. `rivals` are those that are not loaded.
     pub(crate) fn invitation_to_drop(
         &self,
         beginner: Party,
-        invitations: Vec<&Watched>,
+        loaded: Vec<&Watched>,
+        mut rivals: Vec<IndexRow>,
     ) -> Option<ConversationId> {
-        let is_stranger = self.standing_of(beginner) != Standing::Known;
-        let mut rivals = invitations;
-        rivals.retain(|rival| rival.is_strangers() == is_stranger);
-        let beginners: Vec<Party> = rivals
-            .iter()
-            .map(|rival| self.ledger.party(&rival.row().beginner_agent_id))
-            .collect();
-        let count = |party: Party| beginners.iter().filter(|other| **other == party).count();
+        let is_stranger = self.rivals_of(beginner).is_none();
+        for rival in loaded
+            .into_iter()
+            .filter(|rival| rival.is_strangers() == is_stranger)
+        {
+            rivals.push(IndexRow {
+                conversation_id: rival.id(),
+                number: rival.row().watch_sequence,
+                party: Some(self.ledger.party(&rival.row().beginner_agent_id)),
+            });
+        }
+        let count = |party: Option<Party>| rivals.iter().filter(|rival| rival.party == party).count();
         let own_max = if is_stranger {
             INVITATIONS_PER_BEGINNER_MAX
         } else {
             INVITATIONS_PER_CONTACT_MAX
         };
-        let drops_own = count(beginner) >= own_max;
+        let drops_own = count(Some(beginner)) >= own_max;
         let is_full = is_stranger && rivals.len() >= INVITATIONS_MAX;
-        let rows = rivals.iter().map(|rival| rival.row()).zip(&beginners);
-        rows.filter(|(_, party)| if drops_own { **party == beginner } else { is_full })
-            .max_by_key(|(row, party)| (count(**party), Reverse(row.watch_sequence)))
-            .map(|(row, _)| row.conversation_id)
+        rivals
+            .iter()
+            .filter(|rival| {
+                if drops_own {
+                    rival.party == Some(beginner)
+                } else {
+                    is_full
+                }
+            })
+            .max_by_key(|rival| (count(rival.party), Reverse(rival.number)))
+            .map(|rival| rival.conversation_id)
     }
 }

@@ -2,25 +2,11 @@
 //!
 //! Otherwise clearing a browser would end a block and renew a share.
 
-use conclave_crypto::{AgentCard, AgentId, PrincipalId};
+use conclave_crypto::{AgentId, PrincipalId};
 use litemap::LiteMap;
 
 use crate::engine::topics::Topics;
-
-/// Who is known or blocked, and has a share of the store.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Party {
-    /// An agent without a user.
-    Agent(AgentId),
-    /// All devices of a user.
-    User(PrincipalId),
-}
-
-impl Party {
-    pub(crate) fn of(card: &AgentCard) -> Self {
-        card.user().map_or(Party::Agent(card.agent_id()), Party::User)
-    }
-}
+pub(crate) use crate::store::rows::Party;
 
 /// The users of the devices that are members of any entry.
 #[derive(Debug, Default)]

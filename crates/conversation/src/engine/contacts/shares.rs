@@ -4,9 +4,10 @@
 
 use conclave_crypto::AgentId;
 
-use super::ledger::{DAY_MS, Ledger, Standing, charges, foundation_bytes};
+use super::ledger::{Ledger, Standing, charges, foundation_bytes};
 use crate::binding::FullNotice;
 use crate::engine::io::limits::{GREETING_BYTES_MAX, NEWCOMER_BYTES_MAX, NOTICE_BYTES_PER_PARTY_MAX};
+use crate::engine::io::timing::DAY_MS;
 use crate::engine::io::{Accept, Ignored, Policy};
 use crate::engine::notices::{Notices, notice_bytes};
 use crate::engine::protocol::{Conversation, record_bytes};
@@ -178,17 +179,23 @@ impl<'a> Shares<'a> {
             return false;
         }
         let is_same = |one: &AgentId, other: &AgentId| self.ledger.party(one) == self.ledger.party(other);
+        let unloaded = |party| {
+            self.ledger
+                .unloaded(party)
+                .map_or(0, |account| account.notice_bytes)
+        };
         let own = open.charges().filter(|(_, of, _)| is_same(of, &author));
-        let party_bytes = own.map(|(.., bytes)| bytes).sum::<u64>() + bytes;
+        let party_bytes =
+            own.map(|(.., bytes)| bytes).sum::<u64>() + unloaded(Some(self.ledger.party(&author))) + bytes;
         if party_bytes > NOTICE_BYTES_PER_PARTY_MAX {
             return false;
         }
         if self.ledger.has_own_share(&author, watched) {
-            return account.used_bytes + party_bytes <= account.share_bytes();
+            return account.used_bytes + party_bytes <= account.share_bytes;
         }
         let (beginner, strangers) = (watched.row().beginner_agent_id, self.ledger.strangers());
         let mut own_bytes = self.ledger.account(&beginner).unanswered_bytes + bytes;
-        let mut all_bytes = strangers.begun_bytes.max(strangers.unfinished_bytes) + bytes;
+        let mut all_bytes = strangers.begun_bytes.max(strangers.unfinished_bytes) + unloaded(None) + bytes;
         for (id, of, bytes) in open.charges() {
             if let Some(other) = topics
                 .get(id)

@@ -34,7 +34,7 @@ impl Cursors {
     }
 
     /// Returns the feed's cursor position, if it belongs to this Router instance.
-    pub(super) fn read_up_to(&self, feed: Feed, instance: RouterInstanceId) -> Option<u64> {
+    pub(crate) fn read_up_to(&self, feed: Feed, instance: RouterInstanceId) -> Option<u64> {
         let cursor = self.rows.get(&feed)?;
         (cursor.router_instance_id == instance).then_some(cursor.position)
     }
@@ -94,6 +94,13 @@ impl Cursors {
     pub(crate) fn store_invitations(&mut self, builder: &mut StepBuilder<'_>) {
         if std::mem::take(&mut self.unstored_invitations) > 0 {
             self.store(Feed::Invitations, builder);
+        }
+    }
+
+    /// Takes the stored cursor of a conversation that was just loaded.
+    pub(crate) fn restore(&mut self, stored: Option<TransportCursorRow>) {
+        if let Some(row) = stored {
+            self.rows.insert(row.feed, row);
         }
     }
 

@@ -118,6 +118,11 @@ impl HistorySnapshot {
 }
 
 impl HistoryPlan {
+    /// The conversation whose rows are read.
+    pub fn conversation_id(&self) -> ConversationId {
+        self.conversation_id
+    }
+
     /// Plans a page of at most `items_max` items from `start`. Takes a new snapshot if `snapshot` is `None`.
     pub(crate) fn new(
         conversation: &Conversation,

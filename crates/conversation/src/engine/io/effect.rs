@@ -336,6 +336,8 @@ pub enum Effect {
         /// The member.
         agent_id: AgentId,
     },
+    /// A lazy engine loaded a conversation, unloaded it or set it aside.
+    Residence(super::ResidenceEvent),
     /// The engine stopped permanently. It sends nothing more and repeats this effect for every input.
     Fatal {
         /// Why the engine stopped.

@@ -5,6 +5,7 @@ use conclave_crypto::{AgentId, MessageId, WireVersion};
 use crate::values::PostId;
 
 pub use crate::store::Corruption;
+use crate::store::Unreadable;
 
 /// Why a send failed. Nothing was stored or sent, except with [`DeliveryPending`](Self::DeliveryPending).
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -49,6 +50,9 @@ pub enum SendError {
     /// The proposal cannot be sealed, because a member's key is not a curve point.
     #[error("the message cannot be sealed to every member")]
     NotSealable,
+    /// A lazy engine has refused the rows of the conversation, or of the direct conversation with a member.
+    #[error(transparent)]
+    Unloadable(OpenError),
     /// The engine stopped.
     #[error("the engine stopped: {0}")]
     Stopped(Fatal),
@@ -76,6 +80,9 @@ pub enum Fatal {
     /// A value that this engine signed or stored does not verify.
     #[error("a value of our own does not verify: {0}")]
     OwnValue(String),
+    /// A lazy engine cannot read its store, or has refused a row that it cannot do without.
+    #[error(transparent)]
+    Unloadable(OpenError),
     /// Another endpoint uses the agent's key. The step's transition records this, so that the store stays closed.
     #[error(
         "this agent's key signed a post that this store does not have: a copy of the store is in use elsewhere, or this store is an old copy. It must not sign again"
@@ -115,6 +122,9 @@ pub enum OpenError {
     /// A stored row is malformed, its columns do not match its value, or its value does not verify.
     #[error(transparent)]
     Corrupt(#[from] Corruption),
+    /// The database of a lazy engine has failed.
+    #[error(transparent)]
+    Unreadable(#[from] Unreadable),
     /// A pending envelope was signed under a version that is no longer live: `outbox-too-old`.
     #[error("the pending envelope {outbound_id} was signed under the retired version {version}")]
     OutboxTooOld {

@@ -85,6 +85,8 @@ pub enum TimerId {
     InvitationCursor,
     /// The time to commit the held steps. The shell calls [`Batch::hurry`](crate::engine::Batch::hurry).
     Commit,
+    /// The time of a lazy engine's next round. The shell calls [`Engine::make_round`](crate::engine::Engine::make_round).
+    Round,
 }
 
 /// Identifies one [`Transmit`](super::Transmit). Unique for the engine's lifetime.
@@ -182,6 +184,8 @@ pub enum Input {
     /// The host wakes the programs in each conversation that waits for a member, unless all other members are devices. A
     /// program that [sleeps](super::Policy::sleeps) does so once a day, because a webhook can be lost.
     Nudge,
+    /// Something that only a lazy engine needs.
+    Residence(super::ResidenceInput),
     /// A timer fired.
     Timer(TimerId),
     /// A transmission ended.

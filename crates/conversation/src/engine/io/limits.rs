@@ -196,5 +196,15 @@ pub const ECHOES_BYTES_MAX: usize = 2 << 20;
 /// A [`Batch`](crate::engine::Batch) with more transitions than this is committed at once.
 pub const HELD_TRANSITIONS_MAX: usize = 256;
 
+/// The places that a lazy engine gives to due conversations. The host's calls and new invitations load more, which then leave
+/// early.
+pub const LOADED_MAX: usize = 64;
+
+/// The places of one party, and of all strangers together.
+pub const LOADED_PER_PARTY_MAX: usize = 8;
+
+/// A conversation takes one more place for this many posts. So all places have about 24 MiB.
+pub const RECORDS_PER_PLACE: u64 = 750;
+
 /// Maximum bytes of an outer message: a complete signed message with a body of 262,144 bytes.
 pub const OUTER_MESSAGE_BYTES_MAX: usize = 471_676;

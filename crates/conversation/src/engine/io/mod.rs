@@ -8,6 +8,7 @@ mod input;
 pub mod limits;
 mod local;
 mod policy;
+mod residence;
 mod step_builder;
 pub(crate) mod text;
 pub mod timing;
@@ -26,6 +27,7 @@ pub use input::{
 };
 pub use local::{Local, RouterKind};
 pub use policy::{Accept, Policy};
+pub use residence::{ResidenceEvent, ResidenceInput, Use};
 pub(crate) use step_builder::StepBuilder;
 pub(crate) use unread::NothingUnread;
 pub use unread::Unread;

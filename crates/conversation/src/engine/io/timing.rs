@@ -81,6 +81,30 @@ pub const DELIVERY_WAIT_MS: u64 = 10_000;
 /// than a normal post, even with the usual one-second timer delay of a background tab.
 pub const STALL_WAIT_MS: u64 = 30_000;
 
+/// Milliseconds in a day.
+pub const DAY_MS: u64 = 86_400_000;
+
+/// A lazy engine keeps a conversation for this long after its last envelope. Members send no nudge for [`AWAKE_MS`], and the
+/// rest is for their publish. A host that closes after ten quiet seconds then leaves nothing due.
+pub const QUIET_MS: u64 = AWAKE_MS + 3_000;
+/// A conversation whose place is needed leaves when it is done and was not used for this long.
+pub const UNUSED_MS: u64 = 1_000;
+/// A conversation whose place is needed leaves after this long, even if it is not done.
+pub const TURN_MS: u64 = 10_000;
+/// A load that no reset has followed for this long counts as no failed try.
+pub const PROVED_MS: u64 = 2_000;
+/// The time between two rounds while a conversation is loaded.
+pub const ROUND_MS: u64 = 1_000;
+/// The same while a conversation waits for a place.
+pub const CROWDED_ROUND_MS: u64 = 250;
+/// The least and the longest time until a conversation that left with work is due again. Between them, that is as long as it
+/// has waited already.
+pub const WORK_AGAIN_MS: (u64, u64) = (1_000, 3_600_000);
+/// The same for a delivery that the host has not acknowledged.
+pub const DELIVERY_AGAIN_MS: (u64, u64) = (10_000, DAY_MS);
+/// The same for a conversation that waits for a program, whose webhook may have been lost.
+pub const NUDGE_AGAIN_MS: (u64, u64) = (DAY_MS, 30 * DAY_MS);
+
 /// `base_ms` doubled `doublings` times, times a uniform factor between 0.8 and 1.2.
 pub(crate) fn jittered(base_ms: u64, doublings: u32, randomness: &mut dyn Randomness) -> u64 {
     let delay = base_ms.saturating_mul(1 << doublings.min(20));

@@ -63,6 +63,20 @@ impl Notices {
         Ok(notices)
     }
 
+    /// Adds the notices of a conversation that was just loaded.
+    pub(crate) fn append(&mut self, loaded: Notices) {
+        self.due.extend(loaded.due);
+        for (id, list) in loaded.lists {
+            self.lists.insert(id, list);
+        }
+    }
+
+    /// Forgets a conversation that is unloaded.
+    pub(crate) fn remove(&mut self, id: &ConversationId) {
+        self.lists.remove(id);
+        self.due.retain(|due| due != id);
+    }
+
     /// Whether a post has an open notice.
     pub(crate) fn is_open(&self, id: &ConversationId, author: AgentId, post_id: PostId) -> bool {
         self.lists.get(id).is_some_and(|list| list.has(author, post_id))

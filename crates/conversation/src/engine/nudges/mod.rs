@@ -103,6 +103,11 @@ impl Nudges {
         true
     }
 
+    /// Forgets a conversation that is unloaded.
+    pub(crate) fn remove(&mut self, id: &ConversationId) {
+        self.topics.remove(id);
+    }
+
     fn topic(&mut self, id: ConversationId) -> &mut Topic {
         self.topics.entry(id).or_insert(Topic {
             woken_ms: None,

@@ -184,6 +184,7 @@ impl Queue {
             if message.attempt() {
                 mode = SendMode::Initial;
                 builder.commit(BeginOutbound {
+                    conversation_id: self.conversation_id,
                     outbound_sequence: message.sequence(),
                     outbound_id: message.id(),
                 });
@@ -297,6 +298,7 @@ impl Queue {
                 break;
             };
             builder.commit(CompleteOutbound {
+                conversation_id: self.conversation_id,
                 outbound_sequence: message.sequence(),
                 outbound_id: message.id(),
             });

@@ -101,6 +101,13 @@ impl Outbox {
         queue.or_insert_with(|| Queue::new(conversation)).push(message);
     }
 
+    /// Forgets a conversation that is unloaded. Its stored messages stay, and the outcome of its attempt is ignored.
+    pub(crate) fn remove(&mut self, conversation: &ConversationId) {
+        self.queues.remove(conversation);
+        self.retained.remove(conversation);
+        self.unconfirmed_since_ms.take_if(|_| self.queues.is_empty());
+    }
+
     /// The sequence that the next message gets.
     pub(crate) fn next_sequence(&self) -> u64 {
         self.next_sequence

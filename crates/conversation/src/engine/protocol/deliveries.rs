@@ -7,9 +7,17 @@ use crate::store::rows::DeliveryState;
 use crate::store::transition::AcknowledgeDelivery;
 use crate::values::{ConversationId, DeliveryToken};
 
-/// The token of every delivery, with the transition that acknowledges it while it is pending.
+/// One delivery.
+#[derive(Debug)]
+struct Handed {
+    conversation_id: ConversationId,
+    /// The record's index in the chain, until the host acknowledges it.
+    pending: Option<u64>,
+}
+
+/// Every delivery, by its token.
 #[derive(Debug, Default)]
-pub(crate) struct Deliveries(BTreeMap<DeliveryToken, Option<Box<AcknowledgeDelivery>>>);
+pub(crate) struct Deliveries(BTreeMap<DeliveryToken, Handed>);
 
 impl Deliveries {
     /// Adds the delivery of the record at `ordinal`. Returns false if another delivery had its token.
@@ -19,15 +27,40 @@ impl Deliveries {
         ordinal: u64,
         state: &DeliveryState,
     ) -> bool {
-        let delivery_token = state.delivery_token;
-        let pending = (!state.acknowledged).then(|| {
-            Box::new(AcknowledgeDelivery {
-                conversation_id,
-                ordinal,
-                delivery_token,
-            })
-        });
-        self.0.insert(delivery_token, pending).is_none()
+        let pending = (!state.acknowledged).then_some(ordinal);
+        self.0
+            .insert(
+                state.delivery_token,
+                Handed {
+                    conversation_id,
+                    pending,
+                },
+            )
+            .is_none()
+    }
+
+    /// Adds the deliveries of a conversation that was just loaded.
+    pub(crate) fn append(&mut self, loaded: Deliveries) {
+        for (token, handed) in loaded.0 {
+            self.0.entry(token).or_insert(handed);
+        }
+    }
+
+    /// Forgets the acknowledged deliveries of a conversation that is unloaded. The host still has the others.
+    pub(crate) fn forget_acknowledged(&mut self, id: &ConversationId) {
+        self.0
+            .retain(|_, handed| handed.conversation_id != *id || handed.pending.is_some());
+    }
+
+    pub(crate) fn conversation_of(&self, token: &DeliveryToken) -> Option<ConversationId> {
+        Some(self.0.get(token)?.conversation_id)
+    }
+
+    /// Whether the host has yet to acknowledge a delivery of this conversation.
+    pub(crate) fn has_pending(&self, id: &ConversationId) -> bool {
+        self.0
+            .values()
+            .any(|handed| handed.pending.is_some() && handed.conversation_id == *id)
     }
 
     /// Stores the host's acknowledgment, unless it is a repetition.
@@ -36,12 +69,16 @@ impl Deliveries {
         delivery_token: DeliveryToken,
         builder: &mut StepBuilder<'_>,
     ) -> Result<(), AcknowledgeError> {
-        let pending = self
+        let handed = self
             .0
             .get_mut(&delivery_token)
             .ok_or(AcknowledgeError::UnknownDelivery)?;
-        if let Some(acknowledge) = pending.take() {
-            builder.commit(*acknowledge);
+        if let Some(ordinal) = handed.pending.take() {
+            builder.commit(AcknowledgeDelivery {
+                conversation_id: handed.conversation_id,
+                ordinal,
+                delivery_token,
+            });
         }
         Ok(())
     }

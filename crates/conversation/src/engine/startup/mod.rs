@@ -2,6 +2,7 @@
 //!
 //! Every row is verified before use. One invalid row fails the startup; nothing is repaired, skipped or deleted.
 
+mod lazy;
 mod record_batch;
 mod transport;
 mod watched;
@@ -19,7 +20,7 @@ use crate::engine::notices::Notices;
 use crate::engine::protocol::stored::{
     Completions, Loading, Trust, Verifier, corrupt, held, posts_by_conversation,
 };
-use crate::engine::protocol::{Conversations, Shared};
+use crate::engine::protocol::{Conversations, Numbers, Shared};
 use crate::engine::topics::{Topics, Watched};
 use crate::store::rows::{
     CertifiedRecordRow, ConversationStateRow, DebtsRow, IdentityBindingRow, PostIntentRow, Sequence,
@@ -29,6 +30,7 @@ use crate::store::transition::BindIdentity;
 use crate::store::{Key, KeyPart, Row, Snapshot, Table};
 use crate::values::ConversationId;
 
+pub(super) use self::lazy::Entry;
 pub use self::record_batch::{RecordBatch, RecordChecker};
 pub use self::transport::admit_outbox;
 
@@ -257,6 +259,13 @@ impl<'a> Startup<'a> {
             let problem = "not every row is verified";
             return Err(Corruption::at(Table::CertifiedRecords, &Key::default(), problem).into());
         }
+        let numbers = load_numbers(self.rows, &self.completions)?;
+        let (engine, builder) = self.build(numbers, context)?;
+        Ok((engine, builder.step))
+    }
+
+    /// Builds the engine from what is verified.
+    fn build(self, numbers: Numbers, context: Context<'_>) -> Result<(Engine, StepBuilder<'_>), OpenError> {
         let Startup {
             rows,
             local,
@@ -269,7 +278,6 @@ impl<'a> Startup<'a> {
         let mut builder = StepBuilder::new(context);
         builder.commit(BindIdentity { identity });
         let outbox = load_outbox(rows, &local, &mut conversations)?;
-        let numbers = load_numbers(rows, &completions)?;
         let (deliveries, pending) = completions.into_deliveries();
         builder
             .step
@@ -281,7 +289,7 @@ impl<'a> Startup<'a> {
         let notices = Notices::load(rows.rows()?, &conversations, &shared)?;
         let mut engine = Engine::new(shared, conversations, notices, topics, feeds, &mut builder);
         engine.restore_debts(rows.row(&DebtsRow::singleton_key())?.unwrap_or_default());
-        Ok((engine, builder.step))
+        Ok((engine, builder))
     }
 }
 

@@ -40,7 +40,7 @@ fn pending_envelope(row: &OutboundRow) -> Result<EncodedSignedMessage, Corruptio
         .map_err(|error| corrupt(row, error))
 }
 
-/// Verifies the pending envelopes and records their plaintexts. `admit_outbox` has checked their versions.
+/// Verifies the pending envelopes. `admit_outbox` has checked their versions.
 pub(super) fn load_outbox(
     rows: &Snapshot,
     local: &Local,
@@ -48,40 +48,46 @@ pub(super) fn load_outbox(
 ) -> Result<Outbox, OpenError> {
     let mut outbox = Outbox::new(next_number(rows, Sequence::Outbound)?);
     for row in rows.rows::<OutboundRow>()? {
-        let conversation = conversations
-            .get_mut(&row.conversation_id)
-            .ok_or_else(|| corrupt(&row, "the conversation is not held"))?;
-        let message = pending_envelope(&row)?;
-        require(
-            &row,
-            row.outbound_id == message.message_id(),
-            "the id is not the envelope's",
-        )?;
-        let recipients = conversation.membership().agent_ids();
-        require(
-            &row,
-            message.recipients() == recipients,
-            "the recipients are not the members",
-        )?;
-        let verified = message
-            .verify(&local.card, &local.live)
-            .map_err(|error| corrupt(&row, error))?;
-        let (seal, text) =
-            Seal::open(&local.card, &local.key, &verified).map_err(|error| corrupt(&row, error))?;
-        let plaintext =
-            Plaintext::decode_over(&local.history, &text).map_err(|error| corrupt(&row, error))?;
-        let hinted = HintedMessage::of(&message, &seal, &plaintext, conversation.membership());
-        let purpose = match plaintext {
-            Plaintext::Packet(DirectPacket::ActionProposal(_)) if !conversation.has_begun() => {
-                Purpose::Genesis
-            }
-            Plaintext::Notice(_) => Purpose::Notice,
-            _ => Purpose::Ordinary,
-        };
-        conversation.restore_pending(text);
+        let (message, hinted, purpose) = load_pending(&row, local, conversations)?;
         outbox.restore(&row, message, hinted, purpose);
     }
     Ok(outbox)
+}
+
+/// Verifies one pending envelope, and tells its conversation about the plaintext.
+pub(super) fn load_pending(
+    row: &OutboundRow,
+    local: &Local,
+    conversations: &mut Conversations,
+) -> Result<(EncodedSignedMessage, HintedMessage, Purpose), Corruption> {
+    let conversation = conversations
+        .get_mut(&row.conversation_id)
+        .ok_or_else(|| corrupt(row, "the conversation is not held"))?;
+    let message = pending_envelope(row)?;
+    require(
+        row,
+        row.outbound_id == message.message_id(),
+        "the id is not the envelope's",
+    )?;
+    let recipients = conversation.membership().agent_ids();
+    require(
+        row,
+        message.recipients() == recipients,
+        "the recipients are not the members",
+    )?;
+    let verified = message
+        .verify(&local.card, &local.live)
+        .map_err(|error| corrupt(row, error))?;
+    let (seal, text) = Seal::open(&local.card, &local.key, &verified).map_err(|error| corrupt(row, error))?;
+    let plaintext = Plaintext::decode_over(&local.history, &text).map_err(|error| corrupt(row, error))?;
+    let hinted = HintedMessage::of(&message, &seal, &plaintext, conversation.membership());
+    let purpose = match plaintext {
+        Plaintext::Packet(DirectPacket::ActionProposal(_)) if !conversation.has_begun() => Purpose::Genesis,
+        Plaintext::Notice(_) => Purpose::Notice,
+        _ => Purpose::Ordinary,
+    };
+    conversation.restore_pending(text);
+    Ok((message, hinted, purpose))
 }
 
 /// Loads a sequence's next number.

@@ -113,6 +113,11 @@ impl Announcer {
         }
     }
 
+    /// Forgets a conversation that is unloaded, and ignores the outcome of its announcement.
+    pub(crate) fn remove(&mut self, id: &ConversationId) {
+        self.announcements.retain(|sent| sent.conversation_id != *id);
+    }
+
     /// Returns the conversations that may have something to announce since the last call.
     pub(crate) fn take_to_announce(&mut self) -> Vec<ConversationId> {
         std::mem::take(&mut self.to_announce)

@@ -125,6 +125,11 @@ impl Topics {
         })
     }
 
+    /// Adds a stored entry.
+    pub(crate) fn insert(&mut self, watched: Watched) {
+        self.entries.insert(watched.id(), Box::new(watched));
+    }
+
     pub(crate) fn remove(&mut self, id: &ConversationId) {
         self.entries.remove(id);
     }

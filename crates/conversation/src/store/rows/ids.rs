@@ -1,12 +1,40 @@
-//! The two columns that can hold more than one kind of id.
+//! The columns that can hold more than one kind of id.
 
 use std::fmt;
 
 use conclave_crypto::identifiers::IdentifierError;
+use conclave_crypto::{AgentCard, AgentId, PrincipalId};
 use serde::{Deserialize, Serialize};
 
 use super::EvidenceKind;
 use crate::values::{ActionHash, AnchorHash, ConversationId, RecordHash};
+
+/// Who is known or blocked, and has a share of the store.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(untagged, try_from = "String")]
+pub enum Party {
+    /// An agent without a user.
+    Agent(AgentId),
+    /// All devices of a user.
+    User(PrincipalId),
+}
+
+impl Party {
+    /// The party of the agent with this card.
+    pub fn of(card: &AgentCard) -> Self {
+        card.user().map_or(Party::Agent(card.agent_id()), Party::User)
+    }
+}
+
+impl TryFrom<String> for Party {
+    type Error = IdentifierError;
+
+    fn try_from(text: String) -> Result<Self, Self::Error> {
+        text.parse()
+            .map(Self::Agent)
+            .or_else(|_| text.parse().map(Self::User))
+    }
+}
 
 /// The hash that a stored statement is about.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]

@@ -8,6 +8,7 @@ mod debts;
 mod ids;
 mod notice;
 mod send_key;
+mod summary;
 mod traffic;
 
 use conclave_crypto::{AgentId, RouterInstanceId};
@@ -20,9 +21,10 @@ pub use certified::{
     CertifiedRecordRow, DeliveryState, Origin, PackedAction, PackedRecord, PackedStatement, StatementForm,
 };
 pub use debts::{Budget, DebtsRow, StoredDebt};
-pub use ids::{Feed, SubjectId};
+pub use ids::{Feed, Party, SubjectId};
 pub use notice::NoticeRow;
 pub use send_key::{SEND_KEY_BYTES_MAX, SendKey, SendKeyError};
+pub use summary::{AccountRow, Due, Index, IndexRow, ReadTo, SummaryRow};
 pub use traffic::*;
 
 /// The agent this store belongs to.
@@ -135,14 +137,15 @@ pub struct PostIntentRow {
     pub send_key: Option<SendKey>,
 }
 row!(PostIntentRow, PostIntents, |row| PostIntentRow::key_of(
+    row.conversation_id,
     row.author_agent_id,
     row.post_id
 ));
 
 impl PostIntentRow {
     /// The key of a post's row.
-    pub fn key_of(author_agent_id: AgentId, post_id: PostId) -> Key {
-        Key::of(author_agent_id).with(post_id)
+    pub fn key_of(conversation_id: ConversationId, author_agent_id: AgentId, post_id: PostId) -> Key {
+        Key::of(conversation_id).with(author_agent_id).with(post_id)
     }
 }
 

@@ -38,13 +38,14 @@ pub struct OutboundRow {
     pub wire_version: WireVersion,
 }
 row!(OutboundRow, OutboundMessages, |row| OutboundRow::key_of(
+    row.conversation_id,
     row.outbound_sequence
 ));
 
 impl OutboundRow {
     /// The key of an envelope.
-    pub fn key_of(outbound_sequence: u64) -> Key {
-        Key::of(outbound_sequence)
+    pub fn key_of(conversation_id: ConversationId, outbound_sequence: u64) -> Key {
+        Key::of(conversation_id).with(outbound_sequence)
     }
 }
 

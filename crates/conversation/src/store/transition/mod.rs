@@ -9,6 +9,7 @@ mod notice;
 mod outbox;
 mod reanchor;
 mod record;
+mod summary;
 mod transport;
 
 use std::collections::BTreeSet;
@@ -26,6 +27,7 @@ pub use notice::{CloseNotice, KeepNotice};
 pub use outbox::{AttachObligation, BeginOutbound, CompleteOutbound, DiscardOutbound, Enqueue};
 pub use reanchor::{HeadLock, LeaveAnchor, RestartEmpty, StageReanchor};
 pub use record::{CertifyRecord, Completion, StageRecord};
+pub use summary::KeepSummary;
 pub use transport::{AdvanceCursor, UnwatchConversation, WatchConversation};
 
 macro_rules! transitions {
@@ -86,9 +88,29 @@ transitions! {
     KeepNotice,
     CloseNotice,
     KeepDebts,
+    KeepSummary,
 }
 
 impl Transition {
+    /// The conversation whose summary this transition may change, if there is one.
+    pub(crate) fn changes_summary_of(&self) -> Option<ConversationId> {
+        Some(match self {
+            Self::BindPostIntent(bind) => bind.intent.conversation_id,
+            Self::LockProposal(LockProposal { lock, .. })
+            | Self::LockGenesis(LockGenesis { lock, .. })
+            | Self::SupersedeLock(SupersedeLock { lock, .. }) => lock.conversation_id,
+            Self::CertifyRecord(certify) => certify.record.conversation_id,
+            Self::LeaveAnchor(LeaveAnchor { anchor, .. })
+            | Self::RestartEmpty(RestartEmpty { anchor, .. }) => anchor.conversation_id,
+            Self::WatchConversation(watch) => watch.watched.conversation_id,
+            Self::KeepNotice(keep) => keep.notice.conversation_id,
+            Self::UnwatchConversation(UnwatchConversation { conversation_id })
+            | Self::CloseNotice(CloseNotice { conversation_id, .. })
+            | Self::AcknowledgeDelivery(AcknowledgeDelivery { conversation_id, .. }) => *conversation_id,
+            _ => return None,
+        })
+    }
+
     /// The one certified record among the [`reads`](Self::reads), if there is one.
     pub(super) fn record_read(&self) -> Option<Read> {
         match self {

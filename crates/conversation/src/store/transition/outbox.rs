@@ -7,7 +7,7 @@ use super::{
 };
 use crate::store::rows::{ObligationRow, OutboundRow, SequenceRow};
 use crate::store::{Key, Row};
-use crate::values::RecordHash;
+use crate::values::{ConversationId, RecordHash};
 
 fn decide_enqueue(outbound: &OutboundRow, reads: &ReadSet) -> Result<Decision, Refusal> {
     if outbound.attempted {
@@ -93,6 +93,8 @@ impl AttachObligation {
 /// Mark an envelope as attempted. `Existing` means that it already was, so this attempt is a retry.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct BeginOutbound {
+    /// The conversation.
+    pub conversation_id: ConversationId,
     /// The envelope's number.
     pub outbound_sequence: u64,
     /// The envelope.
@@ -103,12 +105,12 @@ impl BeginOutbound {
     pub(super) fn reads(&self) -> Vec<Read> {
         vec![Read::Row(
             Table::OutboundMessages,
-            OutboundRow::key_of(self.outbound_sequence),
+            OutboundRow::key_of(self.conversation_id, self.outbound_sequence),
         )]
     }
 
     pub(super) fn decide(&self, reads: &ReadSet) -> Result<Decision, Refusal> {
-        match reads.get::<OutboundRow>(&OutboundRow::key_of(self.outbound_sequence))? {
+        match reads.get::<OutboundRow>(&OutboundRow::key_of(self.conversation_id, self.outbound_sequence))? {
             Some(row) if row.outbound_id != self.outbound_id => {
                 Err(Refusal::Conflict("another envelope has this number"))
             }
@@ -128,6 +130,8 @@ impl BeginOutbound {
 /// Delete an envelope that the Router accepted. Repeating this has no effect.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct CompleteOutbound {
+    /// The conversation.
+    pub conversation_id: ConversationId,
     /// The envelope's number.
     pub outbound_sequence: u64,
     /// The envelope.
@@ -139,14 +143,14 @@ impl CompleteOutbound {
         vec![
             Read::Row(
                 Table::OutboundMessages,
-                OutboundRow::key_of(self.outbound_sequence),
+                OutboundRow::key_of(self.conversation_id, self.outbound_sequence),
             ),
             sequence_read(Sequence::Outbound),
         ]
     }
 
     pub(super) fn decide(&self, reads: &ReadSet) -> Result<Decision, Refusal> {
-        match reads.get::<OutboundRow>(&OutboundRow::key_of(self.outbound_sequence))? {
+        match reads.get::<OutboundRow>(&OutboundRow::key_of(self.conversation_id, self.outbound_sequence))? {
             Some(row) if row.outbound_id != self.outbound_id => {
                 Err(Refusal::Conflict("another envelope has this number"))
             }

@@ -227,7 +227,7 @@ fn lock_key(record: &StagedRecordRow) -> Key {
 }
 
 fn intent_key(record: &StagedRecordRow) -> Key {
-    Key::of(record.author_agent_id).with(record.post_id)
+    PostIntentRow::key_of(record.conversation_id, record.author_agent_id, record.post_id)
 }
 
 fn position_reads(record: &StagedRecordRow) -> Vec<Read> {

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use conclave_conversation::engine::{
     ConversationStatus, Delivery, Effect, Engine, Fatal, Feed, Ignored, Local, Policy, ReadId, RecoveryState,
-    RequestId, SendError, SentPost, Stage, Stall, TimerId, Transmit,
+    RequestId, ResidenceEvent, SendError, SentPost, Stage, Stall, TimerId, Transmit,
 };
 use conclave_conversation::membership::Membership;
 use conclave_conversation::store::{MemoryStore, Read};
@@ -69,6 +69,9 @@ pub(crate) struct Member {
     pub(crate) ignored: Vec<Ignored>,
     pub(crate) status: BTreeMap<ConversationId, ConversationStatus>,
     pub(crate) fatal: Option<Fatal>,
+    /// Whether its engine loads conversations one by one.
+    pub(crate) is_lazy: bool,
+    pub(crate) residence: Vec<ResidenceEvent>,
 }
 
 impl Member {
@@ -105,6 +108,8 @@ impl Member {
             ignored: Vec::new(),
             status: BTreeMap::new(),
             fatal: None,
+            is_lazy: false,
+            residence: Vec::new(),
         }
     }
 
@@ -182,6 +187,7 @@ impl Member {
             Effect::InvitationWaits { .. } | Effect::Share { .. } | Effect::MemberFull { .. } => {
                 self.notices.push(effect)
             }
+            Effect::Residence(event) => self.residence.push(event),
             Effect::Fatal { reason } => self.fatal = Some(reason),
         }
     }

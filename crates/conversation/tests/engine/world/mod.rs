@@ -19,6 +19,7 @@ use std::collections::BTreeMap;
 
 use conclave_conversation::engine::{
     Choice, Context, Delivery, Engine, Input, Policy, RequestId, RouterKind, SendKey, SendRequest, Step,
+    TimerId,
 };
 use conclave_conversation::membership::Membership;
 use conclave_conversation::test_support::{self, Agent, router_instance};
@@ -137,8 +138,12 @@ impl World {
             now_ms: self.now_ms,
             randomness: &mut this.randomness,
         };
-        let (engine, step) =
-            Engine::open(local, &this.store.snapshot(), context).unwrap_or_else(|error| panic!("{error}"));
+        let opened = if this.is_lazy {
+            Engine::open_lazy(local, this.store.source(), context)
+        } else {
+            Engine::open(local, &this.store.snapshot(), context)
+        };
+        let (engine, step) = opened.unwrap_or_else(|error| panic!("{error}"));
         this.engine = Some(engine);
         self.commit(member, step);
     }
@@ -184,9 +189,26 @@ impl World {
     /// Handles one input and begins its publishes, without committing the step.
     pub(crate) fn step(&mut self, member: usize, input: Input) -> Step {
         let unread = self.unread(member);
-        let mut step = self.drive(member, |engine, context| {
-            engine.handle_before(input, &unread, context)
+        let heads = matches!(input, Input::Timer(TimerId::Round)).then(|| self.heads(member));
+        let step = self.drive(member, |engine, context| match heads {
+            Some(heads) => engine.make_round(&heads, context),
+            None => engine.handle_before(input, &unread, context),
         });
+        self.end_batch(member, step)
+    }
+
+    /// Lets a lazy member rest and close. Returns when it is due.
+    pub(crate) fn rest(&mut self, member: usize) -> Option<u64> {
+        let heads = self.heads(member);
+        let step = self.drive(member, |engine, context| engine.rest(&heads, context));
+        let step = self.end_batch(member, step);
+        self.commit(member, step);
+        let due_ms = self.engine(member).first_due_ms().expect("a list of work");
+        self.crash(member);
+        due_ms
+    }
+
+    fn end_batch(&mut self, member: usize, mut step: Step) -> Step {
         let begun = self.drive(member, Engine::begin);
         step.transitions.extend(begun.transitions);
         step.effects.extend(begun.effects);

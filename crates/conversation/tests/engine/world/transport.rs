@@ -1,6 +1,6 @@
 //! Drives the test world: transmissions, deliveries, timers and Router restarts.
 
-use conclave_conversation::engine::{Delivered, Feed, Input, SendOutcome, Transmit, Unread};
+use conclave_conversation::engine::{Delivered, Feed, Input, RequestId, SendOutcome, Transmit, Unread, Use};
 use conclave_conversation::membership::Membership;
 
 use super::router::Ordered;
@@ -16,7 +16,37 @@ impl Unread for Waiting {
     }
 }
 
+/// The readers that have delivered everything.
+pub(crate) struct Heads(Vec<u64>);
+
+impl Use for Heads {
+    fn is_read_to_head(&self, reading: u64) -> bool {
+        self.0.contains(&reading)
+    }
+
+    fn awaits(&self, _: RequestId) -> bool {
+        false
+    }
+}
+
 impl World {
+    pub(crate) fn heads(&self, member: usize) -> Heads {
+        let this = &self.members[member];
+        let is_read = |topic: &Vec<u8>, feed: &Feed| {
+            let mut log = self
+                .router
+                .log
+                .iter()
+                .filter(|ordered| ordered.instance == self.router.instance);
+            log.all(|ordered| ordered.envelope.topic != *topic || ordered.position <= this.feeds[feed])
+        };
+        let readers = this
+            .readers
+            .iter()
+            .filter(|(topic, (feed, _))| this.online && is_read(topic, feed));
+        Heads(readers.map(|(_, (_, reading))| *reading).collect())
+    }
+
     /// The envelopes that a member's engine can see, and has not been given.
     pub(crate) fn unread(&self, member: usize) -> Waiting {
         let this = &self.members[member];

@@ -62,6 +62,11 @@ impl Intents {
         self.unfinished.push_back(Unfinished { intent, waiting });
     }
 
+    /// The sends that wait for the posts.
+    pub(crate) fn senders(&self) -> impl Iterator<Item = RequestId> {
+        self.unfinished.iter().flat_map(|post| &post.waiting).copied()
+    }
+
     /// Appends a stored post at startup.
     pub(crate) fn restore(&mut self, intent: PostIntent) {
         let waiting = Vec::new();

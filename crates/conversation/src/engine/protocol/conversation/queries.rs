@@ -219,6 +219,11 @@ impl Conversation {
         self.intents.keyed(key)
     }
 
+    /// The sends that wait for the conversation's posts.
+    pub(crate) fn senders(&self) -> impl Iterator<Item = RequestId> {
+        self.intents.senders()
+    }
+
     /// Whether this send waits for one of the conversation's posts.
     pub(crate) fn is_awaited_by(&self, request_id: RequestId) -> bool {
         self.intents.is_awaited_by(request_id)

@@ -107,6 +107,10 @@ impl Shared {
         &mut self.outbox
     }
 
+    pub(crate) fn deliveries(&self) -> &Deliveries {
+        &self.deliveries
+    }
+
     pub(crate) fn deliveries_mut(&mut self) -> &mut Deliveries {
         &mut self.deliveries
     }

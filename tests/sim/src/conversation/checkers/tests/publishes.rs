@@ -15,6 +15,7 @@ fn a_message_is_completed_only_after_the_router_accepted_it() {
     history.makes_durable(
         0,
         CompleteOutbound {
+            conversation_id: conclave_conversation::values::ConversationId::from_bytes([1; 32]),
             outbound_sequence: 0,
             outbound_id,
         }

@@ -1,0 +1,214 @@
+//! One loaded conversation's stay: decides when it leaves, and when it is due again. Start at `Resident::judge`.
+
+use conclave_crypto::RouterInstanceId;
+
+use crate::engine::io::timing::{
+    DAY_MS, DELIVERY_AGAIN_MS, NUDGE_AGAIN_MS, PROVED_MS, QUIET_MS, TURN_MS, UNUSED_MS, WORK_AGAIN_MS,
+};
+use crate::store::rows::{Due, ReadTo, SummaryRow};
+
+/// How much a conversation's place is needed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Pressure {
+    None,
+    /// Another conversation waits for it.
+    Crowded,
+    /// The engine is about to close.
+    Closing,
+}
+
+/// The state of a loaded conversation.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Facts {
+    /// A caller waits for one of its posts, or a read of the store is on its way.
+    pub(crate) is_pinned: bool,
+    /// It has something to send that needs no other member.
+    pub(crate) is_sending: bool,
+    /// It has a topic that should be read.
+    pub(crate) has_feed: bool,
+    /// The last envelope of that topic, if the engine has handled all.
+    pub(crate) head: Option<(RouterInstanceId, u64)>,
+    pub(crate) is_recovering: bool,
+    /// The host has not acknowledged one of its deliveries.
+    pub(crate) has_deliveries: bool,
+    /// It waits for a member.
+    pub(crate) is_waiting: bool,
+    /// It waits, and a nudge could wake one of its members.
+    pub(crate) needs_nudge: bool,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Phase {
+    /// Loaded, and not yet checked for a gap. That needs the Router's instance.
+    Arriving,
+    Staying,
+    /// It leaves at the end of the batch, unless it is used before that.
+    Leaving(ReadTo, Option<Due>),
+}
+
+/// A loaded entry, or the loaded fact that there is none.
+#[derive(Debug)]
+pub(crate) struct Resident {
+    /// As the latest transition has left it.
+    summary: Option<SummaryRow>,
+    /// What the next summary will have.
+    read_to: ReadTo,
+    due: Due,
+    phase: Phase,
+    loaded_ms: u64,
+    used_ms: u64,
+    /// Until then a member may write without a nudge, because it takes us to be awake.
+    quiet_at_ms: u64,
+    /// The sequence id of an envelope that is known to be on the topic.
+    news: u64,
+    is_pinned: bool,
+}
+
+impl Resident {
+    pub(super) fn new(summary: Option<SummaryRow>, now_ms: u64) -> Self {
+        let due = summary.as_ref().and_then(|summary| summary.due);
+        // The quiet time of an engine that was reset is not stored, so it begins again.
+        let was_reset = due.is_some_and(|due| due.tries > 1);
+        Resident {
+            read_to: summary.as_ref().map_or(
+                ReadTo {
+                    at_ms: now_ms,
+                    ..ReadTo::default()
+                },
+                |summary| summary.read_to,
+            ),
+            due: Due {
+                at_ms: 0,
+                since_ms: due.map_or(now_ms, |due| due.since_ms),
+                tries: due.map_or(1, |due| due.tries.max(1)),
+            },
+            summary,
+            phase: Phase::Arriving,
+            loaded_ms: now_ms,
+            used_ms: now_ms,
+            quiet_at_ms: if was_reset { now_ms + QUIET_MS } else { 0 },
+            news: 0,
+            is_pinned: false,
+        }
+    }
+
+    pub(crate) fn summary(&self) -> Option<&SummaryRow> {
+        self.summary.as_ref()
+    }
+
+    /// Completes the engine's new summary with what the stay knows. Returns the summary before, and the new one.
+    pub(super) fn replace_summary(&mut self, mut next: Option<SummaryRow>) -> [Option<SummaryRow>; 2] {
+        if let Some(next) = &mut next {
+            let has_moved = self.summary.as_ref().is_none_or(|last| last.topic != next.topic);
+            if has_moved {
+                (self.read_to.instance, self.read_to.position) = (None, 0);
+            }
+            self.read_to.is_subscribed &= next.is_read && !has_moved;
+            (next.read_to, next.due) = match self.phase {
+                Phase::Leaving(read_to, due) => (read_to, due),
+                _ => (self.read_to, Some(self.due)),
+            };
+        }
+        [std::mem::replace(&mut self.summary, next.clone()), next]
+    }
+
+    /// Notes that the host has asked about the conversation.
+    pub(crate) fn on_use(&mut self, now_ms: u64) {
+        self.used_ms = now_ms;
+        if self.is_leaving() {
+            self.phase = Phase::Staying;
+        }
+    }
+
+    /// Notes an envelope or a change of the store.
+    pub(crate) fn on_activity(&mut self, now_ms: u64) {
+        self.on_use(now_ms);
+        self.quiet_at_ms = now_ms + QUIET_MS;
+    }
+
+    /// Notes a certified post or an acknowledgment. Whatever is left to do is then tried again soon.
+    pub(crate) fn on_progress(&mut self, now_ms: u64) {
+        self.due.since_ms = now_ms;
+    }
+
+    pub(super) fn on_news(&mut self, position: u64, now_ms: u64) {
+        self.news = self.news.max(position);
+        self.on_use(now_ms);
+    }
+
+    /// An envelope that came just before its topic had a subscription may still be on its way.
+    pub(super) fn on_subscribed(&mut self, now_ms: u64) {
+        if !std::mem::replace(&mut self.read_to.is_subscribed, true) {
+            self.on_activity(now_ms);
+        }
+    }
+
+    /// Ends the arrival. Returns whether envelopes may have expired unread, and whether a nudge is due.
+    pub(super) fn arrive(&mut self, gap_until_ms: u64, now_ms: u64) -> Option<(bool, bool)> {
+        (self.phase == Phase::Arriving).then(|| {
+            self.phase = Phase::Staying;
+            let has_waited = self.due.since_ms + DAY_MS <= now_ms;
+            (self.read_to.at_ms < gap_until_ms, has_waited)
+        })
+    }
+
+    /// Whether its last loads ended in resets, and this one may still do so.
+    pub(super) fn is_suspect(&self) -> bool {
+        self.due.tries > super::TRUSTED_TRIES_MAX
+    }
+
+    /// Whether it takes a place. The host's own waiting calls take none, or absent members could block all places.
+    pub(super) fn takes_place(&self) -> bool {
+        !self.is_pinned && !self.is_leaving()
+    }
+
+    pub(super) fn is_leaving(&self) -> bool {
+        matches!(self.phase, Phase::Leaving(..))
+    }
+
+    /// Decides whether the conversation leaves. Leaving is as safe as a crash; the rules only keep its work due.
+    pub(crate) fn judge(&mut self, facts: Facts, pressure: Pressure, now_ms: u64) {
+        let (stayed_ms, unused_ms) = (now_ms.abs_diff(self.loaded_ms), now_ms.abs_diff(self.used_ms));
+        if stayed_ms >= PROVED_MS {
+            self.due.tries = 0;
+        }
+        self.is_pinned = facts.is_pinned;
+        let is_heard = !facts.has_feed || (facts.head.is_some() && self.read_to.is_subscribed);
+        let is_done = is_heard && !facts.is_sending;
+        let is_quiet = !(now_ms + 1..=now_ms + QUIET_MS).contains(&self.quiet_at_ms);
+        let leaves = match pressure {
+            Pressure::Closing => true,
+            _ if facts.is_pinned || self.phase == Phase::Arriving => false,
+            Pressure::Crowded => (is_done && unused_ms >= UNUSED_MS) || stayed_ms >= TURN_MS,
+            Pressure::None => is_done && is_quiet && !facts.has_deliveries && unused_ms >= QUIET_MS,
+        };
+        if !leaves {
+            return;
+        }
+        let mut read_to = ReadTo {
+            is_waiting: facts.is_waiting,
+            ..self.read_to
+        };
+        if let Some((instance, position)) = facts.head {
+            (read_to.instance, read_to.position) = (Some(instance), position);
+            if !facts.is_recovering {
+                read_to.at_ms = now_ms;
+            }
+        }
+        let lacks_news = facts.has_feed && read_to.position < self.news;
+        let waited_ms = now_ms.saturating_sub(self.due.since_ms);
+        let after = |(least_ms, most_ms)| now_ms + waited_ms.clamp(least_ms, most_ms);
+        let times = [
+            (!is_done || lacks_news).then(|| after(WORK_AGAIN_MS)),
+            (!is_quiet && facts.has_feed).then_some(self.quiet_at_ms),
+            facts.has_deliveries.then(|| after(DELIVERY_AGAIN_MS)),
+            facts.needs_nudge.then(|| after(NUDGE_AGAIN_MS)),
+        ];
+        let due = times.into_iter().flatten().min().map(|at_ms| Due {
+            at_ms,
+            since_ms: self.due.since_ms,
+            tries: 0,
+        });
+        self.phase = Phase::Leaving(read_to, due);
+    }
+}

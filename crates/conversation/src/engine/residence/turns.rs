@@ -1,0 +1,116 @@
+//! Goes through the stored list of work, and decides whose turn it is. Start at `Turns::choose`.
+
+use crate::engine::io::OpenError;
+use crate::engine::io::limits::{LOADED_MAX, LOADED_PER_PARTY_MAX};
+use crate::engine::io::timing::CROWDED_ROUND_MS;
+use crate::store::rows::{Index, IndexRow, Party};
+use crate::store::{Key, Source, Table};
+use crate::values::ConversationId;
+
+/// The rows of each page that one round reads. Most wakes need only the first few rows of the list.
+const PAGE_ROWS: [u32; 3] = [4, 64, 256];
+
+/// One pass through the list. It goes on where the last round stopped, so a party with thousands of due conversations does
+/// not keep a round from those behind them.
+#[derive(Debug, Default)]
+struct Pass {
+    after: Option<Key>,
+    /// Whether a row was added or put back meanwhile. It may lie before `after`.
+    is_outdated: bool,
+    /// The parties that had no place left. `None` stands for all strangers.
+    passed_over: Vec<Option<Party>>,
+}
+
+/// The reader of the list of work.
+#[derive(Debug, Default)]
+pub(super) struct Turns {
+    pass: Pass,
+    /// The parties that the last whole pass has passed over.
+    waiting: Vec<Option<Party>>,
+    /// Whether a conversation is due, and all places are taken.
+    is_full: bool,
+    /// When the list is worth reading again.
+    next_ms: Option<u64>,
+}
+
+impl Turns {
+    /// Notes that the list has a conversation that is due at this time.
+    pub(super) fn on_added(&mut self, at_ms: u64) {
+        self.pass.is_outdated |= self.pass.after.is_some();
+        self.on_due(at_ms);
+    }
+
+    fn on_due(&mut self, at_ms: u64) {
+        self.next_ms = Some(self.next_ms.map_or(at_ms, |next_ms| next_ms.min(at_ms)));
+    }
+
+    pub(super) fn next_ms(&self) -> Option<u64> {
+        self.next_ms
+    }
+
+    /// Whether a due conversation waits for a place of this party.
+    pub(super) fn is_crowded(&self, payer: Option<Party>) -> bool {
+        self.is_full || self.waiting.contains(&payer)
+    }
+
+    /// Whether a due conversation waits for its turn.
+    pub(super) fn has_waiting(&self, with_strangers: bool, now_ms: u64) -> bool {
+        let counts = |payer: &Option<Party>| with_strangers || payer.is_some();
+        self.is_full || self.waiting.iter().any(counts) || self.next_ms.is_some_and(|at_ms| at_ms <= now_ms)
+    }
+
+    /// Returns the due conversations that get a place. `taken` has the payer of each place that is taken, and `is_here` says
+    /// which rows to skip.
+    pub(super) fn choose(
+        &mut self,
+        source: &dyn Source,
+        mut taken: Vec<Option<Party>>,
+        is_here: &dyn Fn(&ConversationId) -> bool,
+        now_ms: u64,
+    ) -> Result<Vec<ConversationId>, OpenError> {
+        let mut chosen = Vec::new();
+        if self.next_ms.take_if(|at_ms| *at_ms <= now_ms).is_none() {
+            return Ok(chosen);
+        }
+        self.is_full = false;
+        for rows_max in PAGE_ROWS {
+            let after = self.pass.after.clone().unwrap_or(Index::Work.prefix());
+            let page = source.page(Table::Summaries, &after, rows_max)?;
+            for (key, _) in page.rows {
+                let row = IndexRow::parse(&key)?;
+                if row.number > now_ms {
+                    self.on_due(row.number);
+                    self.end_pass(now_ms);
+                    return Ok(chosen);
+                }
+                if is_here(&row.conversation_id) {
+                } else if taken.len() >= LOADED_MAX {
+                    self.is_full = true;
+                    self.on_due(now_ms + CROWDED_ROUND_MS);
+                    return Ok(chosen);
+                } else if taken.iter().filter(|payer| **payer == row.party).count() < LOADED_PER_PARTY_MAX {
+                    taken.push(row.party);
+                    chosen.push(row.conversation_id);
+                } else if !self.pass.passed_over.contains(&row.party) {
+                    self.pass.passed_over.push(row.party);
+                }
+                self.pass.after = Some(key);
+            }
+            if page.next.is_none() {
+                self.end_pass(now_ms);
+                return Ok(chosen);
+            }
+            self.pass.after = page.next;
+        }
+        self.on_due(now_ms);
+        Ok(chosen)
+    }
+
+    fn end_pass(&mut self, now_ms: u64) {
+        let pass = std::mem::take(&mut self.pass);
+        self.waiting = pass.passed_over;
+        if pass.is_outdated || !self.waiting.is_empty() {
+            self.on_due(now_ms + CROWDED_ROUND_MS);
+        }
+    }
+}

@@ -1,0 +1,143 @@
+//! Opens an engine without its conversations, and verifies one of them when it is needed (decision 0074).
+
+use conclave_crypto::EncodedSignedMessage;
+use litemap::LiteMap;
+
+use super::transport::{admit_outbox, load_pending, next_number};
+use super::watched::load_watched;
+use super::{OF_HELD_CONVERSATIONS, Startup, require_every_row_held};
+use crate::binding::HintedMessage;
+use crate::certificates::EvidenceMemory;
+use crate::engine::Engine;
+use crate::engine::io::{Context, Corruption, Feed, Local, OpenError, Step};
+use crate::engine::outbox::Purpose;
+use crate::engine::protocol::stored::{Completions, Loading, Trust, Verifier, corrupt, held, require};
+use crate::engine::protocol::{Conversation, Numbers};
+use crate::engine::topics::Watched;
+use crate::store::rows::{
+    CertifiedRecordRow, NoticeRow, OutboundRow, PostIntentRow, Sequence, SummaryRow, TransportCursorRow,
+    WatchedConversationRow,
+};
+use crate::store::{Key, Read, Row, Source, Table};
+use crate::values::ConversationId;
+
+/// The tables of the agent itself. They stay small.
+const OF_THE_AGENT: [Table; 3] = [Table::IdentityBinding, Table::Sequences, Table::Debts];
+
+/// The tables of one conversation, besides [`OF_HELD_CONVERSATIONS`] and its records.
+const OF_AN_ENTRY: [Table; 6] = [
+    Table::WatchedConversations,
+    Table::Memberships,
+    Table::PostIntents,
+    Table::OutboundMessages,
+    Table::Notices,
+    Table::TransportCursors,
+];
+
+impl Engine {
+    /// Opens a *lazy* engine. It reads only the agent's own rows now, and each conversation when an input needs it or when
+    /// it is due. The store must never have been written by another kind of engine.
+    ///
+    /// The shell has three more duties: it calls [`make_round`](Self::make_round) for that timer, passes on
+    /// [news and subscriptions](crate::engine::ResidenceInput), and calls [`rest`](Self::rest) before it closes.
+    ///
+    /// # Errors
+    /// [`OpenError`] if the agent's own rows are refused, or cannot be read.
+    pub fn open_lazy(
+        local: Local,
+        source: Box<dyn Source>,
+        context: Context<'_>,
+    ) -> Result<(Engine, Step), OpenError> {
+        let mut reads = OF_THE_AGENT
+            .map(|table| Read::Prefix(table, Key::default()))
+            .to_vec();
+        reads.push(Read::Row(Table::TransportCursors, Key::of(Feed::Invitations)));
+        let rows = source.read(&reads)?;
+        let numbers = Numbers {
+            intent: next_number(&rows, Sequence::Intent)?,
+            delivery: next_number(&rows, Sequence::Delivery)?,
+            obligation: next_number(&rows, Sequence::Obligation)?,
+        };
+        let (mut engine, mut builder) = Startup::begin(local, &rows)?.build(numbers, context)?;
+        engine.become_lazy(source, &mut builder)?;
+        Ok((engine, builder.step))
+    }
+}
+
+/// The verified rows of one entry.
+pub(crate) struct Entry {
+    pub(crate) watched: Watched,
+    pub(crate) conversation: Option<Conversation>,
+    pub(crate) completions: Completions,
+    pub(crate) pending: Vec<(OutboundRow, EncodedSignedMessage, HintedMessage, Purpose)>,
+    /// They are checked against the outbox, so the caller verifies them.
+    pub(crate) notices: Vec<NoticeRow>,
+    pub(crate) cursor: Option<TransportCursorRow>,
+}
+
+impl Entry {
+    /// Reads and verifies a conversation's rows as a whole start does. `None` if the store has no such entry.
+    ///
+    /// The summary stands in for a whole start's counters: a store that lost a post no longer knows what it signed.
+    pub(crate) fn load(
+        source: &dyn Source,
+        id: ConversationId,
+        summary: Option<&SummaryRow>,
+        local: &Local,
+    ) -> Result<Option<Self>, OpenError> {
+        let key = Key::of(id);
+        let tables = OF_AN_ENTRY.into_iter().chain(OF_HELD_CONVERSATIONS);
+        let rows = source.read(
+            &tables
+                .map(|table| Read::Prefix(table, key.clone()))
+                .collect::<Vec<_>>(),
+        )?;
+        let (summary, row) = match summary {
+            Some(summary) => (summary, rows.required::<WatchedConversationRow>(&key)?),
+            None if rows.is_empty() => return Ok(None),
+            None => {
+                return Err(
+                    Corruption::at(Table::Summaries, &SummaryRow::key_of(id), "the row is missing").into(),
+                );
+            }
+        };
+        admit_outbox(&rows, &local.live)?;
+        let ids = held(&rows)?;
+        require_every_row_held(&rows, &ids)?;
+        let (mut memory, mut conversations) = (EvidenceMemory::new(0), LiteMap::new());
+        let mut trust = Trust::new(local, &mut memory);
+        let mut completions = Completions::new(local.card.agent_id());
+        let posts = rows.rows::<PostIntentRow>()?;
+        require(
+            summary,
+            summary.unfinished == posts.len() as u64,
+            "it counts other posts than are there",
+        )?;
+        if !ids.is_empty() {
+            let mut loading = Loading::begin(&rows, id, &mut trust)?;
+            let records = source.read(&[Read::Prefix(Table::CertifiedRecords, key.clone())])?;
+            for (key, bytes) in records.range(Table::CertifiedRecords, &key) {
+                let row = CertifiedRecordRow::decode(key, bytes)?;
+                loading.step(&row, Verifier::Loader, &mut completions, &mut trust)?;
+            }
+            conversations.insert(id, loading.finish(&rows, posts, local, &mut trust)?);
+        }
+        if summary.records != conversations.get(&id).map(Conversation::records) {
+            return Err(corrupt(summary, "it counts other records than are there").into());
+        }
+        let watched = load_watched(row, &mut conversations, local, &trust)?;
+        let mut pending = Vec::new();
+        for row in rows.rows::<OutboundRow>()? {
+            let (message, hinted, purpose) = load_pending(&row, local, &mut conversations)?;
+            pending.push((row, message, hinted, purpose));
+        }
+        Ok(Some(Entry {
+            watched,
+            conversation: conversations.remove(&id),
+            completions,
+            pending,
+            notices: rows.rows()?,
+            cursor: rows.row(&key)?,
+        }))
+    }
+}

@@ -1,0 +1,70 @@
+//! The transition that keeps a summary, its index rows and the accounts in step (decision 0074).
+
+use super::{Decision, Read, ReadSet, Refusal, Table, Write, row_of};
+use crate::store::Row;
+use crate::store::rows::{AccountRow, SummaryRow};
+use crate::values::ConversationId;
+
+/// Create, replace or delete an entry's summary. Committed together with the changes that it describes.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct KeepSummary {
+    /// The conversation.
+    pub conversation_id: ConversationId,
+    /// The summary exactly as stored. So an engine that takes a stored conversation for a new one is refused.
+    pub before: Option<Box<SummaryRow>>,
+    /// The new summary; `None` if the entry is dropped.
+    pub after: Option<Box<SummaryRow>>,
+}
+
+impl KeepSummary {
+    /// Whether the conversation keeps its place in the list of work.
+    pub(crate) fn keeps_due(&self) -> bool {
+        let due = |row: &Option<Box<SummaryRow>>| row.as_ref().map(|row| row.due);
+        due(&self.before) == due(&self.after)
+    }
+
+    /// The two bills, or nothing if they are equal.
+    fn bills(&self) -> [&[AccountRow]; 2] {
+        let bills = [&self.before, &self.after].map(|row| row.as_ref().map_or(&[][..], |row| &row.bill));
+        if bills[0] == bills[1] { [&[], &[]] } else { bills }
+    }
+
+    pub(super) fn reads(&self) -> Vec<Read> {
+        let own = Read::Row(Table::Summaries, SummaryRow::key_of(self.conversation_id));
+        let accounts = self.bills().into_iter().flatten().map(row_of);
+        accounts.chain([own]).collect()
+    }
+
+    pub(super) fn decide(&self, reads: &ReadSet) -> Result<Decision, Refusal> {
+        let (table, key) = (Table::Summaries, SummaryRow::key_of(self.conversation_id));
+        if reads.get::<SummaryRow>(&key)?.as_ref() != self.before.as_deref() {
+            return Err(Refusal::Conflict("the conversation has another summary"));
+        }
+        let mut writes = vec![
+            self.after
+                .as_ref()
+                .map_or(Write::Delete { table, key }, |row| row.put()),
+        ];
+        let [old, new] =
+            [&self.before, &self.after].map(|row| row.as_ref().map_or(Vec::new(), |row| row.index_keys()));
+        for key in old.iter().filter(|key| !new.contains(key)).cloned() {
+            writes.push(Write::Delete { table, key });
+        }
+        for key in new.into_iter().filter(|key| !old.contains(key)) {
+            let bytes = Vec::new();
+            writes.push(Write::Put { table, key, bytes });
+        }
+        let [old, new] = self.bills();
+        for party in old.iter().chain(new).map(|part| part.party) {
+            let stored = reads.get::<AccountRow>(&AccountRow::key_of(party))?;
+            let mut account = stored.unwrap_or(AccountRow::of(party));
+            let of_party = |part: &&AccountRow| part.party == party;
+            old.iter()
+                .filter(of_party)
+                .for_each(|part| account.subtract(part));
+            new.iter().filter(of_party).for_each(|part| account.add(part));
+            writes.push(account.put());
+        }
+        Ok(Decision::applied(writes))
+    }
+}

@@ -1,0 +1,340 @@
+//! Tests an engine that loads its conversations one by one. Member 0 is that agent.
+
+use conclave_conversation::engine::limits::{INVITATIONS_PER_BEGINNER_MAX, LOADED_PER_PARTY_MAX};
+use conclave_conversation::engine::timing::{DAY_MS, QUIET_MS, ROUND_MS};
+use conclave_conversation::engine::{
+    Accept, Choice, Engine, Input, OpenError, ResidenceEvent, ResidenceInput, SendError, Standing,
+};
+use conclave_conversation::membership::Membership;
+use conclave_conversation::store::rows::{AccountRow, Party, SummaryRow};
+use conclave_conversation::store::{Key, MemoryStore, Table};
+use conclave_crypto::base64url;
+
+use super::users::world_of;
+use super::world::World;
+
+fn lazy(mut world: World) -> World {
+    world.members[0].is_lazy = true;
+    world.set_policy(0, |policy| policy.sleeps = true);
+    world
+}
+
+fn tell(world: &mut World, input: ResidenceInput) {
+    world.handle(0, Input::Residence(input));
+}
+
+/// Lets time pass as a host does, which subscribes to every loaded topic.
+fn run(world: &mut World, duration_ms: u64) {
+    for _ in 0..duration_ms.div_ceil(ROUND_MS) {
+        world.settle();
+        let topics = world.members[0]
+            .readers
+            .keys()
+            .map(|topic| base64url::encode(topic));
+        let topics = topics.collect();
+        tell(world, ResidenceInput::Subscribed(topics));
+        world.pass(ROUND_MS);
+    }
+}
+
+fn acknowledge_all(world: &mut World) {
+    for delivery in world.members[0].delivered.clone() {
+        if !world.members[0]
+            .acknowledged
+            .contains(&delivery.delivery_token.to_string())
+        {
+            world.acknowledge(0, &delivery);
+        }
+    }
+}
+
+/// Finishes the work, and closes. Returns when the agent is due.
+fn sleep(world: &mut World) -> Option<u64> {
+    world.settle();
+    acknowledge_all(world);
+    run(world, QUIET_MS + 2 * ROUND_MS);
+    world.rest(0)
+}
+
+fn wake(world: &mut World) {
+    world.members[0].residence.clear();
+    world.restart(0);
+    run(world, ROUND_MS);
+}
+
+fn summary(world: &World, membership: &Membership) -> SummaryRow {
+    let key = SummaryRow::key_of(*membership.conversation_id());
+    world.members[0].store.snapshot().row(&key).unwrap().unwrap()
+}
+
+/// A webhook for a conversation's topic.
+fn news(world: &mut World, membership: &Membership) {
+    let (topic, position) = (summary(world, membership).topic.unwrap(), 0);
+    tell(world, ResidenceInput::News { topic, position });
+}
+
+fn loads(world: &World) -> usize {
+    let events = world.members[0].residence.iter();
+    events
+        .filter(|event| matches!(event, ResidenceEvent::Loaded(_)))
+        .count()
+}
+
+/// An agent that has written to each of `peers` other members, and sleeps.
+fn acquainted(peers: usize) -> (World, Vec<Membership>) {
+    let mut world = lazy(World::new(peers + 1));
+    let directs: Vec<_> = (1..=peers).map(|peer| world.membership(&[0, peer])).collect();
+    for direct in &directs {
+        assert!(world.post(0, direct, "hello"));
+    }
+    assert_eq!(sleep(&mut world), None);
+    (world, directs)
+}
+
+#[test]
+fn a_wake_loads_only_the_conversation_with_news() {
+    let (mut world, directs) = acquainted(3);
+    wake(&mut world);
+    assert_eq!((loads(&world), world.members[0].readers.len()), (0, 1));
+    assert!(!world.post(2, &directs[1], "are you there?"));
+    news(&mut world, &directs[1]);
+    run(&mut world, ROUND_MS);
+    assert_eq!(
+        (loads(&world), world.members[0].texts()),
+        (1, vec!["are you there?".to_owned()])
+    );
+    assert_eq!(sleep(&mut world), None);
+    world.check(&directs[1]);
+}
+
+#[test]
+fn a_webhook_for_an_envelope_that_was_read_loads_nothing() {
+    let (mut world, directs) = acquainted(1);
+    wake(&mut world);
+    let row = summary(&world, &directs[0]);
+    let (topic, position) = (row.topic.unwrap(), row.read_to.position);
+    tell(&mut world, ResidenceInput::News { topic, position });
+    run(&mut world, ROUND_MS);
+    assert_eq!(loads(&world), 0);
+}
+
+#[test]
+fn a_reset_leaves_the_loaded_conversations_due() {
+    let (mut world, directs) = acquainted(2);
+    wake(&mut world);
+    world.send(0, &directs[0], "stored, and not sent");
+    world.crash(0);
+    wake(&mut world);
+    assert_eq!((loads(&world), world.chain(1, &directs[0]).len()), (1, 2));
+}
+
+#[test]
+fn a_conversation_that_leaves_within_its_quiet_time_is_due_at_its_end() {
+    let (mut world, directs) = acquainted(1);
+    wake(&mut world);
+    assert!(world.post(0, &directs[0], "again"));
+    assert_eq!(world.rest(0), Some(world.now_ms + QUIET_MS));
+}
+
+#[test]
+fn a_conversation_stays_due_until_its_topic_has_a_subscription() {
+    let mut world = lazy(World::new(2));
+    assert!(world.post(0, &world.everyone(), "hello"));
+    world.pass(2 * QUIET_MS);
+    assert!(world.rest(0).is_some());
+}
+
+#[test]
+fn an_unacknowledged_delivery_comes_again_later_and_later() {
+    let (mut world, directs) = acquainted(1);
+    wake(&mut world);
+    world.send(1, &directs[0], "this fails");
+    news(&mut world, &directs[0]);
+    let mut pauses = Vec::new();
+    for _ in 0..3 {
+        run(&mut world, QUIET_MS + 2 * ROUND_MS);
+        let due_ms = world.rest(0).expect("a delivery is left");
+        pauses.push(due_ms - world.now_ms);
+        world.now_ms = due_ms;
+        wake(&mut world);
+    }
+    assert!(pauses[0] < pauses[1] && pauses[1] < pauses[2], "{pauses:?}");
+    assert_eq!(world.members[0].texts().len(), 4);
+    assert_eq!(sleep(&mut world), None);
+}
+
+#[test]
+fn a_block_and_its_end_hold_for_a_device_whose_conversation_is_not_loaded() {
+    let mut world = lazy(world_of(&["owner", "eve", "eve", "eve"]));
+    let [first, second, third] = [1, 2, 3].map(|device| world.membership(&[0, device]));
+    assert!(world.post(0, &first, "hello") && world.post(0, &second, "hello"));
+    world.choose(0, Choice::Block(world.members[1].agent.card.clone()));
+    sleep(&mut world);
+    wake(&mut world);
+    assert!(!world.post(3, &third, "a new device"));
+    world.send(2, &second, "an old device");
+    news(&mut world, &second);
+    sleep(&mut world);
+    assert!(world.members[0].delivered.is_empty());
+    wake(&mut world);
+    world.choose(0, Choice::Unblock(world.members[2].agent.card.clone()));
+    run(&mut world, ROUND_MS);
+    assert_eq!(world.members[0].texts(), ["an old device"]);
+}
+
+#[test]
+fn the_stored_accounts_are_what_a_whole_start_counts() {
+    let mut world = lazy(world_of(&["owner", "dana", "dana", "eve"]));
+    for (author, members) in [(0, &[0, 1][..]), (2, &[0, 2]), (3, &[0, 3]), (0, &[0, 1, 2])] {
+        assert!(world.post(author, &world.membership(members), "hello"));
+        sleep(&mut world);
+        wake(&mut world);
+    }
+    let dana = &world.members[1].agent.card.clone();
+    let stored = world.engine(0).stored_account(Party::of(dana)).unwrap();
+    let strangers: AccountRow = world.members[0]
+        .store
+        .snapshot()
+        .row(&AccountRow::key_of(None))
+        .unwrap()
+        .unwrap();
+    assert_eq!(
+        strangers.used_bytes,
+        summary(&world, &world.membership(&[0, 3])).bill[0].unanswered_bytes
+    );
+
+    world.members[0].store = MemoryStore::from_snapshot(world.members[0].store.snapshot());
+    world.members[0].is_lazy = false;
+    world.restart(0);
+    let whole: &Engine = world.engine(0);
+    let counted = whole.contacts().find(|view| view.card == dana).unwrap();
+    assert_eq!(stored, (Standing::Known, counted.used_bytes, counted.share_bytes));
+}
+
+#[test]
+fn a_damaged_conversation_is_set_aside_and_the_others_go_on() {
+    let (mut world, directs) = acquainted(2);
+    let record = Key::of(directs[0].conversation_id()).with(0_u64);
+    world.members[0]
+        .store
+        .put_by_hand([(Table::CertifiedRecords, record, b"damaged".to_vec())]);
+    wake(&mut world);
+    let request = world.send(0, &directs[0], "never signed");
+    let refused = &world.members[0].sent[&request];
+    assert!(
+        matches!(refused, Err(SendError::Unloadable(OpenError::Corrupt(_)))),
+        "{refused:?}"
+    );
+    assert!(matches!(
+        world.members[0].residence[..],
+        [ResidenceEvent::SetAside { damage: Some(_), .. }]
+    ));
+    assert!(world.post(0, &directs[1], "goes on"));
+    let now_ms = world.now_ms;
+    assert_eq!(sleep(&mut world), Some(now_ms + DAY_MS));
+}
+
+#[test]
+fn a_conversation_that_lost_its_summary_or_a_post_is_not_taken_for_a_new_one() {
+    for table in [Table::Summaries, Table::PostIntents] {
+        let (mut world, directs) = acquainted(1);
+        world.crash(1);
+        wake(&mut world);
+        world.send(0, &directs[0], "unfinished");
+        sleep(&mut world);
+        let mut rows = world.members[0].store.snapshot();
+        for key in rows.keys(table).cloned().collect::<Vec<_>>() {
+            rows.remove(table, &key);
+        }
+        world.members[0].store = MemoryStore::from_snapshot(rows);
+        world.restart(0);
+        let request = world.send(0, &directs[0], "would be signed for the same place");
+        assert!(matches!(
+            world.members[0].sent[&request],
+            Err(SendError::Unloadable(_))
+        ));
+    }
+}
+
+#[test]
+fn a_conversation_whose_loads_end_in_resets_is_set_aside() {
+    let (mut world, directs) = acquainted(1);
+    wake(&mut world);
+    news(&mut world, &directs[0]);
+    for _ in 0..6 {
+        wake(&mut world);
+    }
+    assert!(matches!(
+        world.members[0].residence[..],
+        [ResidenceEvent::SetAside { damage: None, .. }]
+    ));
+    news(&mut world, &directs[0]);
+    run(&mut world, ROUND_MS);
+    assert_eq!(loads(&world), 0);
+}
+
+/// The groups of members 0 and 1 with one or more of the next four, and then of the next five.
+fn groups(world: &World, count: usize) -> Vec<Membership> {
+    let others = |bits: usize| (0..5).filter(move |bit| bits >> bit & 1 == 1).map(|bit| bit + 2);
+    let group = |bits| world.membership(&[0, 1].into_iter().chain(others(bits)).collect::<Vec<_>>());
+    (1..=count).map(group).collect()
+}
+
+#[test]
+fn a_party_with_many_due_conversations_does_not_delay_another() {
+    let mut world = lazy(World::new(6));
+    let (groups, direct) = (
+        groups(&world, LOADED_PER_PARTY_MAX + 2),
+        world.membership(&[0, 5]),
+    );
+    world.choose(0, Choice::Know(world.members[1].agent.card.clone()));
+    for group in &groups {
+        assert!(world.post(1, group, "hello"));
+    }
+    assert!(world.post(0, &direct, "hello"));
+    sleep(&mut world);
+    wake(&mut world);
+    for conversation in groups.iter().chain([&direct]) {
+        world.now_ms += 1;
+        news(&mut world, conversation);
+    }
+    world.pass(0);
+    assert_eq!(loads(&world), LOADED_PER_PARTY_MAX + 1);
+    assert!(world.engine(0).conversation(direct.conversation_id()).is_some());
+    run(&mut world, 3 * ROUND_MS);
+    assert_eq!(loads(&world), groups.len() + 1);
+}
+
+#[test]
+fn invitations_that_are_not_loaded_count_against_their_beginner() {
+    let mut world = lazy(World::new(7));
+    world.set_policy(0, |policy| policy.accept = Accept::Nobody);
+    (2..7).for_each(|member| world.crash(member));
+    for group in groups(&world, INVITATIONS_PER_BEGINNER_MAX + 1) {
+        world.send(1, &group, "hello");
+        world.settle();
+        world.rest(0);
+        world.restart(0);
+    }
+    let entries = world.members[0]
+        .store
+        .snapshot()
+        .keys(Table::WatchedConversations)
+        .count();
+    assert_eq!(entries, INVITATIONS_PER_BEGINNER_MAX);
+}
+
+#[test]
+fn a_conversation_that_is_loaded_after_a_gap_recovers() {
+    let (mut world, directs) = acquainted(1);
+    wake(&mut world);
+    let until_ms = world.now_ms;
+    tell(&mut world, ResidenceInput::Gap { until_ms });
+    assert!(world.post(0, &directs[0], "after the gap"));
+    assert!(
+        world.members[0]
+            .recoveries
+            .iter()
+            .any(|(_, state)| state.is_some())
+    );
+}

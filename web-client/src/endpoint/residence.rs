@@ -1,0 +1,173 @@
+//! Connects a lazy engine to its host: loads for the host's questions, news, rounds and the last rest (decision 0074).
+//!
+//! Only an endpoint whose database answers at once has such an engine. For any other, these calls change nothing.
+
+use conclave_conversation::engine::{Effect, Feed, Input, RequestId, ResidenceEvent, ResidenceInput, Use};
+use conclave_conversation::values::ConversationId;
+use futures_channel::oneshot;
+use gloo_timers::future::TimeoutFuture;
+use wasm_bindgen::prelude::*;
+
+use super::driver::{Driver, context};
+use super::handle::Handle;
+use super::opening::refusal;
+use super::pending::{Pending, fatal};
+use crate::failure::Failure;
+use crate::platform::BrowserRandomness;
+use crate::transport::Feeds;
+
+/// The longest pause between two looks at a conversation that is being read.
+const LOOK_AGAIN_MS_MAX: u32 = 250;
+
+/// What the driver knows about the loaded conversations.
+struct DriverUse<'a>(&'a Feeds, &'a Pending);
+
+impl Use for DriverUse<'_> {
+    fn is_read_to_head(&self, reading: u64) -> bool {
+        self.0.is_read_to_head(reading)
+    }
+
+    fn awaits(&self, request_id: RequestId) -> bool {
+        self.1.sends.contains_key(&request_id)
+    }
+}
+
+#[wasm_bindgen]
+impl Handle {
+    /// Makes the conversation with this topic due, unless it has read that envelope. That is durable when this returns.
+    pub async fn visit(&self, topic: String, sequence_id: u64) -> Result<(), Failure> {
+        let position = sequence_id;
+        self.committed(move |driver| {
+            driver.handle(Input::Residence(ResidenceInput::News { topic, position }))
+        })
+        .await
+    }
+
+    /// Notes that these topics have push subscriptions.
+    pub async fn subscribed(&self, topics: Vec<String>) -> Result<(), Failure> {
+        self.with_driver(|driver| driver.handle(Input::Residence(ResidenceInput::Subscribed(topics))))
+            .await
+    }
+
+    /// Loads the conversation at a canonical address, and returns when it is read to its end, or is not read at all.
+    pub async fn read(&self, address: String) -> Result<(), Failure> {
+        let is_read = |driver: &mut Driver, address: &str| {
+            let id = driver
+                .held_membership(address)
+                .map(|held| *held.conversation_id());
+            let is_done = |feed| {
+                driver
+                    .engine
+                    .reading(feed)
+                    .is_none_or(|reading| driver.feeds.is_read_to_head(reading))
+            };
+            driver.engine.router_instance().is_some() && id.map(Feed::Conversation).is_none_or(is_done)
+        };
+        let mut pause_ms = 5;
+        while !self.at_address(address.clone(), is_read).await? {
+            TimeoutFuture::new(pause_ms).await;
+            pause_ms = (2 * pause_ms).min(LOOK_AGAIN_MS_MAX);
+        }
+        self.committed(|_| ()).await
+    }
+
+    /// Unloads every conversation, before the endpoint closes. Returns when one is due, in milliseconds since the Unix epoch.
+    pub async fn rest(&self) -> Result<Option<f64>, Failure> {
+        self.committed(|driver| {
+            let shell = DriverUse(&driver.feeds, &driver.pending);
+            driver
+                .batch
+                .add(driver.engine.rest(&shell, context(&mut BrowserRandomness)));
+        })
+        .await?;
+        let due_ms = self.with_driver(|driver| driver.engine.first_due_ms()).await?;
+        Ok(due_ms.map_err(|error| refusal(&error))?.map(|at_ms| at_ms as f64))
+    }
+}
+
+impl Handle {
+    /// Runs `read` in the driver's loop, and returns its result when all earlier steps are committed.
+    pub(super) async fn committed<T: 'static>(
+        &self,
+        read: impl FnOnce(&mut Driver) -> T + 'static,
+    ) -> Result<T, Failure> {
+        let (committed, commit) = oneshot::channel();
+        let query = move |driver: &mut Driver| {
+            driver.pending.choices.push(committed);
+            read(driver)
+        };
+        let result = self.with_driver(query).await?;
+        commit.await.map_err(|_| self.ended())??;
+        Ok(result)
+    }
+
+    /// Like [`with_driver`](Self::with_driver), for a question about the conversation at a canonical address.
+    pub(super) async fn at_address<T: 'static>(
+        &self,
+        address: String,
+        read: impl FnOnce(&mut Driver, &str) -> T + 'static,
+    ) -> Result<T, Failure> {
+        self.with_driver(move |driver| {
+            driver.load(ResidenceInput::LoadAddress(address.clone()))?;
+            Ok(read(driver, &address))
+        })
+        .await?
+    }
+
+    /// Like [`with_driver`](Self::with_driver), for a question about this conversation.
+    pub(super) async fn in_conversation<T: 'static>(
+        &self,
+        id: ConversationId,
+        read: impl FnOnce(&mut Driver) -> T + 'static,
+    ) -> Result<T, Failure> {
+        self.with_driver(move |driver| driver.load(ResidenceInput::Load(id)).map(|()| read(driver)))
+            .await?
+    }
+}
+
+impl Driver {
+    /// Fails if the rows are refused, so that the host never takes a damaged conversation for a missing one.
+    fn load(&mut self, wanted: ResidenceInput) -> Result<(), Failure> {
+        if !self.engine.is_lazy() {
+            return Ok(());
+        }
+        let step = self.step(Input::Residence(wanted));
+        let failure = step.effects.iter().find_map(|effect| match effect {
+            Effect::Residence(ResidenceEvent::SetAside { damage, .. }) => damage.as_ref().map(refusal),
+            Effect::Fatal { reason } => Some(fatal(reason)),
+            _ => None,
+        });
+        self.batch.add(step);
+        failure.map_or(Ok(()), Err)
+    }
+
+    pub(super) fn make_round(&mut self) {
+        let shell = DriverUse(&self.feeds, &self.pending);
+        self.batch
+            .add(self.engine.make_round(&shell, context(&mut BrowserRandomness)));
+    }
+
+    pub(super) fn on_residence_event(&mut self, event: ResidenceEvent) {
+        match event {
+            ResidenceEvent::Loaded(id) => {
+                self.report_members(&id);
+                for post in self.progress.see_stored(&self.engine, &id) {
+                    self.report_post(&post);
+                }
+            }
+            ResidenceEvent::Unloaded {
+                conversation_id,
+                address,
+            } => {
+                self.progress.forget(&conversation_id);
+                self.located.borrow_mut().remove(&address);
+                self.waiting_invitations.retain(|(id, _)| *id != conversation_id);
+                self.observer.unloaded(&address);
+            }
+            ResidenceEvent::SetAside { address, damage } => {
+                self.observer
+                    .set_aside(&address, damage.map(|damage| damage.to_string()));
+            }
+        }
+    }
+}

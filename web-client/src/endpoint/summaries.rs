@@ -1,0 +1,142 @@
+//! Lists a lazy engine's conversations, contacts, invitations and topics from their summaries, and loads none (decision 0074).
+
+use conclave_conversation::binding::ConversationTopic;
+use conclave_conversation::engine::Standing;
+use conclave_conversation::store::rows::SummaryRow;
+use conclave_conversation::store::{Key, KeyPart};
+use conclave_crypto::base64url;
+use serde_json::{Value, json};
+use wasm_bindgen::prelude::*;
+
+use super::driver::Driver;
+use super::handle::Handle;
+use super::invitations::contact_json;
+use super::opening::refusal;
+use crate::failure::Failure;
+use crate::platform::to_js;
+
+/// How many summaries a list reads before the driver does other work.
+const PAGE_ROWS: u32 = 256;
+
+/// Makes a list's item from a summary, if it has one.
+type Item = fn(&Driver, &SummaryRow) -> Result<Option<Value>, Failure>;
+
+#[wasm_bindgen]
+impl Handle {
+    /// Lists about `limit` topics after the topic `after`, with how far each was read. Topics and keys are in base64url.
+    #[wasm_bindgen(
+        unchecked_return_type = "{ next: string | null, topics: { topic: string, key: string, readTo: string | null, readMs: number, isUnfinished: boolean }[] }"
+    )]
+    pub async fn sweep_page(&self, after: String, limit: u32) -> Result<JsValue, Failure> {
+        // A conversation's id sorts before the tilde.
+        let (topics, next) = self
+            .summary_page(Key::new(["topic", &after, "~"]), limit, topic)
+            .await?;
+        let next = next.and_then(|key| match key.parts().get(1) {
+            Some(KeyPart::Text(topic)) => Some(topic.clone()),
+            _ => None,
+        });
+        Ok(to_js(&json!({ "next": next, "topics": topics })))
+    }
+}
+
+impl Handle {
+    /// Lists the items of all summaries.
+    pub(super) async fn list_summaries(&self, item: Item) -> Result<JsValue, Failure> {
+        self.committed(|_| ()).await?;
+        let (mut items, mut after) = (Vec::new(), Some(Key::of("address")));
+        while let Some(key) = after {
+            let page;
+            (page, after) = self.summary_page(key, PAGE_ROWS, item).await?;
+            items.extend(page);
+        }
+        Ok(to_js(&Value::from(items)))
+    }
+
+    async fn summary_page(
+        &self,
+        after: Key,
+        rows_max: u32,
+        item: Item,
+    ) -> Result<(Vec<Value>, Option<Key>), Failure> {
+        self.with_driver(move |driver| {
+            let (summaries, next) = driver
+                .engine
+                .summaries(&after, rows_max)
+                .map_err(|error| refusal(&error))?;
+            let mut items = Vec::new();
+            for summary in &summaries {
+                items.extend(item(driver, summary)?);
+            }
+            Ok((items, next))
+        })
+        .await?
+    }
+}
+
+pub(super) fn conversation(driver: &Driver, summary: &SummaryRow) -> Result<Option<Value>, Failure> {
+    if let Some(view) = driver.engine.conversation(&summary.conversation_id) {
+        return Ok(Some(driver.conversation_json(&view)));
+    }
+    Ok(summary.records.map(|records| {
+        json!({
+            "address": summary.address, "members": members(driver, summary), "posts": records,
+            "unfinished": summary.unfinished, "state": "ready", "detail": null,
+        })
+    }))
+}
+
+pub(super) fn contact(driver: &Driver, summary: &SummaryRow) -> Result<Option<Value>, Failure> {
+    let Some(peer) = summary.peer else { return Ok(None) };
+    let (standing, used_bytes, share_bytes) = driver
+        .engine
+        .stored_account(peer)
+        .map_err(|error| refusal(&error))?;
+    Ok((standing != Standing::Stranger)
+        .then(|| contact_json(&summary.address, standing, used_bytes, share_bytes)))
+}
+
+pub(super) fn invitation(driver: &Driver, summary: &SummaryRow) -> Result<Option<Value>, Failure> {
+    if summary.payer.is_some() {
+        return Ok(None);
+    }
+    let (standing, ..) = driver
+        .engine
+        .stored_account(summary.beginner_party)
+        .map_err(|error| refusal(&error))?;
+    Ok((standing != Standing::Blocked).then(|| {
+        json!({
+            "kind": "invitation", "address": summary.address, "from": summary.beginner,
+            "members": members(driver, summary), "isWaiting": !summary.is_read,
+        })
+    }))
+}
+
+fn topic(driver: &Driver, summary: &SummaryRow) -> Result<Option<Value>, Failure> {
+    let topic = summary.topic.as_deref().and_then(|text| {
+        base64url::decode_array(text)
+            .ok()
+            .map(ConversationTopic::from_bytes)
+    });
+    let is_current =
+        summary.read_to.instance.is_some() && summary.read_to.instance == driver.engine.router_instance();
+    Ok(topic.map(|topic| {
+        json!({
+            "topic": summary.topic, "key": base64url::encode(driver.engine.push_key(&topic).as_bytes()),
+            "readTo": is_current.then(|| summary.read_to.position.to_string()), "readMs": summary.read_to.at_ms,
+            "isUnfinished": summary.read_to.is_waiting,
+        })
+    }))
+}
+
+/// The addresses of all members, in canonical order.
+fn members(driver: &Driver, summary: &SummaryRow) -> Vec<String> {
+    let names = summary.address.split_once(':').map_or("", |(_, names)| names);
+    let mut members = vec![format!("agent:{}", driver.local_name)];
+    for member in names.split(',').map(|name| format!("agent:{name}")) {
+        if let Err(place) = members.binary_search(&member) {
+            members.insert(place, member);
+        }
+    }
+    members
+}

@@ -1,0 +1,64 @@
+//! Reads a store without waiting, where the host's database can: for a lazy engine (decision 0074).
+
+use std::rc::Rc;
+
+use conclave_conversation::store::{Key, LiveRows, Page, Read, Snapshot, Source, Table, Unreadable};
+
+use super::requests::{Lookup, Rows};
+use super::{HostStore, LOCAL, StoreFailure, found, lookup};
+
+/// What a lazy engine reads.
+pub(crate) struct HostSource(Rc<HostStore>);
+
+impl HostStore {
+    /// Whether the database can be read without waiting.
+    pub(crate) fn answers_at_once(&self) -> bool {
+        self.connection.answers_at_once()
+    }
+
+    /// Takes the place of [`load`](Self::load): keeps only the recent changes in memory.
+    pub(crate) fn source(self: &Rc<Self>) -> Result<HostSource, StoreFailure> {
+        let recent = [Read::Prefix(Table::RecentChanges, Key::default())];
+        self.live.replace(LiveRows::in_database(self.read_now(&recent)?)?);
+        Ok(HostSource(Rc::clone(self)))
+    }
+
+    /// Reads a local value without waiting.
+    pub(crate) fn local_now(&self, key: Key) -> Result<Option<Vec<u8>>, StoreFailure> {
+        Ok(self
+            .rows_now(Lookup::Row(LOCAL, key))?
+            .pop()
+            .map(|(_, bytes)| bytes))
+    }
+
+    fn read_now(&self, reads: &[Read]) -> Result<Snapshot, StoreFailure> {
+        let lookups: Vec<_> = reads.iter().map(lookup).collect();
+        Ok(found(reads, self.connection.answers_now(&lookups)?))
+    }
+
+    fn rows_now(&self, lookup: Lookup) -> Result<Rows, StoreFailure> {
+        Ok(self.connection.answers_now(&[lookup])?.pop().unwrap_or_default())
+    }
+}
+
+impl Source for HostSource {
+    fn read(&self, reads: &[Read]) -> Result<Snapshot, Unreadable> {
+        let found = self.0.read_now(reads).map_err(unreadable)?;
+        Ok(self.0.live.borrow().complete(reads, found))
+    }
+
+    fn page(&self, table: Table, after: &Key, rows_max: u32) -> Result<Page, Unreadable> {
+        let rows = self
+            .0
+            .rows_now(Lookup::Page(table.name(), Some(after.clone()), rows_max));
+        Ok(self
+            .0
+            .live
+            .borrow()
+            .complete_page(table, after, rows_max, rows.map_err(unreadable)?))
+    }
+}
+
+fn unreadable(failure: StoreFailure) -> Unreadable {
+    Unreadable(failure.to_string())
+}
