@@ -17,7 +17,7 @@ const FILE_BYTES = 1024 * 1024;
 const FALLS_ASLEEP_SECONDS = 25;
 
 /** How long the agent gets for its reply, which it would otherwise keep for a device that never returns. */
-const REPLY_QUIET_MS = 1_000;
+const REPLY_SECONDS = 3;
 
 const CLEAN_UP_SECONDS = 10;
 const NOTE = "This is a test by `conclave check`.";
@@ -57,6 +57,7 @@ export class ConversationSteps {
   /** Retires the devices and closes the agents. Returns what stays on the deployment. */
   async cleanUp() {
     const agents = this.#endpoints.map(async (endpoint) => {
+      await within(REPLY_SECONDS, (signal) => endpoint.settled({ quietMs: 1_000, signal })).catch(() => undefined);
       const left = endpoint.user ? await retire(endpoint) : `the name ${endpoint.name}, which stays taken`;
       await within(CLEAN_UP_SECONDS, () => endpoint.close()).catch(() => undefined);
       return left;
@@ -142,9 +143,7 @@ export class ConversationSteps {
     const elapsedMs = stopwatch();
     this.#leftovers.push(`a message in the history of ${agent}`);
     await author.send(agent, NOTE, { signal });
-    const signed = elapsedMs();
-    await author.settled({ quietMs: REPLY_QUIET_MS, signal });
-    return `the agent signed in ${signed} ms; that took a webhook, unless it was still awake`;
+    return `the agent signed in ${elapsedMs()} ms; that took a webhook, unless it was still awake`;
   }
 }
 
