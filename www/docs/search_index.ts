@@ -20,7 +20,15 @@ const HITS_MAX = 12;
 const LOAD_MS = 30_000;
 
 /** Pages about the project's past and its insides rank below the guides. */
-const BACKGROUND = /\/(decisions|requirements|changelog|architecture|tests|benchmarks)\//;
+const BACKGROUND = /\/(decisions|requirements|changelog|architecture|tests|benchmarks|requirements)\//;
+
+/** The list of settings ranks first for a setting's name, although a short section that mentions it scores higher. */
+const SETTINGS = "/docs/configuration/";
+
+function weightOf(id: string, query: string): number {
+  if (id.startsWith(SETTINGS) && query.startsWith("CONCLAVE_")) return 2;
+  return BACKGROUND.test(id) ? 0.3 : 1;
+}
 
 /** Downloads and indexes the text. Rejects if the download fails. */
 export async function loadSearch(): Promise<Search> {
@@ -34,13 +42,15 @@ export async function loadSearch(): Promise<Search> {
       prefix: (_term, at, terms) => at === terms.length - 1,
       fuzzy: (term) => term.length > 4 && 0.2,
       boost: { title: 4, page: 1.5 },
-      boostDocument: (id) => (BACKGROUND.test(id) ? 0.3 : 1),
     },
   });
   await index.addAllAsync(await response.json(), { chunkSize: 50 });
   return (query) => {
-    const withAllWords = index.search(query, { combineWith: "AND" });
-    return (withAllWords.length > 0 ? withAllWords : index.search(query)).slice(0, HITS_MAX) as (SearchResult &
-      Section)[];
+    const boostDocument = (id: string) => weightOf(id, query);
+    const withAllWords = index.search(query, { boostDocument, combineWith: "AND" });
+    return (withAllWords.length > 0 ? withAllWords : index.search(query, { boostDocument })).slice(
+      0,
+      HITS_MAX,
+    ) as (SearchResult & Section)[];
   };
 }
