@@ -1,8 +1,8 @@
 //! The Dispatcher object: connects [`conclave_push::Dispatcher`] to storage, the alarm, the shards and the network.
 //! Start at `send_due`.
 //!
-//! Attempts run in the background, and the end of one begins the next. The alarm only wakes the object for a delivery
-//! that is due later, for the chores, and after a crash.
+//! Attempts run in the background, and the end of one begins the next. The alarm begins each webhook's attempt (see
+//! [`Moment`]). It also wakes the object for a delivery that is due later, for the chores, and after a crash.
 
 use std::{
     cell::{Cell, RefCell},
@@ -16,7 +16,7 @@ use conclave_grpc_web::Status;
 use conclave_proto::xmtp::backend::v1::RecipientState;
 use conclave_push::{
     calls::{Heads, Update, Watch},
-    dispatcher::{self, Failure},
+    dispatcher::{self, Failure, Moment},
     target::ATTEMPT_DEADLINE_MS,
 };
 use conclave_sql::SqlError;
@@ -72,27 +72,35 @@ impl<P: ObjectPlatform> DispatcherObject<P> {
     /// Runs a method called by [`Platform::call`].
     pub(crate) async fn handle(self: Rc<Self>, method: &str, request: Bytes) -> Result<Encoded, Status> {
         let result = self.dispatch(method, request).await;
-        self.send_due();
+        self.send_due(Moment::Other);
         result.map_err(|failure| match failure {
             Failure::Refused(status) => status,
             Failure::Storage(error) => from_sql_error(error),
         })
     }
 
-    /// Handles the alarm.
-    pub(crate) async fn alarm(self: Rc<Self>) -> Result<(), Status> {
+    /// Handles the alarm. It waits for nothing, because the next alarm, and so the next webhook, would wait too.
+    pub(crate) fn alarm(self: &Rc<Self>) -> Result<(), Status> {
         let unwatched = self.rules.run_chores(self.platform.sql(), self.now_ms());
-        self.send_due();
-        // After a failure, the next chores try again.
-        let answers = self
-            .call_shards("unwatch", &unwatched.map_err(from_sql_error)?)
-            .await;
-        for (part, _) in answers.iter().flatten().filter(|(_, answer)| answer.is_ok()) {
-            let released = self.rules.released(self.platform.sql(), part, self.now_ms());
-            released.map_err(from_sql_error)?;
-            self.send_due();
-        }
+        self.send_due(Moment::StartOfAlarm);
+        let (object, unwatched) = (Rc::clone(self), unwatched.map_err(from_sql_error)?);
+        self.platform
+            .spawn(async move { object.unwatch(&unwatched).await });
         Ok(())
+    }
+
+    /// Tells the shards to cease watching. After a failure, the next chores try again.
+    async fn unwatch(self: &Rc<Self>, unwatched: &Watch) {
+        let answers = self.call_shards("unwatch", unwatched).await;
+        for (part, _) in answers.iter().flatten().filter(|(_, answer)| answer.is_ok()) {
+            if self
+                .rules
+                .released(self.platform.sql(), part, self.now_ms())
+                .is_ok()
+            {
+                self.send_due(Moment::Other);
+            }
+        }
     }
 
     async fn dispatch(self: &Rc<Self>, method: &str, request: Bytes) -> Result<Encoded, Failure> {
@@ -119,11 +127,11 @@ impl<P: ObjectPlatform> DispatcherObject<P> {
             .rules
             .begin_update(self.platform.sql(), update, self.now_ms())?;
         // Sets the alarm for the chores, which clean up if this update never ends.
-        self.send_due();
+        self.send_due(Moment::Other);
         let answers = self.call_shards("watch", running.watch()).await;
         let mut heads = BTreeMap::new();
         for (part, answer) in answers.map_err(Failure::Refused)? {
-            let Heads { sequence_ids } = decode(answer.map_err(Failure::Refused)?)?;
+            let Heads { sequence_ids } = answer.and_then(decode_message).map_err(Failure::Refused)?;
             heads.extend(part.topics.into_iter().zip(sequence_ids));
         }
         self.rules
@@ -172,19 +180,22 @@ impl<P: ObjectPlatform> DispatcherObject<P> {
     }
 
     /// Begins every attempt that can begin now, and sets the alarm for the rest.
-    fn send_due(self: &Rc<Self>) {
+    fn send_due(self: &Rc<Self>, moment: Moment) {
         let now_ms = self.now_ms();
-        if let Some(at_ms) = self.begin_attempts(now_ms).unwrap_or(Some(now_ms + RETRY_MS)) {
+        if let Some(at_ms) = self
+            .begin_attempts(now_ms, moment)
+            .unwrap_or(Some(now_ms + RETRY_MS))
+        {
             self.platform.set_alarm(at_ms);
         }
     }
 
     /// Returns the time for the alarm.
-    fn begin_attempts(self: &Rc<Self>, now_ms: u64) -> Result<Option<u64>, SqlError> {
+    fn begin_attempts(self: &Rc<Self>, now_ms: u64, moment: Moment) -> Result<Option<u64>, SqlError> {
         let sql = self.platform.sql();
         let begin = || {
             self.rules
-                .begin_attempt(sql, now_ms, &mut *self.randomness.borrow_mut())
+                .begin_attempt(sql, now_ms, moment, &mut *self.randomness.borrow_mut())
         };
         while let Some((attempt, post)) = begin()? {
             let object = Rc::clone(self);
@@ -192,7 +203,7 @@ impl<P: ObjectPlatform> DispatcherObject<P> {
                 let status = object.platform.post(post, ATTEMPT_DEADLINE_MS).await;
                 let (sql, now_ms) = (object.platform.sql(), object.now_ms());
                 match object.rules.end_attempt(sql, attempt, status, now_ms) {
-                    Ok(()) => object.send_due(),
+                    Ok(()) => object.send_due(Moment::Other),
                     Err(_) => object.platform.set_alarm(now_ms + RETRY_MS),
                 }
             });
@@ -205,6 +216,6 @@ impl<P: ObjectPlatform> DispatcherObject<P> {
     }
 }
 
-fn decode<T: prost::Message + Default>(message: Bytes) -> Result<T, Failure> {
-    decode_message(message).map_err(Failure::Refused)
+fn decode<T: prost::Message + Default>(request: Bytes) -> Result<T, Failure> {
+    decode_message(request).map_err(Failure::Refused)
 }

@@ -29,7 +29,7 @@ pub use counts::counts;
 pub use fan_out::WAITING_MAX;
 pub use recipients::ACCOUNT_RECIPIENTS_MAX;
 pub use schema::{MIGRATIONS, SALT_TABLE};
-pub use sending::Attempt;
+pub use sending::{Attempt, Moment};
 pub use subscriptions::{ACCOUNT_SUBSCRIBERS_MAX, RunningUpdate};
 
 /// The rules of the Dispatcher. Times are in milliseconds since the Unix epoch.

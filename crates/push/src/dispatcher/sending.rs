@@ -29,7 +29,7 @@ const WATCHDOG_MS: u64 = ATTEMPT_DEADLINE_MS as u64 + 5_000;
 
 /// The due recipient that is not busy, and whose account has waited longest.
 const NEXT_RECIPIENT: &str = "WITH busy AS (SELECT value FROM json_each(?2)) \
-     SELECT recipient.id, host FROM recipient INDEXED BY recipient_by_due \
+     SELECT recipient.id, host, is_web FROM recipient INDEXED BY recipient_by_due \
      CROSS JOIN account ON account.id = recipient.account \
      WHERE due_ms <= ?1 AND host NOT IN busy AND recipient.account NOT IN busy \
        AND recipient.account || ' ' || host NOT IN busy AND hex(recipient.id) NOT IN busy \
@@ -38,6 +38,18 @@ const NEXT_RECIPIENT: &str = "WITH busy AS (SELECT value FROM json_each(?2)) \
 const NEXT_DELIVERY: &str = "SELECT topic, seq, attempts, misses, \
        (SELECT newest FROM topic WHERE topic.topic = delivery.topic) \
      FROM delivery WHERE recipient = ? ORDER BY due_ms, seq LIMIT 1";
+
+/// When the caller asks for an attempt.
+///
+/// A webhook may wake an agent whose post causes the next webhook. Cloudflare ends a chain of 16 invocations, and an object's
+/// call continues the chain of its newest event. Only an alarm begins a new chain, so a webhook waits for the start of one.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Moment {
+    /// The alarm's handler has not awaited anything yet.
+    StartOfAlarm,
+    /// Any other time. Only pushes to browsers begin.
+    Other,
+}
 
 /// An attempt that is under way. Pass it to [`Dispatcher::end_attempt`].
 pub struct Attempt {
@@ -138,7 +150,8 @@ impl Ending {
 }
 
 impl Dispatcher {
-    /// Begins the next attempt that is due and has a free slot. Call it until it returns `None`.
+    /// Begins the next attempt that is due and has a free slot. Call it until it returns `None`. Nobody overtakes a webhook that
+    /// waits for its [`Moment`], or browsers could keep all slots.
     ///
     /// # Errors
     /// The database failed.
@@ -146,17 +159,14 @@ impl Dispatcher {
         &self,
         sql: &impl Sql,
         now_ms: u64,
+        moment: Moment,
         randomness: &mut dyn Randomness,
     ) -> Result<Option<(Attempt, Post)>, SqlError> {
-        let Some(busy) = self.slots.borrow().busy() else {
-            return Ok(None);
-        };
-        let parameters = [
-            Value::integer(now_ms)?,
-            serde_json::Value::from(busy).to_string().into(),
-        ];
-        while let Some(row) = sql.query(NEXT_RECIPIENT, &parameters)?.first() {
-            if let Some(begun) = sql.transaction(|| self.begin_for(sql, row, now_ms, randomness))? {
+        while let Some(row) = self.next_recipient(sql, now_ms)? {
+            if Channel::of(row.unsigned(2)? != 0) == Channel::Webhook && moment != Moment::StartOfAlarm {
+                break;
+            }
+            if let Some(begun) = sql.transaction(|| self.begin_for(sql, &row, now_ms, randomness))? {
                 self.slots.borrow_mut().take(begun.0.slot.clone());
                 return Ok(Some(begun));
             }
@@ -210,12 +220,27 @@ impl Dispatcher {
     /// # Errors
     /// The database failed.
     pub fn next_alarm_ms(&self, sql: &impl Sql, now_ms: u64) -> Result<Option<u64>, SqlError> {
+        if self.next_recipient(sql, now_ms)?.is_some() {
+            return Ok(Some(now_ms));
+        }
         let statement = "SELECT chores_ms, (SELECT min(due_ms) FROM recipient WHERE due_ms > ?) FROM state";
         let rows = sql.query(statement, &[Value::integer(now_ms)?])?;
         let Some(row) = rows.first() else { return Ok(None) };
         let watchdog_ms = (!self.slots.borrow().is_idle()).then_some(now_ms + WATCHDOG_MS);
         let times = [row.optional_unsigned(0)?, row.optional_unsigned(1)?, watchdog_ms];
         Ok(times.into_iter().flatten().min())
+    }
+
+    /// The row of `NEXT_RECIPIENT`, if a slot is free.
+    fn next_recipient(&self, sql: &impl Sql, now_ms: u64) -> Result<Option<Row>, SqlError> {
+        let Some(busy) = self.slots.borrow().busy() else {
+            return Ok(None);
+        };
+        let parameters = [
+            Value::integer(now_ms)?,
+            serde_json::Value::from(busy).to_string().into(),
+        ];
+        Ok(sql.query(NEXT_RECIPIENT, &parameters)?.into_iter().next())
     }
 
     /// Begins an attempt for a row of `NEXT_RECIPIENT`. If it returns `None`, the recipient is no longer due.

@@ -174,8 +174,7 @@ impl<P: ObjectPlatform> Host<P> {
             running.gate.unless_stopped(pin!(Rc::clone(shard).alarm())).await;
         }
         if let Program::Dispatcher(dispatcher) = &running.program {
-            let alarm = pin!(Rc::clone(dispatcher).alarm());
-            running.gate.unless_stopped(alarm).await.transpose()?;
+            dispatcher.alarm()?;
         }
         if let Program::Files(files) = &running.program {
             running.gate.unless_stopped(pin!(files.alarm())).await;

@@ -241,6 +241,17 @@ fn a_push_survives_a_lost_hand_over_and_crashes_of_both_objects() {
 }
 
 #[test]
+fn only_the_alarm_calls_a_webhook_so_that_each_call_begins_a_new_chain_of_invocations() {
+    let world = World::with(with_webhooks(1));
+    let webhook = world.webhook(1, &group_topic(&GROUP));
+    let first = world.say(&GROUP, "one");
+    world.delay_alarms(DISPATCHER);
+    world.say(&GROUP, "two");
+    assert_eq!(world.alarm_in_ms(DISPATCHER), Some(0));
+    assert_eq!(webhook.pushed(), [first]);
+}
+
+#[test]
 fn a_stranger_whose_many_recipients_hang_holds_up_nobody() {
     let world = World::with(with_webhooks(1));
     let stranger = world.recipient(0);
