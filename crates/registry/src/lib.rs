@@ -147,10 +147,10 @@ impl<S: Sql> Registry<S> {
     /// and those about users in a `UserCall`.
     ///
     /// # Errors
-    /// `UNIMPLEMENTED` for an unknown path, `INVALID_ARGUMENT` for a malformed request, `UNAUTHENTICATED` for a
-    /// registration without a valid proof or admission token, `RESOURCE_EXHAUSTED` beyond the registration rate, and
-    /// `INTERNAL` if storage fails. A change to a device is `UNAUTHENTICATED` without a user, and `NOT_FOUND` unless it
-    /// is that user's. Nothing is stored after an error.
+    /// `UNIMPLEMENTED` for an unknown path or an unknown field of such a wrapper, `INVALID_ARGUMENT` for a malformed
+    /// request, `UNAUTHENTICATED` for a registration without a valid proof or admission token, `RESOURCE_EXHAUSTED` beyond the
+    /// registration rate, and `INTERNAL` if storage fails. A change to a device is `UNAUTHENTICATED` without a user, and
+    /// `NOT_FOUND` unless it is that user's. Nothing is stored after an error.
     pub fn handle(
         &self,
         path: &str,

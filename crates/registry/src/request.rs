@@ -103,8 +103,17 @@ pub(crate) fn decode<R: Rpc>(bytes: &[u8]) -> Result<R::Request, Status> {
         .map_err(|error| Status::invalid_argument(format!("the request does not decode: {error}")))
 }
 
+/// Decodes what the Worker says about a caller. A newer Worker may say more, and that must not be skipped.
+fn decode_call<T: Message + Default>(bytes: &[u8]) -> Result<T, Status> {
+    let call = T::decode(bytes).map_err(|error| invalid("the call", error))?;
+    if call.encoded_len() < bytes.len() {
+        return Err(Status::unimplemented("a call has an unknown field"));
+    }
+    Ok(call)
+}
+
 pub(crate) fn registration(call: &[u8]) -> Result<RegistrationAttempt, Status> {
-    let call = RegisterCall::decode(call).map_err(|error| invalid("the call", error))?;
+    let call = decode_call::<RegisterCall>(call)?;
     let request = decode::<Register>(&call.request)?;
     let public_jwk =
         PublicJwk::from_canonical_bytes(&request.public_jwk).map_err(|error| invalid("public_jwk", error))?;
@@ -141,7 +150,7 @@ pub(crate) fn registration(call: &[u8]) -> Result<RegistrationAttempt, Status> {
 }
 
 pub(crate) fn user_call<R: Rpc>(call: &[u8]) -> Result<(R::Request, Sender), Status> {
-    let call = UserCall::decode(call).map_err(|error| invalid("the call", error))?;
+    let call = decode_call::<UserCall>(call)?;
     let sender = Sender {
         user: call.user_id.map(|text| field("the user id", &text)).transpose()?,
         agent: call

@@ -1,5 +1,9 @@
 //! Encodes and decodes `conclave.internal.v1.Answer`, which every call to an object returns. An answer contains either
 //! the response or an application error.
+//!
+//! During an upgrade, the Worker and each object may run different versions. An object answers UNIMPLEMENTED to a method,
+//! field or variant that it does not know, and does nothing. Its caller reports that, and an answer of a kind that it does not
+//! know itself, as UNAVAILABLE: see `versions_differ`.
 
 use std::ops::Range;
 
@@ -10,6 +14,8 @@ use prost::{
     Message,
     encoding::{WireType, decode_key, decode_varint, encode_key, encode_varint},
 };
+
+use crate::moved;
 
 /// The result of a call to an object, before it is encoded or after it is decoded.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -100,7 +106,7 @@ pub fn encode(result: Result<Vec<u8>, Status>, router_instance: Option<&str>) ->
 #[must_use]
 pub fn decode(bytes: Vec<u8>) -> Answered {
     let Ok(Answer {
-        outcome: Some(outcome),
+        outcome,
         router_instance,
     }) = Answer::decode(Bytes::from(bytes))
     else {
@@ -108,17 +114,37 @@ pub fn decode(bytes: Vec<u8>) -> Answered {
     };
     Answered {
         result: match outcome {
-            Outcome::Response(response) => Ok(response),
-            Outcome::Failure(failure) => Err(from_failure(failure)),
+            Some(Outcome::Response(response)) => Ok(response),
+            Some(Outcome::Failure(failure)) => Err(from_failure(failure)),
+            None => Err(versions_differ("an object's answer is of an unknown kind")),
         },
         router_instance: Some(router_instance).filter(|instance| !instance.is_empty()),
     }
 }
 
-/// Decodes a request or a response from another object. A failure is INTERNAL, because our own code encoded it.
+/// Decodes a response from another object. A failure is INTERNAL, because our own code encoded it.
 pub(crate) fn decode_message<T: Message + Default>(message: impl Buf) -> Result<T, Status> {
     T::decode(message)
         .map_err(|error| Status::internal(format!("a message between objects does not decode: {error}")))
+}
+
+/// Decodes a request to an object. UNIMPLEMENTED if it has a field that this version does not know, at any depth: the
+/// field might be a condition or a charge, which must not be skipped.
+pub(crate) fn decode_request<T: Message + Default>(request: Bytes) -> Result<T, Status> {
+    let length = request.len() - moved::count_bytes(&request);
+    let decoded: T = decode_message(request)?;
+    // prost drops unknown fields, and our own encoder writes no needless byte.
+    if decoded.encoded_len() < length {
+        return Err(Status::unimplemented("a request has an unknown field"));
+    }
+    Ok(decoded)
+}
+
+/// The status for a message that the other side's version does not know. The client retries, and the upgrade soon ends.
+pub(crate) fn versions_differ(problem: &str) -> Status {
+    Status::unavailable(format!(
+        "{problem}; the deployment may be in the middle of an upgrade"
+    ))
 }
 
 /// Locates the response in an answer of `length` bytes. Returns `None` unless the response is the first field, as
@@ -164,11 +190,13 @@ pub fn to_failure(status: Status) -> Failure {
     }
 }
 
-/// Converts a failure to a status. An invalid code or OK becomes UNKNOWN.
+/// Converts a failure to a status. An invalid code or OK becomes UNKNOWN, and UNIMPLEMENTED becomes UNAVAILABLE: the Worker
+/// has already refused every call that its own version does not serve.
 #[must_use]
 pub fn from_failure(failure: Failure) -> Status {
     let code = match Code::from_number(failure.code) {
         None | Some(Code::Ok) => Code::Unknown,
+        Some(Code::Unimplemented) => return versions_differ(&failure.message),
         Some(code) => code,
     };
     Status {
@@ -240,8 +268,17 @@ mod tests {
     }
 
     #[test]
+    fn an_unknown_method_and_an_answer_of_an_unknown_kind_are_unavailable() {
+        let no_method = encode(Err(Status::unimplemented("no such method")), None);
+        for bytes in [no_method, vec![], vec![15 << 3, 1]] {
+            let code = decode(bytes).result.map_err(|status| status.code);
+            assert_eq!(code, Err(Code::Unavailable));
+        }
+    }
+
+    #[test]
     fn bytes_that_are_no_answer_are_an_internal_failure() {
-        for bytes in [vec![], vec![0xff], vec![0x0a]] {
+        for bytes in [vec![0xff], vec![0x0a]] {
             assert_eq!(
                 decode(bytes).result.map_err(|status| status.code),
                 Err(Code::Internal)

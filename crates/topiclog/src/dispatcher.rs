@@ -25,7 +25,7 @@ use prost::Message as _;
 
 use crate::{
     Configuration,
-    answer::{self, Encoded, decode_message},
+    answer::{self, Encoded, decode_message, decode_request},
     deployment_record,
     platform::{ObjectName, ObjectPlatform, Platform},
     routing::Routing,
@@ -217,5 +217,5 @@ impl<P: ObjectPlatform> DispatcherObject<P> {
 }
 
 fn decode<T: prost::Message + Default>(request: Bytes) -> Result<T, Failure> {
-    decode_message(request).map_err(Failure::Refused)
+    decode_request(request).map_err(Failure::Refused)
 }

@@ -27,6 +27,11 @@ pub(crate) fn name_count(request: &mut Vec<u8>, routing: &Routing) {
     ShardCount { count }.encode_raw(request);
 }
 
+/// How many bytes of an encoded request are its count.
+pub(crate) fn count_bytes(request: &[u8]) -> usize {
+    ShardCount::decode(request).map_or(0, |count| count.encoded_len())
+}
+
 /// The count that an encoded request names. Objects name none.
 pub(crate) fn named_count(request: &[u8]) -> Option<u32> {
     let ShardCount { count } = ShardCount::decode(request).ok()?;

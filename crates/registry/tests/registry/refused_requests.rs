@@ -103,6 +103,14 @@ fn another_path_is_not_served() {
 }
 
 #[test]
+fn a_call_with_a_field_of_a_later_version_is_not_served() {
+    let request = prost::Message::encode_to_vec(&proven(&asking(1, 1, "alice-agent"), 1));
+    let call = [from_worker(Register::PATH, request), vec![15 << 3, 1]].concat();
+    let refused = registry().handle(Register::PATH, &call, NOW_NS, &mut SeededRandomness::new(1));
+    assert_eq!(refused.unwrap_err().code, Code::Unimplemented);
+}
+
+#[test]
 fn a_request_beyond_its_bound_is_not_read() {
     let long = vec![0; REQUEST_BYTES_MAX + 1];
     for path in [GetSigner::PATH, Register::PATH, Lookup::PATH, List::PATH] {

@@ -11,7 +11,7 @@ use conclave_proto::conclave::internal::v1::{
 use conclave_sql::{Sql, SqlError, Value};
 
 use crate::{
-    answer::{Encoded, decode_message},
+    answer::{Encoded, decode_request},
     status::from_sql_error,
     storage::Migration,
 };
@@ -31,15 +31,15 @@ const READ: &str = "SELECT substr(data, max(?2, start) - start + 1, ?3 - max(?2,
 /// Runs a method. Each one is safe to run twice.
 pub(crate) fn handle(sql: &impl Sql, method: &str, request: Bytes) -> Result<Encoded, Status> {
     let response = match method {
-        "put" => put(sql, &decode_message(request)?).map(|()| Encoded::of(&())),
+        "put" => put(sql, &decode_request(request)?).map(|()| Encoded::of(&())),
         "get" => {
-            let GetRangesRequest { ranges } = decode_message(request)?;
+            let GetRangesRequest { ranges } = decode_request(request)?;
             let parts: Result<_, _> = ranges.iter().map(|range| read(sql, range)).collect();
             parts.map(|parts| Encoded::of(&GetRangesResponse { parts }))
         }
-        "list" => list(sql, decode_message(request)?).map(|response| Encoded::of(&response)),
+        "list" => list(sql, decode_request(request)?).map(|response| Encoded::of(&response)),
         "delete" => {
-            let NamedSegment { name, .. } = decode_message(request)?;
+            let NamedSegment { name, .. } = decode_request(request)?;
             sql.execute("DELETE FROM chunk WHERE name = ?", &[name.into()])
                 .map(|()| Encoded::of(&()))
         }

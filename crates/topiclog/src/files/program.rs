@@ -18,7 +18,7 @@ use super::{
 };
 use crate::{
     Configuration,
-    answer::{Encoded, decode_message},
+    answer::{Encoded, decode_request},
     archive::{
         catalog::{self, Progress},
         store::Store,
@@ -73,13 +73,13 @@ impl<P: ObjectPlatform> Files<P> {
     /// Runs a method.
     pub(crate) async fn handle(&self, method: &str, request: Bytes) -> Result<Encoded, Status> {
         let response = match method {
-            calls::FIND => return self.find(&decode_message(request)?),
-            calls::READ => return self.read(&decode_message(request)?).await,
-            calls::CREATE => self.create(&decode_message(request)?),
-            calls::BEGIN => self.begin(&decode_message(request)?),
-            calls::PUT => self.put(decode_message(request)?).await,
-            calls::FINISH => self.finish(&decode_message(request)?),
-            calls::ABANDON => self.abandon(&decode_message(request)?),
+            calls::FIND => return self.find(&decode_request(request)?),
+            calls::READ => return self.read(&decode_request(request)?).await,
+            calls::CREATE => self.create(&decode_request(request)?),
+            calls::BEGIN => self.begin(&decode_request(request)?),
+            calls::PUT => self.put(decode_request(request)?).await,
+            calls::FINISH => self.finish(&decode_request(request)?),
+            calls::ABANDON => self.abandon(&decode_request(request)?),
             _ => Err(Status::unimplemented(format!(
                 "the object of the files has no method {method:?}"
             ))),

@@ -20,7 +20,7 @@ use prost::Message as _;
 
 use crate::{
     Configuration,
-    answer::{self, Answered, Encoded, decode_message},
+    answer::{self, Answered, Encoded, decode_request},
     deployment_record::{self, DeploymentRecordStore},
     platform::{ObjectName, ObjectPlatform},
     status,
@@ -72,7 +72,7 @@ impl<P: ObjectPlatform> Sequencer<P> {
     async fn dispatch(&self, method: &str, request: &[u8]) -> Result<Encoded, Status> {
         self.deployment_record.check_count(request).await?;
         Ok(match method {
-            "allocate" => Encoded::of(&self.allocate(decode_message(request)?).await?),
+            "allocate" => Encoded::of(&self.allocate(decode_request(request.to_vec().into())?).await?),
             "deployment_record" => Encoded::of(&self.deployment_record.answer().await?),
             "instance" => Encoded::of(&self.deployment_record.instance().await?),
             "status" => Encoded::of(&self.status().await?),

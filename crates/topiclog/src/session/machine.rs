@@ -205,9 +205,9 @@ impl Session {
     /// Handles a message from the shard at `place`. An error ends the stream.
     pub(super) fn receive(&mut self, place: usize, message: Vec<u8>) -> Result<(), Status> {
         let message = FromShard::decode(Bytes::from(message))
-            .ok()
-            .and_then(|message| message.message)
-            .ok_or_else(|| Status::internal("a message of a shard does not decode"))?;
+            .map_err(|_| Status::internal("a message of a shard does not decode"))?
+            .message
+            .ok_or_else(|| answer::versions_differ("a shard's message is of an unknown kind"))?;
         match message {
             Incoming::Registered(registered) => self.take_registered(place, registered)?,
             Incoming::Page(page) => {

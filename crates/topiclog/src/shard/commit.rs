@@ -21,7 +21,7 @@ use std::{
 use conclave_envelope::limits::ENVELOPE_OVERHEAD_BYTES;
 use conclave_grpc_web::Status;
 use conclave_limits::{CallerId, Lease, Pool};
-use conclave_proto::conclave::internal::v1::{NewEnvelope, StoreRequest, StoreResponse};
+use conclave_proto::conclave::internal::v1::{NewEnvelope, Retention, StoreRequest, StoreResponse};
 use conclave_sql::Sql as _;
 use futures_channel::oneshot;
 
@@ -154,6 +154,10 @@ impl<P: ObjectPlatform> Shard<P> {
                 "an envelope of shard {shard} was sent to shard {}",
                 self.index
             )));
+        }
+        if Retention::try_from(envelope.retention).is_err() {
+            // It would be read as `Exempt`, and be kept for ever.
+            return Err(Status::unimplemented("an envelope has an unknown retention"));
         }
         if envelope.hash.len() != 32 || envelope.body.is_empty() {
             return Err(Status::internal(
@@ -302,7 +306,8 @@ impl Drop for Running<'_> {
 
 pub(super) fn parse_callers(texts: &[String]) -> Result<Vec<CallerId>, Status> {
     let callers: Result<_, _> = texts.iter().map(|text| text.parse::<CallerId>()).collect();
-    callers.map_err(|error| Status::internal(format!("a publish names an invalid caller: {error}")))
+    callers
+        .map_err(|error| Status::unimplemented(format!("a publish names an unknown kind of caller: {error}")))
 }
 
 pub(super) fn outcome_unknown(reason: &str) -> Status {

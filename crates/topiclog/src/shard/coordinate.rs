@@ -138,7 +138,11 @@ impl Answers {
                 }
             }
             Some(Answer::Busy(_)) => self.is_busy = true,
-            None => return Err(Status::internal("a prepare answer has no outcome")),
+            None => {
+                return Err(answer::versions_differ(
+                    "the outcome of a prepare is of an unknown kind",
+                ));
+            }
         }
         Ok(())
     }

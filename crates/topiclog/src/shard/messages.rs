@@ -9,7 +9,6 @@ use conclave_proto::conclave::internal::v1::{
     from_shard::{Message as Outgoing, Stored},
     to_shard::{Message as Incoming, Store},
 };
-use prost::Message as _;
 
 use super::{Shard, subscribers::send};
 use crate::{
@@ -19,10 +18,10 @@ use crate::{
 };
 
 impl<P: ObjectPlatform> Shard<P> {
-    /// Handles a message from a stream, and closes the stream if the message is malformed. Returns the failure of a
+    /// Handles a message from a stream, and closes the stream if the message is malformed or unknown. Returns the failure of a
     /// publish, for the log.
     pub async fn message(self: Rc<Self>, socket: SocketId, message: Bytes) -> Option<Status> {
-        let decoded = ToShard::decode(message.clone()).ok();
+        let decoded = answer::decode_request::<ToShard>(message.clone()).ok();
         let record = async {
             self.deployment_record.check_count(&message).await?;
             self.deployment_record.ensure().await

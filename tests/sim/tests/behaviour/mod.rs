@@ -42,6 +42,7 @@ mod subscribe_size;
 mod times;
 mod updates;
 mod updates_at_once;
+mod upgrades;
 mod waking;
 mod wallets;
 mod world;

@@ -1,0 +1,74 @@
+//! Tests what the objects answer to a Worker of a later version.
+
+use bytes::Bytes;
+use conclave_grpc_web::Code;
+use conclave_proto::conclave::internal::v1::{NewEnvelope, StoreRequest};
+use conclave_topiclog::{
+    answer,
+    platform::{ObjectName, Platform as _},
+};
+use prost::Message as _;
+
+use super::{
+    client::*,
+    conditions::{envelope, store},
+    world::World,
+};
+
+/// The field 1,000 with the value 1.
+const LATER_FIELD: [u8; 3] = [0xc0, 0x3e, 1];
+
+fn refusal(world: &World, object: ObjectName, method: &'static str, request: Vec<u8>) -> Code {
+    let worker = world.worker();
+    let answered = world.run(async move { worker.call(object, method, request, 10_000).await });
+    let result = answer::decode(answered.expect("an answer")).result;
+    result.expect_err("refused").code
+}
+
+#[test]
+fn every_object_is_unavailable_for_a_method_or_a_field_that_it_does_not_know() {
+    let world = World::new(4);
+    for (object, known) in [
+        (ObjectName::Shard(0), "newest"),
+        (ObjectName::Sequencer, "allocate"),
+        (ObjectName::Dispatcher, "hand_over"),
+        (ObjectName::Files, "find"),
+        (ObjectName::Archive { shard: 0, volume: 0 }, "list"),
+    ] {
+        for (method, request) in [("later", &[][..]), (known, &LATER_FIELD)] {
+            let code = refusal(&world, object, method, request.to_vec());
+            assert_eq!(code, Code::Unavailable, "{object} {method}");
+        }
+        let command = refusal(&world, object, "operator/later", b"{}\n".to_vec());
+        assert_eq!(command, Code::Unavailable, "{object}");
+    }
+}
+
+#[test]
+fn a_publish_that_an_old_shard_understands_only_in_part_is_unavailable_and_stores_nothing() {
+    let world = World::new(1);
+    let topic = Bytes::from(group_topic(&group(1)).to_vec());
+    let known = envelope(&topic, "one");
+    let mut nested = Vec::new();
+    let later = [known.encode_to_vec(), LATER_FIELD.to_vec()].concat();
+    prost::encoding::bytes::encode(1, &later, &mut nested);
+    assert_eq!(
+        refusal(&world, ObjectName::Shard(0), "store", nested),
+        Code::Unavailable
+    );
+    for (retention, callers) in [(99, vec![]), (0, vec!["later:one".to_owned()])] {
+        let request = StoreRequest {
+            envelopes: vec![NewEnvelope {
+                retention,
+                ..known.clone()
+            }],
+            callers,
+            ..Default::default()
+        };
+        assert_eq!(
+            store(&world, &request).expect_err("refused").code,
+            Code::Unavailable
+        );
+    }
+    assert!(world.read_all(&group_topic(&group(1))).is_empty());
+}
