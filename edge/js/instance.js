@@ -10,6 +10,10 @@
 //    callback throws instead of touching the new instance.
 // 3. Each request and object with state in it is notified in its own context (`InstanceWatch`), and fails or restarts.
 //
+// At its CPU limit, Cloudflare ends an invocation without an exception: no `catch` and no `finally` runs. So calls into the instance
+// are counted in and out. If one is still open when an event or a Rust task begins, the instance is lost too. Until then, a callback
+// may still store a result and wake its task, but no task runs.
+//
 // xtask/src/build/glue.rs makes the glue pass each new instance's exports through `guardExports`.
 //
 // This replaces the recovery of `worker-build`, which leaves running requests hanging. Here they fail within 20 ms.
@@ -17,6 +21,8 @@
 let generation = 0;
 let lost = false;
 let losingTurn = false;
+/** The calls into the instance that have neither returned nor thrown. */
+let openCalls = 0;
 let replaceInstance = () => {};
 
 const watches = new Set();
@@ -27,7 +33,7 @@ const forgotten = new FinalizationRegistry((reference) => watches.delete(referen
  * version builds a native wrapper for each task, which took a fifth of the time of a delivery. A promise uses the same queue.
  */
 export function queueMicrotask(/** @type {() => void} */ task) {
-  Promise.resolve().then(() => task());
+  Promise.resolve().then(() => (openCalls > 0 ? loseCutShort() : task()));
 }
 
 /** Sets the function that replaces the instance. Called once, before the first instance exists. */
@@ -45,8 +51,9 @@ export function isLosingTurn() {
   return losingTurn;
 }
 
-/** Replaces a lost instance if that has not happened yet. Call it before entering WebAssembly. */
+/** Replaces a lost instance if that has not happened yet. Call it before entering WebAssembly, and never from inside. */
 export function ensureInstance() {
+  if (openCalls > 0) loseCutShort();
   if (lost) replace();
 }
 
@@ -88,14 +95,21 @@ function replace() {
   }
 }
 
-function lose(/** @type {unknown} */ error) {
+/** The current turn is not the one that was cut short, so its object may keep its writes. */
+function loseCutShort() {
+  openCalls = 0;
+  lose("the runtime has ended an invocation inside it", false);
+}
+
+/** @param {unknown} error @param {boolean} isInThisTurn */
+function lose(error, isInThisTurn) {
   lost = true;
   console.error("the WebAssembly instance is lost:", error instanceof Error ? error.stack : error);
+  const watching = [...watches].map((reference) => reference.deref()).filter(Boolean);
+  watches.clear();
   // In a microtask, the lost instance is off the stack, and the turn's writes are not committed yet.
   queueMicrotask(() => {
-    const watching = [...watches].map((reference) => reference.deref()).filter(Boolean);
-    watches.clear();
-    losingTurn = true;
+    losingTurn = isInThisTurn;
     try {
       ensureInstance();
     } finally {
@@ -111,11 +125,14 @@ function lose(/** @type {unknown} */ error) {
 function guard(/** @type {Function} */ enter) {
   return (/** @type {unknown[]} */ ...args) => {
     if (lost) throw new Error("the WebAssembly instance is lost");
+    openCalls += 1;
     try {
       return enter(...args);
     } catch (error) {
-      if (!lost) lose(error);
+      if (!lost) lose(error, true);
       throw error;
+    } finally {
+      openCalls -= 1;
     }
   };
 }

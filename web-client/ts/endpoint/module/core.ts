@@ -12,9 +12,12 @@ let loaded: Promise<Core> | undefined;
 /**
  * Loads the wasm module, once for the page. Importing the package does not fetch it.
  *
+ * On Cloudflare each call gets a new instance. The runtime can end an invocation inside the module, which leaves its memory damaged.
+ *
  * @throws `ConclaveError` `module-unavailable`, retryable if the download failed. A later call tries again.
  */
 export function loadCore(wasm: WasmSource | undefined): Promise<Core> {
+  if (globalThis.navigator?.userAgent === "Cloudflare-Workers") return startCore(wasm);
   loaded ??= load(wasm).catch((error: unknown) => {
     loaded = undefined;
     throw error;
