@@ -18,7 +18,7 @@ const WAITS_MAX = 256;
 /** More than the waits, so that those never keep a withdrawal out. */
 const CALLS_MAX = 2 * WAITS_MAX;
 /** An isolate has 128 MB, and a file is in memory several times until it is uploaded. */
-const BODY_BYTES_MAX = 32 * 1_048_576;
+const BODY_BYTES_MAX = 20 * 1_048_576;
 
 type Body = ReadableStream<Uint8Array> | null;
 
@@ -75,6 +75,9 @@ export class HttpApprovals {
   #perform(call: Call, body: Body): Promise<object> {
     if (call.kind === "list") return this.#host.use((endpoint) => pageOf(endpoint, call));
     if (call.kind === "withdraw") return this.#withParts(call.body, body, (parts) => this.#withdraw(parts));
+    // A Worker of a later version may have made the call.
+    if (!["find", "request"].includes(call.kind))
+      throw new ConclaveError("unavailable", "the agent is being upgraded", { retryable: true });
     // A call that cannot wait is refused before it asks anybody.
     return this.#waiting.spend(call.waitMs > 0 ? 1 : 0, async () => {
       const key = call.kind === "find" ? call.key : await this.#withParts(call.body, body, (parts) => this.#ask(parts));
