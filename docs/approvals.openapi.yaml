@@ -33,14 +33,14 @@ paths:
           multipart/form-data:
             schema:
               type: object
-              description: At most 26 MiB. Every part needs a `filename`, so that it arrives as bytes. That name and the part's type are ignored.
+              description: At most 9 MiB. Every part needs a `filename`, so that it arrives as bytes. That name and the part's type are ignored.
               required: [request]
               additionalProperties: false
               properties:
                 request: { $ref: "#/components/schemas/Request" }
                 file:
                   type: array
-                  description: One part for each entry of the request's `files`, in the same order. Each has at most 25 MiB.
+                  description: One part for each entry of the request's `files`, in the same order. Each has at most 8 MiB.
                   items: { contentMediaType: application/octet-stream }
       responses:
         "200": { $ref: "#/components/responses/Approval" }

@@ -206,6 +206,11 @@ describe("approvals over HTTP, one test at a time", { timeout: 8 * SOON_MS }, ()
     );
   });
 
+  test("a call of a later version's Worker can be retried", async () => {
+    const { status, body } = await stage.worker.call("porter", "conclaveApprovals", { kind: "later" }, null);
+    assert.deepEqual([status, body.code, body.retryable], [503, "unavailable", true]);
+  });
+
   test("the largest file is accepted, and one byte more is refused", async () => {
     const ask = (key, size) => {
       const form = new FormData();
@@ -213,8 +218,8 @@ describe("approvals over HTTP, one test at a time", { timeout: 8 * SOON_MS }, ()
       form.append("file", new Blob([new Uint8Array(size)]));
       return call("porter", "", form);
     };
-    await assertRefused(ask("too large", 25 * 2 ** 20 + 1), 413, "too-large");
-    assert.equal((await ask("largest", 25 * 2 ** 20)).status, "open");
+    await assertRefused(ask("too large", 8 * 2 ** 20 + 1), 413, "too-large");
+    assert.equal((await ask("largest", 8 * 2 ** 20)).status, "open");
   });
 
   test("a Worker that is killed during a wait and during a callback loses neither", async (t) => {

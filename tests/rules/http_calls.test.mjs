@@ -31,7 +31,7 @@ test("a wrong parameter, type or length is refused before the body is read", () 
     ["invalid-options", "POST", "", { "content-type": "application/json; charset=latin1" }],
     ["invalid-options", "POST", "/withdraw", FORM_TYPE],
     ["too-large", "POST", "", { ...JSON_TYPE, "content-length": "131073" }],
-    ["too-large", "POST", "", { ...FORM_TYPE, "content-length": String(26 * 2 ** 20 + 1) }],
+    ["too-large", "POST", "", { ...FORM_TYPE, "content-length": String(9 * 2 ** 20 + 1) }],
     ["unimplemented", "DELETE", ""],
   ])
     assert.throws(() => call(...given), { code }, JSON.stringify(given));

@@ -252,6 +252,7 @@ export class Endpoint {
 
   /**
    * Encrypts a file of up to 25 MiB and uploads it. Resolves, when the deployment has it, with a part for {@link Endpoint.send}.
+   * An `AgentObject` attaches and downloads files of up to 8 MiB.
    * The part contains the key, so whoever gets the post or an export of it can read the file.
    *
    * @example

@@ -233,7 +233,7 @@ export type ErrorCode =
    */
   | "migration-failed"
   // Files
-  /** The file has more than 25 MiB, or more than the deployment or its proxy allows. Final: send a smaller file. */
+  /** The file has more than 25 MiB (8 MiB in a Durable Object), or more than the deployment or its proxy allows. Final: send a smaller file. */
   | "too-large"
   /**
    * The file is incomplete, changed or of another kind. A download is not what its post describes, or a receipt does

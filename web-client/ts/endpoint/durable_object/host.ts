@@ -1,4 +1,5 @@
 /** The host in a Durable Object. The platform runs one instance of an object, and that opens one endpoint at a time: no lock is needed. */
+import { OBJECT_FILE_BYTES_MAX } from "../../rules/content/fields.js";
 import type { Host, Peers } from "../host/host.js";
 import { ObjectDatabase } from "./database.js";
 import type { ObjectStorage } from "./storage.js";
@@ -23,6 +24,7 @@ export function objectHost(storage: ObjectStorage): Host {
   return {
     valuesBytesMax: VALUES_BYTES_MAX,
     describe: () => "this Durable Object",
+    fileBytesMax: OBJECT_FILE_BYTES_MAX,
     peers: () => NO_PEERS,
     withLock: (_store, action) => action(),
     // A wrapping key would have to lie beside the seed.

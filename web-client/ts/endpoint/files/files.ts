@@ -69,7 +69,8 @@ export class Files {
   readonly #client: EndpointClient;
   readonly #http: FileHttp;
   readonly #kept: KeptFiles;
-  readonly #turns = new Turns(TRANSFERS_AT_ONCE);
+  readonly #turns: Turns;
+  readonly #bytesMax: number;
   /** Aborts when the endpoint has ended. */
   readonly #lifetime = new AbortController();
 
@@ -77,6 +78,8 @@ export class Files {
     this.#client = client;
     this.#http = new FileHttp(connection.url, connection.http, host === browser);
     this.#kept = new KeptFiles(host, store);
+    this.#turns = new Turns(host.fileBytesMax === undefined ? TRANSFERS_AT_ONCE : 1);
+    this.#bytesMax = host.fileBytesMax ?? FILE_BYTES_MAX;
     void client.closed.then((failure) =>
       this.#lifetime.abort(failure ?? new ConclaveError("closed", "the endpoint is closed")),
     );
@@ -86,10 +89,7 @@ export class Files {
   async attach(blob: Blob, options: AttachOptions): Promise<ContentPart> {
     if (!isBlob(blob)) throw new ConclaveError("invalid-options", "the file is not a `Blob`: use `new Blob([bytes])`");
     const { name, type } = labelOf(blob, options.name);
-    const { size } = blob;
-    if (size > FILE_BYTES_MAX)
-      throw new ConclaveError("too-large", `the file has ${size} bytes, and may have ${FILE_BYTES_MAX}`);
-    return this.#transfer(size, options, async (transfer) => {
+    return this.#transfer(blob.size, options, async (transfer) => {
       const [key, plain] = [newKey(), await bytesOf(blob)];
       const sealed = await encrypt(key, plain);
       const [plainHash, digest] = await Promise.all([sha256(plain), sha256(sealed)]);
@@ -126,6 +126,10 @@ export class Files {
 
   /** Runs a transfer until it ends, its caller gives up, or the endpoint closes. */
   async #transfer<T>(total: number, options: DownloadOptions, run: (transfer: Transfer) => Promise<T>): Promise<T> {
+    if (total > this.#bytesMax) {
+      const where = this.#bytesMax < FILE_BYTES_MAX ? " in a Durable Object, which has little memory" : "";
+      throw new ConclaveError("too-large", `the file has ${total} bytes, and may have ${this.#bytesMax}${where}`);
+    }
     const { onProgress } = options;
     if (onProgress !== undefined && typeof onProgress !== "function")
       throw new ConclaveError("invalid-options", "`onProgress` is not a function");

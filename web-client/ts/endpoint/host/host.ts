@@ -77,6 +77,8 @@ export interface Host extends Databases {
   describe?(store: string): string;
   /** The absolute path of a store that is a file. */
   pathOf?(store: string): string;
+  /** Set if the host has little memory. It then transfers one file at a time, of at most this many bytes. */
+  readonly fileBytesMax?: number;
   peers(store: string): Peers;
   /** Runs an action with the store's lock held. Throws `store-locked` if another tab still holds it after `waitMs`, by default 0. */
   withLock<T>(store: string, action: () => Promise<T>, waitMs?: number): Promise<T>;

@@ -3,6 +3,12 @@
 /** The largest file, in bytes: 25 MiB. */
 export const FILE_BYTES_MAX = 26_214_400;
 
+/**
+ * The largest file that a Durable Object transfers, in bytes: 8 MiB. Web Crypto takes a file only in one piece, so a transfer holds it about
+ * four times, and all objects of an isolate share 128 MB.
+ */
+export const OBJECT_FILE_BYTES_MAX = 8_388_608;
+
 /** Whether a field's value is valid. An absent field has the value `undefined`. */
 export type Field = (value: unknown, fields: Readonly<Record<string, unknown>>) => boolean;
 

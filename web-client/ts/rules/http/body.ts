@@ -1,6 +1,6 @@
 /** Parses the body of a call for approvals. Nothing is repaired: what would be signed differently than it was sent is refused. */
 import { jsonDifferences } from "../content/exact_json.js";
-import { FILE_BYTES_MAX, FILE_FACTS, type Form, wrongField } from "../content/fields.js";
+import { OBJECT_FILE_BYTES_MAX, FILE_FACTS, type Form, wrongField } from "../content/fields.js";
 import { isObject } from "../content/schema.js";
 import { ConclaveError } from "../errors.js";
 import { invalid, JSON_BYTES_MAX, tooLarge } from "./call.js";
@@ -34,7 +34,7 @@ export async function partsOf(form: FormData): Promise<Parts> {
   const [request] = requests;
   if (request === undefined || requests.length > 1) throw invalid("a form has exactly one part `request`");
   if (request.size > JSON_BYTES_MAX) throw tooLarge("the part `request`", JSON_BYTES_MAX);
-  if (files.some(({ size }) => size > FILE_BYTES_MAX)) throw tooLarge("a file", FILE_BYTES_MAX);
+  if (files.some(({ size }) => size > OBJECT_FILE_BYTES_MAX)) throw tooLarge("a file", OBJECT_FILE_BYTES_MAX);
   return { json: new Uint8Array(await request.arrayBuffer()), files };
 }
 

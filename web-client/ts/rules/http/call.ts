@@ -1,12 +1,12 @@
 /** Parses the method, the address and the headers of a call for approvals. `docs/approvals.openapi.yaml` describes the calls. */
-import { FILE_BYTES_MAX } from "../content/fields.js";
+import { OBJECT_FILE_BYTES_MAX } from "../content/fields.js";
 import { type ApprovalOutcome, OUTCOMES } from "../content/statement.js";
 import { ConclaveError } from "../errors.js";
 
 /** More than a request can hold, also as indented JSON. */
 export const JSON_BYTES_MAX = 131_072;
 /** The largest file, with room for the JSON and the parts' headers. */
-export const FORM_BYTES_MAX = FILE_BYTES_MAX + 1_048_576;
+export const FORM_BYTES_MAX = OBJECT_FILE_BYTES_MAX + 1_048_576;
 
 /** Proxies often end a silent connection after a minute. */
 const WAIT_SECONDS_MAX = 50;
