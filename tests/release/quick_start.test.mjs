@@ -14,7 +14,7 @@ import { root } from "../support/project.mjs";
 import { PushReceiver } from "../support/push.mjs";
 import { request } from "../support/raw.mjs";
 import { Relay } from "../support/relay.mjs";
-import { RELEASE, UserMachine, finished, pressCtrlC, ready, serving } from "../support/release.mjs";
+import { RELEASE, UserMachine, finished, limits, pressCtrlC, ready, serving } from "../support/release.mjs";
 import { SOON_MS, until } from "../support/until.mjs";
 
 const guide = fs.readFileSync(path.join(root, "docs/quick-start.md"), "utf8");
@@ -96,6 +96,11 @@ describe("the quick start", () => {
 
   test("the first start prints no warning", () => {
     assert.doesNotMatch([...server.lines, server.stderr].join("\n"), /WARNING/);
+  });
+
+  test("Cloudflare's limits are counted under Vite", async () => {
+    await fetch(`${app.backend}/verify/`);
+    assert.ok((await limits.take()).events > 0);
   });
 
   test("three commands and the page's buttons lead to a receipt, for a user who is new", async () => {
@@ -289,6 +294,16 @@ describe("the quick start", () => {
     await pushUntil("the question", (texts) => texts.includes(QUESTION));
     await device.request.delete("/api/orders?id=while-away");
     await pushUntil("the question to go", (texts) => !texts.includes(QUESTION));
+  });
+
+  test("a user gets 10 orders a minute, and Cloudflare's limits are counted", async () => {
+    const order = async (user) =>
+      (await request(app.origin, "/api/orders?id=eager", { headers: { cookie: `stand-in-user=${user}` } })).status;
+    let accepted = 0;
+    // A new minute may begin on the way.
+    while (accepted <= 20 && (await order("eager@example.org")) === 202) accepted += 1;
+    assert.ok(accepted >= 10 && accepted <= 20, `${accepted} orders`);
+    assert.ok((await limits.take()).rowsWritten > 0, "the probe runs under wrangler");
   });
 
   test("the built page runs no injected script, and another site cannot start an order", async () => {

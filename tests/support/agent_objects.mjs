@@ -1,4 +1,5 @@
 // Runs a Worker with `AgentObject`s in its own workerd, behind an address that stays the same when workerd is killed.
+// `stop` fails if the Worker has passed a limit of Cloudflare.
 
 import { spawn } from "node:child_process";
 import { once } from "node:events";
@@ -8,10 +9,13 @@ import path from "node:path";
 import { createInterface } from "node:readline";
 import { build } from "esbuild";
 import { v8FlagsOfEnvironment, writeRuntime } from "../../apps/cli/shared/runtime_config.mjs";
+import { ENTRYPOINT, probedModules, V8_FLAGS } from "./cloudflare_limits/probed.mjs";
+import { Limits } from "./cloudflare_limits.mjs";
 import { temporaryFolder } from "./deployment.mjs";
 import { root } from "./project.mjs";
 
 const PACKAGE = path.join(root, "target/client-package/dist");
+const BACKEND_CLASSES = ["ConclaveRegistry", "ConclaveSequencer", "ConclaveShard"];
 
 export class AgentObjects {
   #folder = temporaryFolder();
@@ -21,6 +25,7 @@ export class AgentObjects {
   #port = 0;
   /** @type {import("node:child_process").ChildProcess | undefined} */
   #runtime;
+  limits = new Limits();
   url = "";
   log = "";
   /** The agents' credential, if the deployment needs one. */
@@ -37,9 +42,10 @@ export class AgentObjects {
 
   /**
    * Bundles and starts the Worker. It gets the variables `CONCLAVE_URL`, `PUBLIC_URL` and `CREDENTIAL`.
-   * @param {string} deploymentUrl @param {string} [entry] A path in the checkout. @param {string} [className]
+   * @param {string | Record<string, string>} deployment Its address. Or its variables, if the Worker has the backend in it.
+   * @param {string} [entry] A path in the checkout. @param {string} [className]
    */
-  async start(deploymentUrl, entry = "tests/support/agent_objects/worker.js", className = "Agent") {
+  async start(deployment, entry = "tests/support/agent_objects/worker.js", className = "Agent") {
     const [main, state] = ["bundle/worker.js", "state"].map((name) => path.join(this.#folder.path, name));
     await build({
       entryPoints: [path.join(root, entry)],
@@ -51,21 +57,33 @@ export class AgentObjects {
         "@conclave/client": path.join(PACKAGE, "index.js"),
         "@conclave/client/cloudflare": path.join(PACKAGE, "cloudflare.js"),
         "@conclave/client/app": path.join(PACKAGE, "app.js"),
+        "conclave/worker": path.join(root, "apps/cli/worker/index.js"),
+        "#backend": path.join(root, "target/worker/entry.js"),
+        "#verify-page": "data:text/javascript,export default ''",
       },
       loader: { ".wasm": "copy" },
       logLevel: "error",
     });
     fs.mkdirSync(state, { recursive: true });
+    const hasBackend = typeof deployment !== "string";
+    const own = hasBackend ? BACKEND_CLASSES : [];
+    const modules = probedModules(path.basename(main), [className, ...own]);
+    for (const { name, esModule } of modules) fs.writeFileSync(path.join(main, "..", name), esModule);
+    const bindings = [[className.toUpperCase(), className], ...own.map((name) => [name, name])];
     const config = {
       name: "agents",
-      main,
+      main: path.join(main, "..", modules[0].name),
       compatibility_date: "2026-11-17",
-      durable_objects: { bindings: [{ name: className.toUpperCase(), class_name: className }] },
-      migrations: [{ new_sqlite_classes: [className] }],
+      durable_objects: { bindings: bindings.map(([name, class_name]) => ({ name, class_name })) },
+      migrations: [{ new_sqlite_classes: [className, ...own] }],
     };
-    const variables = { CONCLAVE_URL: deploymentUrl, PUBLIC_URL: this.url, CREDENTIAL: this.credential };
-    const options = { variables, site: "", state, v8Flags: v8FlagsOfEnvironment() };
+    const variables = hasBackend
+      ? deployment
+      : { CONCLAVE_URL: deployment, PUBLIC_URL: this.url, CREDENTIAL: this.credential };
+    const options = { variables, site: "", state, v8Flags: [...v8FlagsOfEnvironment(), ...V8_FLAGS] };
     this.#config = writeRuntime(path.join(this.#folder.path, "runtime"), config, options);
+    const socket = `(name = "limits", http = (), service = (name = "worker", entrypoint = "${ENTRYPOINT}")), `;
+    fs.writeFileSync(this.#config, fs.readFileSync(this.#config, "utf8").replace("sockets = [", `$&${socket}`));
     await this.restart();
   }
 
@@ -76,8 +94,10 @@ export class AgentObjects {
   /** Kills workerd with SIGKILL, and starts it on the same storage. */
   async restart() {
     await this.#kill();
-    const flags = ["serve", this.#config, "--socket-addr=http=127.0.0.1:0", "--control-fd=3"];
-    const runtime = spawn(path.join(root, "node_modules/workerd/bin/workerd"), flags, {
+    // Only a shell knows the process id before workerd starts.
+    const script = 'exec "$@" --socket-addr=http=127.0.0.1:0 --control-fd=3 "--socket-addr=limits=unix:$0/$$.sock"';
+    const command = [path.join(root, "node_modules/workerd/bin/workerd"), "serve", this.#config];
+    const runtime = spawn("sh", ["-c", script, this.limits.folder, ...command], {
       stdio: ["ignore", "pipe", "pipe", "pipe"],
     });
     this.#runtime = runtime;
@@ -101,9 +121,12 @@ export class AgentObjects {
   }
 
   async stop() {
-    await this.#kill();
-    this.#front.close().closeAllConnections();
-    this.#folder.remove();
+    await this.limits.check(async () => {
+      await this.#kill();
+      this.#front.close().closeAllConnections();
+      this.#folder.remove();
+      this.limits.close();
+    });
   }
 
   async #kill() {

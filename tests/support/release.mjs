@@ -6,6 +6,8 @@ import fs from "node:fs";
 import path from "node:path";
 import { stripVTControlCharacters } from "node:util";
 import { archiveName } from "../../apps/cli/init/release_folder.mjs";
+import "./cloudflare_limits/miniflare.mjs";
+import { Limits } from "./cloudflare_limits.mjs";
 import { temporaryFolder } from "./deployment.mjs";
 import { Child } from "./machine.mjs";
 import { root, unpack } from "./project.mjs";
@@ -15,6 +17,11 @@ export const RELEASE = path.join(root, "target/packages-test");
 
 /** How long a start may take that first downloads packages, in milliseconds. */
 const INSTALL_MS = 8 * SOON_MS;
+
+/** Watches the Workers that wrangler or Vite runs, in this process or on any machine of it. */
+export const limits = new Limits();
+process.env.LIMITS_FOLDER = limits.folder;
+process.once("exit", () => limits.close());
 
 export class UserMachine {
   #temporary = temporaryFolder();
@@ -49,6 +56,8 @@ export class UserMachine {
     this.env = { ...Object.fromEntries(inherited), ...npm, PATH, TMPDIR, XDG_CONFIG_HOME, CONCLAVE_PORT: "0" };
     // If `npx conclave` does not find the installed command, it must fail instead of downloading that name.
     this.env.npm_config_yes = "false";
+    const hook = new URL("cloudflare_limits/miniflare.mjs", import.meta.url);
+    this.env.NODE_OPTIONS = `${process.env.NODE_OPTIONS ?? ""} --import=${hook}`;
   }
 
   /** @param {string} name */
@@ -134,9 +143,12 @@ export class UserMachine {
     await Promise.all(this.#children.splice(0).map((child) => signalGroup(child, "SIGKILL")));
   }
 
+  /** Fails if a Worker has passed a limit of Cloudflare. */
   async stop() {
-    await this.stopChildren();
-    this.#temporary.remove();
+    await limits.check(async () => {
+      await this.stopChildren();
+      this.#temporary.remove();
+    });
   }
 }
 

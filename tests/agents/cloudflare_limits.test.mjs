@@ -1,0 +1,133 @@
+// Tests that the harness notices each limit of Cloudflare, and that agents beside their backend stay within them.
+
+import assert from "node:assert/strict";
+import { after, before, describe, test } from "node:test";
+import { Endpoint, contentText, readFiles } from "../../target/client-package/dist/node.js";
+import { AgentObjects } from "../support/agent_objects.mjs";
+import { SOON_MS, until } from "../support/until.mjs";
+
+const MIB = 1 << 20;
+const VARIABLES = {
+  CONCLAVE_IDENTIFIER: "limits",
+  CONCLAVE_OPEN: "true",
+  CONCLAVE_FILES_ENABLED: "true",
+  CONCLAVE_LIMITS_FACTOR: "100",
+  CONCLAVE_REQUEST_LOGGER: "false",
+};
+
+async function start() {
+  const objects = await new AgentObjects().listen();
+  await objects.start(VARIABLES, "tests/support/agent_objects/with_backend.js");
+  return objects;
+}
+
+describe("the harness", () => {
+  let objects;
+  before(async () => (objects = await start()));
+  const check = () => objects.limits.check(async () => {});
+  const fails = (pattern) => assert.rejects(check(), pattern);
+
+  test("counts an event's CPU time, also after an await, and not its waiting", {
+    skip: process.platform !== "linux" && "only Linux shows a thread's CPU time",
+  }, async () => {
+    const own = await start();
+    own.limits.lower("cpuMs", 150);
+    await own.call("patient", "wait", 500);
+    await own.call("busy", "compute", 5e7);
+    // Only the first event over a limit is named.
+    await assert.rejects(own.stop(), /cpuMs is \d+ in compute of Agent busy, and may be 150/);
+  });
+
+  test("fails a chain of 17 invocations", async () => {
+    // The request to the Worker and its call are the first two.
+    await objects.call("top", "descend", 14);
+    await check();
+    await objects.call("top", "descend", 15);
+    await fails(/depth is 17 in descend of Agent level 1, and may be 16/);
+  });
+
+  test("counts the subrequests of each event apart", async () => {
+    objects.limits.lower("subrequests", 20);
+    for (let round = 0; round < 2; round += 1) await objects.call("caller", "callOthers", 20);
+    await check();
+    await objects.call("caller", "callOthers", 21);
+    await fails(/subrequests is 21 in callOthers of Agent caller/);
+  });
+
+  test("fails a row of over 2 MB, and counts written rows", async () => {
+    await objects.call("writer", "writeRow", 1e6, 1e6);
+    await objects.limits.take();
+    await objects.call("writer", "writeRow", 1, 1);
+    assert.equal((await objects.limits.take()).rowsWritten, 1);
+    await check();
+    await objects.call("writer", "writeRow", 1e6, 1e6 + 1);
+    await fails(/rowBytes is 2000001 in writeRow of Agent writer/);
+  });
+
+  test("fails an isolate that keeps over 128 MB, but not for its garbage, and does so in `stop`", async () => {
+    await objects.call("wasteful", "allocate", 200e6, false);
+    await objects.limits.take();
+    await check();
+    await objects.call("greedy", "allocate", 130e6, true);
+    await objects.limits.take();
+    await assert.rejects(objects.stop(), /memoryBytes is \d+ in the isolate, and may be 128000000/);
+  });
+});
+
+describe("agents in the Worker of their backend", () => {
+  let objects, alice;
+  before(async () => {
+    objects = await start();
+    alice = await Endpoint.open({ url: `${objects.url}/conclave`, name: "alice", store: ":memory:" });
+  });
+  after(async () => {
+    await alice?.close();
+    await objects?.stop();
+  });
+  const eventually = (what, probe) => until(what, probe, 10 * SOON_MS, 250);
+
+  test("a talk of two agents is no deeper after 200 messages than after 10", async (t) => {
+    for (const name of ["ping", "pong"]) await objects.call(name, "start");
+    const depths = [];
+    for (const [round, messages] of [10, 200].entries()) {
+      await objects.limits.take();
+      await objects.call("ping", "say", "agent:pong", String(messages));
+      // Both numbers are even, so `ping` gets the last message.
+      const ends = async () => (await objects.call("ping", "log")).handled.filter((text) => text === "1").length;
+      await eventually("the last message", async () => (await ends()) > round);
+      const counts = await objects.limits.take();
+      t.diagnostic(`${messages} messages: ${JSON.stringify(counts)}`);
+      depths.push(counts.depth);
+    }
+    assert.ok(depths[1] <= 8, `depth ${depths[1]}`);
+    assert.ok(depths[1] <= depths[0], `depths ${depths}`);
+  });
+
+  test("an object transfers a file of 8 MiB within the isolate's memory, and names its limit for a larger one", async (t) => {
+    await objects.limits.take();
+    assert.deepEqual(await objects.call("clerk", "transfer", [8 * MIB, MIB]), [8 * MIB, MIB]);
+    t.diagnostic(`${(await objects.limits.take()).memoryBytes} bytes`);
+    const refusal = /the file has 8388609 bytes, and may have 8388608 in a Durable Object/;
+    await assert.rejects(objects.call("clerk", "transfer", [8 * MIB + 1]), refusal);
+    const [file] = readFiles([await alice.attach(new Blob(["small"]))]);
+    await assert.rejects(objects.call("clerk", "download", { ...file, size: 8 * MIB + 1 }), refusal);
+  });
+
+  test("an invocation that is ended inside WebAssembly costs its instance, and every post is still answered once", async () => {
+    const cut = async (who = "") => (await fetch(`${objects.url}/cut?${who}`)).json();
+    const texts = () => Array.fromAsync(alice.history("agent:steady"), ({ content }) => contentText(content));
+    const victims = ["steady", "shard-0"];
+    await objects.call("steady", "start");
+    for (const who of victims) {
+      await cut(who);
+      await alice.send("agent:steady", who);
+      await eventually(`the reply to "${who}"`, async () => (await texts()).includes(`re: ${who}`));
+    }
+    assert.deepEqual(await cut(), victims);
+    assert.deepEqual(await texts(), ["steady", "re: steady", "shard-0", "re: shard-0"]);
+    // The agent has an instance of its own, so only the second cut costs the backend's.
+    assert.deepEqual(objects.log.match(/instance is lost: .*/g), [
+      "instance is lost: the runtime has ended an invocation inside it",
+    ]);
+  });
+});

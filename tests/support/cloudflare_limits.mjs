@@ -1,0 +1,144 @@
+// Counts what Cloudflare limits and local workerd does not, and fails the tests that pass a limit. Start at `Limits`.
+//
+// No test has to ask for it. `AgentObjects` watches its runtime, and `UserMachine` every Worker with our backend that wrangler, Vite or
+// `conclave/testing` runs. Their `stop()` throws. `cloudflare_limits/probe.js` does the counting, inside the isolate.
+//
+// This is a model of Cloudflare, from its documentation. An *event* is a request, an RPC call, a WebSocket message or an alarm. All that an
+// object does counts for its newest event, as on Cloudflare.
+//
+// - `cpuMs`: the CPU time of workerd's main thread, never the time on the clock. Ten times a second it is divided among the events, by how
+//   long each seemed to run. So it is good for seconds, not for milliseconds. It includes SQLite and a little of the probe's own work,
+//   and is always 0 outside Linux.
+// - `memoryBytes`: the JavaScript heap, buffers, blobs and WebAssembly memories, after a garbage collection. That is what V8 reports: the
+//   runtime's own buffers are missing, and quick builds take more. It is sampled, so a short peak, or the last 8 MiB of a peak, can be
+//   missed. Here the Worker and all its objects share one isolate, which is the worst case on Cloudflare.
+// - `depth`: the invocations in one chain of calls through bindings. An alarm begins a new chain. A chain is not followed over the network.
+// - `subrequests`: one event's calls of `fetch`, of objects and of entrypoints. Calls of R2 are missing.
+// - `rowBytes`: the values that one SQL statement binds, or the largest of them if it inserts several rows. `storage.kv` is missing, also
+//   from `rowsRead` and `rowsWritten`.
+//
+// The last tenth of a second of a runtime that is killed is not counted.
+
+import fs from "node:fs";
+import http from "node:http";
+import path from "node:path";
+import { json } from "node:stream/consumers";
+import { temporaryFolder } from "./deployment.mjs";
+import { until } from "./until.mjs";
+
+/** The defaults of the paid plan. The starter asks for more CPU time, but an app's own Worker may not. */
+export const CLOUDFLARE = { cpuMs: 30_000, memoryBytes: 128e6, depth: 16, subrequests: 10_000, rowBytes: 2e6 };
+
+const NOTHING = { cpuMs: 0, memoryBytes: 0, depth: 0, subrequests: 0, rowBytes: 0 };
+const NO_SUMS = { totalCpuMs: 0, rowsRead: 0, rowsWritten: 0, events: 0 };
+const LOOK_MS = 100;
+/** The kernel's unit of a thread's time. */
+const TICK_MS = 10;
+
+/**
+ * @typedef {keyof typeof CLOUDFLARE} Limit
+ * @typedef {{ peaks: Partial<Record<Limit, [count: number, event: string]>>, sums: typeof NO_SUMS }} Report
+ */
+
+export class Limits {
+  #folder = temporaryFolder();
+  #finder = setInterval(() => this.#findRuntimes(), LOOK_MS).unref();
+  /** How many reports each runtime has sent, by its process id. @type {Map<number, number>} */
+  #reports = new Map();
+  #counts = { ...NOTHING, ...NO_SUMS };
+  /** The first time that each limit was passed. @type {Map<Limit, string>} */
+  #passed = new Map();
+  #limits = { ...CLOUDFLARE };
+  #takers = 0;
+
+  /** A probe listens on the Unix socket `PID.sock` in this folder, where `PID` is its workerd's. */
+  get folder() {
+    return this.#folder.path;
+  }
+
+  /** Makes a limit stricter. @param {Limit} limit @param {number} max */
+  lower(limit, max) {
+    this.#limits[limit] = Math.min(this.#limits[limit], max);
+  }
+
+  /** Returns the peaks and the sums since the last call, or since the start. It takes a third of a second. */
+  async take() {
+    this.#takers += 1;
+    await this.#caughtUp().finally(() => (this.#takers -= 1));
+    const counts = this.#counts;
+    this.#counts = { ...NOTHING, ...NO_SUMS };
+    return counts;
+  }
+
+  /** Throws if a limit was passed since the last call. `stop` runs before that, after the last count. */
+  async check(/** @type {() => Promise<void>} */ stop) {
+    await this.#caughtUp().finally(stop);
+    const passed = [...this.#passed.values()];
+    this.#passed.clear();
+    if (passed.length > 0) throw new Error(`Cloudflare would have stopped this Worker:\n${passed.join("\n")}`);
+  }
+
+  close() {
+    clearInterval(this.#finder);
+    this.#folder.remove();
+  }
+
+  /** One report may be under way, and an event's CPU time comes one report after its other counts. */
+  async #caughtUp() {
+    this.#findRuntimes();
+    const before = [...this.#reports];
+    await until("the probes", () => before.every(([pid, count]) => (this.#reports.get(pid) ?? Infinity) >= count + 3));
+  }
+
+  #findRuntimes() {
+    for (const name of fs.readdirSync(this.folder)) {
+      const pid = Number(/^(\d+)\.sock$/.exec(name)?.[1]);
+      if (pid && !this.#reports.has(pid)) void this.#follow(pid, path.join(this.folder, name));
+    }
+  }
+
+  /** @param {number} pid @param {string} socketPath */
+  async #follow(pid, socketPath) {
+    for (let count = 0; ; count += 1) {
+      this.#reports.set(pid, count);
+      const report = await ask(socketPath, `/?cpuMs=${threadCpuMs(pid)}${this.#takers > 0 ? "&collect" : ""}`);
+      if (report === undefined) break;
+      this.#add(report);
+    }
+    // A runtime that is still starting is found again.
+    this.#reports.delete(pid);
+  }
+
+  #add(/** @type {Report} */ { peaks, sums }) {
+    for (const limit of /** @type {Limit[]} */ (Object.keys(NOTHING))) {
+      const [[count, event], max] = [peaks[limit] ?? [0, ""], this.#limits[limit]];
+      this.#counts[limit] = Math.max(this.#counts[limit], count);
+      if (count > max && !this.#passed.has(limit))
+        this.#passed.set(limit, `${limit} is ${count} in ${event}, and may be ${max}`);
+    }
+    for (const sum of /** @type {(keyof typeof NO_SUMS)[]} */ (Object.keys(NO_SUMS))) this.#counts[sum] += sums[sum];
+  }
+}
+
+/**
+ * Resolves with `undefined` if the runtime does not listen. An answer that is no report ends the test.
+ * @param {string} socketPath @param {string} path @returns {Promise<Report | undefined>}
+ */
+function ask(socketPath, path) {
+  return new Promise((resolve, reject) => {
+    const request = http.get({ socketPath, path }, (response) => {
+      if (response.statusCode !== 200) return reject(new Error(`the probe answers ${response.statusCode}`));
+      resolve(/** @type {Promise<Report>} */ (json(response)).catch(() => undefined));
+    });
+    request.on("error", () => resolve(undefined));
+  });
+}
+
+function threadCpuMs(/** @type {number} */ pid) {
+  try {
+    const fields = fs.readFileSync(`/proc/${pid}/task/${pid}/stat`, "latin1").split(") ")[1].split(" ");
+    return (Number(fields[11]) + Number(fields[12])) * TICK_MS;
+  } catch {
+    return 0;
+  }
+}
