@@ -124,15 +124,15 @@ async function reportRush() {
     };
     // The first request to a device also begins its conversation.
     await slowestMs(devices, CALLERS);
-    for (const [tripMs, link, goal] of [
-      [TRIP_MS, "on the slow link", 3],
-      [0, "without delay", null],
-    ]) {
-      http.link.tripMs = tripMs;
-      const turns = [];
-      while (turns.length < RUNS) turns.push([await slowestMs(devices.slice(0, 1), 1), await slowestMs(devices, RUSH)]);
-      reportTurns(`over HTTP, the slowest of ${RUSH} from ${CALLERS} callers, over one, ${link}`, turns, "ms", goal);
-    }
+    http.link.tripMs = TRIP_MS;
+    const turns = [];
+    while (turns.length < RUNS) turns.push([await slowestMs(devices.slice(0, 1), 1), await slowestMs(devices, RUSH)]);
+    reportTurns(
+      `over HTTP, the slowest of ${RUSH} from ${CALLERS} callers, over one, on the slow link`,
+      turns,
+      "ms",
+      3,
+    );
   } finally {
     await http.stop();
   }

@@ -10,7 +10,7 @@ import * as requests from "./support/requests.mjs";
 const BODY_BYTES = 1024;
 const BATCH = 100;
 const WELCOMES = 8;
-/** Topics that publishes are spread over: many more than shards. */
+/** The topics that publishes are spread over. */
 const GROUPS = 256;
 
 const text = requests.payload(BODY_BYTES);
@@ -39,57 +39,44 @@ function commits() {
   return () => choose(ready).take();
 }
 
+const row = Buffer.from(text);
+const length = Buffer.alloc(4);
+length.writeUInt32BE(row.length);
+const rows = Buffer.concat(Array(BATCH).fill([length, row]).flat());
+
 const floor = await startFloor();
+let deployment;
 try {
-  const row = Buffer.from(text);
-  const rows = Buffer.concat(
-    Array.from({ length: BATCH }, () => {
-      const length = Buffer.alloc(4);
-      length.writeUInt32BE(row.length);
-      return Buffer.concat([length, row]);
-    }),
-  );
+  deployment = await Deployment.start({ shards: 1, variables: RAISED_LIMITS, direct: true });
   const bare = (name, method, body) => {
     const fresh = new requests.Fresh(floor.request(name, method, body));
     return { port: floor.port, pid: floor.pid, next: () => fresh.take(), expect: requests.expectStatusOk };
   };
-  for (const shards of [1, 16]) {
-    const deployment = await Deployment.start({ shards, variables: RAISED_LIMITS, direct: true });
-    const on = (next) => ({ ...addressOf(deployment), next, expect: requests.expectSuccess });
-    const isDefault = shards === 1;
-    const where = isDefault ? "" : `, ${shards} shards`;
-    try {
-      // The busiest row comes first, because it warms up the code fastest.
-      for (const [inFlight, goal] of isDefault
-        ? [
-            [64, 0.65],
-            [1, 0.38],
-          ]
-        : [[64, null]]) {
-        await compare(`publish, ${inFlight} in flight${where}`, {
-          measure: MEASURES.requests,
-          goal,
-          floor: { ...bare("one", "store", row), inFlight },
-          backend: { ...on(messages()), inFlight },
-        });
-      }
-      await compare(`a commit and ${WELCOMES} Welcomes, against two calls${where}`, {
-        measure: MEASURES.latency,
-        goal: isDefault ? 2.5 : null,
-        floor: { ...bare("two", "pair", row), inFlight: 1 },
-        backend: { ...on(commits()), inFlight: 1 },
-      });
-      if (!isDefault) continue;
-      await compare(`publish of ${BATCH} envelopes, 8 in flight`, {
-        measure: MEASURES.rows(BATCH),
-        goal: 0.8,
-        floor: { ...bare("one", "store-batch", rows), inFlight: 8 },
-        backend: { ...on(batches()), inFlight: 8 },
-      });
-    } finally {
-      await deployment.stop();
-    }
+  const on = (next) => ({ ...addressOf(deployment), next, expect: requests.expectSuccess });
+  // The busiest row comes first, because it warms up the code fastest.
+  for (const [inFlight, goal] of [
+    [64, 0.65],
+    [1, 0.38],
+  ]) {
+    await compare(`publish, ${inFlight} in flight`, {
+      measure: MEASURES.requests,
+      goal,
+      floor: { ...bare("one", "store", row), inFlight },
+      backend: { ...on(messages()), inFlight },
+    });
   }
+  await compare(`a commit and ${WELCOMES} Welcomes, against two calls`, {
+    measure: MEASURES.latency,
+    goal: 2.5,
+    floor: { ...bare("two", "pair", row), inFlight: 1 },
+    backend: { ...on(commits()), inFlight: 1 },
+  });
+  await compare(`publish of ${BATCH} envelopes, 8 in flight`, {
+    measure: MEASURES.rows(BATCH),
+    goal: 0.8,
+    floor: { ...bare("one", "store-batch", rows), inFlight: 8 },
+    backend: { ...on(batches()), inFlight: 8 },
+  });
 } finally {
-  await floor.stop();
+  await Promise.all([deployment?.stop(), floor.stop()]);
 }

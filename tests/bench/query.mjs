@@ -34,58 +34,45 @@ async function lengthOf(port, request) {
   return body.reduce((sum, piece) => sum + piece.length, 0);
 }
 
+const page = (groups, limit) =>
+  requests.query(
+    groups.map((group) => [envelopes.groupTopic(group), 0n]),
+    limit,
+  );
+
 const floor = await startFloor();
+let deployment;
 try {
-  for (const shards of [1, 16]) {
-    const deployment = await Deployment.start({ shards, variables: RAISED_LIMITS, direct: true });
-    const { port, pid } = addressOf(deployment);
-    const isDefault = shards === 1;
-    const page = (groups, limit) =>
-      requests.query(
-        groups.map((group) => [envelopes.groupTopic(group), 0n]),
-        limit,
-      );
-    const sides = (request, rows, inFlight) => ({
-      floor: {
-        port: floor.port,
-        pid: floor.pid,
-        inFlight,
-        next: constant(floor.request("page", `rows/${rows}`)),
-        expect: requests.expectStatusOk,
-      },
-      backend: { port, pid, inFlight, next: constant(request), expect: requests.expectSuccess },
-    });
-    try {
-      if (isDefault) {
-        const one = requests.groups(1);
-        await fill(port, one);
-        // Give the baseline the same number of rows and the same total size as the backend's page.
-        await fillFloor("page", Math.floor((await lengthOf(port, page(one, PAGE))) / PAGE));
-        await compare("page of 1,000 envelopes of 1 KiB", {
-          measure: MEASURES.bytes,
-          goal: 0.43,
-          ...sides(page(one, PAGE), PAGE, IN_FLIGHT),
-        });
-      }
-      const many = requests.groups(TOPICS);
-      await fill(port, many);
-      await compare(`page of one envelope of ${TOPICS} topics${isDefault ? "" : `, ${shards} shards`}`, {
-        measure: MEASURES.latency,
-        goal: isDefault ? 2.9 : null,
-        ...sides(page(many, 1), 1, 1),
-      });
-      if (!isDefault) continue;
-      // Here the shard has to look at every topic.
-      await compare(`the same, if only the last of the ${TOPICS} topics has an envelope`, {
-        measure: MEASURES.latency,
-        ...sides(page([...requests.groups(TOPICS - 1), many[0]], 1), 1, 1),
-      });
-    } finally {
-      await deployment.stop();
-    }
-  }
+  deployment = await Deployment.start({ shards: 1, variables: RAISED_LIMITS, direct: true });
+  const { port, pid } = addressOf(deployment);
+  const sides = (request, rows, inFlight) => ({
+    floor: {
+      port: floor.port,
+      pid: floor.pid,
+      inFlight,
+      next: constant(floor.request("page", `rows/${rows}`)),
+      expect: requests.expectStatusOk,
+    },
+    backend: { port, pid, inFlight, next: constant(request), expect: requests.expectSuccess },
+  });
+  const one = requests.groups(1);
+  await fill(port, one);
+  // Give the baseline the same number of rows and the same total size as the backend's page.
+  await fillFloor("page", Math.floor((await lengthOf(port, page(one, PAGE))) / PAGE));
+  await compare("page of 1,000 envelopes of 1 KiB", {
+    measure: MEASURES.bytes,
+    goal: 0.43,
+    ...sides(page(one, PAGE), PAGE, IN_FLIGHT),
+  });
+  const many = requests.groups(TOPICS);
+  await fill(port, many);
+  await compare(`page of one envelope of ${TOPICS} topics`, {
+    measure: MEASURES.latency,
+    goal: 2.9,
+    ...sides(page(many, 1), 1, 1),
+  });
 } finally {
-  await floor.stop();
+  await Promise.all([deployment?.stop(), floor.stop()]);
 }
 
 function constant(bytes) {

@@ -121,10 +121,10 @@ async function measurePosts(deployment, floor) {
   reportTurns(what, turns, "ms of CPU", 1.8);
 }
 
-async function measureWaking(deployment, idleStreams, goal) {
+async function measureWaking(deployment) {
   const open = () => backendMember(deployment, Array.from({ length: TOPICS_A_STREAM }, groupId));
   const [author, ...idle] = [await open()];
-  while (idle.length < idleStreams) idle.push(await open());
+  while (idle.length < IDLE_STREAMS) idle.push(await open());
   const publishAfter = async (ms) => {
     await sleep(ms);
     const begin = performance.now();
@@ -134,15 +134,15 @@ async function measureWaking(deployment, idleStreams, goal) {
   const turns = [];
   while (turns.length < SLEEPS) {
     const awake = [];
-    while (awake.length < 5) awake.push(await publishAfter(PAUSE_MS));
+    while (awake.length < 3) awake.push(await publishAfter(PAUSE_MS));
     turns.push([median(awake), await publishAfter(SLEEP_MS)]);
   }
   for (const member of [author, ...idle]) member.close();
   reportTurns(
-    `the first publish after a sleep, with ${idleStreams} idle streams, against one while awake`,
+    `the first publish after a sleep, with ${IDLE_STREAMS} idle streams, against one while awake`,
     turns,
     "ms",
-    goal,
+    5,
   );
 }
 
@@ -150,8 +150,7 @@ const deployment = await Deployment.start({ shards: 1, direct: true, variables }
 const floor = await startFloor("relay");
 try {
   await measurePosts(deployment, floor);
-  await measureWaking(deployment, 0, null);
-  await measureWaking(deployment, IDLE_STREAMS, 5);
+  await measureWaking(deployment);
 } finally {
   await Promise.all([deployment.stop(), floor.stop()]);
 }

@@ -6,7 +6,7 @@ import * as envelopes from "../support/envelopes.mjs";
 import { frame, request } from "../support/raw.mjs";
 import { encode } from "../support/wire.mjs";
 import { cpuMs } from "./support/cpu.mjs";
-import { TURNS, TURN_MS, WARM_UP_MS, isQuick, report } from "./support/figures.mjs";
+import { TURNS, TURN_MS, WARM_UP_MS, report, reportValue } from "./support/figures.mjs";
 import { startFloor } from "./support/floor.mjs";
 import { Connection } from "./support/http.mjs";
 import { Listener } from "./support/listener.mjs";
@@ -17,12 +17,11 @@ import * as requests from "./support/requests.mjs";
 const SUBSCRIBE = "/xmtp.backend.v1.SubscriptionService/Subscribe";
 const BODY_BYTES = 1024;
 const FAN_OUT = 1_000;
-const SLOW = { fast: 100, slow: 20 };
 /** Frames that arrive before the first envelope: Started and Applied. */
 const PREAMBLE = 2;
-const IDLE_STREAMS = isQuick ? 100 : 1_000;
-/** Short, so that the keepalives of an hour at the default interval pass within a minute. */
-const IDLE_KEEPALIVE_MS = isQuick ? 250 : 500;
+const IDLE_STREAMS = 100;
+/** Short, so that the keepalives of an hour at the default interval pass within seconds. */
+const IDLE_KEEPALIVE_MS = 100;
 const IDLE_KEEPALIVES = 120;
 
 const text = requests.payload(BODY_BYTES);
@@ -87,10 +86,10 @@ class Scene {
   }
 }
 
-async function floorScene(floor, name, count, how = "listen") {
+async function floorScene(floor, name, count) {
   const listeners = [];
-  for (let at = 0; at < count; at += 1) listeners.push(await Listener.open(floor.port, `/${name}/${how}`));
-  const fresh = new requests.Fresh(floor.request(name, how === "hub" ? "announce" : "broadcast", Buffer.from(text)));
+  for (let at = 0; at < count; at += 1) listeners.push(await Listener.open(floor.port, `/${name}/listen`));
+  const fresh = new requests.Fresh(floor.request(name, "broadcast", Buffer.from(text)));
   return new Scene({
     pid: floor.pid,
     listeners,
@@ -133,9 +132,9 @@ async function compare(what, scenes, figures) {
   } finally {
     for (const scene of scenes) scene.close();
   }
-  for (const { of, name, goal, isMoreBetter, unit, digits } of figures) {
+  for (const { of, goal, isMoreBetter, unit, digits } of figures) {
     report({
-      what: name ? `${what}, ${name}` : what,
+      what,
       unit,
       digits,
       goal,
@@ -160,43 +159,6 @@ async function deliver(floor) {
     ];
     await compare("live delivery", await scenes(1), [latency("p50", 2.4)]);
     await compare("fan-out to 1,000 streams", await scenes(FAN_OUT), [deliveries(0.23), latency("p99", null)]);
-  } finally {
-    await deployment.stop();
-  }
-}
-
-/** The best fan-out that each place for a client's socket allows, in plain JavaScript (decision 0003). */
-async function designs(floor) {
-  for (const [how, place] of [
-    ["relay", "a Worker each"],
-    ["hub", "a second object"],
-  ]) {
-    const scenes = [await floorScene(floor, `beside-${how}`, FAN_OUT), await floorScene(floor, how, FAN_OUT, how)];
-    await compare(`the floor's own fan-out, if its sockets end in ${place}`, scenes, [deliveries(null)]);
-  }
-}
-
-/** Measures how stalled clients slow down other readers. The baseline has no stalled clients. */
-async function slowReaders() {
-  const deployment = await Deployment.start({ shards: 1, variables, direct: true });
-  try {
-    const groups = [envelopes.groupId(), envelopes.groupId()];
-    const scenes = [
-      await backendScene(deployment, [groups[0]], SLOW.fast),
-      await backendScene(deployment, [groups[1]], SLOW.fast),
-    ];
-    const { port } = addressOf(deployment);
-    for (let at = 0; at < SLOW.slow; at += 1) {
-      const listener = await Listener.open(port, SUBSCRIBE);
-      listener.send(updateOf([groups[1]]));
-      await listener.reach(PREAMBLE);
-      listener.pause();
-    }
-    await compare(
-      `${SLOW.fast} streams on one topic beside ${SLOW.slow} whose clients do not read, against the same alone`,
-      scenes,
-      [deliveries(null)],
-    );
   } finally {
     await deployment.stop();
   }
@@ -232,16 +194,8 @@ async function idle() {
     }
     // Subtract the request that reads the counter.
     const asked = (await activity()) - 1;
-    report({
-      what: `requests, messages and alarms that reach the shard of ${IDLE_STREAMS} idle streams in the keepalives of an hour (${busy} when they were opened)`,
-      unit: "",
-      digits: 0,
-      floor: 0,
-      backend: asked,
-      ratio: asked,
-      goal: 0,
-      isMoreBetter: false,
-    });
+    const what = `events that reach the shard of ${IDLE_STREAMS} idle streams in the keepalives of an hour`;
+    reportValue(`${what} (${busy} when they were opened)`, asked, "events", 0);
   } finally {
     await deployment.stop();
   }
@@ -250,8 +204,6 @@ async function idle() {
 const floor = await startFloor();
 try {
   await deliver(floor);
-  await designs(floor);
-  await slowReaders();
 } finally {
   await floor.stop();
 }

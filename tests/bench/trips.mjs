@@ -1,39 +1,26 @@
 // Counts the network trips of posts and of opening, with endpoints in Chromium behind a slow link. docs/benchmarks.md
 // explains the rows. With CONCLAVE_TIMELINE=1, it prints the traffic of each row's median run.
 
-import assert from "node:assert/strict";
 import fs from "node:fs";
 import path from "node:path";
 import { build } from "esbuild";
 import { launchOrdinary } from "../support/browser.mjs";
 import { Deployment, temporaryFolder } from "../support/deployment.mjs";
-import { OPERATOR, operate } from "../support/operator.mjs";
 import { inOrder, lookUp } from "../support/private_topics.mjs";
 import { root, serve } from "../support/project.mjs";
 import { Relay } from "../support/relay.mjs";
 import { until } from "../support/until.mjs";
-import { isQuick, report, reportValue } from "./support/figures.mjs";
+import { isQuick, report } from "./support/figures.mjs";
 
 const TRIP_MS = 500;
 const RUNS = isQuick ? 1 : 3;
-const COUNTED_POSTS = isQuick ? 3 : 10;
 /** Long enough for the agent's proof and the Registry's keys to be due for renewal. */
 const QUIET_SECONDS = 310;
 
-const documented = documentedCosts();
 const folder = temporaryFolder();
 let deployment, relay, site, browser;
 let lastName = 0;
 const newName = () => `agent-${(lastName += 1)}`;
-
-/** What docs/deploy.md says a post among four members costs. A million rows cost one dollar. */
-function documentedCosts() {
-  const text =
-    /A million certified posts.*?\n\n/s.exec(fs.readFileSync(path.join(root, "docs/deploy.md"), "utf8"))?.[0] ?? "";
-  const find = (pattern) =>
-    Number(pattern.exec(text)?.[1] ?? assert.fail(`the cost of a post in docs/deploy.md lacks ${pattern}`));
-  return { calls: find(/(\d+)\s+publishes/), rows: find(/\$([\d.]+)\s+for\s+rows/), KiB: find(/(\d+)\s+KiB/) };
-}
 
 /** Serves the package as an app would: bundled, and from an origin of its own. */
 async function serveApp() {
@@ -144,48 +131,6 @@ async function postAfterQuietMinutes({ page, post }) {
   return slowly(post);
 }
 
-async function reportCosts({ post }) {
-  const stored = async () => {
-    await relay.idle();
-    // The sizes in the metrics are up to five minutes old.
-    const { objects } = await operate(deployment.url, "status");
-    const rows = await (await fetch(`${deployment.url}/fail/shard/rows-written`)).text();
-    return { rows: Number(rows), KiB: objects.find(({ name }) => name.startsWith("shard-")).bytes / 1_024 };
-  };
-  const before = await stored();
-  const { events } = await slowly(async () => {
-    for (let count = 0; count < COUNTED_POSTS; count += 1) await post();
-    await relay.idle();
-  });
-  const after = await stored();
-  const [sentBytes, receivedBytes] = ["sends", "receives"].map((way) =>
-    events.reduce((sum, { what, bytes }) => sum + (what === way ? bytes : 0), 0),
-  );
-  reportValue(
-    "a post of 4 members: its envelopes and receipts, as each member receives them",
-    receivedBytes / 4 / COUNTED_POSTS / 1_024,
-    "KiB",
-    18,
-  );
-  for (const [what, unit, total] of [
-    ["calls", "calls", events.filter(({ call }) => call).length],
-    ["rows written", "rows", after.rows - before.rows],
-    ["growth of the shard's database", "KiB", after.KiB - before.KiB],
-    ["bytes that the members send, with proofs", "KiB", sentBytes / 1_024],
-  ]) {
-    const [floor, backend] = [documented[unit], total / COUNTED_POSTS];
-    report({
-      what: `a post of 4 members against deploy.md: ${what}`,
-      floor,
-      backend,
-      ratio: backend / floor,
-      goal: null,
-      unit,
-      digits: 1,
-    });
-  }
-}
-
 async function laterPosts(size) {
   const app = await openApp(size);
   await app.post();
@@ -198,7 +143,6 @@ async function laterPosts(size) {
     size <= 4 ? 4 : 6.2,
     await repeat(() => postAfterQuietMinutes(app)),
   );
-  if (size === 4) await reportCosts(app);
   await app.page.close();
 }
 
@@ -239,11 +183,7 @@ async function opening(neighbour) {
 }
 
 try {
-  deployment = await Deployment.start({
-    shards: 1,
-    testBuild: true,
-    variables: { ...OPERATOR, CONCLAVE_LIMITS_FACTOR: "10" },
-  });
+  deployment = await Deployment.start({ shards: 1, variables: { CONCLAVE_LIMITS_FACTOR: "10" } });
   [relay, site, browser] = [await Relay.start(deployment.url), await serveApp(), await launchOrdinary()];
   for (const size of [2, 4, 10]) await laterPosts(size);
   reportTrips("the first post to somebody new, 2 members", 5, await repeat(() => firstPost(2, 0)));
@@ -258,25 +198,11 @@ try {
     await repeat(() => firstPost(4, 3)),
   );
   const neighbour = await openApp(1, deployment.url);
-  for (const [connectionTrips, setUp, openGoal, reachedGoal] of [
-    [0, "without", 2.5, 3.7],
-    [2, "with", null, null],
-  ]) {
-    relay.connectionTrips = connectionTrips;
-    const runs = await repeat(() => opening(neighbour));
-    reportTrips(
-      `opening a new agent from another origin, ${setUp} TCP and TLS set-up`,
-      openGoal,
-      runs,
-      ({ openMs }) => openMs,
-    );
-    reportTrips(
-      `until an invitation reaches it, ${setUp} TCP and TLS set-up`,
-      reachedGoal,
-      runs,
-      ({ reachedMs }) => reachedMs,
-    );
-  }
+  // No client can avoid the trips of TCP and TLS on a first visit.
+  relay.connectionTrips = 0;
+  const runs = await repeat(() => opening(neighbour));
+  reportTrips("opening a new agent from another origin, without TCP and TLS set-up", 2.5, runs, ({ openMs }) => openMs);
+  reportTrips("until an invitation reaches it, without TCP and TLS set-up", 3.7, runs, ({ reachedMs }) => reachedMs);
 } finally {
   await browser?.close();
   relay?.stop();

@@ -1,4 +1,4 @@
-// Well-behaved callers that an attack is aimed at. Each `act` is one thing whose time a benchmark measures.
+// Well-behaved callers that an attack is aimed at. Each `act` is one call that must succeed during the attack.
 
 /** @typedef {{ act: () => Promise<unknown>, leave?: () => void }} Victim */
 import { connect } from "./clients.mjs";

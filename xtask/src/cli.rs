@@ -261,51 +261,34 @@ pub(crate) struct SimOptions {
 /// A group of benchmarks.
 #[derive(Clone, Copy, Debug, Eq, PartialEq, ValueEnum)]
 pub(crate) enum Family {
-    /// Storing envelopes.
-    Publish,
-    /// Reading pages.
-    Query,
-    /// What the rate limits and budgets cost a caller that stays within them.
-    Limits,
-    /// Publish and query cost with up to a million rows. Takes several minutes.
-    Growth,
-    /// What an archived envelope leaves in its shard, and how fast bodies move.
-    Archive,
-    /// Delivering envelopes to streams.
-    Streams,
-    /// The backend's CPU time for a post on WebSockets, and the first publish after a sleep. Linux only.
-    Sockets,
-    /// A well-behaved client's latency during each attack on a deployment. Linux only.
-    Attacks,
-    /// Certified posts, recovery and opening, all in one native process.
-    Conversation,
-    /// Validating messages, key packages and identity updates, in WebAssembly.
-    Verification,
-    /// What the attacks of a stranger cost an endpoint in Chromium.
-    Strangers,
+    /// Endpoints in Node: the CPU time and bytes of a post, missed posts, a broadcast, and the start with a long history.
+    Node,
     /// Network trips of posts and of opening, in Chromium on a slow link. Set CONCLAVE_TIMELINE=1 to see every call.
     Trips,
     /// An approval on a slow link: the trips from the click to the result, and the size of its receipt.
     Approvals,
-    /// Endpoints in Node: the CPU time and bytes of a post, missed posts, a broadcast, and the start with a long history.
-    Node,
-    /// Opening an agent in a Durable Object with up to ten thousand posts. Linux only; takes several minutes.
+    /// What an agent in a Durable Object costs as it grows. Linux only.
     Objects,
-    /// Installing the release and starting it, with only Node.
-    Start,
-    /// Endpoints in Chromium. Takes many minutes: it writes ten thousand posts.
-    Browser,
+    /// The backend's CPU time for a post on WebSockets, and the first publish after a sleep. Linux only.
+    Sockets,
+    /// Storing envelopes.
+    Publish,
+    /// Reading pages.
+    Query,
+    /// Delivering envelopes to streams.
+    Streams,
 }
 
 /// `cargo xtask bench`
 #[derive(Args, Debug)]
 #[command(after_help = "Examples:\n  \
-    cargo xtask bench publish query          both families, written to docs/benchmarks.md\n  \
-    cargo xtask bench publish --quick        a minute instead of several, printed only\n\n\
+    cargo xtask bench                        every family, written to docs/benchmarks.md\n  \
+    cargo xtask bench publish query          only these two\n  \
+    cargo xtask bench publish --quick        a shorter run, printed only\n\n\
     Each result is a ratio to a baseline; the two are measured alternately. Fails when a goal is missed.")]
 pub(crate) struct BenchArguments {
-    /// The families to measure.
-    #[arg(value_enum, required = true)]
+    /// The families to measure. The default is all of them.
+    #[arg(value_enum)]
     pub(crate) families: Vec<Family>,
     /// Do a short run and only print the results.
     #[arg(long)]

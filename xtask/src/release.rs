@@ -59,7 +59,7 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> anyhow::Resul
     pack(&tools, FOLDER, &gateways, arguments.for_npm)
 }
 
-/// Builds the release that tests and benchmarks install.
+/// Builds the release that tests install.
 pub(crate) fn for_tests(workspace: &Workspace, tools: &Tools, options: Options) -> anyhow::Result<()> {
     build::parts(workspace, tools, SHIPPED, options)?;
     gateway::for_tests(workspace)?;

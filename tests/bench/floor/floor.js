@@ -23,7 +23,6 @@ const digest = (bytes) => crypto.subtle.digest("SHA-256", bytes);
 
 export class Floor extends DurableObject {
   #sql = this.ctx.storage.sql;
-  #hub;
 
   constructor(ctx, env) {
     super(ctx, env);
@@ -45,21 +44,8 @@ export class Floor extends DurableObject {
   async #broadcast(request) {
     const body = await request.arrayBuffer();
     const seq = this.#insert(await digest(body), body);
-    this.sendToAll(body);
-    return String(seq);
-  }
-
-  /** Stores a row and hands it to a second object, the *hub*, which has the WebSockets (decision 0003). */
-  async #announce(request) {
-    const body = await request.arrayBuffer();
-    const seq = this.#insert(await digest(body), body);
-    this.#hub ??= this.env.FLOOR.getByName(`${this.ctx.id.name}-hub`);
-    this.ctx.waitUntil(this.#hub.sendToAll(body));
-    return String(seq);
-  }
-
-  sendToAll(body) {
     for (const webSocket of this.ctx.getWebSockets()) webSocket.send(body);
+    return String(seq);
   }
 
   #listen() {
@@ -94,9 +80,6 @@ export class Floor extends DurableObject {
         return new Response(await this.#store(request));
       case "broadcast":
         return new Response(await this.#broadcast(request));
-      case "announce":
-        return new Response(await this.#announce(request));
-      case "hub":
       case "listen":
         return this.#listen();
       case "store-batch":
@@ -109,26 +92,9 @@ export class Floor extends DurableObject {
   }
 }
 
-/** Opens a WebSocket on which the Worker forwards the object's messages, instead of connecting directly. */
-async function relay(env, name) {
-  const { webSocket: upstream } = await env.FLOOR.getByName(name).fetch("http://floor/x/listen", {
-    headers: { upgrade: "websocket" },
-  });
-  const { 0: theirs, 1: ours } = new WebSocketPair();
-  for (const webSocket of [upstream, ours]) {
-    webSocket.binaryType = "arraybuffer";
-    webSocket.accept();
-  }
-  upstream.addEventListener("message", ({ data }) => ours.send(data));
-  ours.addEventListener("close", () => upstream.close());
-  return new Response(null, { status: 101, webSocket: theirs });
-}
-
 export default {
   async fetch(request, env) {
     const [, name, method] = new URL(request.url).pathname.split("/");
-    if (method === "relay") return relay(env, name);
-    if (method === "hub") return env.FLOOR.getByName(`${name}-hub`).fetch(request);
     if (method !== "pair") return env.FLOOR.getByName(name).fetch(request);
     // Call two objects, one after the other.
     const body = await request.arrayBuffer();

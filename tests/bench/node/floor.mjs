@@ -4,7 +4,7 @@ import crypto from "node:crypto";
 
 /** What a statement signs: a signature on an action, or a vote. */
 const STATEMENT = crypto.randomBytes(1_024);
-/** The mean text of a post's signed messages in KiB, by members, as `cargo xtask bench conversation` counts it. */
+/** The mean text of a post's signed messages in KiB, by members. */
 const MESSAGE_KIB = { 2: 7.6, 4: 9.5, 10: 15.1 };
 const WRAP_IV = Buffer.alloc(8, 0xa6);
 

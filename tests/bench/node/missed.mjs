@@ -5,6 +5,7 @@ import { Conversation, cpuMsOf } from "./agents.mjs";
 
 const TURNS = isQuick ? 1 : 3;
 const POSTS = 100;
+const PRESENT_POSTS = 20;
 
 export async function missed(machine) {
   const conversation = await Conversation.apart(machine, 4);
@@ -17,14 +18,14 @@ export async function missed(machine) {
       await conversation.reaches(3);
     });
   };
-  await conversation.post(POSTS);
-  await returnAfter(POSTS);
+  // WebAssembly starts unoptimised.
+  await conversation.post(POSTS / 2);
   const turns = [];
   while (turns.length < TURNS) {
-    const presentMs = await cpuMsOf([agents], () => conversation.post(POSTS));
+    const presentMs = await cpuMsOf([agents], () => conversation.post(PRESENT_POSTS));
     // The start verifies the history, whether or not anything was missed.
     const startMs = await returnAfter(0);
-    turns.push([presentMs / POSTS, ((await returnAfter(POSTS)) - startMs) / POSTS]);
+    turns.push([presentMs / PRESENT_POSTS, ((await returnAfter(POSTS)) - startMs) / POSTS]);
   }
   reportTurns(`one of ${POSTS} missed posts of 4 members, over a post while present`, turns, "ms of CPU", 0.3);
 }

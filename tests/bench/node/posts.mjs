@@ -7,14 +7,14 @@ import { postMs } from "./floor.mjs";
 const TURNS = isQuick ? 1 : 5;
 
 export async function posts(machine) {
-  for (const [members, count, goal] of [
-    [2, 100, 3.8],
-    [4, 50, 3.0],
-    [10, 15, 2.7],
+  for (const [members, warmUp, count, goal] of [
+    [2, 300, 40, 3.8],
+    [4, 120, 12, 3.0],
+    [10, 30, 3, 2.7],
   ]) {
     const conversation = await Conversation.apart(machine, members);
     // WebAssembly starts unoptimised, and the keys have no tables yet.
-    await conversation.post(isQuick ? count : 3 * count);
+    await conversation.post(isQuick ? count : warmUp);
     const turns = [];
     while (turns.length < TURNS) {
       const cpuMs = await cpuMsOf(conversation.processes, () => conversation.post(count));

@@ -9,15 +9,15 @@ export async function sizes(machine) {
   const relay = await Relay.start(machine.url);
   try {
     for (const [members, count, receivedGoal, storedGoal] of [
-      [2, 300, 9, 1],
-      [4, 200, 18, 2],
-      [10, 10, 55],
-      [32, 3, 400],
+      [2, 200, 9, 1],
+      [4, 60, 18, 2],
+      [10, 3, 55],
+      [32, 1, 400],
     ]) {
       const names = newNames(members);
       const agents = await Agents.start(machine, names, relay.url);
       const conversation = await Conversation.begin(names, Array(members).fill(agents));
-      await conversation.post(2);
+      await conversation.post(1);
       // A closed store has no write-ahead log.
       const storedKib = async () => {
         await relay.idle();

@@ -9,9 +9,9 @@ import { profile } from "./profile.mjs";
 export const isQuick = process.argv.includes("--quick");
 
 // The warm-up is long because WebAssembly starts unoptimised and is recompiled while it runs.
-export const TURNS = isQuick ? 3 : 9;
-export const TURN_MS = isQuick ? 500 : 750;
-export const WARM_UP_MS = isQuick ? 1_000 : 3_000;
+export const TURNS = isQuick ? 3 : 5;
+export const TURN_MS = isQuick ? 250 : 500;
+export const WARM_UP_MS = isQuick ? 500 : 2_000;
 
 /** The metrics: how to compute each from a run, its unit, its decimal places, and whether more is better. */
 export const MEASURES = {
@@ -53,16 +53,13 @@ export function reportValue(what, value, unit, most) {
 }
 
 /** Runs `floor` and `backend` (both options for `Side.open`) alternately and reports the medians. */
-export async function compare(
-  what,
-  { measure, goal = null, floor, backend, turnCount = TURNS, turnMs = TURN_MS, warmUpMs = WARM_UP_MS },
-) {
+export async function compare(what, { measure, goal, floor, backend }) {
   const sides = [await Side.open(floor), await Side.open(backend)];
   const turns = [];
   try {
-    for (const side of sides) await side.run(warmUpMs);
-    for (let turn = 0; turn < turnCount; turn += 1) {
-      turns.push([await sides[0].run(turnMs), await sides[1].run(turnMs)]);
+    for (const side of sides) await side.run(WARM_UP_MS);
+    for (let turn = 0; turn < TURNS; turn += 1) {
+      turns.push([await sides[0].run(TURN_MS), await sides[1].run(TURN_MS)]);
     }
     await profile(what, backend.pid, (ms) => sides[1].run(ms));
   } finally {

@@ -127,11 +127,6 @@ export class Listener {
     });
   }
 
-  /** Stops reading, like a stalled client. */
-  pause() {
-    this.#connection.pause();
-  }
-
   close() {
     this.#connection.destroy();
   }

@@ -1,8 +1,8 @@
 // Prebuilt backend requests. `Fresh` writes a counter into each payload, so that no envelope is a duplicate.
 
 import * as envelopes from "../../support/envelopes.mjs";
-import { frame, parse } from "../../support/raw.mjs";
-import { decode, encode } from "../../support/wire.mjs";
+import { frame } from "../../support/raw.mjs";
+import { encode } from "../../support/wire.mjs";
 import { post } from "./http.mjs";
 
 const HEADERS = { "content-type": "application/grpc-web+proto" };
@@ -45,18 +45,13 @@ export class Fresh {
 }
 
 /** Encodes a unary call. */
-export function unary(path, type, fields, headers) {
-  return post(path, { ...HEADERS, ...headers }, frame(Buffer.from(encode(type, fields))));
+function unary(path, type, fields) {
+  return post(path, HEADERS, frame(Buffer.from(encode(type, fields))));
 }
 
 /** Builds a Publish request. The envelopes' payloads must come from `payload`. */
-export function publish(list, headers) {
-  const bytes = unary(
-    "/xmtp.backend.v1.PublishService/Publish",
-    "xmtp.backend.v1.PublishRequest",
-    { envelopes: list },
-    headers,
-  );
+export function publish(list) {
+  const bytes = unary("/xmtp.backend.v1.PublishService/Publish", "xmtp.backend.v1.PublishRequest", { envelopes: list });
   return new Fresh(bytes);
 }
 
@@ -82,10 +77,4 @@ export function expectSuccess(answer) {
 /** Throws unless the floor answered with success. */
 export function expectStatusOk(answer) {
   if (answer.status !== 200) throw new Error(`the floor answered ${answer.status}`);
-}
-
-/** The sequence id of the first envelope of a publish that succeeded. */
-export function sequenceIdOf(answer) {
-  const [message] = parse(Buffer.concat(answer.body)).messages;
-  return decode("xmtp.backend.v1.PublishResponse", message).envelopeMetas[0].cursor.sequenceId;
 }

@@ -1,19 +1,12 @@
 // Makes the operator's chain node run an endless loop, as the creation code of a wallet that does not exist yet.
 
 /** @import { Attacker } from "../flood.mjs" */
-import { CHAIN_ID, Evm, FACTORY, bytes, someHash, wrapped } from "../evm.mjs";
+import { CHAIN_ID, FACTORY, bytes, someHash, wrapped } from "../evm.mjs";
 import { bodyOf, flood } from "../flood.mjs";
-
-export const title = "run code on the operator's chain node";
 
 const VERIFY = "/xmtp.backend.v1.IdentityService/VerifySmartContractWalletSignatures";
 /** JUMPDEST, PUSH1 0, JUMP. */
 const ENDLESS_LOOP = "5b600056";
-
-export async function prepare() {
-  const evm = await Evm.start();
-  return { variables: { [`CONCLAVE_CHAIN_${CHAIN_ID}_RPC_URL`]: evm.url }, stop: () => evm.stop() };
-}
 
 /** @param {Attacker} target */
 export function attack(target) {

@@ -5,8 +5,6 @@ import { setMaxListeners } from "node:events";
 import * as envelopes from "../envelopes.mjs";
 import { PUBLISH, QUERY, begin, bodyOf, call, flood, variantOf } from "../flood.mjs";
 
-export const title = "exceed an isolate's 128 MB";
-
 const AT_ONCE = 16;
 
 /** @param {Attacker} options */

@@ -5,8 +5,6 @@
 import { registerAgent } from "../agents.mjs";
 import { inviterOf, publishAs } from "../private_topics.mjs";
 
-export const label = "fill an agent's places for invitations";
-
 /**
  * Each of `names` new agents sends `each` valid invitations, all to different groups. Returns the number of invitations.
  * @param {{ url: string, victim: Member, names: number, each: number }} options

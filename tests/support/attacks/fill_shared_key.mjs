@@ -4,8 +4,6 @@
 import { beginner } from "../victims.mjs";
 import * as fillStorage from "./fill_storage.mjs";
 
-export const title = "use up the budget of an API key that all users share";
-
 const KEY = "the-key-that-every-user-of-the-app-has";
 
 /** The key of a default `conclave deploy`, and a budget that the attack reaches within seconds. */
@@ -14,7 +12,7 @@ export const variables = {
   CONCLAVE_AUTH_API_KEY_app: KEY,
   CONCLAVE_BUDGET_PERMANENT_MIB: 16,
 };
-export const headers = { authorization: `Bearer ${KEY}` };
+const headers = { authorization: `Bearer ${KEY}` };
 
 /** @param {string} url */
 export const victim = (url) => beginner(url, headers);

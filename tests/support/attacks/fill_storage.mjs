@@ -5,8 +5,6 @@ import { createHash } from "node:crypto";
 import * as envelopes from "../envelopes.mjs";
 import { PUBLISH, bodyOf, flood, variantOf } from "../flood.mjs";
 
-export const title = "fill storage that is never emptied";
-
 /** An eighth of the default, so that the attack reaches the budget within seconds. */
 export const variables = { CONCLAVE_BUDGET_PERMANENT_MIB: "16" };
 

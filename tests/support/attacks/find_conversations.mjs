@@ -8,8 +8,6 @@ import { Code, connect } from "../clients.mjs";
 import { groupTopic, welcomeTopic } from "../envelopes.mjs";
 import { conversationId, secretOf, seedOf, sha256, topicKeys } from "../private_topics.mjs";
 
-export const label = "find the conversations of a deployment";
-
 /**
  * The group ids that follow from public data and the stranger's own key, for every set of two or more of `members`.
  * @param {Agent} stranger @param {Member[]} members

@@ -7,8 +7,6 @@ import { inviterOf, publishAs } from "../private_topics.mjs";
 
 /** @typedef {{ stranger: Agent, victim: Member, impersonated: Member }} Roles */
 
-export const label = "forge invitations in another agent's name";
-
 /**
  * The card of `agent` with the key of `stranger` in it. The Registry's signature no longer fits.
  * @param {Agent} stranger @param {Member} agent

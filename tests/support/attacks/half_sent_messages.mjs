@@ -6,8 +6,6 @@ import { DeafSocket } from "../subscriber.mjs";
 
 export { listener as victim } from "../victims.mjs";
 
-export const title = "send all but the last byte of 31 MiB on 12 WebSockets, and of 4 MiB on 40";
-
 const MIB = 1 << 20;
 const LENGTHS = [...Array(12).fill(31 * MIB), ...Array(40).fill(4 * MIB)];
 

@@ -5,8 +5,6 @@ import { groupId, groupMessage } from "../envelopes.mjs";
 import { PUBLISH, bodyOf, flood } from "../flood.mjs";
 import { beginner } from "../victims.mjs";
 
-export const title = "publish without a pause from ten /64 networks of one /56";
-
 export const variables = { CONCLAVE_OPEN: true };
 export const trustedProxies = "127.0.0.0/8";
 

@@ -8,8 +8,6 @@ import { DeafSocket } from "../subscriber.mjs";
 
 export { listener as victim } from "../victims.mjs";
 
-export const title = "have 1.5 MB a second delivered to each of 200 WebSockets";
-
 const SOCKETS = 200;
 const ENVELOPE_BYTES = 50_000;
 const PUBLISH_EVERY_MS = 33;

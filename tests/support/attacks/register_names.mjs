@@ -5,8 +5,6 @@ import { randomBytes } from "node:crypto";
 import { Code, connect } from "../clients.mjs";
 import { agent, registration } from "../registration.mjs";
 
-export const title = "register names";
-
 const CONNECTIONS = 8;
 
 /** @param {Attacker} target */

@@ -4,8 +4,6 @@
 import * as envelopes from "../envelopes.mjs";
 import { PUBLISH, bodyOf, flood, variantOf } from "../flood.mjs";
 
-export const title = "slow everybody with publishes to 1,000 topics";
-
 /** @param {Attacker} target */
 export function attack(target) {
   const messages = Array.from({ length: 1_000 }, () => envelopes.groupMessage(envelopes.groupId(), "x".repeat(16)));

@@ -8,8 +8,6 @@ import { groupMessage } from "../envelopes.mjs";
 import { directKeys, publishAs } from "../private_topics.mjs";
 import { guessGroups } from "./find_conversations.mjs";
 
-export const label = "write junk into a conversation";
-
 const MARK = "junk from a stranger";
 
 /**

@@ -23,7 +23,6 @@ mod worker;
 
 pub(crate) use options::Options;
 pub(crate) use parts::{is_building, parts};
-pub(crate) use wasm::WasmCrate;
 
 /// Makes a cargo command reuse the macros that other commands in its profile compiled. See `xtask/features`.
 const COMMON_FEATURES: &str = "--package=xtask-features";

@@ -37,7 +37,6 @@ const SOURCES: &[&str] = &[
     "crates",
     "edge",
     "proto",
-    "tests/bench/verification",
     "web-client/Cargo.toml",
     "web-client/profile.toml",
     "web-client/src",
@@ -52,13 +51,13 @@ pub(super) fn stamp_of_sources(workspace: &Workspace, name: &str) -> anyhow::Res
 
 /// A crate of this workspace that is compiled to WebAssembly.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct WasmCrate {
+pub(super) struct WasmCrate {
     /// The package's name in its manifest.
     package: &'static str,
     /// The file that changes the profile `release` for this crate.
     profile_changes: Option<&'static str>,
     /// The cargo feature that its test build adds.
-    test_feature: Option<&'static str>,
+    test_feature: &'static str,
 }
 
 impl WasmCrate {
@@ -66,25 +65,18 @@ impl WasmCrate {
     pub(super) const WORKER: Self = Self {
         package: "conclave-edge",
         profile_changes: None,
-        test_feature: Some("test-panics"),
+        test_feature: "test-panics",
     };
 
     /// The client library. Its test build has the cases of the store suite.
-    pub(crate) const CLIENT: Self = Self {
+    pub(super) const CLIENT: Self = Self {
         package: "conclave-web-client",
         profile_changes: Some("web-client/profile.toml"),
-        test_feature: Some("store-suite"),
-    };
-
-    /// The module that the verification benchmark measures, compiled as the Worker is.
-    pub(crate) const FIGURES: Self = Self {
-        package: "conclave-bench-verification",
-        profile_changes: None,
-        test_feature: None,
+        test_feature: "store-suite",
     };
 
     /// Compiles the crate and returns the module's path. Fails if cargo cannot start or reports errors.
-    pub(crate) fn compile(self, workspace: &Workspace, options: Options) -> anyhow::Result<PathBuf> {
+    pub(super) fn compile(self, workspace: &Workspace, options: Options) -> anyhow::Result<PathBuf> {
         if options.debug {
             return self.run_cargo(workspace, options);
         }
@@ -132,7 +124,7 @@ impl WasmCrate {
             ..
         } in crates
         {
-            let feature = test_feature.filter(|_| options.test_build);
+            let feature = options.test_build.then_some(test_feature);
             cargo.args(["--package", package]);
             cargo.args(feature.map(|feature| format!("--features={package}/{feature}")));
         }
