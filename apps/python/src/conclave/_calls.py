@@ -1,0 +1,191 @@
+"""The calls of the HTTP API, and what the client believes of their answers: only a receipt for its own request."""
+
+import math
+import os
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from datetime import datetime, timezone
+from typing import Any, Literal, TypeAlias, TypedDict, cast, get_args
+
+from ._errors import ConclaveError
+from ._exchange import Call, Deadline, Pause, Send, exchange, not_the_route
+from ._receipt.approval import Approval, File
+from ._receipt.check import check_receipt
+from ._receipt.expected import Expected, as_list, encode_content, require_expected
+from ._receipt.form import Outcome
+
+Status: TypeAlias = Literal["open"] | Outcome
+
+_OUTCOMES: tuple[Outcome, ...] = get_args(Outcome)
+_MAX_WAIT_SECONDS = 50
+_MIN_POLL_SECONDS = 1
+
+
+class RequestOptions(TypedDict, total=False):
+    """The optional arguments of a request.
+
+    Attributes:
+        input: The JSON data that is approved. With the text, it may have about 30 KB.
+        need: How many addressees must approve, from 1 to 6. The default is 1. One rejection ends the request.
+        editable: The keys of `input` that the approver may change, each with a JSON Schema. `need` must be 1.
+        files: Paths or `File`s for the approver to read, of up to 8 MiB each and 9 MiB together.
+        expires_at: The deadline, with a time zone. The default is in seven days. Only the first call sets it.
+        state: Asks for a callback when the request ends, which returns this text of up to 1,024 characters.
+    """
+
+    input: Any
+    need: int
+    editable: Mapping[str, Mapping[str, Any]] | None
+    files: Sequence[File | str | os.PathLike[str]]
+    expires_at: datetime | None
+    state: str | None
+
+
+@dataclass(frozen=True)
+class ListedApproval:
+    """A row of the list. It is the server's word, and nobody has signed it: never act on its `status`."""
+
+    key: str
+    status: Status
+    to: tuple[str, ...]
+    text: str
+    asked_at: datetime
+    expires_at: datetime
+
+
+class Request:
+    """A caller's request: how it is sent, and which receipt ends it."""
+
+    def __init__(self, asker: str, to: str | Sequence[str], key: str, text: str, options: RequestOptions) -> None:
+        # A misspelt `need` must not become a request that one person can approve.
+        if unknown := options.keys() - RequestOptions.__annotations__.keys():
+            raise TypeError(f"A request has no option {', '.join(sorted(unknown))}.")
+        files = [file if isinstance(file, File) else File.read(file) for file in options.get("files", ())]
+        value, need, editable = options.get("input"), options.get("need", 1), dict(options.get("editable") or {})
+        fields = {
+            "to": as_list(to),
+            "key": key,
+            "text": text,
+            "input": value,
+            "need": need,
+            "editable": editable or None,
+            "files": [{"name": file.name, "type": file.type} for file in files] or None,
+            "expiresAt": _milliseconds("expires_at", options.get("expires_at")),
+            "state": options.get("state"),
+        }
+        json = encode_content(fields)
+        parts = [("request", json), *(("file", file.data) for file in files)]
+        self.key = key
+        self.send = Send("POST", parts=parts) if files else Send("POST", json=json)
+        self.expected = Expected(
+            asker=asker,
+            to=to,
+            need=need,
+            key=key,
+            text=text,
+            requested_input=value,
+            editable=editable,
+            files=files,
+            outcome=_OUTCOMES,
+        )
+
+
+class Calls:
+    """The calls for one agent, whose receipts come from one Registry."""
+
+    def __init__(self, agent: str, fingerprint: bytes) -> None:
+        self._asker = "agent:" + agent.removeprefix("agent:")
+        self._fingerprint = fingerprint
+
+    def submit(self, to: str | Sequence[str], key: str, text: str, options: RequestOptions) -> Call[Approval | None]:
+        """Makes or resumes a request. Returns `None` while it is open."""
+        request = Request(self._asker, to, key, text, options)
+        return self._read_for(request, (yield from exchange(request.send, Deadline())))
+
+    def request(
+        self, to: str | Sequence[str], key: str, text: str, timeout: float | None, options: RequestOptions
+    ) -> Call[Approval]:
+        """Makes or resumes a request, and waits for its end."""
+        request, deadline = Request(self._asker, to, key, text, options), Deadline(timeout)
+        approval = self._read_for(request, (yield from exchange(request.send, deadline)))
+        next_poll = Deadline(0)
+        while approval is None:
+            # A server that does not hold its answers must not make this loop spin.
+            if (early := next_poll.seconds_left()) > 0:
+                yield Pause(early)
+            if (left := deadline.seconds_left()) <= 0:
+                raise ConclaveError("deadline-exceeded", "The request is still open. Call again to resume.", True)
+            next_poll, wait = Deadline(_MIN_POLL_SECONDS), math.ceil(min(left, _MAX_WAIT_SECONDS))
+            find = Send("GET", "/find", {"key": key, "wait": wait}, wait_seconds=wait)
+            approval = self._read_for(request, (yield from exchange(find, deadline)))
+        return approval
+
+    def withdraw(self, key: str, note: str | None) -> Call[Approval]:
+        """Ends a request. Only its asker and its key can be compared, because the caller gives no more."""
+        send = Send("POST", "/withdraw", json=encode_content({"key": key, "note": note}))
+        approval = self._read((yield from exchange(send, Deadline())))
+        if approval is None:
+            raise not_the_route()
+        require_expected(approval, Expected(asker=self._asker, to=approval.to, key=key, outcome=_OUTCOMES))
+        return approval
+
+    def _read_for(self, request: Request, answer: object) -> Approval | None:
+        approval = self._read(answer)
+        if approval is not None:
+            require_expected(approval, request.expected)
+        return approval
+
+    def _read(self, answer: object) -> Approval | None:
+        match answer:
+            case {"receipt": str(receipt)}:
+                return check_receipt(receipt, self._fingerprint)
+            case {"status": "open"}:
+                return None
+        raise not_the_route()
+
+
+class Pages:
+    """A position in the list of an agent's approvals."""
+
+    def __init__(self, status: Status | None, since: datetime | None, until: datetime | None) -> None:
+        query = {"status": status, "since": _milliseconds("since", since), "until": _milliseconds("until", until)}
+        self._query: dict[str, str | int] = {name: value for name, value in query.items() if value is not None}
+        self.has_more = True
+
+    def next(self) -> Call[list[ListedApproval]]:
+        """Returns the next page, which may be empty."""
+        match (yield from exchange(Send("GET", query=self._query), Deadline())):
+            case {"approvals": list(rows), "next": None}:
+                self.has_more = False
+            case {"approvals": list(rows), "next": str(after)} if after != self._query.get("after"):
+                self._query = self._query | {"after": after}
+            case _:
+                raise not_the_route()
+        return [_read_row(row) for row in rows]
+
+
+def _read_row(row: object) -> ListedApproval:
+    match row:
+        case {
+            "key": str(key),
+            "status": str(status),
+            "to": list(to),
+            "text": str(text),
+            "askedAt": int(asked_at),
+            "expiresAt": int(expires_at),
+        } if status in ("open", *_OUTCOMES) and all(isinstance(party, str) for party in to):
+            return ListedApproval(key, cast(Status, status), tuple(to), text, _time(asked_at), _time(expires_at))
+    raise not_the_route()
+
+
+def _time(milliseconds: int) -> datetime:
+    try:
+        return datetime.fromtimestamp(milliseconds / 1000, timezone.utc)
+    except (OverflowError, OSError, ValueError):
+        raise not_the_route() from None
+
+
+def _milliseconds(name: str, time: datetime | None) -> int | None:
+    if time is not None and time.utcoffset() is None:
+        raise ConclaveError("invalid-options", f"`{name}` needs a time zone, as in `datetime.now(timezone.utc)`.")
+    return None if time is None else round(time.timestamp() * 1000)

@@ -1,0 +1,292 @@
+"""The two clients. They only move bytes and sleep: the rules are in `_calls.py` and `_exchange.py`."""
+
+from __future__ import annotations
+
+import asyncio
+import os
+import re
+import time
+from collections.abc import AsyncIterator, Iterator, Sequence
+from contextlib import aclosing, closing
+from datetime import datetime
+from typing import TYPE_CHECKING, Generic, TypeVar
+
+import httpx
+
+from ._callback import Callback, Headers, read_callback
+from ._calls import Calls, ListedApproval, Pages, RequestOptions, Status
+from ._errors import ConclaveError
+from ._exchange import Answer, Call, Pause, Send
+from ._receipt.approval import Approval
+from ._receipt.check import parse_fingerprint
+
+if TYPE_CHECKING:
+    from typing_extensions import Self, Unpack
+
+_T = TypeVar("_T")
+_Http = TypeVar("_Http", httpx.Client, httpx.AsyncClient)
+
+# Each call that waits holds a connection. The default of 100 would make the next call wait for one of them.
+_LIMITS = httpx.Limits(max_connections=256, max_keepalive_connections=20)
+
+
+class _Client(Generic[_Http]):
+    _http_class: type[_Http]
+
+    def __init__(
+        self,
+        url: str | None = None,
+        *,
+        credential: str | None = None,
+        agent: str | None = None,
+        registry_key: str | None = None,
+        callback_secret: str | None = None,
+        http_client: _Http | None = None,
+    ) -> None:
+        """Makes a client. It sends nothing yet. Each text defaults to its variable, such as `CONCLAVE_REGISTRY_KEY`.
+
+        Args:
+            url: The deployment, such as `https://shop.example/conclave`.
+            credential: The secret that the Worker's `routeApprovals` accepts.
+            agent: The name of the agent that asks, such as `shop`. Every receipt must name it.
+            registry_key: The Registry's fingerprint. A key that came from the same server would prove nothing.
+            callback_secret: The secret that signs callbacks. The default is `credential`.
+            http_client: Your own client, for a proxy or a private certificate authority. You must close it.
+
+        Raises:
+            ConclaveError: `invalid-options`, if a setting is missing or malformed.
+        """
+        self._route = _route_of(_setting("url", url))
+        self._credential = _setting("credential", credential)
+        # Otherwise httpx would refuse the header, with the secret in its message.
+        if not re.fullmatch("[!-~]+", self._credential):
+            raise ConclaveError("invalid-options", "`credential` may have only visible ASCII characters.")
+        self._calls = Calls(_setting("agent", agent), parse_fingerprint(_setting("registry_key", registry_key)))
+        self._callback_secret = _setting("callback_secret", callback_secret, self._credential)
+        self._owns_http = http_client is None
+        self._http: _Http = http_client or self._http_class(limits=_LIMITS)
+
+    def read_callback(self, headers: Headers, body: bytes) -> Callback:
+        """Checks a callback that your web server has received. Pass the body as it arrived. This does no I/O.
+
+        A callback can come more than once. It approves nothing: it only tells you to make the same call again.
+
+        Raises:
+            ConclaveError: `unauthenticated` if the signature is wrong or more than five minutes old, `unknown` if the
+                body is no callback, and `invalid-options` if the secret is not of the form `whsec_BASE64`.
+        """
+        return read_callback(self._callback_secret, headers, body, time.time())
+
+    def _build(self, send: Send) -> httpx.Request:
+        headers = {"authorization": f"Bearer {self._credential}"}
+        return self._http.build_request(
+            send.method,
+            self._route + send.path,
+            params=send.query,
+            headers=headers if send.json is None else headers | {"content-type": "application/json"},
+            content=send.json,
+            # A part without a file name would arrive as text.
+            files=[(name, (name, data)) for name, data in send.parts] or None,
+            timeout=send.timeout_seconds,
+        )
+
+
+class Conclave(_Client[httpx.Client]):
+    """Asks for approvals through an agent in your Worker. Threads can share one.
+
+    An outcome comes only from a receipt that is valid and is for the caller's own request.
+    A call is repeated for about a minute if the connection is lost or the server is unavailable.
+
+    Example:
+        with Conclave() as conclave:
+            result = conclave.request_approval("user:dana@example.org", key="order-7", text="Buy 3 chairs?")
+            if result.outcome == "approved":
+                buy(idempotency_key=result.key)
+    """
+
+    _http_class = httpx.Client
+
+    def request_approval(
+        self,
+        to: str | Sequence[str],
+        *,
+        key: str,
+        text: str,
+        timeout: float | None = None,
+        **options: Unpack[RequestOptions],
+    ) -> Approval:
+        """Asks, and waits until the request has ended. The same call again resumes, or returns the stored result.
+
+        So the result can come twice. Make your action safe to repeat, for example by giving it the key.
+
+        Args:
+            to: An addressee such as `user:dana@example.org`, or up to 32 of them.
+            key: Names this approval for ever, in 1 to 128 characters. Use your own id of the order or the refund.
+                Never use a model's id of a tool call: providers repeat those.
+            text: What the person is asked.
+            timeout: After about this many seconds, stop waiting. The request stays open. By default, wait for its end.
+            **options: `input`, `need`, `editable`, `files`, `expires_at` and `state`. See `RequestOptions`.
+
+        Raises:
+            ConclaveError: `idempotency-conflict` if the key was used for another request, `content-invalid` if a value
+                would change when it is signed (such as NaN, or an integer beyond 2^53 - 1), `unauthenticated` for a
+                wrong secret, `unexpected-receipt` if the server returns the receipt of another request, or another
+                code of the server. `deadline-exceeded` and `unavailable` are retryable.
+            InvalidReceiptError: The receipt is forged, or `registry_key` is wrong.
+            OSError: A file cannot be read.
+        """
+        return self._run(self._calls.request(to, key, text, timeout, options))
+
+    def submit_approval(
+        self, to: str | Sequence[str], *, key: str, text: str, **options: Unpack[RequestOptions]
+    ) -> Approval | None:
+        """Asks like `request_approval`, with the same errors, but returns `None` while the request is open.
+
+        Pass `state` to get a callback at the end, and then make the same call again.
+        """
+        return self._run(self._calls.submit(to, key, text, options))
+
+    def withdraw_approval(self, key: str, *, note: str | None = None) -> Approval:
+        """Ends an open request. An outcome that was stored first stands, so look at the result's `outcome`.
+
+        Only the receipt's asker and key are compared. Before you act on an approval, repeat the call that asked.
+
+        Raises:
+            ConclaveError: `not-found` for an unknown key, and otherwise as `request_approval`.
+        """
+        return self._run(self._calls.withdraw(key, note))
+
+    def list_approvals(
+        self, *, status: Status | None = None, since: datetime | None = None, until: datetime | None = None
+    ) -> Iterator[ListedApproval]:
+        """Yields the agent's approvals with `since <= asked_at < until`, oldest first. Nothing in them is signed.
+
+        Raises:
+            ConclaveError: `unauthenticated`, `unavailable`, or `invalid-options` for a time without a time zone.
+        """
+        pages = Pages(status, since, until)
+        while pages.has_more:
+            yield from self._run(pages.next())
+
+    def close(self) -> None:
+        """Closes the connections. Open requests stay open."""
+        if self._owns_http:
+            self._http.close()
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+    def _run(self, call: Call[_T]) -> _T:
+        result: Answer | Exception | None = None
+        while True:
+            try:
+                step = call.send(result)
+            except StopIteration as end:
+                value: _T = end.value
+                return value
+            result = self._perform(step)
+
+    def _perform(self, step: Send | Pause) -> Answer | Exception | None:
+        if isinstance(step, Pause):
+            time.sleep(step.seconds)
+            return None
+        try:
+            with closing(self._http.send(self._build(step), stream=True, follow_redirects=False)) as response:
+                answer = Answer(response.status_code)
+                for chunk in response.iter_bytes():
+                    answer.add(chunk)
+                return answer
+        except httpx.RequestError as error:
+            return error
+
+
+class AsyncConclave(_Client[httpx.AsyncClient]):
+    """`Conclave` for asyncio, with the same methods and errors. Cancelling a call leaves its request open."""
+
+    _http_class = httpx.AsyncClient
+
+    async def request_approval(
+        self,
+        to: str | Sequence[str],
+        *,
+        key: str,
+        text: str,
+        timeout: float | None = None,
+        **options: Unpack[RequestOptions],
+    ) -> Approval:
+        """Asks, and waits until the request has ended. See `Conclave.request_approval`."""
+        return await self._run(self._calls.request(to, key, text, timeout, options))
+
+    async def submit_approval(
+        self, to: str | Sequence[str], *, key: str, text: str, **options: Unpack[RequestOptions]
+    ) -> Approval | None:
+        """Asks, and returns `None` while the request is open. See `Conclave.submit_approval`."""
+        return await self._run(self._calls.submit(to, key, text, options))
+
+    async def withdraw_approval(self, key: str, *, note: str | None = None) -> Approval:
+        """Ends an open request. See `Conclave.withdraw_approval`."""
+        return await self._run(self._calls.withdraw(key, note))
+
+    async def list_approvals(
+        self, *, status: Status | None = None, since: datetime | None = None, until: datetime | None = None
+    ) -> AsyncIterator[ListedApproval]:
+        """Yields the agent's approvals. See `Conclave.list_approvals`."""
+        pages = Pages(status, since, until)
+        while pages.has_more:
+            for row in await self._run(pages.next()):
+                yield row
+
+    async def aclose(self) -> None:
+        """Closes the connections. Open requests stay open."""
+        if self._owns_http:
+            await self._http.aclose()
+
+    async def __aenter__(self) -> Self:
+        return self
+
+    async def __aexit__(self, *_: object) -> None:
+        await self.aclose()
+
+    async def _run(self, call: Call[_T]) -> _T:
+        result: Answer | Exception | None = None
+        while True:
+            try:
+                step = call.send(result)
+            except StopIteration as end:
+                value: _T = end.value
+                return value
+            result = await self._perform(step)
+
+    async def _perform(self, step: Send | Pause) -> Answer | Exception | None:
+        if isinstance(step, Pause):
+            await asyncio.sleep(step.seconds)
+            return None
+        try:
+            request = self._build(step)
+            async with aclosing(await self._http.send(request, stream=True, follow_redirects=False)) as response:
+                answer = Answer(response.status_code)
+                async for chunk in response.aiter_bytes():
+                    answer.add(chunk)
+                return answer
+        except httpx.RequestError as error:
+            return error
+
+
+def _setting(name: str, given: str | None, default: str = "") -> str:
+    variable = f"CONCLAVE_{name.upper()}"
+    if value := (os.environ.get(variable, "") if given is None else given).strip() or default:
+        return value
+    raise ConclaveError("invalid-options", f"Pass `{name}`, or set {variable}.")
+
+
+def _route_of(url: str) -> str:
+    try:
+        address = httpx.URL(url)
+        if address.scheme in ("http", "https") and address.host and not re.search("[?#@]", url):
+            return url.rstrip("/") + "/approvals"
+    except httpx.InvalidURL:
+        pass
+    raise ConclaveError("invalid-options", "`url` must be an address such as https://shop.example/conclave.")

@@ -1,0 +1,110 @@
+"""One HTTP exchange with the Worker: when it is repeated, and how its errors are read. It does no I/O.
+
+A call is a generator. It yields what it needs, a `Send` or a `Pause`, and `_client.py` does that with or without
+`await`. So the two clients share every rule.
+"""
+
+import random
+import time
+from collections.abc import Generator, Mapping, Sequence
+from dataclasses import dataclass, field
+from typing import TypeAlias, TypeVar
+
+from ._encoding import parse_json
+from ._errors import ConclaveError
+
+_T = TypeVar("_T")
+
+# Together they bridge about a minute, which is enough for a deploy or a restart.
+_RETRY_PAUSES_SECONDS = (0.5, 1, 2, 4, 8, 15, 15, 15)
+_ANSWER_SECONDS = 30
+# A full page of the list has about 3 MiB.
+_MAX_ANSWER_BYTES = 8 * 2**20
+
+
+@dataclass(frozen=True)
+class Send:
+    """An HTTP request. `path` follows the route's address. `parts` make a multipart body, and `json` a plain one."""
+
+    method: str
+    path: str = ""
+    query: Mapping[str, str | int] = field(default_factory=dict)
+    json: bytes | None = None
+    parts: Sequence[tuple[str, bytes]] = ()
+    wait_seconds: int = 0
+
+    @property
+    def timeout_seconds(self) -> int:
+        """How long the connection may be silent."""
+        return self.wait_seconds + _ANSWER_SECONDS
+
+
+@dataclass(frozen=True)
+class Pause:
+    """A time in which nothing is sent."""
+
+    seconds: float
+
+
+class Answer:
+    """The status of a response, and as much of its body as has arrived."""
+
+    def __init__(self, status: int) -> None:
+        self._status = status
+        self._body = bytearray()
+
+    def add(self, chunk: bytes) -> None:
+        """Adds to the body. Raises `unknown` when it becomes larger than any true answer."""
+        self._body += chunk
+        if len(self._body) > _MAX_ANSWER_BYTES:
+            raise not_the_route()
+
+    def read(self) -> object:
+        """Returns the JSON of a success. Raises the `ConclaveError` of any other answer."""
+        value = parse_json(bytes(self._body))
+        if self._status == 200:
+            return value
+        match value:
+            case {"code": str(code), "message": str(message), "retryable": bool(retryable)}:
+                raise ConclaveError(code, message, retryable)
+        if self._status >= 500 or self._status in (408, 429):
+            raise ConclaveError("unavailable", f"The server answered with the status {self._status}.", retryable=True)
+        raise not_the_route(self._status)
+
+
+Call: TypeAlias = Generator[Send | Pause, Answer | Exception | None, _T]
+"""For a `Send` it gets the answer, or the error of the connection. For a `Pause` it gets `None`."""
+
+
+class Deadline:
+    """The time at which a caller stops waiting. `None` is never."""
+
+    def __init__(self, seconds: float | None = None) -> None:
+        self._at = time.monotonic() + (float("inf") if seconds is None else seconds)
+
+    def seconds_left(self) -> float:
+        """It is negative after the deadline."""
+        return self._at - time.monotonic()
+
+
+def exchange(send: Send, deadline: Deadline) -> Call[object]:
+    """Sends a request until it is answered, and returns the JSON. Every call of the route is safe to repeat."""
+    pauses = iter(_RETRY_PAUSES_SECONDS)
+    while True:
+        answer = yield send
+        try:
+            if not isinstance(answer, Answer):
+                raise ConclaveError("unavailable", "The server cannot be reached.", retryable=True) from answer
+            return answer.read()
+        except ConclaveError as error:
+            pause = next(pauses, None)
+            if not error.retryable or pause is None or pause > deadline.seconds_left():
+                raise
+        # Callers that lost the Worker together must not all return together.
+        yield Pause(pause * random.uniform(0.75, 1))
+
+
+def not_the_route(status: int = 200) -> ConclaveError:
+    """Makes the error for an answer that `routeApprovals` never gives."""
+    message = f"The answer (status {status}) is not from `routeApprovals`. Check `url`: it usually ends in /conclave."
+    return ConclaveError("unknown", message)

@@ -1,0 +1,52 @@
+"""What the adapters share: how a model's call of a tool becomes a request, and what the model hears of a refusal."""
+
+from collections.abc import Callable, Mapping, Sequence
+from typing import Any, Generic, TypeAlias, TypeVar
+
+from ._client import Conclave
+from ._errors import ConclaveError
+from ._receipt.approval import Approval
+
+_Context = TypeVar("_Context")
+
+Approver: TypeAlias = str | Sequence[str] | Callable[[_Context], str | Sequence[str]]
+Editable: TypeAlias = Mapping[str, Mapping[str, Mapping[str, Any]]]
+
+RECEIPT_FIELD = "conclave_receipt"
+
+
+class GuardedTools(Generic[_Context]):
+    """The tools that need an approval. `_Context` is what a framework tells its hooks about the run."""
+
+    def __init__(
+        self, conclave: Conclave, texts: Mapping[str, str], approver: Approver[_Context], editable: Editable | None
+    ) -> None:
+        if not isinstance(conclave, Conclave):
+            raise TypeError("Pass a `Conclave`, also for an async agent. The adapter calls it in a thread.")
+        self._conclave = conclave
+        self._texts = dict(texts)
+        self._approver = approver
+        self._editable = editable or {}
+        if unguarded := self._editable.keys() - self._texts.keys():
+            raise ConclaveError("invalid-options", f"`editable` names {', '.join(unguarded)}, but `tools` does not.")
+
+    def __contains__(self, tool: str) -> bool:
+        return tool in self._texts
+
+    def submit(
+        self, tool: str, arguments: dict[str, Any], context: _Context, *, key: str, state: str | None
+    ) -> Approval | None:
+        """Asks for one call, with its arguments as the input. Returns `None` while the request is open."""
+        to = self._approver(context) if callable(self._approver) else self._approver
+        # A model may leave an optional argument out, and only a key of the input can be editable.
+        editable = {name: schema for name, schema in self._editable.get(tool, {}).items() if name in arguments}
+        text = self._texts[tool]
+        return self._conclave.submit_approval(to, key=key, text=text, input=arguments, editable=editable, state=state)
+
+
+def refusal_of(approval: Approval) -> str | None:
+    """Returns what to tell the model instead of running the tool, or `None` if the tool may run."""
+    if approval.outcome in ("approved", "edited"):
+        return None
+    note = approval.decisions[0].note if approval.decisions else approval.note
+    return f"The tool did not run. Its request for approval is {approval.outcome}." + (f" Note: {note}" if note else "")
