@@ -8,7 +8,7 @@ import { after, describe, test } from "node:test";
 import { GATEWAY_PACKAGE } from "../../apps/cli/shared/programs.mjs";
 import { archiveName } from "../../apps/cli/init/release_folder.mjs";
 import { OLDEST_NODE, root } from "../support/project.mjs";
-import { RELEASE, UserMachine, finished } from "../support/release.mjs";
+import { RELEASE, UserMachine, WHEEL, finished } from "../support/release.mjs";
 
 const PACKAGES = ["conclave", "@conclave/agent", "@conclave/client", GATEWAY_PACKAGE];
 
@@ -25,7 +25,7 @@ describe("the release", () => {
         .digest("hex")}  ${file}\n`;
     assert.equal(
       fs.readFileSync(path.join(RELEASE, "SHA256SUMS"), "utf8"),
-      PACKAGES.map(archiveName).map(sum).join(""),
+      [...PACKAGES.map(archiveName), WHEEL].sort().map(sum).join(""),
     );
     for (const name of PACKAGES) {
       assert.ok(user.read(`node_modules/${name}/CHANGELOG.md`).includes(`## ${manifestOf(name).version}`), name);

@@ -6,6 +6,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { stripVTControlCharacters } from "node:util";
 import { archiveName } from "../../apps/cli/init/release_folder.mjs";
+import { manifest } from "../../apps/cli/shared/package.mjs";
 import "./cloudflare_limits/miniflare.mjs";
 import { Limits } from "./cloudflare_limits.mjs";
 import { temporaryFolder } from "./deployment.mjs";
@@ -14,6 +15,9 @@ import { root, unpack } from "./project.mjs";
 import { SOON_MS, until } from "./until.mjs";
 
 export const RELEASE = path.join(root, "target/packages-test");
+
+/** The name of the Python package's file in the release. */
+export const WHEEL = `conclave_client-${manifest.version}-py3-none-any.whl`;
 
 /** How long a start may take that first downloads packages, in milliseconds. */
 const INSTALL_MS = 8 * SOON_MS;

@@ -39,6 +39,7 @@ for (const [name, folder] of [
 }
 packCommand(values.gateway.map(packGateway));
 if (repository !== undefined) for (const archive of fs.globSync(`${output}/*.tgz`)) addRepository(archive, repository);
+packWheel();
 writeChecksums(output);
 
 /** All packages share one version, and depend on the versions that the tests run. */
@@ -50,6 +51,11 @@ function checkVersions() {
     for (const name in dependencies)
       assert.equal(dependencies[name], tested[name], `${file} must depend on ${name} ${tested[name]}`);
   }
+  const project = "apps/python/pyproject.toml";
+  assert.ok(
+    fs.readFileSync(project, "utf8").includes(`\nversion = "${version}"\n`),
+    `${project} must have version ${version}`,
+  );
   for (const file of ["apps/cli", "apps/agent", "web-client", "apps/gateway"].map(
     (folder) => `${folder}/CHANGELOG.md`,
   )) {
@@ -89,6 +95,16 @@ function packCommand(/** @type {string[]} */ gateways) {
   // An unpublished package must not make npm look up its gateways: those names could belong to somebody else.
   const optionalDependencies = Object.fromEntries(gateways.map((name) => [name, version]));
   pack(folder, { ...manifest, ...(values["for-npm"] ? { optionalDependencies } : { private: true }) });
+}
+
+/** Calls the build backend directly. pip would download it again, in a version that is not pinned. */
+function packWheel() {
+  const folder = scratchFolder();
+  for (const name of ["pyproject.toml", "README.md", "src"]) copy(`apps/python/${name}`, path.join(folder, name));
+  copy("LICENSE", path.join(folder, "LICENSE"));
+  const script = "import sys, flit_core.buildapi as backend; backend.build_wheel(sys.argv[1])";
+  const python = path.resolve("target/python-wheel/bin/python");
+  execFileSync(python, ["-c", script, path.resolve(output)], { cwd: folder });
 }
 
 function pack(/** @type {string} */ folder, /** @type {object} */ packageJson) {

@@ -46,7 +46,7 @@ fn needs_of(layer: Layer) -> (&'static [Need], &'static [Need]) {
         Layer::Browser => (&[Gateway, CHROMIUM], &[TestWorker, StoreSuite]),
         Layer::Agents => (&[Gateway, Agent], &[CHROMIUM, Python, ModelSdks, StoreSuite]),
         Layer::Xmtp => (&[], &[Gateway, XmtpSdk]),
-        Layer::Release => (&[], &[Gateway, CHROMIUM, Logins, Release]),
+        Layer::Release => (&[], &[Gateway, CHROMIUM, Python, Logins, Release]),
     }
 }
 
@@ -81,7 +81,7 @@ impl Need {
         let build = |part, options| build::parts(workspace, tools, &[part], options);
         match self {
             Self::Browser(browser) => browser.find_or_install().map(drop),
-            Self::Python => python::install(workspace),
+            Self::Python => python::install(workspace, &python::FOR_TESTS),
             Self::XmtpSdk => tools.install_apart(workspace, "tests/xmtp"),
             Self::ModelSdks => tools.install_apart(workspace, "tests/sdks"),
             Self::Logins => tools.install_apart(workspace, "tests/logins"),
