@@ -9,9 +9,8 @@ import { Machine } from "../support/machine.mjs";
 import { AgentWindow, launch } from "../support/browser.mjs";
 import { temporaryFolder } from "../support/deployment.mjs";
 import { connect, REVISIONS } from "../support/mcp.mjs";
-import { root } from "../support/project.mjs";
+import { PYTHON, root } from "../support/project.mjs";
 
-const PYTHON = path.join(root, "target/python/bin/python");
 const [TARBALL] = fs.globSync(path.join(root, "target/npm-agent/*.tgz"));
 
 const machine = new Machine();

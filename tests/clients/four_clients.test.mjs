@@ -11,10 +11,10 @@ import { GoogleCaller } from "../support/callers/google_grpc_web.mjs";
 import { ProcessCaller } from "../support/callers/process.mjs";
 import { Deployment } from "../support/deployment.mjs";
 import * as envelopes from "../support/envelopes.mjs";
+import { PYTHON } from "../support/project.mjs";
 import { decode, encode, service } from "../support/wire.mjs";
 
 const fromRoot = (relative) => fileURLToPath(new URL(`../../${relative}`, import.meta.url));
-const python = fromRoot("target/python/bin/python");
 const tonic = fromRoot("target/debug/conclave-tonic-caller");
 const grpcio = fromRoot("tests/support/callers/grpcio_caller.py");
 
@@ -235,7 +235,7 @@ describe("through one port", () => {
 
   /** A factory for each combination of client and protocol. */
   const makers = {
-    "grpcio, native gRPC": (url) => program("grpcio", python, [grpcio, new URL(url).host]),
+    "grpcio, native gRPC": (url) => program("grpcio", PYTHON, [grpcio, new URL(url).host]),
     "tonic, native gRPC": (url) => program("tonic", tonic, [url]),
     "connect-es, native gRPC": (url) => new ConnectCaller("connect-es", createGrpcTransport({ baseUrl: url })),
     "connect-es, gRPC-Web": (url) =>

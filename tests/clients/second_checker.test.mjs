@@ -1,10 +1,14 @@
-// Compares our checker of receipts with one that was written from docs/receipt-format.md alone. If they differ, the page or our checker is wrong.
+// Compares our checker of receipts with that of the Python package, which was written from docs/receipt-format.md alone.
+// If they differ, the page or one of the checkers is wrong.
 
 import assert from "node:assert/strict";
+import { spawn } from "node:child_process";
 import fs from "node:fs";
-import { test } from "node:test";
+import { createInterface } from "node:readline";
+import { after, test } from "node:test";
 import { checkFile, reportText } from "../../target/client-package/dist/verify.js";
 import { changesOf } from "../support/json_changes.mjs";
+import { PYTHON, root } from "../support/project.mjs";
 import {
   ann,
   ask,
@@ -22,7 +26,21 @@ import {
   shop,
   signed,
 } from "../support/receipts.mjs";
-import { secondCheck } from "../vectors/second_checker.mjs";
+
+const python = spawn(PYTHON, ["tests/support/callers/receipt_checker.py"], {
+  cwd: root,
+  env: { ...process.env, PYTHONPATH: "apps/python/src" },
+  stdio: ["pipe", "pipe", "inherit"],
+});
+const answers = createInterface({ input: python.stdout })[Symbol.asyncIterator]();
+after(() => python.stdin.end());
+
+/** Resolves with the `verdict` of the Python checker, and its `problem`. It answers in the order of the calls. */
+async function secondCheck(file, fingerprint) {
+  python.stdin.write(`${JSON.stringify([Buffer.from(file).toString("base64"), fingerprint])}\n`);
+  const { value } = await answers.next();
+  return JSON.parse(value ?? assert.fail(`the Python checker has crashed on ${file}`));
+}
 
 const vector = (file) => fs.readFileSync(new URL(`../vectors/receipts/${file}`, import.meta.url));
 
@@ -30,15 +48,13 @@ const vector = (file) => fs.readFileSync(new URL(`../vectors/receipts/${file}`, 
 async function agreed(file, fingerprint = registry.fingerprint) {
   const report = await checkFile(new Blob([file]), { key: fingerprint });
   const verdict = report.approval?.outcome ?? "invalid";
-  assert.equal(secondCheck(file, fingerprint).verdict, verdict, `${reportText(report)}\n${file}`);
+  assert.equal((await secondCheck(file, fingerprint)).verdict, verdict, `${reportText(report)}\n${file}`);
   return verdict;
 }
 
 /** Returns the different verdicts on some files, sorted. */
 async function verdictsOn(files) {
-  const verdicts = new Set();
-  for (const file of files) verdicts.add(await agreed(file));
-  return [...verdicts].sort();
+  return [...new Set(await Promise.all(files.map((file) => agreed(file))))].sort();
 }
 
 const nested = (levels) => (levels === 0 ? 1 : [nested(levels - 1)]);
@@ -96,7 +112,7 @@ function edgesOf(value) {
 test("both checkers give each recorded file its recorded verdict", async () => {
   for (const { file, fingerprint, verdict, problem } of JSON.parse(vector("cases.json"))) {
     assert.equal(await agreed(vector(file), fingerprint), verdict, file);
-    assert.equal(secondCheck(vector(file), fingerprint).problem, problem, file);
+    assert.equal((await secondCheck(vector(file), fingerprint)).problem, problem, file);
   }
 });
 

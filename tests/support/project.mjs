@@ -26,6 +26,9 @@ export function tarball() {
  */
 export const tool = (name) => path.join(root, "node_modules/.bin", name);
 
+/** The Python that has the tests' packages. `cargo xtask test clients` installs them. */
+export const PYTHON = path.join(root, "target/python/bin/python");
+
 /** The oldest Node and TypeScript compiler that the package supports. */
 export const OLDEST_NODE = path.join(root, "tests/oldest/node_modules/node/bin/node");
 export const OLDEST_TSC = path.join(root, "tests/oldest/node_modules/typescript/bin/tsc");

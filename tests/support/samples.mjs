@@ -7,14 +7,15 @@ import path from "node:path";
 import { transformSync } from "esbuild";
 import { root } from "./project.mjs";
 
-const FENCE = /^ *```(jsx?|tsx?|m[jt]s|javascript|typescript)(?: (.+))?\n([^]*?)^ *```$/gm;
+const SCRIPT_LANGUAGES = "jsx?|tsx?|m[jt]s|javascript|typescript";
 
 export const read = (file) => fs.readFileSync(path.join(root, file), "utf8");
 
 /** A page's blocks, in order. `label` is the word after the language, as in "```ts worker/shop.ts". */
-export function samplesOf(page) {
+export function samplesOf(page, languages = SCRIPT_LANGUAGES) {
   const text = read(page);
-  return Array.from(text.matchAll(FENCE), ({ 2: label, 3: code, index }) => {
+  const fence = new RegExp(`^ *\`{3}(${languages})(?: (.+))?\\n([^]*?)^ *\`{3}$`, "gm");
+  return Array.from(text.matchAll(fence), ({ 2: label, 3: code, index }) => {
     return { label, code, line: text.slice(0, index).split("\n").length };
   });
 }
