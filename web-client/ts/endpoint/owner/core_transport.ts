@@ -87,8 +87,13 @@ export class CoreTransport {
     const outcome = this.connection
       .unary(path, message, { expectedRouterInstance, onLimit, signal: abort.signal })
       .catch(failed);
-    void outcome.then(() => this.#limitWaits.end(abort));
-    return { outcome, cancel: () => abort.abort() };
+    let isRunning = true;
+    void outcome.then(() => {
+      isRunning = false;
+      this.#limitWaits.end(abort);
+    });
+    // The module also cancels a call that has ended. Aborting it would build an exception with a stack trace for nobody.
+    return { outcome, cancel: () => void (isRunning && abort.abort()) };
   }
 
   open_feed(listener: (event: FeedEvent) => void): Feed {

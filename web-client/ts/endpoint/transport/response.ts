@@ -53,20 +53,30 @@ export async function request(
     const response = answer ?? (await abortable(http.send(path, fields, body, signal), signal));
     const now = Number(response.headers.get("conclave-now"));
     if (now > 0) onTime?.(now);
-    return { routerInstance: response.headers.get(ROUTER_INSTANCE) ?? undefined, arrivals: read(response, lost) };
+    const arrivals = read(endOfHead(response), "pieces" in response ? response.pieces : piecesOf(response), lost);
+    return { routerInstance: response.headers.get(ROUTER_INSTANCE) ?? undefined, arrivals };
   } catch (cause) {
     throw new CallFailure(lost(cause));
   }
 }
 
-async function* read(response: Response, lost: (cause: unknown) => End): AsyncGenerator<Arrival, undefined> {
-  const end = endOfHead(response);
+/** Safari cannot iterate over a body. */
+async function* piecesOf(response: Response): AsyncGenerator<Uint8Array> {
+  const body = response.body?.getReader();
+  for (let piece = await body?.read(); piece?.done === false; piece = await body?.read()) yield piece.value;
+}
+
+/** `end` is the status that the response's head gave, if it gave one. */
+async function* read(
+  end: End | undefined,
+  pieces: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
+  lost: (cause: unknown) => End,
+): AsyncGenerator<Arrival, undefined> {
   const frames = new FrameReader();
   try {
-    const body = response.body?.getReader();
-    for (let piece = await body?.read(); piece?.done === false; piece = await body?.read()) {
+    for await (const piece of pieces) {
       if (end !== undefined) continue;
-      for (const arrival of frames.push(piece.value)) {
+      for (const arrival of frames.push(piece)) {
         if ("message" in arrival) yield arrival;
       }
     }

@@ -14,6 +14,13 @@ const ANSWER_MS = 5_000;
 const REPLACE_AFTER_MS = 10_000;
 const UNAVAILABLE = "14";
 
+/** An answer that arrived whole. A `Response` would put its bytes into a stream, only to have them read out again. */
+export interface SocketAnswer {
+  readonly status: 200;
+  readonly headers: Headers;
+  readonly pieces: readonly Uint8Array[];
+}
+
 /** The calls of one socket. */
 export class SocketCalls {
   /** The Router instance of the socket's stream, once the server has greeted. */
@@ -21,7 +28,7 @@ export class SocketCalls {
   readonly #send: (message: UnsharedBytes) => void;
   readonly #replace: () => void;
   /** An aborted call stays here until its answer, because the server still counts it. */
-  readonly #running = new Map<string, (response?: Response) => void>();
+  readonly #running = new Map<string, (answer?: SocketAnswer) => void>();
   #state: "off" | "open" | "spent" = "off";
   #lastId = 0;
   #replacement: ReturnType<typeof setTimeout> | undefined;
@@ -32,17 +39,17 @@ export class SocketCalls {
   }
 
   /** Sends a framed message. Resolves with `undefined` if the call must be made over HTTP; it may have run already. */
-  async call(path: string, fields: Fields, body: Uint8Array): Promise<Response | undefined> {
+  async call(path: string, fields: Fields, body: Uint8Array): Promise<SocketAnswer | undefined> {
     if (this.#state === "spent") this.#retire();
     if (this.#state !== "open" || this.#running.size === RUNNING_MAX || !CARRIED.test(path)) return undefined;
     const id = String((this.#lastId += 1));
     const message = withHead({ id, path, ...fields }, body);
     if (message.length > CALL_BYTES_MAX) return undefined;
     return new Promise((resolve) => {
-      const finish = (response?: Response) => {
+      const finish = (answer?: SocketAnswer) => {
         clearTimeout(timer);
         this.#running.delete(id);
-        resolve(response);
+        resolve(answer);
       };
       const timer = setTimeout(() => {
         this.#retire();
@@ -56,7 +63,7 @@ export class SocketCalls {
   /** Takes the server's greeting or an answer. Returns `false` for any other message. */
   receive(message: UnsharedBytes): boolean {
     const [headers, body] = splitHead(message) ?? [];
-    if (headers === undefined) return false;
+    if (headers === undefined || body === undefined) return false;
     const [id, mustStop] = [headers.get("id"), headers.get("calls") === "stop"];
     if (id === null) {
       this.routerInstance = headers.get(ROUTER_INSTANCE) ?? undefined;
@@ -66,7 +73,9 @@ export class SocketCalls {
     if (mustStop) this.#retire();
     headers.set("content-type", GRPC_WEB);
     // The fault may be this socket's alone, such as a lack of subrequests.
-    this.#running.get(id)?.(headers.get("grpc-status") === UNAVAILABLE ? undefined : new Response(body, { headers }));
+    this.#running.get(id)?.(
+      headers.get("grpc-status") === UNAVAILABLE ? undefined : { status: 200, headers, pieces: [body] },
+    );
     return true;
   }
 
