@@ -71,6 +71,19 @@ impl Handle {
         self.committed(|_| ()).await
     }
 
+    /// Verifies a small part of the store, after the place that the last call returned, or from its start if `after` is empty.
+    /// Returns nothing at the end. The observer learns of a damaged conversation.
+    pub async fn scrub(&self, after: String) -> Result<Option<String>, Failure> {
+        self.committed(move |driver| {
+            let (step, next) = driver
+                .engine
+                .scrub(after.parse().ok(), context(&mut BrowserRandomness));
+            driver.batch.add(step);
+            next.map(|place| place.to_string())
+        })
+        .await
+    }
+
     /// Unloads every conversation, before the endpoint closes. Returns when one is due, in milliseconds since the Unix epoch.
     pub async fn rest(&self) -> Result<Option<f64>, Failure> {
         self.committed(|driver| {

@@ -105,6 +105,7 @@ fn is_intermediate(transition: &Transition) -> bool {
             | Transition::StageRecord(_)
             | Transition::KeepNotice(_)
             | Transition::KeepDebts(_)
+            | Transition::KeepPage(_)
             | Transition::Enqueue(_)
             | Transition::AttachObligation(_)
             | Transition::CompleteOutbound(_)

@@ -12,6 +12,7 @@ use super::residence::Residence;
 use super::startup::Entry;
 use crate::membership::Membership;
 use crate::store::rows::{AccountRow, Index, IndexRow, Party, SummaryRow};
+use crate::store::transition::KeepPage;
 use crate::store::{Read, Source, Table};
 use crate::values::ConversationId;
 
@@ -214,6 +215,9 @@ impl Engine {
         }
         self.nudges.on_news(id, self.shared.outbox());
         self.topics.insert(entry.watched);
+        for page in entry.new_pages {
+            builder.commit(KeepPage { page });
+        }
         self.feeds.cursors_mut().restore(entry.cursor);
         let (deliveries, pending) = entry.completions.into_deliveries();
         // The host still has those of an earlier stay.

@@ -50,6 +50,7 @@
 //! | `publishing` | starts publishes, and handles their outcomes |
 //! | `loading`, `rounds` | load and unload a lazy engine's conversations, and keep their summaries |
 //! | `debts` | stores what other agents owe a program that sleeps |
+//! | `scrubbing` | makes the pages of old records, and verifies what a lazy engine's loads leave out |
 //! | `queries`, `activity`, `memory_use` | answer the shell's questions |
 //! | `batch` | joins steps into one commit |
 
@@ -83,6 +84,7 @@ mod queries;
 mod receiving;
 mod rounds;
 mod run;
+mod scrubbing;
 mod sends;
 
 use std::collections::VecDeque;
@@ -114,6 +116,7 @@ pub use io::{
 pub use memory_use::{MemoryUse, Work};
 pub use notices::OpenPost;
 pub use protocol::{ConversationView, LockedPost};
+pub use scrubbing::ScrubPlace;
 pub use startup::{RecordBatch, RecordChecker, Startup, admit_outbox};
 
 /// One agent's side of all its conversations.

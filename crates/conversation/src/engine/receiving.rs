@@ -6,7 +6,7 @@ use conclave_crypto::RouterInstanceId;
 use super::Engine;
 use super::contacts::full_member;
 use super::feeds::Opened;
-use super::io::{Delivered, Effect, Fatal, Feed, Ignored, RouterKind, StepBuilder};
+use super::io::{Delivered, Effect, Feed, Ignored, RouterKind, StepBuilder};
 use super::protocol::{Conversation, proves_other_use};
 use super::run::Touched;
 use super::topics::Watched;
@@ -273,7 +273,7 @@ impl Engine {
         self.opened += 1;
         let outer = message.open(membership, &local.card, &local.key, &local.live)?;
         if proves_other_use(&outer, membership, self.conversations.get(&id), &mut self.shared) {
-            self.shared.fail(Fatal::KeyUsedElsewhere);
+            self.shared.fail(self.blame_unknown_post(&id));
         }
         Ok(outer)
     }

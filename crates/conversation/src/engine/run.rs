@@ -238,6 +238,7 @@ impl Engine {
             self.feeds.cursors_mut().store_invitations(builder);
         }
         self.keep_summaries(builder);
+        self.keep_pages(builder);
         self.show_waits(touched, builder);
     }
 

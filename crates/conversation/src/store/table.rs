@@ -43,6 +43,8 @@ tables! {
     ProtocolEvidence = "protocol_evidence",
     /// The certified chain with its evidence and deliveries, by ordinal. Only this table is not kept in memory.
     CertifiedRecords = "certified_records",
+    /// The facts of old records, 64 to a row. Only an engine that loads single conversations writes them.
+    RecordPages = "record_pages",
     /// Re-anchor candidates. Written by recovery, and checked before staging or voting for a record.
     Reanchors = "reanchors",
     /// The outbox: signed envelopes that the Router has not confirmed.

@@ -153,8 +153,8 @@ fn a_request_that_is_replayed_in_another_envelope_is_not_answered_again() {
 #[test]
 fn a_share_that_is_used_up_stops_the_reading_inside_an_envelope() {
     let (mut world, everyone) = founded(4);
-    world.choose(1, Choice::Accept(world.membership(&[1, 3])));
     world.set_policy(1, |policy| policy.contact_bytes = 1);
+    world.choose(1, Choice::Accept(everyone.clone()));
     while world.deliver_one(1) {}
     let second = byhand::post(&world, &everyone, 3, "uses up the share");
     let whole = byhand::certified(&world, &everyone, &second, &[0, 2, 3]);

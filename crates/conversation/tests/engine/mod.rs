@@ -26,6 +26,7 @@ mod notices;
 mod nudges;
 mod pacing;
 mod packing;
+mod pages;
 mod post_ids;
 mod push_topics;
 mod reading;

@@ -1,7 +1,8 @@
 //! Tests that member 0 does not repeat what is on a topic to a member that is away (decision 0063).
 
-use conclave_conversation::engine::Input;
+use conclave_conversation::engine::limits::SLEEPERS_UNFINISHED_SENDS_MAX;
 use conclave_conversation::engine::timing::RESENDS_MAX;
+use conclave_conversation::engine::{Input, SendError};
 use conclave_conversation::membership::Membership;
 
 use super::scenario::{founded, inject, recovered, request};
@@ -75,6 +76,17 @@ fn a_post_behind_a_resting_proposal_sends_its_notice_and_one_copy() {
     });
     assert_eq!(kinds, ["head", "proposal", "notice"]);
     require_rest(&mut world);
+}
+
+#[test]
+fn a_program_that_sleeps_keeps_few_posts_for_a_member_that_never_returns() {
+    let (mut world, pair) = unanswered(2, true);
+    for _ in 1..SLEEPERS_UNFINISHED_SENDS_MAX {
+        let request = world.send(0, &pair, "more");
+        assert!(world.members[0].bound.contains_key(&request));
+    }
+    let request = world.send(0, &pair, "too many");
+    assert_eq!(world.members[0].sent[&request], Err(SendError::TooManyUnfinished));
 }
 
 #[test]

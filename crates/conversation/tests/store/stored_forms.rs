@@ -31,6 +31,7 @@ fn rewritten(table: Table, key: &Value, text: &str) -> String {
         Table::StagedRecords => through::<StagedRecordRow>,
         Table::ProtocolEvidence => through::<EvidenceRow>,
         Table::CertifiedRecords => through_binary,
+        Table::RecordPages => unreachable!("`a_page_keeps_its_bytes` pins them"),
         Table::Reanchors => through::<ReanchorRow>,
         Table::RecentChanges => unreachable!("`live_rows` pins its text"),
         Table::OutboundMessages => through::<OutboundRow>,
@@ -54,7 +55,7 @@ fn rewritten(table: Table, key: &Value, text: &str) -> String {
 
 #[test]
 fn every_kind_of_row_keeps_its_key_and_its_text() {
-    let mut seen = BTreeSet::from([Table::RecentChanges]);
+    let mut seen = BTreeSet::from([Table::RecordPages, Table::RecentChanges]);
     for line in include_str!("rows_v5.txt").lines() {
         let (name, rest) = line.split_once(' ').unwrap();
         let (key, text) = rest.split_once(' ').unwrap();
@@ -105,5 +106,32 @@ fn a_malformed_id_or_an_id_of_another_kind_is_corruption() {
     assert!(decode("agt_AQEBAQEBAQEBAQEBAQEBAQ").is_ok());
     for id in ["", "agt_x", "msg_AQEBAQEBAQEBAQEBAQEBAQ"] {
         assert_eq!(decode(id).unwrap_err().table, Table::IdentityBinding);
+    }
+}
+
+#[test]
+fn a_page_keeps_its_bytes() {
+    let facts = [
+        &[1; 32][..],
+        &[2; 32],
+        &[3; 32],
+        &[4; 16],
+        &[5; 32],
+        &[0, 0, 1, 0],
+    ]
+    .concat();
+    let keyed = [&facts[..], b"\x01\0\0\0\x01k\x01\0\0\0\x0b2026.1006.1"].concat();
+    let bytes = [keyed, [&facts[..], &[0]].concat().repeat(63)].concat();
+    let key = Key::of("cnv_9vb29vb29vb29vb29vb29vb29vb29vb29vb29vb29vY").with(7_u64);
+    let page = RecordPageRow::decode(&key, &bytes).unwrap();
+    let first = &page.records[0];
+    assert_eq!(
+        (first.intent_hash.as_bytes(), first.content_bytes),
+        (&[3; 32], 256)
+    );
+    assert_eq!(first.send_key.as_ref().unwrap().0.as_str(), "k");
+    assert_eq!((page.key(), page.encode()), (key.clone(), bytes.clone()));
+    for wrong in [&bytes[..bytes.len() - 1], &[&bytes[..], &[0]].concat()] {
+        assert!(RecordPageRow::decode(&key, wrong).is_err());
     }
 }

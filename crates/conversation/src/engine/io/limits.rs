@@ -151,6 +151,10 @@ pub const REMEMBERED_OPENED_MAX: usize = 2_048;
 /// each other member's open notices in a conversation.
 pub const UNFINISHED_SENDS_MAX: usize = 1_024;
 
+/// Maximum unfinished posts per conversation of a program that sleeps. It reads them all to add one, so they must stay few
+/// where a device never returns.
+pub const SLEEPERS_UNFINISHED_SENDS_MAX: usize = 256;
+
 /// Maximum notices of one conversation in the outbox. They fit one publish, so a signature waits for no more than that.
 pub const QUEUED_NOTICES_MAX: usize = 12;
 

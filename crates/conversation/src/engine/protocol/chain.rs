@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use conclave_crypto::{AgentId, RouterInstanceId};
 
 use crate::membership::Membership;
+use crate::store::rows::RecordFacts;
 use crate::values::{ActionCore, AnchorHash, PostId, ReanchorBody, RecordHash, RouterAnchor};
 use crate::verification::{CertifiedPost, Position, VerifiedRouterAnchor};
 
@@ -55,19 +56,23 @@ impl Chain {
         anchor_hash: AnchorHash,
         membership: &Membership,
     ) {
-        let (post, ordinal) = (action.post_intent(), self.records());
-        self.ordinals.insert(record_hash, ordinal);
+        self.push_facts(&facts_of(action, record_hash, anchor_hash), membership);
+    }
+
+    /// Appends a certified record.
+    pub(super) fn push_facts(&mut self, facts: &RecordFacts, membership: &Membership) {
+        let (intent, ordinal) = (facts.intent_hash, self.records());
+        self.ordinals.insert(facts.record_hash, ordinal);
         self.links.push(Link {
-            record_hash,
-            anchor_hash,
+            record_hash: facts.record_hash,
+            anchor_hash: facts.anchor_hash,
         });
-        let intent = *action.post_intent_hash();
         self.posts.insert(
-            (post.author_agent_id, post.post_id),
+            (facts.author_agent_id, facts.post_id),
             CertifiedPost { intent, ordinal },
         );
-        if let Some(place) = membership.index_of(&post.author_agent_id) {
-            self.stored_bytes[place] += record_bytes(post.content.encode().len(), membership.len());
+        if let Some(place) = membership.index_of(&facts.author_agent_id) {
+            self.stored_bytes[place] += record_bytes(facts.content_bytes as usize, membership.len());
         }
     }
 
@@ -231,8 +236,22 @@ impl Chain {
     }
 }
 
+/// What a chain keeps of the certified record of `action`. That is no send key.
+pub(super) fn facts_of(action: &ActionCore, record_hash: RecordHash, anchor_hash: AnchorHash) -> RecordFacts {
+    let post = action.post_intent();
+    RecordFacts {
+        record_hash,
+        anchor_hash,
+        intent_hash: *action.post_intent_hash(),
+        author_agent_id: post.author_agent_id,
+        post_id: post.post_id,
+        content_bytes: post.content.encode().len() as u32,
+        send_key: None,
+    }
+}
+
 /// Estimates the bytes of a record before it is packed: three copies of its post, and a signature and a vote of each member.
 /// Packing saves space, but not the time to verify the record at each start, so the limits count these bytes.
 pub(crate) const fn record_bytes(content_bytes: usize, members: usize) -> u64 {
-    (3_500 + 3 * content_bytes + 2_600 * members) as u64
+    3_500 + 3 * content_bytes as u64 + 2_600 * members as u64
 }

@@ -11,14 +11,16 @@ use crate::certificates::EvidenceMemory;
 use crate::engine::Engine;
 use crate::engine::io::{Context, Corruption, Feed, Local, OpenError, Step};
 use crate::engine::outbox::Purpose;
-use crate::engine::protocol::stored::{Completions, Loading, Trust, Verifier, corrupt, held, require};
+use crate::engine::protocol::stored::{
+    Completions, Loading, Trust, Verifier, corrupt, held, old_pages, require,
+};
 use crate::engine::protocol::{Conversation, Numbers};
 use crate::engine::topics::Watched;
 use crate::store::rows::{
-    CertifiedRecordRow, NoticeRow, OutboundRow, PostIntentRow, Sequence, SummaryRow, TransportCursorRow,
-    WatchedConversationRow,
+    CertifiedRecordRow, NoticeRow, OutboundRow, PAGE_RECORDS, PostIntentRow, RecordPageRow, Sequence,
+    SummaryRow, TransportCursorRow, WatchedConversationRow,
 };
-use crate::store::{Key, Read, Row, Source, Table};
+use crate::store::{Key, Read, Source, Table};
 use crate::values::ConversationId;
 
 /// The tables of the agent itself. They stay small.
@@ -69,6 +71,8 @@ pub(crate) struct Entry {
     pub(crate) watched: Watched,
     pub(crate) conversation: Option<Conversation>,
     pub(crate) completions: Completions,
+    /// The pages of the old records that had none. The caller stores them.
+    pub(crate) new_pages: Vec<RecordPageRow>,
     pub(crate) pending: Vec<(OutboundRow, EncodedSignedMessage, HintedMessage, Purpose)>,
     /// They are checked against the outbox, so the caller verifies them.
     pub(crate) notices: Vec<NoticeRow>,
@@ -76,7 +80,7 @@ pub(crate) struct Entry {
 }
 
 impl Entry {
-    /// Reads and verifies a conversation's rows as a whole start does. `None` if the store has no such entry.
+    /// Reads and verifies a conversation's rows as a whole start does, except for the records that have a page. `None` if the store has no such entry.
     ///
     /// The summary stands in for a whole start's counters: a store that lost a post no longer knows what it signed.
     pub(crate) fn load(
@@ -113,13 +117,10 @@ impl Entry {
             summary.unfinished == posts.len() as u64,
             "it counts other posts than are there",
         )?;
+        let mut new_pages = Vec::new();
         if !ids.is_empty() {
             let mut loading = Loading::begin(&rows, id, &mut trust)?;
-            let records = source.read(&[Read::Prefix(Table::CertifiedRecords, key.clone())])?;
-            for (key, bytes) in records.range(Table::CertifiedRecords, &key) {
-                let row = CertifiedRecordRow::decode(key, bytes)?;
-                loading.step(&row, Verifier::Loader, &mut completions, &mut trust)?;
-            }
+            new_pages = load_chain(source, &mut loading, &mut completions, &mut trust)?;
             conversations.insert(id, loading.finish(&rows, posts, local, &mut trust)?);
         }
         if summary.records != conversations.get(&id).map(Conversation::records) {
@@ -135,9 +136,44 @@ impl Entry {
             watched,
             conversation: conversations.remove(&id),
             completions,
+            new_pages,
             pending,
             notices: rows.rows()?,
             cursor: rows.row(&key)?,
         }))
     }
+}
+
+/// Passes a conversation's chain to `loading`, a page at a time. Returns the pages of the old records that it had to verify.
+fn load_chain(
+    source: &dyn Source,
+    loading: &mut Loading,
+    completions: &mut Completions,
+    trust: &mut Trust<'_>,
+) -> Result<Vec<RecordPageRow>, OpenError> {
+    let (id, records) = (*loading.membership().conversation_id(), loading.records());
+    let mut new_pages = Vec::new();
+    for number in 0..records.div_ceil(PAGE_RECORDS) {
+        let (key, is_old) = (RecordPageRow::key_of(id, number), number < old_pages(records));
+        if is_old
+            && let Some(page) = source
+                .read(&[Read::Row(Table::RecordPages, key.clone())])?
+                .row(&key)?
+        {
+            loading.step_page(page)?;
+            continue;
+        }
+        let ordinals = number * PAGE_RECORDS..records.min((number + 1) * PAGE_RECORDS);
+        let keys = ordinals.map(|ordinal| CertifiedRecordRow::key_of(id, ordinal));
+        let reads: Vec<_> = keys
+            .clone()
+            .map(|key| Read::Row(Table::CertifiedRecords, key))
+            .collect();
+        let (rows, mut facts) = (source.read(&reads)?, Vec::new());
+        for key in keys {
+            facts.extend(loading.step(&rows.required(&key)?, Verifier::Loader, completions, trust)?);
+        }
+        new_pages.extend(RecordPageRow::of(id, number, facts).filter(|_| is_old));
+    }
+    Ok(new_pages)
 }

@@ -18,13 +18,13 @@ use crate::engine::io::text::utf8;
 use crate::engine::io::{Context, Corruption, Effect, Local, OpenError, Step, StepBuilder};
 use crate::engine::notices::Notices;
 use crate::engine::protocol::stored::{
-    Completions, Loading, Trust, Verifier, corrupt, held, posts_by_conversation,
+    Completions, Loading, Trust, Verifier, corrupt, held, posts_by_conversation, require_on_page,
 };
 use crate::engine::protocol::{Conversations, Numbers, Shared};
 use crate::engine::topics::{Topics, Watched};
 use crate::store::rows::{
-    CertifiedRecordRow, ConversationStateRow, DebtsRow, IdentityBindingRow, PostIntentRow, Sequence,
-    WatchedConversationRow,
+    CertifiedRecordRow, ConversationStateRow, DebtsRow, IdentityBindingRow, PAGE_RECORDS, PostIntentRow,
+    RecordPageRow, Sequence, WatchedConversationRow,
 };
 use crate::store::transition::BindIdentity;
 use crate::store::{Key, KeyPart, Row, Snapshot, Table};
@@ -62,6 +62,8 @@ pub struct Startup<'a> {
     posts: LiteMap<ConversationId, Vec<PostIntentRow>>,
     unloaded: std::vec::IntoIter<ConversationId>,
     loading: Option<Loading>,
+    /// The stored page of the latest record, if a lazy engine has made one.
+    page: Option<RecordPageRow>,
     completions: Completions,
     conversations: Conversations,
     unloaded_entries: std::vec::IntoIter<WatchedConversationRow>,
@@ -111,6 +113,7 @@ impl<'a> Startup<'a> {
             posts: posts_by_conversation(rows)?,
             unloaded: ids.into_iter(),
             loading: None,
+            page: None,
             conversations: LiteMap::new(),
             unloaded_entries: rows.rows()?.into_iter(),
             watched: LiteMap::new(),
@@ -179,7 +182,15 @@ impl<'a> Startup<'a> {
                 && *loading.membership().conversation_id() == row.conversation_id
             {
                 let mut trust = Trust::new(&self.local, &mut self.memory);
-                return Ok(loading.step(row, verifier, &mut self.completions, &mut trust)?);
+                let facts = loading.step(row, verifier, &mut self.completions, &mut trust)?;
+                if row.ordinal.is_multiple_of(PAGE_RECORDS) {
+                    let key = RecordPageRow::key_of(row.conversation_id, row.ordinal / PAGE_RECORDS);
+                    self.page = self.rows.row(&key)?;
+                }
+                if let Some(page) = &self.page {
+                    require_on_page(page, row.ordinal, facts.as_ref())?;
+                }
+                return Ok(());
             }
             let is_held = self
                 .rows

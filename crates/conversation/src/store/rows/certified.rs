@@ -151,33 +151,44 @@ impl Row for CertifiedRecordRow {
     }
 
     fn decode(key: &Key, bytes: &[u8]) -> Result<Self, Corruption> {
-        let corrupt = |problem: &str| Corruption::at(Self::TABLE, key, problem);
-        let (conversation_id, ordinal) = match key.parts() {
-            [KeyPart::Text(id), KeyPart::Number(ordinal)] => (id.parse().ok(), *ordinal),
-            _ => (None, 0),
-        };
-        let conversation_id = conversation_id.ok_or_else(|| corrupt("the key is no place in a chain"))?;
-        let mut rest = Rest(bytes);
-        match rest.row(conversation_id, ordinal) {
-            Some(row) if rest.0.is_empty() => Ok(row),
-            _ => Err(corrupt(&format!(
-                "it is malformed after {} bytes",
-                bytes.len() - rest.0.len()
-            ))),
-        }
+        let (conversation_id, ordinal) = place_in_chain(Self::TABLE, key)?;
+        Rest::read_whole(Self::TABLE, key, bytes, |rest| rest.row(conversation_id, ordinal))
     }
 }
 
-fn put_field(bytes: &mut Vec<u8>, kind: u8, field: &[u8]) {
+/// Reads a key that is a conversation and a number.
+pub(super) fn place_in_chain(table: Table, key: &Key) -> Result<(ConversationId, u64), Corruption> {
+    let place = match key.parts() {
+        [KeyPart::Text(id), KeyPart::Number(number)] => id.parse().ok().zip(Some(*number)),
+        _ => None,
+    };
+    place.ok_or_else(|| Corruption::at(table, key, "the key is no place in a chain"))
+}
+
+pub(super) fn put_field(bytes: &mut Vec<u8>, kind: u8, field: &[u8]) {
     bytes.push(kind);
     bytes.extend_from_slice(&(field.len() as u32).to_be_bytes());
     bytes.extend_from_slice(field);
 }
 
 /// The bytes of a row that are not read yet. Each method returns `None` if they do not begin with its part.
-struct Rest<'a>(&'a [u8]);
+pub(super) struct Rest<'a>(&'a [u8]);
 
 impl Rest<'_> {
+    /// Decodes a row with `read`, which must take all of its `bytes`.
+    pub(super) fn read_whole<R>(
+        table: Table,
+        key: &Key,
+        bytes: &[u8],
+        read: impl FnOnce(&mut Rest<'_>) -> Option<R>,
+    ) -> Result<R, Corruption> {
+        let mut rest = Rest(bytes);
+        read(&mut rest).filter(|_| rest.0.is_empty()).ok_or_else(|| {
+            let problem = format!("it is malformed after {} bytes", bytes.len() - rest.0.len());
+            Corruption::at(table, key, problem)
+        })
+    }
+
     fn row(&mut self, conversation_id: ConversationId, ordinal: u64) -> Option<CertifiedRecordRow> {
         Some(CertifiedRecordRow {
             conversation_id,
@@ -200,7 +211,7 @@ impl Rest<'_> {
     fn origin(&mut self) -> Option<Origin> {
         Some(match self.array()? {
             [LOCAL] => Origin::Local(None),
-            [LOCAL_WITH_KEY] => Origin::Local(Some(String::from_utf8(self.field()?).ok()?.try_into().ok()?)),
+            [LOCAL_WITH_KEY] => Origin::Local(Some(self.text()?.try_into().ok()?)),
             [state @ (PENDING | ACKNOWLEDGED)] => Origin::Remote(DeliveryState {
                 delivery_token: DeliveryToken::from_bytes(self.array()?),
                 delivery_sequence: u64::from_be_bytes(self.array()?),
@@ -234,7 +245,11 @@ impl Rest<'_> {
         Some(self.0.split_off(..length as usize)?.to_vec())
     }
 
-    fn array<const N: usize>(&mut self) -> Option<[u8; N]> {
+    pub(super) fn text(&mut self) -> Option<String> {
+        String::from_utf8(self.field()?).ok()
+    }
+
+    pub(super) fn array<const N: usize>(&mut self) -> Option<[u8; N]> {
         self.0.split_off(..N)?.try_into().ok()
     }
 }

@@ -1,12 +1,13 @@
 //! The row types of every table.
 //!
-//! All rows but those of certified records are JSON. Ids are typed here and stored as text. `canonical_*` fields contain a value's exact RFC 8785 text. A decoded row is
+//! All rows but those of certified records and their pages are JSON. Ids are typed here and stored as text. `canonical_*` fields contain a value's exact RFC 8785 text. A decoded row is
 //! not trusted: startup and history reads verify it.
 
 mod certified;
 mod debts;
 mod ids;
 mod notice;
+mod page;
 mod send_key;
 mod summary;
 mod traffic;
@@ -23,6 +24,7 @@ pub use certified::{
 pub use debts::{Budget, DebtsRow, StoredDebt};
 pub use ids::{Feed, Party, SubjectId};
 pub use notice::NoticeRow;
+pub use page::{PAGE_RECORDS, RecordFacts, RecordPageRow};
 pub use send_key::{SEND_KEY_BYTES_MAX, SendKey, SendKeyError};
 pub use summary::{AccountRow, Due, Index, IndexRow, ReadTo, SummaryRow};
 pub use traffic::*;

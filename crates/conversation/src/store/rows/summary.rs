@@ -147,9 +147,14 @@ impl AccountRow {
 }
 
 impl SummaryRow {
+    /// The prefix of all summaries' keys.
+    pub fn prefix() -> Key {
+        Key::of("conversation")
+    }
+
     /// The key of a conversation's summary.
     pub fn key_of(conversation_id: ConversationId) -> Key {
-        Key::of("conversation").with(conversation_id)
+        Self::prefix().with(conversation_id)
     }
 
     /// The keys of its index rows.

@@ -26,7 +26,7 @@ pub use lock::{LockGenesis, LockProposal, SupersedeLock};
 pub use notice::{CloseNotice, KeepNotice};
 pub use outbox::{AttachObligation, BeginOutbound, CompleteOutbound, DiscardOutbound, Enqueue};
 pub use reanchor::{HeadLock, LeaveAnchor, RestartEmpty, StageReanchor};
-pub use record::{CertifyRecord, Completion, StageRecord};
+pub use record::{CertifyRecord, Completion, DropPage, KeepPage, StageRecord};
 pub use summary::KeepSummary;
 pub use transport::{AdvanceCursor, UnwatchConversation, WatchConversation};
 
@@ -73,6 +73,8 @@ transitions! {
     AddLateEvidence,
     StageRecord,
     CertifyRecord,
+    KeepPage,
+    DropPage,
     StageReanchor,
     LeaveAnchor,
     RestartEmpty,

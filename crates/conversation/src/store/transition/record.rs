@@ -1,4 +1,4 @@
-//! Staging a record, and certifying it.
+//! Staging a record, and certifying it. Also the pages of old records.
 
 use super::evidence::require_no_candidate_away;
 use super::{
@@ -7,9 +7,10 @@ use super::{
 };
 use crate::store::rows::{
     CertifiedRecordRow, ConversationStateRow, DeliveryState, EvidenceKind, EvidenceRow, IdentityBindingRow,
-    ObligationRow, Origin, PackedRecord, PostIntentRow, ProposalLockRow, StagedRecordRow,
+    ObligationRow, Origin, PackedRecord, PostIntentRow, ProposalLockRow, RecordPageRow, StagedRecordRow,
 };
 use crate::store::{Key, Row};
+use crate::values::ConversationId;
 
 /// Store a record, and the obligation to send its copy, before voting for it.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -215,6 +216,45 @@ impl CertifyRecord {
                 Ok((Origin::Remote(delivery), counted))
             }
         }
+    }
+}
+
+/// Store the page of 64 certified records. It follows from them, so nothing is read to check it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct KeepPage {
+    /// The page.
+    pub page: RecordPageRow,
+}
+
+impl KeepPage {
+    pub(super) fn reads(&self) -> Vec<Read> {
+        Vec::new()
+    }
+
+    pub(super) fn decide(&self, _: &ReadSet) -> Result<Decision, Refusal> {
+        Ok(Decision::applied(vec![self.page.put()]))
+    }
+}
+
+/// Delete a page that is not sound, so that the next load verifies its records.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct DropPage {
+    /// The conversation.
+    pub conversation_id: ConversationId,
+    /// The page's number.
+    pub number: u64,
+}
+
+impl DropPage {
+    pub(super) fn reads(&self) -> Vec<Read> {
+        Vec::new()
+    }
+
+    pub(super) fn decide(&self, _: &ReadSet) -> Result<Decision, Refusal> {
+        Ok(Decision::applied(vec![Write::Delete {
+            table: Table::RecordPages,
+            key: RecordPageRow::key_of(self.conversation_id, self.number),
+        }]))
     }
 }
 

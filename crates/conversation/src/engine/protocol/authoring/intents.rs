@@ -5,7 +5,7 @@ use std::collections::VecDeque;
 use conclave_crypto::AgentId;
 
 use super::send_keys::{KeyedPost, SendKeys};
-use crate::engine::io::limits::{SENDS_PER_KEY_MAX, UNFINISHED_SENDS_MAX};
+use crate::engine::io::limits::{SENDS_PER_KEY_MAX, SLEEPERS_UNFINISHED_SENDS_MAX, UNFINISHED_SENDS_MAX};
 use crate::engine::io::timing::DELIVERY_WAIT_MS;
 use crate::engine::io::{Effect, RequestId, SendError, SendKey, SentPost, StepBuilder, TimerId};
 use crate::engine::protocol::Chain;
@@ -76,7 +76,14 @@ impl Intents {
     /// Remembers the key of a post, finished or not, if it has one. Returns false if another post had that key.
     #[must_use]
     pub(crate) fn add_key(&mut self, key: Option<SendKey>, intent: &PostIntent) -> bool {
-        key.is_none_or(|key| self.keys.insert(key, intent))
+        let (post_id, version) = (intent.post_id, intent.sharness_version);
+        key.is_none_or(|key| self.add_keyed(key, KeyedPost { post_id, version }))
+    }
+
+    /// Like [`add_key`](Self::add_key), for a post whose intent is not in memory.
+    #[must_use]
+    pub(crate) fn add_keyed(&mut self, key: SendKey, post: KeyedPost) -> bool {
+        self.keys.insert(key, post)
     }
 
     /// Attaches a send to the existing post with the same id; returns false if there is none. If the post is certified,
@@ -167,8 +174,13 @@ impl Intents {
         self.unfinished.is_empty()
     }
 
-    pub(crate) fn is_full(&self) -> bool {
-        self.unfinished.len() >= UNFINISHED_SENDS_MAX
+    pub(crate) fn is_full(&self, sleeps: bool) -> bool {
+        self.unfinished.len()
+            >= if sleeps {
+                SLEEPERS_UNFINISHED_SENDS_MAX
+            } else {
+                UNFINISHED_SENDS_MAX
+            }
     }
 
     /// The post that the host sent under this key.

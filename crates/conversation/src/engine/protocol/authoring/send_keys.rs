@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use conclave_crypto::WireVersion;
 
 use crate::engine::io::SendKey;
-use crate::values::{PostId, PostIntent};
+use crate::values::PostId;
 
 /// The parts of a post's intent that a repeated send does not bring along.
 #[derive(Clone, Copy, Debug)]
@@ -26,11 +26,7 @@ impl SendKeys {
 
     /// Adds a post's key. Returns false if another post had it.
     #[must_use]
-    pub(super) fn insert(&mut self, key: SendKey, intent: &PostIntent) -> bool {
-        let post = KeyedPost {
-            post_id: intent.post_id,
-            version: intent.sharness_version,
-        };
+    pub(super) fn insert(&mut self, key: SendKey, post: KeyedPost) -> bool {
         self.0.insert(key, post).is_none()
     }
 }

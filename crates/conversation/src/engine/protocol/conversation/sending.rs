@@ -19,7 +19,9 @@ impl Conversation {
         shared: &mut Shared,
         builder: &mut StepBuilder<'_>,
     ) -> Result<(), SendError> {
-        if self.intents.is_full() || shared.outbox.pending(&intent.conversation_id) >= PENDING_OUTBOUND_MAX {
+        if self.intents.is_full(shared.local.sleeps())
+            || shared.outbox.pending(&intent.conversation_id) >= PENDING_OUTBOUND_MAX
+        {
             return Err(SendError::TooManyUnfinished);
         }
         let is_unique = self.intents.add_key(key.clone(), &intent);

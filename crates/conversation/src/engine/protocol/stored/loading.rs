@@ -2,18 +2,20 @@
 
 use super::evidence::load_evidence;
 use super::intents::load_intents;
+use super::pages::paged;
 use super::{ChainWalk, Completions, Foundations, Trust, corrupt, load_record, require, verify_row};
 use crate::certificates::Subject;
 use crate::engine::io::limits::RETAINED_ACTIONS_MAX;
 use crate::engine::io::{Corruption, Local};
-use crate::engine::protocol::authoring::Intents;
+use crate::engine::protocol::authoring::{Intents, KeyedPost};
 use crate::engine::protocol::durability::{ActionProgress, Recent};
 use crate::engine::protocol::recovery::{Candidates, Dormancy, reanchor_row};
 use crate::engine::protocol::voting::Voting;
 use crate::engine::protocol::{Chain, Conversation};
 use crate::membership::Membership;
 use crate::store::rows::{
-    CertifiedRecordRow, ObligationRow, PostIntentRow, ProposalLockRow, ReanchorRow, StagedRecordRow,
+    CertifiedRecordRow, ObligationRow, PostIntentRow, ProposalLockRow, ReanchorRow, RecordFacts,
+    RecordPageRow, StagedRecordRow,
 };
 use crate::store::{Key, Row, Snapshot, Table};
 use crate::values::{ActionCore, ClosedValue, ConversationId, ReanchorBody, RecordHash};
@@ -57,21 +59,42 @@ impl Loading {
         &self.foundations.membership
     }
 
+    /// The number of records that the stored head claims.
+    pub(crate) fn records(&self) -> u64 {
+        self.foundations.records()
+    }
+
+    /// Takes a page in the place of the next records. They must not be among the last few.
+    pub(crate) fn step_page(&mut self, mut page: RecordPageRow) -> Result<(), Corruption> {
+        self.walk.pass_page(&self.foundations, &page)?;
+        for facts in std::mem::take(&mut page.records) {
+            self.chain.push_facts(&facts, &self.foundations.membership);
+            let post_id = facts.post_id;
+            let is_unique = facts
+                .send_key
+                .is_none_or(|(key, version)| self.intents.add_keyed(key, KeyedPost { post_id, version }));
+            require(&page, is_unique, "two posts of the conversation have one key")?;
+        }
+        Ok(())
+    }
+
     /// Takes the next certified record. Only its place in the chain stays in memory, unless it is among the last few.
+    ///
+    /// Returns the record as its page has it, if a page may.
     pub(crate) fn step(
         &mut self,
         row: &CertifiedRecordRow,
         verifier: Verifier,
         completions: &mut Completions,
         trust: &mut Trust<'_>,
-    ) -> Result<(), Corruption> {
+    ) -> Result<Option<RecordFacts>, Corruption> {
         let membership = &self.foundations.membership;
         let action = self.walk.step(&self.foundations, row)?;
         completions.add(row, &action, membership, &mut self.intents)?;
         self.chain
             .push_record(&action, row.record_hash, row.anchor_hash, membership);
-        let records = self.foundations.state.records().unwrap_or_default();
-        if row.ordinal + (RETAINED_ACTIONS_MAX as u64) >= records {
+        let facts = paged(row, &action);
+        if row.ordinal + (RETAINED_ACTIONS_MAX as u64) >= self.foundations.records() {
             let unpacked = verify_row(row, action, membership, trust.memory)?;
             let progress =
                 ActionProgress::of_certificates(unpacked.record, unpacked.signatures, unpacked.votes);
@@ -79,7 +102,7 @@ impl Loading {
         } else if verifier == Verifier::Loader {
             verify_row(row, action, membership, trust.memory)?;
         }
-        Ok(())
+        Ok(facts)
     }
 
     /// Verifies the conversation's rows outside the certified chain. `posts` are its unfinished posts.

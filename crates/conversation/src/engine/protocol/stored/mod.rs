@@ -7,6 +7,7 @@ mod intents;
 mod items;
 mod loading;
 mod packing;
+mod pages;
 #[cfg(any(test, feature = "test-support"))]
 mod unfolding;
 
@@ -17,7 +18,8 @@ use crate::certificates::EvidenceMemory;
 use crate::engine::io::{Corruption, Local};
 use crate::membership::Membership;
 use crate::store::rows::{
-    AnchorRow, CertifiedRecordRow, ConversationStateRow, MembershipRow, StagedRecordRow,
+    AnchorRow, CertifiedRecordRow, ConversationStateRow, MembershipRow, PAGE_RECORDS, RecordPageRow,
+    StagedRecordRow,
 };
 use crate::store::{Key, Row, Snapshot};
 use crate::values::{
@@ -37,6 +39,7 @@ pub(crate) use self::loading::{Loading, Verifier};
 )]
 pub use self::packing::pack_record;
 pub(crate) use self::packing::{pack_statement, unpack_action, verify_row};
+pub(crate) use self::pages::{old_pages, page_reads, require_on_page, verify_page};
 #[cfg(any(test, feature = "test-support"))]
 pub use self::unfolding::unfold;
 
@@ -127,6 +130,11 @@ impl Foundations {
         })
     }
 
+    /// The number of records that the stored head claims.
+    pub(crate) fn records(&self) -> u64 {
+        self.state.records().unwrap_or_default()
+    }
+
     /// Moves `position` to the anchor at index `place`, which must extend it.
     fn extend(&self, place: usize, position: &mut Position) -> Result<(), &'static str> {
         let next = self.anchors.get(place).ok_or("no anchor is the record's")?;
@@ -172,12 +180,8 @@ impl ChainWalk {
     ) -> Result<ActionCore, Corruption> {
         require(row, row.ordinal == self.records, "a record is missing before it")?;
         let action = unpack_action(row, &foundations.membership)?;
-        while row.anchor_hash != self.position.anchor_hash {
-            self.place += 1;
-            foundations
-                .extend(self.place, &mut self.position)
-                .map_err(|problem| corrupt(row, problem))?;
-        }
+        self.reach(foundations, &row.anchor_hash)
+            .map_err(|problem| corrupt(row, problem))?;
         require(
             row,
             action.previous_record_hash() == self.position.record_hash.as_ref(),
@@ -189,6 +193,31 @@ impl ChainWalk {
         self.position.record_hash = Some(row.record_hash);
         self.records += 1;
         Ok(action)
+    }
+
+    /// Passes the records of a page. Only their anchors are checked, and the next record must extend the last of them.
+    fn pass_page(&mut self, foundations: &Foundations, page: &RecordPageRow) -> Result<(), Corruption> {
+        require(
+            page,
+            page.number * PAGE_RECORDS == self.records,
+            "a record is missing before it",
+        )?;
+        for facts in &page.records {
+            self.reach(foundations, &facts.anchor_hash)
+                .map_err(|problem| corrupt(page, problem))?;
+            self.position.record_hash = Some(facts.record_hash);
+            self.records += 1;
+        }
+        Ok(())
+    }
+
+    /// Moves on to the anchor of the next record.
+    fn reach(&mut self, foundations: &Foundations, anchor_hash: &AnchorHash) -> Result<(), &'static str> {
+        while *anchor_hash != self.position.anchor_hash {
+            self.place += 1;
+            foundations.extend(self.place, &mut self.position)?;
+        }
+        Ok(())
     }
 
     /// Checks the anchors after the last record, and that the stored head is the chain's end.

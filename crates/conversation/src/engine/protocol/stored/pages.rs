@@ -1,0 +1,81 @@
+//! Lets one row stand for 64 old records, and verifies such a page against them (decision 0074). Start at `verify_page`.
+
+use super::{Trust, require, unpack_action, verify_row};
+use crate::engine::io::Corruption;
+use crate::engine::io::limits::RETAINED_ACTIONS_MAX;
+use crate::engine::protocol::chain::facts_of;
+use crate::membership::Membership;
+use crate::store::rows::{CertifiedRecordRow, Origin, PAGE_RECORDS, RecordFacts, RecordPageRow};
+use crate::store::{Read, Snapshot, Table};
+use crate::values::{ActionCore, ConversationId};
+
+/// How many pages can stand for records of a chain with this many. The last records stay whole in memory.
+pub(crate) fn old_pages(records: u64) -> u64 {
+    records.saturating_sub(RETAINED_ACTIONS_MAX as u64) / PAGE_RECORDS
+}
+
+/// A record as its page has it. `None` while its delivery is not acknowledged, because a load must repeat that.
+pub(super) fn paged(row: &CertifiedRecordRow, action: &ActionCore) -> Option<RecordFacts> {
+    let key = match &row.origin {
+        Origin::Local(key) => key.clone(),
+        Origin::Remote(delivery) if delivery.acknowledged => None,
+        Origin::Remote(_) => return None,
+    };
+    Some(RecordFacts {
+        send_key: key.map(|key| (key, action.post_intent().sharness_version)),
+        ..facts_of(action, row.record_hash, row.anchor_hash)
+    })
+}
+
+/// Checks that a stored page has these facts for the record at `ordinal`.
+pub(crate) fn require_on_page(
+    page: &RecordPageRow,
+    ordinal: u64,
+    facts: Option<&RecordFacts>,
+) -> Result<(), Corruption> {
+    let stored = page.records.get((ordinal % PAGE_RECORDS) as usize);
+    require(page, stored == facts, "it disagrees with its records")
+}
+
+/// The rows that [`verify_page`] needs: the page, its records, and the record before them.
+pub(crate) fn page_reads(id: ConversationId, number: u64) -> Vec<Read> {
+    let ordinals = (number * PAGE_RECORDS).saturating_sub(1)..(number + 1) * PAGE_RECORDS;
+    let records =
+        ordinals.map(|ordinal| Read::Row(Table::CertifiedRecords, CertifiedRecordRow::key_of(id, ordinal)));
+    records
+        .chain([Read::Row(Table::RecordPages, RecordPageRow::key_of(id, number))])
+        .collect()
+}
+
+/// Verifies the records of a page, that each extends the one before, and the page itself if it is stored. Returns the page,
+/// unless one of its deliveries is not acknowledged.
+pub(crate) fn verify_page(
+    rows: &Snapshot,
+    number: u64,
+    membership: &Membership,
+    trust: &mut Trust<'_>,
+) -> Result<Option<RecordPageRow>, Corruption> {
+    let (conversation_id, first) = (*membership.conversation_id(), number * PAGE_RECORDS);
+    let record =
+        |ordinal| rows.required::<CertifiedRecordRow>(&CertifiedRecordRow::key_of(conversation_id, ordinal));
+    let stored: Option<RecordPageRow> = rows.row(&RecordPageRow::key_of(conversation_id, number))?;
+    let mut previous = first
+        .checked_sub(1)
+        .map(record)
+        .transpose()?
+        .map(|row| row.record_hash);
+    let mut records = Vec::new();
+    for ordinal in first..first + PAGE_RECORDS {
+        let row = record(ordinal)?;
+        let action = unpack_action(&row, membership)?;
+        let extends = action.previous_record_hash() == previous.replace(row.record_hash).as_ref();
+        require(&row, extends, "the record does not extend the one before")?;
+        let facts = paged(&row, &action);
+        verify_row(&row, action, membership, trust.memory)?;
+        if let Some(stored) = &stored {
+            require_on_page(stored, ordinal, facts.as_ref())?;
+        }
+        records.extend(facts);
+    }
+    Ok(RecordPageRow::of(conversation_id, number, records))
+}

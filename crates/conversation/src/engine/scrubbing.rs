@@ -1,0 +1,232 @@
+//! Verifies what a lazy engine's loads leave out: old records, and conversations without news (decision 0074). Start at
+//! `Engine::scrub`.
+
+use std::fmt;
+use std::str::FromStr;
+
+use super::Engine;
+use super::io::{Context, Effect, Fatal, Local, OpenError, ResidenceEvent, Step, StepBuilder};
+use super::protocol::stored::{Trust, load_membership, old_pages, page_reads, require, verify_page};
+use super::run::Touched;
+use super::startup::Entry;
+use crate::certificates::EvidenceMemory;
+use crate::membership::Membership;
+use crate::store::rows::{MembershipRow, PAGE_RECORDS, RecordFacts, RecordPageRow, SummaryRow};
+use crate::store::transition::{DropPage, KeepPage};
+use crate::store::{Key, Read, Row, Source, Table, Transition};
+use crate::values::ConversationId;
+
+/// Where a scrub goes on. The host keeps its text between two steps.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct ScrubPlace {
+    conversation_id: ConversationId,
+    /// The next page. The conversation's other rows come after its last one.
+    page: u32,
+}
+
+impl fmt::Display for ScrubPlace {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(formatter, "{}/{}", self.conversation_id, self.page)
+    }
+}
+
+impl FromStr for ScrubPlace {
+    type Err = ();
+
+    fn from_str(text: &str) -> Result<Self, ()> {
+        let (id, page) = text.split_once('/').ok_or(())?;
+        Ok(ScrubPlace {
+            conversation_id: id.parse().map_err(drop)?,
+            page: page.parse().map_err(drop)?,
+        })
+    }
+}
+
+impl Engine {
+    /// Verifies one page with its 64 records, or the other rows of one conversation. It loads and publishes nothing. `None`
+    /// begins a scrub. Returns the next place, or `None` after the last.
+    ///
+    /// A damaged conversation is [set aside](ResidenceEvent::SetAside), and loses the page in question. So its next load
+    /// verifies those records: it fails if one of them is damaged, and otherwise makes the page again.
+    pub fn scrub(&mut self, place: Option<ScrubPlace>, context: Context<'_>) -> (Step, Option<ScrubPlace>) {
+        let mut next = None;
+        let step = self.step(Touched::None, context, |engine, builder| {
+            let scrubbed = match place {
+                Some(place) => engine.scrub_at(place, builder),
+                None => engine.place_after(None),
+            };
+            next = engine.or_stop(scrubbed).ok().flatten();
+        });
+        (step, next)
+    }
+
+    fn scrub_at(
+        &mut self,
+        place: ScrubPlace,
+        builder: &mut StepBuilder<'_>,
+    ) -> Result<Option<ScrubPlace>, OpenError> {
+        let (conversation_id, number) = (place.conversation_id, u64::from(place.page));
+        let Some(residence) = &mut self.residence else {
+            return Ok(None);
+        };
+        let Some(summary) = residence.summary(&conversation_id)? else {
+            return self.place_after(Some(conversation_id));
+        };
+        let (source, local) = (residence.source(), self.shared.local());
+        let is_loaded = residence.get(&conversation_id).is_some();
+        // A loaded conversation may have records that are not committed yet.
+        let key = SummaryRow::key_of(conversation_id);
+        let committed: Option<SummaryRow> = source
+            .read(&[Read::Row(Table::Summaries, key.clone())])?
+            .row(&key)?;
+        let is_page = number < old_pages(committed.and_then(|row| row.records).unwrap_or_default());
+        let verified = if is_page {
+            let membership = stored_membership(source, conversation_id, local);
+            membership.and_then(|membership| read_page(source, &membership, number, local).map(drop))
+        } else if is_loaded {
+            // Its load has verified these rows, and the latest ones may not be committed yet.
+            Ok(())
+        } else {
+            Entry::load(source, conversation_id, Some(&summary), local).map(drop)
+        };
+        match verified {
+            Ok(()) if is_page => {
+                let page = place.page.saturating_add(1);
+                return Ok(Some(ScrubPlace { page, ..place }));
+            }
+            Ok(()) => {}
+            Err(damage @ (OpenError::Corrupt(_) | OpenError::OutboxTooOld { .. })) => {
+                if is_page {
+                    builder.commit(DropPage {
+                        conversation_id,
+                        number,
+                    });
+                }
+                if is_loaded {
+                    let (address, damage) = (summary.address, Some(damage));
+                    builder.effect(Effect::Residence(ResidenceEvent::SetAside { address, damage }));
+                } else {
+                    residence.set_aside(summary, Some(damage), builder);
+                }
+            }
+            Err(error) => return Err(error),
+        }
+        self.place_after(Some(conversation_id))
+    }
+
+    /// The start of the conversation after this one, or of the first.
+    fn place_after(&self, id: Option<ConversationId>) -> Result<Option<ScrubPlace>, OpenError> {
+        let mut after = Some(id.map_or_else(SummaryRow::prefix, SummaryRow::key_of));
+        while let (Some(key), Some(residence)) = (after, &self.residence) {
+            let page = residence.source().page(Table::Summaries, &key, 1)?;
+            if let Some((key, bytes)) = page.rows.first() {
+                let summary = key
+                    .starts_with(&SummaryRow::prefix())
+                    .then(|| SummaryRow::decode(key, bytes));
+                return Ok(summary.transpose()?.map(|summary| ScrubPlace {
+                    conversation_id: summary.conversation_id,
+                    page: 0,
+                }));
+            }
+            after = page.next;
+        }
+        Ok(None)
+    }
+
+    /// Makes the page before each one that this step has filled. Otherwise the load after a long stay would have to verify
+    /// all records of that stay.
+    pub(super) fn keep_pages(&self, builder: &mut StepBuilder<'_>) {
+        let Some(residence) = &self.residence else {
+            return;
+        };
+        let filled = builder
+            .step
+            .transitions
+            .iter()
+            .filter_map(|transition| match transition {
+                Transition::CertifyRecord(certify) if (certify.ordinal + 1).is_multiple_of(PAGE_RECORDS) => {
+                    Some((
+                        certify.record.conversation_id,
+                        (certify.ordinal / PAGE_RECORDS).checked_sub(1)?,
+                    ))
+                }
+                _ => None,
+            });
+        for (id, number) in filled.collect::<Vec<_>>() {
+            // A page that fails here is left to the next load. Its records may not be committed yet.
+            if let Some(membership) = self.membership(&id)
+                && let Ok(Some(page)) = read_page(residence.source(), membership, number, self.shared.local())
+            {
+                builder.commit(KeepPage { page });
+            }
+        }
+    }
+
+    /// Why the engine stops, when its key has signed a post that this conversation does not know. Retiring the key is final,
+    /// so the old records are verified first: a damaged page may have hidden the post.
+    pub(super) fn blame_unknown_post(&self, id: &ConversationId) -> Fatal {
+        let (Some(residence), Some(conversation)) = (&self.residence, self.conversations.get(id)) else {
+            return Fatal::KeyUsedElsewhere;
+        };
+        let verify = |number| -> Result<(), OpenError> {
+            // Without a page, the load has read the records themselves.
+            if let Some(page) = read_page(
+                residence.source(),
+                conversation.membership(),
+                number,
+                self.shared.local(),
+            )? {
+                let is_known = |facts: &RecordFacts| {
+                    conversation
+                        .ordinal_of(facts.author_agent_id, facts.post_id)
+                        .is_some()
+                };
+                require(
+                    &page,
+                    page.records.iter().all(is_known),
+                    "it lacked a post when it was loaded",
+                )?;
+            }
+            Ok(())
+        };
+        match (0..old_pages(conversation.records())).try_for_each(verify) {
+            Ok(()) => Fatal::KeyUsedElsewhere,
+            Err(error) => Fatal::Unloadable(error),
+        }
+    }
+}
+
+fn stored_membership(
+    source: &dyn Source,
+    id: ConversationId,
+    local: &Local,
+) -> Result<Membership, OpenError> {
+    let key = Key::of(id);
+    let row: MembershipRow = source
+        .read(&[Read::Row(Table::Memberships, key.clone())])?
+        .required(&key)?;
+    let mut memory = EvidenceMemory::new(0);
+    Ok(load_membership(
+        &row,
+        &row.canonical_membership,
+        &id,
+        &Trust::new(local, &mut memory),
+    )?)
+}
+
+/// Reads a page's records and verifies them. Returns the page, unless one of its deliveries is not acknowledged.
+fn read_page(
+    source: &dyn Source,
+    membership: &Membership,
+    number: u64,
+    local: &Local,
+) -> Result<Option<RecordPageRow>, OpenError> {
+    let rows = source.read(&page_reads(*membership.conversation_id(), number))?;
+    let mut memory = EvidenceMemory::new(0);
+    Ok(verify_page(
+        &rows,
+        number,
+        membership,
+        &mut Trust::new(local, &mut memory),
+    )?)
+}

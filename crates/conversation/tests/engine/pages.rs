@@ -1,0 +1,232 @@
+//! Tests the pages that stand for old records when member 0 loads one conversation, and the scrub that verifies them.
+
+use std::sync::LazyLock;
+
+use conclave_conversation::engine::{
+    Context, Engine, Fatal, Input, OpenError, ResidenceEvent, ResidenceInput, ScrubPlace, SendError,
+};
+use conclave_conversation::membership::Membership;
+use conclave_conversation::store::rows::{
+    CertifiedRecordRow, IdentityBindingRow, PAGE_RECORDS, RecordPageRow,
+};
+use conclave_conversation::store::{Key, MemoryStore, Row, Snapshot, Table};
+use conclave_conversation::values::{Plaintext, PostId};
+use conclave_crypto::randomness::SeededRandomness;
+
+use super::scenario::inject_plaintext;
+use super::world::World;
+
+/// Two pages, and the records that stay whole.
+const RECORDS: u64 = 2 * PAGE_RECORDS + 4;
+
+/// Both members' stores after one long stay. Member 0 wrote each record under its ordinal as key, except for two. It has
+/// acknowledged the one on the first page, and not the one on the second.
+static STORES: LazyLock<[Snapshot; 2]> = LazyLock::new(|| {
+    let mut world = World::new(2);
+    world.members[0].is_lazy = true;
+    world.set_policy(0, |policy| policy.sleeps = true);
+    let pair = world.everyone();
+    for ordinal in 0..RECORDS {
+        match ordinal % PAGE_RECORDS {
+            5 => world.send(1, &pair, &ordinal.to_string()),
+            _ => world.send_once(0, &pair, &ordinal.to_string(), "mine"),
+        };
+        world.settle();
+        if ordinal == 5 {
+            let delivery = world.members[0].delivered[0].clone();
+            world.acknowledge(0, &delivery);
+        }
+    }
+    [0, 1].map(|member| world.members[member].store.snapshot())
+});
+
+/// Opens both members on those stores, after `change` has changed member 0's. It has loaded nothing yet.
+fn reopened(change: impl FnOnce(&mut Snapshot, &Key)) -> (World, Membership) {
+    let mut world = World::new(2);
+    let (pair, mut stores) = (world.everyone(), STORES.clone());
+    change(&mut stores[0], &Key::of(pair.conversation_id()));
+    // The new Router log begins at its start again.
+    for (member, mut rows) in stores.into_iter().enumerate() {
+        for key in rows.keys(Table::TransportCursors).cloned().collect::<Vec<_>>() {
+            rows.remove(Table::TransportCursors, &key);
+        }
+        world.members[member].store = MemoryStore::from_snapshot(rows);
+        world.members[member].randomness = SeededRandomness::new(100 + member as u64);
+    }
+    world.members[0].is_lazy = true;
+    world.set_policy(0, |policy| policy.sleeps = true);
+    world.restart(1);
+    (world, pair)
+}
+
+fn edit<R: Row>(rows: &mut Snapshot, key: &Key, change: impl FnOnce(&mut R)) {
+    let mut row: R = rows.row(key).unwrap().unwrap();
+    change(&mut row);
+    rows.apply(&[row.put()]);
+}
+
+fn damage_record(rows: &mut Snapshot, conversation: &Key) {
+    edit(
+        rows,
+        &conversation.clone().with(9_u64),
+        |row: &mut CertifiedRecordRow| drop(row.packed.votes.pop()),
+    );
+}
+
+/// Hides member 0's post at ordinal 9.
+fn damage_page(rows: &mut Snapshot, conversation: &Key) {
+    edit(
+        rows,
+        &conversation.clone().with(0_u64),
+        |page: &mut RecordPageRow| {
+            page.records[9].post_id = PostId::from_bytes([9; 32]);
+        },
+    );
+}
+
+/// Restarts member 0, and returns whether it can load the conversation.
+fn loads(world: &mut World, pair: &Membership) -> bool {
+    world.restart(0);
+    world.handle(0, Input::Residence(ResidenceInput::Load(*pair.conversation_id())));
+    world.engine(0).conversation(pair.conversation_id()).is_some()
+}
+
+fn pages(world: &World) -> usize {
+    world.members[0].store.snapshot().keys(Table::RecordPages).count()
+}
+
+fn start_whole(world: &World) -> Result<Engine, OpenError> {
+    let context = Context {
+        now_ms: world.now_ms,
+        randomness: &mut SeededRandomness::new(1),
+    };
+    Engine::open(
+        world.members[0].local(),
+        &world.members[0].store.snapshot(),
+        context,
+    )
+    .map(|(engine, _)| engine)
+}
+
+/// Scrubs member 0's store. Returns the number of steps, and the tables of the rows that were reported.
+fn scrub(world: &mut World) -> (usize, Vec<Table>) {
+    let (mut steps, mut place) = (0, None::<ScrubPlace>);
+    world.members[0].residence.clear();
+    while steps == 0 || place.is_some() {
+        let step = world.drive(0, |engine, context| {
+            let (step, next) = engine.scrub(place.map(|place| place.to_string().parse().unwrap()), context);
+            place = next;
+            step
+        });
+        world.commit(0, step);
+        steps += 1;
+    }
+    let reported = world.members[0].residence.iter().map(|event| match event {
+        ResidenceEvent::SetAside {
+            damage: Some(OpenError::Corrupt(corruption)),
+            ..
+        } => corruption.table,
+        other => panic!("{other:?}"),
+    });
+    (steps, reported.collect())
+}
+
+#[test]
+fn a_load_reads_a_page_in_the_place_of_its_records_and_knows_their_posts_keys_and_bytes() {
+    let (world, _) = reopened(|_, _| ());
+    let whole = start_whole(&world).unwrap();
+    let (mut world, pair) = reopened(|rows, conversation| {
+        for ordinal in 0..PAGE_RECORDS {
+            rows.remove(Table::CertifiedRecords, &conversation.clone().with(ordinal));
+        }
+    });
+    assert!(loads(&mut world, &pair));
+    let bytes = |engine: &Engine| {
+        engine
+            .contacts()
+            .map(|view| (view.used_bytes, view.share_bytes))
+            .next()
+    };
+    assert_eq!(bytes(world.engine(0)).unwrap(), bytes(&whole).unwrap());
+    let (again, other) = (
+        world.send_once(0, &pair, "9", "mine"),
+        world.send_once(0, &pair, "9", "changed"),
+    );
+    let chain = world.chain(1, &pair);
+    assert_eq!(
+        world.members[0].sent[&again].as_ref().unwrap().record_hash,
+        chain[9]
+    );
+    assert!(matches!(
+        world.members[0].sent[&other],
+        Err(SendError::KeyTaken { .. })
+    ));
+    assert!(world.post(0, &pair, "goes on"));
+}
+
+#[test]
+fn records_get_their_page_only_when_their_deliveries_are_acknowledged() {
+    let (mut world, pair) = reopened(|_, _| ());
+    assert_eq!(pages(&world), 1, "the long stay has made it");
+    assert!(loads(&mut world, &pair));
+    assert_eq!(
+        (pages(&world), world.members[0].texts()),
+        (1, vec!["69".to_owned()])
+    );
+    let delivery = world.members[0].delivered[0].clone();
+    world.acknowledge(0, &delivery);
+    assert!(loads(&mut world, &pair));
+    assert_eq!((pages(&world), world.members[0].delivered.len()), (2, 1));
+    assert!(loads(&mut world, &pair) && start_whole(&world).is_ok());
+}
+
+#[test]
+fn a_scrub_takes_a_step_for_each_page_and_changes_nothing_in_a_sound_store() {
+    let (mut world, _) = reopened(|_, _| ());
+    let before = world.members[0].store.snapshot();
+    assert_eq!(scrub(&mut world), (4, Vec::new()));
+    assert_eq!(world.members[0].store.snapshot(), before);
+    assert!(world.members[0].transmits.is_empty());
+}
+
+#[test]
+fn a_damaged_old_record_is_found_by_a_scrub_and_then_by_every_load() {
+    let (mut world, pair) = reopened(damage_record);
+    assert!(loads(&mut world, &pair));
+    assert_eq!(scrub(&mut world).1, [Table::CertifiedRecords]);
+    assert!(!loads(&mut world, &pair) && !loads(&mut world, &pair));
+}
+
+#[test]
+fn a_damaged_page_is_found_by_a_whole_start_and_by_a_scrub_and_is_then_made_again() {
+    let (mut world, pair) = reopened(damage_page);
+    assert!(
+        matches!(start_whole(&world), Err(OpenError::Corrupt(found)) if found.table == Table::RecordPages)
+    );
+    assert_eq!(scrub(&mut world).1, [Table::RecordPages]);
+    assert!(loads(&mut world, &pair) && start_whole(&world).is_ok());
+    assert_eq!(pages(&world), 1);
+}
+
+#[test]
+fn an_own_post_that_a_damaged_page_hides_does_not_retire_the_key_and_one_of_a_copy_does() {
+    for is_hidden in [true, false] {
+        let (mut world, pair) = reopened(|rows, conversation| {
+            if is_hidden {
+                damage_page(rows, conversation);
+            }
+        });
+        assert!(loads(&mut world, &pair));
+        world.crash(1);
+        let mut post = world.history(1, &pair)[9].record_core.post_intent().clone();
+        if !is_hidden {
+            post.post_id = PostId::from_bytes([8; 32]);
+        }
+        inject_plaintext(&mut world, &pair, 0, &Plaintext::Notice(Box::new(post)).encode());
+        world.deliver_one(0);
+        let rows = world.members[0].store.snapshot();
+        let identity: IdentityBindingRow = rows.row(&IdentityBindingRow::singleton_key()).unwrap().unwrap();
+        let is_unsure = matches!(world.members[0].fatal, Some(Fatal::Unloadable(_)));
+        assert_eq!((is_unsure, identity.key_used_elsewhere), (is_hidden, !is_hidden));
+    }
+}
