@@ -56,5 +56,10 @@ impl World {
         self.restart_router();
         self.members[absent].is_online = true;
         self.attach_all();
+        // A program that sleeps recovers a finished conversation only when somebody writes.
+        if self.members[absent].policy.sleeps {
+            self.rest();
+            self.post(author, 0);
+        }
     }
 }
