@@ -132,7 +132,12 @@ fn the_daily_nudge_resumes_a_conversation_with_a_program_and_skips_one_with_a_de
 fn after_a_router_restart_an_unfinished_conversation_asks_once_and_then_waits_for_a_member() {
     let (mut world, pair) = unanswered(2, true);
     world.crash(0);
+    // A restored backend has the old envelopes too.
+    let restored = world.router.log.clone();
     world.restart_router(1);
+    for old in restored {
+        world.router.append(old.envelope, old.messages);
+    }
     assert_eq!(sent(&mut world, &pair, |world| world.restart(0)), ["request"]);
     require_rest(&mut world);
     world.restart(1);

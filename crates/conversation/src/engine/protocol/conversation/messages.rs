@@ -89,7 +89,7 @@ impl Conversation {
         shared: &mut Shared,
         builder: &mut StepBuilder<'_>,
     ) -> Result<(), Ignored> {
-        if sender != shared.local_id {
+        if sender != shared.local_id && (!self.recovery.is_resting() || self.shows_presence(&plaintext)) {
             let is_request = matches!(plaintext, Plaintext::Packet(DirectPacket::CatchUpRequest(_)));
             let task = self.recovery.on_message(is_request);
             self.carry_out(task, shared, builder);
@@ -132,6 +132,23 @@ impl Conversation {
             }
             // A notice is no message of the protocol.
             Plaintext::Notice(_) => Err(Ignored::NoSubject),
+        }
+    }
+
+    /// Whether a message shows that its sender is there now. A restored topic still has the posts from before the restore,
+    /// but a member that returns begins with a recovery of its own.
+    fn shows_presence(&self, plaintext: &Plaintext) -> bool {
+        match plaintext {
+            Plaintext::Packet(
+                DirectPacket::CatchUpRequest(_)
+                | DirectPacket::CatchUpPage(_)
+                | DirectPacket::CatchUpIncomplete(_)
+                | DirectPacket::CompletedReanchor(_),
+            ) => true,
+            Plaintext::Packet(DirectPacket::CertifiedRecord(record)) => {
+                !self.chain.holds(&record.action_certified_record.record_hash)
+            }
+            _ => false,
         }
     }
 

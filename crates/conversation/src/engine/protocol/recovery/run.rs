@@ -180,7 +180,7 @@ impl Run {
     /// Waits for every member while retries remain, because one voted at this position for another instance.
     pub(super) fn on_vote_for_other_instance(&mut self) -> Result<(), Ignored> {
         match &mut self.phase {
-            Phase::Asking { needs, .. } if *needs == Needs::Quorum => {
+            Phase::Asking { needs, .. } | Phase::Resting { needs } if *needs == Needs::Quorum => {
                 *needs = Needs::EveryMember;
                 Ok(())
             }
@@ -191,7 +191,7 @@ impl Run {
     /// Notes that a member seems to have more history. Returns whether that is worth a new request.
     pub(super) fn on_hint(&mut self, member: AgentId) -> bool {
         // No new request is needed while one is pending: it or its retry will be answered.
-        !matches!(self.phase, Phase::Asking { .. }) && self.prompted.insert(member)
+        !matches!(self.phase, Phase::Asking { .. } | Phase::Resting { .. }) && self.prompted.insert(member)
     }
 
     /// Forgets what belongs to the old position, after the head or the anchor changed.
