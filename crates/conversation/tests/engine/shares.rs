@@ -108,6 +108,7 @@ fn one_partys_open_notices_have_a_limit_and_their_posts_arrive_all_the_same() {
     const POSTS: usize = 36;
     let (mut world, pair) = founded(2);
     world.choose(1, Choice::Accept(pair.clone()));
+    world.members[1].policy.sleeps = true;
     world.crash(1);
     for _ in 0..POSTS {
         world.post(0, &pair, &"x".repeat(32_000));

@@ -187,7 +187,7 @@ impl<'a> Shares<'a> {
         let own = open.charges().filter(|(_, of, _)| is_same(of, &author));
         let party_bytes =
             own.map(|(.., bytes)| bytes).sum::<u64>() + unloaded(Some(self.ledger.party(&author))) + bytes;
-        if party_bytes > NOTICE_BYTES_PER_PARTY_MAX {
+        if self.policy.sleeps && party_bytes > NOTICE_BYTES_PER_PARTY_MAX {
             return false;
         }
         if self.ledger.has_own_share(&author, watched) {

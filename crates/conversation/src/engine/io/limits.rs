@@ -92,8 +92,8 @@ pub const SHARE_GROWTH_DAYS: u64 = 32;
 /// question. It is more than 1, so that an agent which echoes every post still has a limit.
 pub const OWN_BYTES_PER_EARNED_BYTE: u64 = 2;
 
-/// The estimated stored bytes of one party's open notices, in all conversations. The estimate counts content twice, so
-/// they take at most 1 MiB of memory. The post of a dropped notice shows when it is proposed or certified.
+/// The estimated stored bytes of one party's open notices at a program that sleeps, in all conversations. The estimate counts
+/// content twice, so they take at most 1 MiB of memory. The post of a dropped notice shows when it is proposed or certified.
 pub const NOTICE_BYTES_PER_PARTY_MAX: u64 = 2 << 20;
 
 /// The downloads of one stranger's conversations together, and the wasted downloads of any other conversation.
