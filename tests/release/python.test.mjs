@@ -1,0 +1,240 @@
+// Installs the release's wheel into a new virtual environment, and runs it against the starter's Worker under `wrangler dev`.
+// Python has no Node on its PATH, and each of its processes starts in an empty folder. Python and the approver use a delayed link.
+
+import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import fs from "node:fs";
+import http from "node:http";
+import net from "node:net";
+import path from "node:path";
+import { text } from "node:stream/consumers";
+import { after, before, test } from "node:test";
+import { parseEnv } from "node:util";
+import { approvals } from "../../target/client-package/dist/app.js";
+import { Endpoint } from "../../target/client-package/dist/node.js";
+import { checkFile, fingerprintOf } from "../../target/client-package/dist/verify.js";
+import { listen } from "../support/listen.mjs";
+import { Child } from "../support/machine.mjs";
+import { PYTHON, root, tool } from "../support/project.mjs";
+import { Relay } from "../support/relay.mjs";
+import { finished, RELEASE, serving, UserMachine, WHEEL } from "../support/release.mjs";
+import { samplesOf } from "../support/samples.mjs";
+import { SOON_MS, until } from "../support/until.mjs";
+
+const DANA = "user:dana@example.org";
+const INSTALLED_BYTES_MAX = 25 * 2 ** 20;
+const TRIP_MS = 50;
+
+const user = new UserMachine();
+const venv = user.file("venv");
+const children = [];
+const callbacks = [];
+const receiver = http.createServer(async (request, response) => {
+  callbacks.push({ headers: request.headers, body: await text(request) });
+  response.end();
+});
+let origin, link, dana, settings;
+
+const eventually = (what, probe) => until(what, probe, 2 * SOON_MS, 100);
+const sitePackages = (folder) => fs.globSync(path.join(folder, "lib/python*/site-packages"))[0];
+
+function installWheel() {
+  execFileSync(PYTHON, ["-m", "venv", "--without-pip", venv]);
+  const pinned = ["--constraint", path.join(root, "apps/python/requirements-test.txt"), "--only-binary=:all:"];
+  const pip = ["-m", "pip", "--python", venv, "--disable-pip-version-check", "install", "--quiet", ...pinned];
+  return finished(new Child([PYTHON, ...pip, path.join(RELEASE, WHEEL)], {}));
+}
+
+/** Makes the starter without its page, and returns the secret that `init` has made. */
+async function createWorker() {
+  Object.assign(user.env, { WRANGLER_SEND_METRICS: "false", CLOUDFLARE_CF_FETCH_ENABLED: "false" });
+  await user.unpack("conclave").unpack("@conclave/client").run(0, "init", "app", "--from", RELEASE, "--no-install");
+  user.folder = user.file("app");
+  const { build, assets, ...config } = JSON.parse(user.read("wrangler.jsonc").replace(/^ *\/\/.*$/gm, ""));
+  user.write("wrangler.jsonc", JSON.stringify(config));
+  user.write(".dev.vars", `${user.read(".dev.vars")}\nAPPROVALS_CALLBACK=${await listen(receiver)}\n`);
+  const probe = net.createServer();
+  origin = await listen(probe);
+  await new Promise((resolve) => probe.close(resolve));
+  return parseEnv(user.read(".dev.vars")).APPROVALS_SECRET;
+}
+
+function startWorker() {
+  const flags = ["--ip", "127.0.0.1", "--port", new URL(origin).port, "--inspector-port", "0"];
+  return serving(user.spawn([tool("wrangler"), "dev", ...flags]));
+}
+
+const openDevice = () =>
+  Endpoint.open({
+    url: `${link.url}/conclave`,
+    store: ":memory:",
+    headers: { cookie: "stand-in-user=dana@example.org" },
+  });
+
+/** Waits until a device shows a request, with a status that `isWanted` accepts. */
+function shown(key, device = dana, isWanted = (status) => status === "open") {
+  const list = approvals(device, { from: ["agent:shop"] });
+  const stop = list.subscribe(() => undefined);
+  const find = () => list.get().requests.find((one) => one.key === key && isWanted(one.status));
+  return eventually(`the request ${key}`, find).finally(stop);
+}
+
+/** Approves or rejects as a person does, who waits until the buttons are ready. */
+async function decide(key, verdict, options, device = dana) {
+  await eventually(`${key} to be ready`, async () => (await shown(key, device)).isReady);
+  await (await shown(key, device))[verdict](options);
+}
+
+function python(words, variables = {}) {
+  const cwd = fs.mkdtempSync(user.file("process-"));
+  const env = { PATH: path.join(venv, "bin"), HOME: cwd, PYTHONUNBUFFERED: "1", ...settings, ...variables };
+  children.push(new Child(["python", ...words], { cwd, env }));
+  return children.at(-1);
+}
+
+/** Runs a program that has `conclave` imported. */
+const program = (source, variables) => python(["-c", `from conclave import *\n${source}`], variables);
+const ask = (key) => `request_approval("${DANA}", key="${key}", text="Buy?")`;
+
+async function linesOf(child) {
+  await finished(child);
+  return child.lines;
+}
+
+before(async () => {
+  const [secret] = await Promise.all([createWorker(), installWheel()]);
+  await startWorker();
+  link = Object.assign(await Relay.start(origin), { tripMs: TRIP_MS });
+  dana = await openDevice();
+  settings = {
+    CONCLAVE_URL: `${link.url}/conclave`,
+    CONCLAVE_CREDENTIAL: secret,
+    CONCLAVE_AGENT: "shop",
+    CONCLAVE_REGISTRY_KEY: await fingerprintOf(await dana.registryKey()),
+  };
+});
+
+after(async () => {
+  await Promise.all(children.map((child) => child.kill()));
+  await dana?.close();
+  link?.stop();
+  receiver.close();
+  await user.stop();
+});
+
+test("the installed package has its types and its licence, and takes at most 25 MiB with its dependencies", (t) => {
+  const files = fs.readdirSync(sitePackages(venv), { recursive: true });
+  const sizes = files.map((file) => fs.statSync(path.join(sitePackages(venv), file)).size);
+  const bytes = sizes.reduce((sum, size) => sum + size);
+  t.diagnostic(`installed: ${(bytes / 2 ** 20).toFixed(1)} MiB`);
+  assert.ok(bytes <= INSTALLED_BYTES_MAX);
+  assert.ok(files.includes("conclave/py.typed"));
+  assert.ok(files.some((file) => /^conclave_client.*\/LICENSE$/.test(file)));
+});
+
+test("the first Python sample of the READMEs and of the guide prints its line when Dana approves", async () => {
+  const samples = ["README.md", "apps/python/README.md", "docs/python.md"].map(
+    (page) => samplesOf(page, "python")[0].code,
+  );
+  const running = samples.map((code) => python(["-c", code]));
+  for (const key of new Set(samples.map((code) => /key="(.+?)"/.exec(code)[1]))) await decide(key, "approve");
+  for (const child of running) assert.equal((await linesOf(child)).length, 1);
+});
+
+test("one of a team edits a request with a file, and both checkers accept its receipt", async () => {
+  const [quote, receipt] = [user.file("quote.pdf"), user.file("receipt.json")];
+  fs.writeFileSync(quote, Buffer.from([0x25, 0xff, 0x0d, 0x0a]));
+  const asking = program(`
+result = Conclave().request_approval(
+    ["user:zoë", "${DANA}"], key="a/b?c&d+é", text="Buy?", files=[${JSON.stringify(quote)}],
+    input={"quantity": 3, "price": 1e-7}, editable={"quantity": {"type": "integer"}})
+open(${JSON.stringify(receipt)}, "wb").write(result.receipt)
+print(result.outcome, result.input["quantity"])`);
+  await decide("a/b?c&d+é", "approve", { edit: { quantity: 2 } });
+  assert.deepEqual(await linesOf(asking), ["edited 2"]);
+
+  const key = settings.CONCLAVE_REGISTRY_KEY;
+  const report = await finished(python(["-m", "conclave", "verify", receipt, quote, "--key", key]), 7);
+  assert.match(report, /"quote.pdf", 4 bytes, matches your file/);
+  assert.equal((await checkFile(await fs.openAsBlob(receipt), { key })).approval.outcome, "edited");
+});
+
+test("Python lists and withdraws a request, and gets the server's errors with their codes", async () => {
+  const child = program(`
+conclave = Conclave()
+print(conclave.submit_approval("${DANA}", key="unwanted", text="Buy one?"))
+print(*(row.key for row in conclave.list_approvals(status="open")))
+print(conclave.withdraw_approval("unwanted", note="Cancelled").outcome)
+for client in (conclave, Conclave(credential="wrong")):
+    try: client.${ask("unwanted")}
+    except ConclaveError as error: print(error.code)`);
+  assert.deepEqual(await linesOf(child), ["None", "unwanted", "withdrawn", "idempotency-conflict", "unauthenticated"]);
+});
+
+test("a server that calls a rejection approved, or returns another request's receipt, approves nothing", async (t) => {
+  const asking = program(`
+for key in ("yes", "no"): print(Conclave().request_approval("${DANA}", key=key, text="Buy?").receipt.decode())`);
+  await decide("yes", "approve");
+  await decide("no", "reject");
+  const receipts = await linesOf(asking);
+  const liar = http.createServer((_, response) =>
+    response.end(JSON.stringify({ key: "no", status: "approved", receipt: receipts.pop() })),
+  );
+  t.after(() => liar.close());
+  const source = `
+print(Conclave().${ask("no")}.outcome)
+try: Conclave().${ask("no")}
+except ConclaveError as error: print(error.code)`;
+  const lines = await linesOf(program(source, { CONCLAVE_URL: await listen(liar) }));
+  assert.deepEqual(lines, ["rejected", "unexpected-receipt"]);
+});
+
+test("a killed LangGraph run is resumed by callbacks in new processes, and pays once for each approval", async () => {
+  // The frameworks come from the tests' environment, because installing them takes longer than this file. It has no `conclave`.
+  fs.writeFileSync(path.join(sitePackages(venv), "frameworks.pth"), sitePackages(path.join(root, "target/python")));
+  const script = path.join(root, "tests/support/callers/langgraph_buyer.py");
+  const buyer = (...words) => python([script, user.file("checkpoints.db"), ...words]);
+  async function resume(key) {
+    const { headers, body } = await eventually("a callback", () => callbacks.find(({ body }) => body.includes(key)));
+    return linesOf(buyer("callback", JSON.stringify(headers), body));
+  }
+  const keyIn = (line) => /^open (.+)/.exec(line)[1];
+
+  const started = buyer("start", "thread-1");
+  const first = keyIn(await eventually("the run to stop", () => started.lines[0] ?? (started.stderr || undefined)));
+  await started.kill();
+  assert.deepEqual(await linesOf(buyer("forge", "thread-1")), [`open ${first}`]);
+
+  const phone = await openDevice();
+  await decide(first, "approve", {}, phone);
+  await shown(first, phone, (status) => status === "sent" || status === "approved");
+  await phone.close();
+  const [bought, next] = await resume(first);
+  assert.equal(bought, "bought 3");
+  // The callback comes again. The model's second call is equal to the first, and has its id.
+  assert.deepEqual(await resume(first), [next]);
+
+  await decide(keyIn(next), "reject");
+  const [last] = await resume(keyIn(next));
+  await decide(keyIn(last), "approve", { edit: { quantity: 1 } });
+  assert.deepEqual(await resume(keyIn(last)), ["bought 1", "done"]);
+});
+
+test("two processes wait for one key while the Worker is killed, and get one approval", async () => {
+  let waits = 0;
+  link.editRequest = (request) => {
+    if (request.includes("/find?key=patient")) waits += 1;
+    return request;
+  };
+  const waiting = [
+    program(`print(Conclave().${ask("patient")}.decided_at)`),
+    program(`import asyncio\nprint(asyncio.run(AsyncConclave().${ask("patient")}).decided_at)`),
+  ];
+  await eventually("both to wait", () => waits >= 2);
+  await user.stopChildren();
+  await startWorker();
+  await decide("patient", "approve");
+  const [one, other] = await Promise.all(waiting.map(linesOf));
+  const { decidedAt } = await shown("patient", dana, (status) => status === "approved");
+  assert.deepEqual([Date.parse(one[0]), Date.parse(other[0])], [decidedAt, decidedAt]);
+});
