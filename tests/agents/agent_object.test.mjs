@@ -184,7 +184,7 @@ describe("an agent in a Durable Object", { concurrency: true, timeout: 12 * SOON
     assert.deepEqual(await texts(heidi, "clumsy"), [...sent, "re: next"]);
   });
 
-  test("wakes another object at its daily alarm if a webhook was lost", async () => {
+  test("finds the post of another object at its daily sweep if the webhook was lost", async () => {
     for (const name of ["caller", "callee"]) await objects.call(name, "start");
     await objects.call("caller", "say", "agent:callee", "hello");
     await eventually("the reply", async () => (await objects.call("caller", "log")).handled.includes("re: hello"));
@@ -192,8 +192,9 @@ describe("an agent in a Durable Object", { concurrency: true, timeout: 12 * SOON
     objects.lost.add("/callee/webhook");
     await objects.call("caller", "say", "agent:callee", "again");
     await asleep("caller");
+    assert.deepEqual((await objects.call("callee", "log")).handled, ["hello"]);
     objects.lost.delete("/callee/webhook");
-    await objects.call("caller", "skipDay");
+    await objects.call("callee", "patrol");
     await eventually("the reply", async () => (await objects.call("caller", "log")).handled.includes("re: again"));
   });
 

@@ -41,8 +41,8 @@ describe("approvals in a Durable Object", { concurrency: true, timeout: 8 * SOON
       const stored = await killed.call("shop", "stored");
       return stored.unclosed === 0 && stored;
     });
-    // The daily look is at midnight. The alarm adds the moment between two readings of the clock.
-    assert.ok(asleep.alarm % 86_400_000 < 1_000, "it polls for new devices");
+    // The sweep is at the full hour, and the look at midnight. The alarm adds the moment between two readings of the clock.
+    assert.ok(asleep.alarm % 3_600_000 < 1_000, "it polls for new devices");
     await killed.restart();
 
     const dana = await open(t, { credential: await loginOf("dana") });
@@ -92,8 +92,8 @@ describe("approvals in a Durable Object", { concurrency: true, timeout: 8 * SOON
     await objects.call("wary", "lookUp", "user:erin");
     await objects.call("wary", "acceptDevice", phone.address);
     await eventually("its sleep with nothing left", async () => {
-      const { unclosed, obstacle } = await objects.call("wary", "stored");
-      return unclosed === 0 && obstacle === undefined;
+      const { unclosed, alarm } = await objects.call("wary", "stored");
+      return unclosed === 0 && alarm > Date.now() + 20 * 3_600_000;
     });
     assert.deepEqual((await log()).handled, ["quiet phone"]);
   });

@@ -18,24 +18,19 @@ function object(t) {
   };
 }
 
-const closeWith = (obstacle) => (schedule) => (schedule.opening(), schedule.closed(obstacle));
+const fail = (schedule) => (schedule.opening(), schedule.failed());
+const closeFor = (seconds) => (schedule) => (schedule.opening(), schedule.closed(Date.now() + seconds * 1_000));
 
-test("a message that always fails is tried ever more rarely, but delays the retry of nothing else", (t) => {
+test("an agent that always fails is opened ever more rarely, until it has closed well", (t) => {
   const after = object(t);
-  for (const other of [7, "endpoint"]) {
-    const delays = Array.from({ length: 16 }, () => after(closeWith(0)));
-    assert.deepEqual([...delays.slice(0, 3), delays.at(-1)], [10, 20, 40, DAY_SECONDS]);
-    assert.deepEqual([after(closeWith(other)), after(closeWith(other))], [10, 20]);
-  }
-  assert.equal(after(closeWith(undefined)), DAY_SECONDS);
+  const delays = Array.from({ length: 16 }, () => after(fail));
+  assert.deepEqual([...delays.slice(0, 3), delays.at(-1)], [10, 20, 40, DAY_SECONDS]);
+  assert.deepEqual([after(closeFor(60)), after(fail)], [60, 10]);
 });
 
-test("an approval moves the alarm forward, and never back", (t) => {
-  const after = object(t);
-  const closeFor = (seconds) => (schedule) => (
-    schedule.opening(), schedule.closed(undefined, Date.now() + seconds * 1_000)
-  );
-  assert.deepEqual([after(closeFor(60)), after(closeFor(7 * DAY_SECONDS))], [60, DAY_SECONDS]);
+test("a webhook that comes while the agent closes opens it again at once", (t) => {
+  const called = (schedule) => (schedule.opening(), schedule.called(), schedule.closed(Date.now() + 60_000));
+  assert.equal(object(t)(called), 0);
 });
 
 test("resets delay the next opening only while no work is finished between them", (t) => {

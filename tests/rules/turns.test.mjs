@@ -90,7 +90,7 @@ test("a failing message holds up only its sender's later ones there, and comes a
   const desk = new Desk().add("known", "eve 1 team", "eve 2 team", "ann 1 team", "eve 3");
   const waits = [desk.end(desk.settle()[0], "fail", desk.now)];
   assert.deepEqual(desk.order(), ["ann 1 team", "eve 3"]);
-  assert.deepEqual([desk.turns.isBusy, desk.turns.newestSetAside], [false, 0]);
+  assert.equal(desk.turns.isBusy, false);
   while (waits.length < 2_000) {
     desk.now = desk.turns.dueAt - 1;
     assert.deepEqual(desk.settle(), []);

@@ -1,7 +1,7 @@
 // @ts-nocheck
 // A Worker whose agents answer each text with "re: " and the text. `POST /NAME/METHOD` calls a method of the object NAME.
 
-import { contentText } from "@conclave/client";
+import { contentText, Endpoint } from "@conclave/client";
 import { AgentObject } from "@conclave/client/cloudflare";
 import { acceptDevice, listDevices } from "@conclave/client/app";
 
@@ -14,11 +14,24 @@ WebAssembly.instantiate = async (...args) => {
   return instance;
 };
 
+/** `otherWrites` are those of `storage.kv` and of the alarm. Cloudflare bills each as a row. */
+const NO_COUNTS = { instances: 0, openings: 0, resets: 0, publishes: 0, otherWrites: 0 };
+
 /** What each object did, by name. It outlives a reset of the object, but not of the process. */
 const logs = new Map();
 const logOf = (name) =>
-  logs.get(name) ??
-  logs.set(name, { instances: 0, openings: 0, resets: 0, handled: [], results: [], errors: [] }).get(name);
+  logs.get(name) ?? logs.set(name, { ...NO_COUNTS, handled: [], results: [], errors: [] }).get(name);
+
+/** Counts the publishes of each opening at its end. Wasm memory never shrinks, so it then has its peak. */
+const { close } = Endpoint.prototype;
+Endpoint.prototype.close = async function () {
+  const log = logOf(this.name);
+  log.publishes += (await this.statistics().catch(() => undefined))?.publish ?? 0;
+  log.wasmBytes = memory.deref()?.buffer.byteLength;
+  return close.call(this);
+};
+
+const tableOf = (table) => `"conclave/agent/${table}"`;
 
 export class Agent extends AgentObject {
   #log = logOf(this.ctx.id.name ?? this.ctx.storage.kv.get("conclave.identity").objectName);
@@ -26,6 +39,14 @@ export class Agent extends AgentObject {
   constructor(ctx, env) {
     super(ctx, env);
     this.#log.instances += 1;
+    const counted = (owner, method) => {
+      const write = owner[method].bind(owner);
+      owner[method] = (...args) => ((this.#log.otherWrites += 1), write(...args));
+    };
+    const { kv } = ctx.storage;
+    Object.defineProperty(ctx.storage, "kv", { value: kv });
+    for (const method of ["put", "delete"]) counted(kv, method);
+    counted(ctx.storage, "setAlarm");
     const commit = ctx.storage.transactionSync.bind(ctx.storage);
     ctx.storage.transactionSync = (work) => {
       commit(work);
@@ -112,9 +133,20 @@ export class Agent extends AgentObject {
     return this.use((endpoint) => Array.fromAsync(endpoint.history(address), ({ content }) => contentText(content)));
   }
 
-  /** The bytes of the open agent's wasm memory, if no other agent has opened since, and of its storage. */
-  sizes() {
-    return this.use(() => ({ wasm: memory.deref().buffer.byteLength, storage: this.ctx.storage.sql.databaseSize }));
+  /** The keys of one of the store's tables that contain a text, each as its parts of text. Does not open the agent. */
+  keys(table, text) {
+    const found = this.ctx.storage.sql.exec(
+      `SELECT key FROM ${tableOf(table)} WHERE instr(key, CAST(? AS BLOB))`,
+      text,
+    );
+    return found.toArray().map(({ key }) => new TextDecoder().decode(key).slice(1, -1).split("\0\x02"));
+  }
+
+  /** Overwrites the certified records of a sleeping agent's conversation. */
+  damage(address) {
+    const id = this.keys("summaries", address)[0].at(-1);
+    const statement = `UPDATE ${tableOf("certified_records")} SET value = x'00' WHERE instr(key, CAST(? AS BLOB))`;
+    this.ctx.storage.sql.exec(statement, id);
   }
 
   /** Reads the storage without opening the agent. */
@@ -126,13 +158,15 @@ export class Agent extends AgentObject {
       keys: [...kv.list()].length,
       signingKey: signingKey && [...signingKey],
       ...kv.get("conclave.schedule"),
+      ...kv.get("conclave.patrol"),
     };
   }
 
-  /** Lets a day pass for a sleeping agent. */
-  async skipDay() {
+  /** Makes a sleeping agent's sweep due, and with `scrubs` also its scrub. */
+  async patrol(scrubs) {
     const { storage } = this.ctx;
-    storage.kv.put("conclave.schedule", { ...storage.kv.get("conclave.schedule"), dailyAt: Date.now() });
+    const due = { sweptAt: 0, scrubbedAt: scrubs ? 0 : Date.now() };
+    storage.kv.put("conclave.patrol", { ...storage.kv.get("conclave.patrol"), ...due });
     await storage.setAlarm(Date.now());
   }
 }

@@ -1,5 +1,6 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 import { type ArriveOptions, checkOpenOptions, type OpenOptions } from "./deployment/open_options.js";
+import { Residence } from "./residence.js";
 import { UserRegistry } from "./user_registry.js";
 import { deploymentClock } from "./posts/clock.js";
 import { exportConversation, type ExportedHistory, type ExportOptions, timestampOf } from "./history/ending.js";
@@ -90,6 +91,12 @@ export class Endpoint {
   readonly values: Values;
   /** @internal */
   readonly userRegistry: UserRegistry;
+  /**
+   * `undefined` unless the endpoint loads its conversations one by one.
+   *
+   * @internal
+   */
+  readonly residence: Residence | undefined;
 
   readonly #client: EndpointClient;
   readonly #host: Host;
@@ -113,6 +120,7 @@ export class Endpoint {
     this.now = deploymentClock(client);
     this.values = valuesOf(client);
     this.userRegistry = new UserRegistry(client, connection, this.address, settings.asksAboutNewDevices === true);
+    this.residence = host.lazy && new Residence(client);
     this.#client = client;
     this.#files = new Files(host, settings.store, client, connection);
     const stopWatching = client.watch((events) => {

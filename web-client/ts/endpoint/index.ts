@@ -19,3 +19,5 @@ export { startTimer } from "./time/timer.js";
 export { openExisting, openInObject } from "./open_in.js";
 /** @internal */
 export { HandedOut } from "./posts/handed_out.js";
+/** @internal */
+export type { Residence } from "./residence.js";

@@ -7,8 +7,12 @@ import { HOST } from "./host/select.js";
 import type { StoreOptions } from "./opening/store.js";
 
 /** Opens the agent whose store is a Durable Object's storage. */
-export function openInObject(storage: ObjectStorage, options: OpenOptions): Promise<Endpoint> {
-  const own = { sleeps: true, [HOST]: objectHost(storage) };
+export function openInObject(
+  storage: ObjectStorage,
+  options: OpenOptions,
+  onSetAside: (error: Error) => void,
+): Promise<Endpoint> {
+  const own = { sleeps: true, [HOST]: objectHost(storage, onSetAside) };
   return Endpoint.open({ ...options, ...own });
 }
 

@@ -14,7 +14,7 @@ import { Queues } from "../../rules/util/queues.js";
 import { Rerun } from "../../rules/util/rerun.js";
 import { checkAuthored } from "../receipt/statements.js";
 import { userOf } from "../users/devices.js";
-import { CatchingUp } from "./catching_up.js";
+import { type CatchingUp, catchingUpOf } from "./catching_up.js";
 import { closingOf } from "./exchange.js";
 import { Ledger } from "./ledger.js";
 import { type Cause, Pass, type Passed, type Reading } from "./pass.js";
@@ -30,7 +30,7 @@ const OVERDUE_WAIT_MS = 2_000;
 const ignore = (): void => undefined;
 
 export class Asker {
-  /** Gets the failures of passes that no caller waits for. They are tried again by themselves. */
+  /** Gets the failures of passes that no caller waits for, and the limits that keep a post from a device. They are tried again by themselves. */
   onFailure: (error: unknown) => void = ignore;
 
   readonly #endpoint: Endpoint;
@@ -61,10 +61,9 @@ export class Asker {
       wants: ({ signal, approval }) => signal?.kind === "hello" || approval?.statement.payload.kind === "decision",
       take: (post) => (post.reading.approval ? this.#takeDecision(post) : this.#greet(post.author)),
     });
-    this.#catchingUp = new CatchingUp(endpoint, this.#reader, this.#closed.signal);
+    this.#catchingUp = catchingUpOf(endpoint, this.#reader, this.#closed.signal);
     this.#reading = {
-      isCaughtUp: () => this.#catchingUp.isDone,
-      catchUp: () => this.#catchingUp.wait(),
+      progress: () => this.#catchingUp.forPass(),
       copied: (devices) => this.#copies.drained(devices),
       include: (device) => this.#reader.include(device),
     };
@@ -88,6 +87,7 @@ export class Asker {
   pass(key: string, cause: Cause = { since: Date.now() }): Promise<Passed> {
     return this.#passes.run(key, async () => {
       const passed = await new Pass(this.#endpoint, this.#reading, cause).run(key, this.#closed.signal);
+      if (passed.limit !== undefined) this.onFailure(passed.limit);
       if (passed.hasFailed) this.#failed.add(key);
       else this.#failed.delete(key);
       return passed;

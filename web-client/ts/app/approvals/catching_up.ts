@@ -1,12 +1,49 @@
-/** Knows whether an asker has read its conversations to their end since it was last away. */
-import { delay, type Endpoint } from "../../endpoint/index.js";
+/** Knows whether an asker has read the conversations of an approval to their end. Start at `catchingUpOf`. */
+import { delay, type Endpoint, type Residence, withDeadline } from "../../endpoint/index.js";
+import type { AgentAddress } from "../../rules/types.js";
 import { following } from "../../rules/util/abort.js";
 import type { Reader } from "./reader.js";
 
 /** Any addressee can keep its conversation busy, and must not hold back the others for longer. */
 const WAIT_MS_MAX = 10_000;
 
-export class CatchingUp {
+/** What one pass asks. */
+export interface Progress {
+  readonly isDone: boolean;
+  wait(devices: readonly AgentAddress[]): Promise<void>;
+}
+
+export interface CatchingUp {
+  /** The asker has started, or is connected again. */
+  begin(): void;
+  forPass(): Progress;
+}
+
+export const catchingUpOf = (endpoint: Endpoint, reader: Reader, closed: AbortSignal): CatchingUp =>
+  endpoint.residence ? forEachPass(endpoint.residence, reader, closed) : new AfterAbsence(endpoint, reader, closed);
+
+/** An object does not hear a conversation that is not loaded, and a webhook may be lost. So each pass reads those of its approval. */
+function forEachPass(residence: Residence, reader: Reader, closed: AbortSignal): CatchingUp {
+  return {
+    begin: () => void reader.catchUp().catch(() => undefined),
+    forPass() {
+      const progress = {
+        isDone: false,
+        async wait(devices: readonly AgentAddress[]): Promise<void> {
+          await withDeadline({ ms: WAIT_MS_MAX }, closed, (signal) =>
+            Promise.allSettled(devices.map((device) => residence.read(device, signal))),
+          );
+          await reader.catchUp();
+          progress.isDone = true;
+        },
+      };
+      return progress;
+    },
+  };
+}
+
+/** Any other endpoint reads all its conversations. So it must catch up only after it was away. */
+class AfterAbsence implements CatchingUp, Progress {
   readonly #endpoint: Endpoint;
   readonly #reader: Reader;
   readonly #closed: AbortSignal;
@@ -28,7 +65,10 @@ export class CatchingUp {
     await this.#running?.over;
   }
 
-  /** The asker has started, or is connected again. */
+  forPass(): Progress {
+    return this;
+  }
+
   begin(): void {
     this.#running?.stop.abort();
     const stop = following(this.#closed);

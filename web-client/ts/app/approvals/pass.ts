@@ -4,12 +4,13 @@ import { type Asked, type Line, retired, weighed, withEnding, withPass } from ".
 import { approvalContent } from "../../rules/approvals/format.js";
 import { type Conclusion, Inquiry, type Step, type Stored } from "../../rules/approvals/inquiry.js";
 import { isoTime, type Party } from "../../rules/content/statement.js";
-import { ConclaveError } from "../../rules/errors.js";
+import { ConclaveError, hasCode } from "../../rules/errors.js";
 import type { AgentAddress } from "../../rules/types.js";
 import { checkDevice } from "../../rules/users/judgement.js";
 import { isUser } from "../../rules/addresses.js";
 import { signStatement } from "../receipt/statements.js";
 import { deviceOf, recipientsOf } from "../users/devices.js";
+import type { Progress } from "./catching_up.js";
 import { Ledger } from "./ledger.js";
 import { storeOnce } from "./store_once.js";
 
@@ -21,9 +22,7 @@ const STEP_LIMIT = {
 
 /** How far the asker has read its conversations. */
 export interface Reading {
-  /** Whether they were read to their end since the asker was last away. */
-  isCaughtUp(): boolean;
-  catchUp(): Promise<void>;
+  progress(): Progress;
   /** Resolves when the decisions that have arrived from these devices are stored. */
   copied(devices: readonly AgentAddress[]): Promise<void>;
   include(device: AgentAddress): Promise<void>;
@@ -44,6 +43,8 @@ export interface Passed {
   readonly hasFailed: boolean;
   /** A failure that no retry will mend, if it has kept an open request from every device. */
   readonly obstacle: unknown;
+  /** A limit that a step has met, such as that on the unfinished posts for a device that stays away. */
+  readonly limit: unknown;
 }
 
 /** Signs an outcome and stores it, unless one is stored. Returns the approval with the one that stands. */
@@ -69,6 +70,7 @@ export class Pass {
   readonly #endpoint: Endpoint;
   readonly #ledger: Ledger;
   readonly #reading: Reading;
+  readonly #progress: Progress;
   readonly #since: number;
   readonly #inquiry: Inquiry;
   readonly #failures: unknown[] = [];
@@ -78,6 +80,7 @@ export class Pass {
     this.#endpoint = endpoint;
     this.#ledger = endpoint.part(Ledger);
     this.#reading = reading;
+    this.#progress = reading.progress();
     this.#since = since;
     this.#inquiry = new Inquiry(greeter);
   }
@@ -88,9 +91,9 @@ export class Pass {
       await this.#reading.copied(devices);
       const stored = await this.#ledger.read(key);
       const now = this.#endpoint.now();
-      const steps = this.#inquiry.steps(stored, this.#reading.isCaughtUp(), now);
+      const steps = this.#inquiry.steps(stored, this.#progress.isDone, now);
       if (steps.length === 0) return this.#rest(key, stored, now);
-      await Promise.all(steps.map((step) => this.#attempt(step, stored.asked, closed)));
+      await Promise.all(steps.map((step) => this.#attempt(step, stored, closed)));
       devices = stored.lines.map(({ device }) => device);
     }
   }
@@ -103,12 +106,13 @@ export class Pass {
       if (seen.state.kind === "new") await this.#ledger.changeLine(seen, (line) => weighed(line, seen));
     const isFinal = (thrown: unknown): boolean => !(thrown instanceof ConclaveError && thrown.retryable);
     const obstacle = this.#hasTold || asked.ending ? undefined : this.#failures.find(isFinal);
-    return { asked, hasFailed: this.#failures.length > 0, obstacle };
+    const limit = this.#failures.find((thrown) => !isFinal(thrown) && hasCode(thrown, "certification-unavailable"));
+    return { asked, hasFailed: this.#failures.length > 0, obstacle, limit };
   }
 
-  async #attempt(step: Step, asked: Asked, closed: AbortSignal): Promise<void> {
+  async #attempt(step: Step, stored: Stored, closed: AbortSignal): Promise<void> {
     try {
-      await withDeadline(STEP_LIMIT, closed, (signal) => this.#take(step, asked, signal));
+      await withDeadline(STEP_LIMIT, closed, (signal) => this.#take(step, stored, signal));
       this.#inquiry.took(step, "done");
     } catch (thrown) {
       this.#failures.push(thrown);
@@ -116,10 +120,10 @@ export class Pass {
     }
   }
 
-  async #take(step: Step, asked: Asked, signal: AbortSignal): Promise<void> {
+  async #take(step: Step, { asked, lines }: Stored, signal: AbortSignal): Promise<void> {
     switch (step.kind) {
       case "catch-up":
-        return this.#reading.catchUp();
+        return this.#progress.wait(lines.flatMap(({ device, state }) => (state.kind === "retired" ? [] : device)));
       case "check":
         return void (await Promise.all(step.lines.map((line) => this.#check(line, signal))));
       case "end":

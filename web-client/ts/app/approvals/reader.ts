@@ -1,7 +1,8 @@
 /**
  * Finds the posts of approvals for one side, as early as they can be read: from a notice, without waiting for a certificate.
  *
- * While it runs, the events and the inbox have every post. The history has those that somebody else acknowledged before it ran.
+ * While it runs, the events and the inbox have every post. The history has those that somebody else acknowledged before it ran. In an
+ * object nobody else acknowledges, so its reader never looks at a history, or at a conversation that is not loaded.
  */
 import type { Endpoint } from "../../endpoint/index.js";
 import { type ContentReading, readContent } from "../../rules/content/read.js";
@@ -42,7 +43,7 @@ export class Reader {
 
   /** Makes later readers read the history of a conversation. */
   async include(agent: AgentAddress): Promise<void> {
-    await this.#endpoint.values.putIfAbsent(this.#side.cursors + agent, 0);
+    if (this.#endpoint.residence === undefined) await this.#endpoint.values.putIfAbsent(this.#side.cursors + agent, 0);
   }
 
   /** Takes a post, unless it is not for this side. Resolves with whether it was. */
@@ -81,9 +82,15 @@ export class Reader {
   }
 
   async #readStore(): Promise<void> {
-    const [endpoint, { cursors, readsNewHistories }] = [this.#endpoint, this.#side];
-    // Before the histories: a post that is certified in between is then found twice, and not lost.
+    const endpoint = this.#endpoint;
+    // These come first: a post that is certified in between is then found twice, and not lost.
     await Promise.allSettled(endpoint.state.posts.map((post) => this.#takeStatement(post, false)));
+    if (endpoint.residence === undefined) return this.#readHistories();
+    for await (const { message } of endpoint.inbox()) await Promise.allSettled([this.#takeStatement(message, true)]);
+  }
+
+  async #readHistories(): Promise<void> {
+    const [endpoint, { cursors, readsNewHistories }] = [this.#endpoint, this.#side];
     const [conversations, stored] = await Promise.all([
       endpoint.conversations(),
       endpoint.values.list<number>(cursors),

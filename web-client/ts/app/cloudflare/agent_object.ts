@@ -1,4 +1,4 @@
-/** An agent that lives in a Durable Object. See `docs/decisions/0063-an-agent-in-an-object.md`. */
+/** An agent that lives in a Durable Object. See decisions 0063 and 0074. */
 import { DurableObject } from "cloudflare:workers";
 import {
   findApproval,
@@ -31,10 +31,10 @@ import type { MessageContext } from "../serve/types.js";
 import { AwakeAgent } from "./awake_agent.js";
 import type { ApprovalCallback } from "./callbacks.js";
 import { HttpApprovals } from "./http_approvals.js";
+import { News } from "./news.js";
 import { ownBackend } from "./own_backend.js";
-import { ReplyDebts } from "./reply_debts.js";
 import { Schedule } from "./schedule.js";
-import { isSignedWith } from "./webhook.js";
+import { parsePushed, signedBody } from "./webhook.js";
 
 const IDENTITY_KEY = "conclave.identity";
 const SIGNING_KEY_BYTES = 32;
@@ -219,8 +219,11 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
   async #answerWebhook(request: Request): Promise<Response> {
     const identity = this.#identity();
     if (identity === undefined) return new Response(null, { status: 404 });
-    if (!(await isSignedWith(identity.signingKey, request))) return new Response(null, { status: 401 });
-    if (this.#awake?.isClosing === false) this.#awake.needed();
+    const body = await signedBody(identity.signingKey, request);
+    if (body === undefined) return new Response(null, { status: 401 });
+    const pushed = parsePushed(body);
+    if (pushed !== undefined) new News(this.ctx.storage).add(pushed);
+    if (this.#awake?.isClosing === false) this.#awake.called();
     else this.#schedule.called();
     return new Response(null, { status: 204 });
   }
@@ -231,9 +234,10 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
     if (this.#identity() === undefined) return;
     this.#http.callbacks.sendDue();
     const over = new AbortController();
-    await this.#whenAwake((agent) => {
+    await this.#whenAwake(async (agent) => {
       this.#schedule.stillOpen();
-      return Promise.race([agent.closed, delay(ALARM_MS_MAX, over.signal).then(() => this.#schedule.provedStable())]);
+      if (await agent.patrol()) return this.#schedule.again();
+      await Promise.race([agent.closed, delay(ALARM_MS_MAX, over.signal).then(() => this.#schedule.provedStable())]);
     }).finally(() => over.abort());
   }
 
@@ -244,19 +248,21 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
   }
 
   #wake(): AwakeAgent {
-    const agent = new AwakeAgent(() => this.#open(), this.#schedule, new ReplyDebts(this.ctx.storage), {
+    const agent = new AwakeAgent(() => this.#open(), this.#schedule, this.ctx.storage, {
       onMessage: (message, context) => this.onMessage?.(message, context),
       onApproval: (result) => {
         this.#http.ended(result.key);
         return this.onApproval?.(result);
       },
-      // In a task of its own, so that an error in it cannot stop the agent.
-      onError: (error) => void Promise.resolve().then(() => this.onError(error)),
+      onError: this.#report,
     });
     // This runs before anybody who waits for `closed`, and frees the wasm instance.
     void agent.closed.then(() => (this.#awake = undefined));
     return (this.#awake = agent);
   }
+
+  /** In a task of its own, so that an error in `onError` cannot stop the agent. */
+  readonly #report = (error: unknown): void => void Promise.resolve().then(() => this.onError(error));
 
   async #open() {
     const { objectName, signingKey } = this.#identity() ?? this.#createIdentity();
@@ -265,7 +271,7 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
     const { webhook: url, ...options } = { ...given, ...(isOwn && ownBackend(this.ctx, given.name ?? objectName)) };
     if (typeof url !== "string" && !isUrl(url))
       throw new ConclaveError("invalid-options", "`webhook` is not an address");
-    const endpoint = await openInObject(this.ctx.storage, { ...options, wasm } as OpenOptions);
+    const endpoint = await openInObject(this.ctx.storage, { ...options, wasm } as OpenOptions, this.#report);
     this.#http.opened(endpoint);
     return { endpoint, webhook: { url, signingKey } };
   }

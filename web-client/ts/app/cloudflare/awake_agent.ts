@@ -1,11 +1,22 @@
 /** One opening of an object's agent. It handles messages until nothing has happened for a while, and closes. Start at `#run`. */
-import { delay, type Endpoint, startTimer, type WebhookTarget } from "../../endpoint/index.js";
+import {
+  delay,
+  type Endpoint,
+  type ObjectStorage,
+  type Residence,
+  startTimer,
+  type WebhookTarget,
+} from "../../endpoint/index.js";
+import { hasCode } from "../../rules/errors.js";
 import { LimitReports } from "../../rules/object/limits.js";
 import { abortable, following } from "../../rules/util/abort.js";
+import { Rerun } from "../../rules/util/rerun.js";
 import { Server } from "../serve/server.js";
 import type { MessageHandler } from "../serve/types.js";
 import { type ApprovalHandlers, ObjectApprovals } from "./approvals.js";
-import type { ReplyDebts } from "./reply_debts.js";
+import { News } from "./news.js";
+import { Patroller } from "./patroller.js";
+import { ReplyDebts } from "./reply_debts.js";
 import type { Schedule } from "./schedule.js";
 
 /** How long the agent stays after the last envelope. For half of this time, other members send no second wake-up. */
@@ -21,6 +32,9 @@ interface Opened {
   readonly endpoint: Endpoint;
   readonly webhook: WebhookTarget;
 }
+
+/** An object's endpoint always loads its conversations one by one. */
+const residenceOf = (endpoint: Endpoint): Residence => endpoint.residence as Residence;
 
 /** The app's side of an agent. */
 export interface App extends ApprovalHandlers {
@@ -41,56 +55,92 @@ export class AwakeAgent {
   readonly closed: Promise<void>;
   readonly #opened: Promise<Opened>;
   readonly #schedule: Schedule;
-  readonly #debts: ReplyDebts;
-  #isClosing = false;
-  /** The calls of `use` that have not ended. */
+  readonly #storage: ObjectStorage;
+  readonly #app: App;
+  /** Aborts when the agent takes no more work, with the failure if there is one. */
+  readonly #closing = new AbortController();
+  readonly #passingNews = new Rerun(() => this.#passNews());
+  /** The calls and other work that keep the agent open. */
   #users = 0;
-  /** The time of the latest webhook, use or acknowledgment. */
+  /** The time of the latest webhook, use, slice or acknowledgment. */
   #neededAt = Date.now();
   #server: Server | undefined;
   /** Settles when the app's latest call is over. */
   #lastTurn: Promise<unknown> = Promise.resolve();
 
-  constructor(open: () => Promise<Opened>, schedule: Schedule, debts: ReplyDebts, app: App) {
+  constructor(open: () => Promise<Opened>, schedule: Schedule, storage: ObjectStorage, app: App) {
     this.#schedule = schedule;
-    this.#debts = debts;
+    this.#storage = storage;
+    this.#app = app;
     schedule.opening();
     this.#opened = open();
-    this.closed = this.#run(app).then(
-      (left) => schedule.closed(...left),
+    this.closed = this.#run().then(
+      (dueAt) => schedule.closed(dueAt),
       (error: unknown) => {
-        schedule.closed("endpoint");
+        schedule.failed();
         app.onError(error);
       },
     );
+    this.called();
   }
 
   /** A closing agent takes no more work. */
   get isClosing(): boolean {
-    return this.#isClosing;
+    return this.#closing.signal.aborted;
   }
 
-  /** Keeps the agent open for a while longer. */
-  needed(): void {
-    this.#neededAt = Date.now();
+  /** A webhook has come, and its news is stored. */
+  called(): void {
+    this.#keptOpen(() => this.#passingNews.run()).catch((error: unknown) => this.#closing.abort(error));
   }
 
   /** Keeps the agent open until `action` ends. */
-  async use<T>(action: (opened: Opened) => T | Promise<T>): Promise<T> {
-    this.#users += 1;
-    try {
+  use<T>(action: (opened: Opened) => T | Promise<T>): Promise<T> {
+    return this.#keptOpen(async () => {
       const result = await action(await this.#opened);
       this.#schedule.provedStable();
       return result;
+    });
+  }
+
+  /** Runs a slice of the patrol, if one is due. Resolves with whether it did. Never rejects. */
+  async patrol(): Promise<boolean> {
+    const patroller = await this.#duePatroller().catch(() => undefined);
+    if (patroller === undefined || this.isClosing) return false;
+    await this.#keptOpen(() => patroller.slice()).catch(this.#app.onError);
+    return true;
+  }
+
+  /** The news comes first. If the agent cannot open or subscribe, `#run` reports that. */
+  async #duePatroller(): Promise<Patroller | undefined> {
+    const { endpoint, webhook } = await this.#opened;
+    await Promise.allSettled([this.#passingNews.idle(), endpoint.enablePush(webhook)]);
+    const patroller = this.#patrollerOf(endpoint);
+    const isDue = endpoint.state.connection.state !== "offline" && (await patroller.dueAt()) <= Date.now();
+    return isDue ? patroller : undefined;
+  }
+
+  #patrollerOf(endpoint: Endpoint): Patroller {
+    return new Patroller(this.#storage, endpoint, residenceOf(endpoint));
+  }
+
+  async #passNews(): Promise<void> {
+    await new News(this.#storage).passOn(residenceOf((await this.#opened).endpoint));
+  }
+
+  async #keptOpen<T>(work: () => Promise<T>): Promise<T> {
+    this.#users += 1;
+    try {
+      return await work();
     } finally {
       this.#users -= 1;
-      this.needed();
+      this.#neededAt = Date.now();
     }
   }
 
-  /** Returns the `sequence` of the newest delivery that has failed or is held, if one is left, and when the approvals need an opening. */
-  async #run(app: App): Promise<[failed: number | undefined, approvalsDueAt: number]> {
-    const closing = new AbortController();
+  /** Returns when the next opening is due, if no webhook comes. */
+  async #run(): Promise<number> {
+    const [app, closing] = [this.#app, this.#closing];
     let opened: Opened | undefined;
     let serving: Promise<void> | undefined;
     try {
@@ -107,9 +157,12 @@ export class AwakeAgent {
       serving.catch((error: unknown) => closing.abort(error));
       do await approvals.handleAll();
       while (!((await this.#waitForWork(opened, approvals, closing.signal)) === "none" && this.#isIdle()));
-      return [server.newestSetAside, await approvals.dueAt()];
+      closing.signal.throwIfAborted();
+      closing.abort();
+      await serving;
+      const patrolAt = await this.#patrollerOf(endpoint).dueAt();
+      return Math.min(patrolAt, await approvals.dueAt(), await residenceOf(endpoint).rest());
     } finally {
-      this.#isClosing = true;
       closing.abort();
       await Promise.allSettled([serving]);
       await opened?.endpoint.close();
@@ -121,11 +174,11 @@ export class AwakeAgent {
       signal,
       firstRetryMs: FIRST_RETRY_MS,
       inTurn: (work) => this.#inTurn(work),
-      replies: this.#debts,
+      replies: new ReplyDebts(this.#storage),
       onEvent: (event) => {
         if (event.kind === "acknowledged") {
           this.#schedule.provedStable();
-          this.needed();
+          this.#neededAt = Date.now();
         } else if (event.kind !== "dropped") app.onError(event.error);
       },
     });
@@ -164,15 +217,12 @@ export class AwakeAgent {
     if (!this.#isIdle()) return "maybe";
     await endpoint.settled({ quietMs: QUIET_MS, signal });
     if (!this.#isIdle()) return "maybe";
-    if (this.#schedule.isDailyWorkDue) {
-      // A wake-up for another program may have been lost.
-      await endpoint.nudge();
-      this.#schedule.dailyWorkDone();
-      this.needed();
-      return "maybe";
-    }
     // Waits until every topic that is read has its subscription.
-    await endpoint.enablePush(webhook);
+    await endpoint.enablePush(webhook).catch((thrown: unknown) => {
+      // The sweep still finds the news of a topic that has none.
+      if (!hasCode(thrown, "resource-exhausted")) throw thrown;
+      this.#app.onError(thrown);
+    });
     return "none";
   }
 

@@ -4,11 +4,10 @@
  * | The agent | The next alarm |
  * |---|---|
  * | is open | in seconds; it opens the agent again if the object is reset |
+ * | has run a slice of its patrol | now, because each alarm has its own limit of CPU time |
  * | has closed, and a webhook has come since | now |
- * | has closed with work left | after a delay that doubles while the obstacle stays the same |
- * | has closed with nothing left | a day after the last daily one |
- *
- * An approval that expires, or that looks for new devices, moves the alarm of a closed agent forward. So does a callback.
+ * | has failed | after a delay that doubles with each failure in a row |
+ * | has closed | when a conversation, an approval, a callback or the patrol is due; that is within a day |
  */
 import type { ObjectStorage } from "../../endpoint/index.js";
 import { backoffMs, DAY_MS, HOUR_MS } from "../../rules/util/time.js";
@@ -19,18 +18,11 @@ const KEY = "conclave.schedule";
 const AFTER_RESET = { first: 2_000, longest: HOUR_MS };
 const AFTER_FAILURE = { first: 10_000, longest: DAY_MS };
 
-/** Why work is left: the endpoint has failed, or the app has failed at the delivery with this `sequence` and at no later one. */
-export type Obstacle = "endpoint" | number;
-
 interface Stored {
   /** The openings in a row that neither closed nor finished any work. */
   readonly unclosed: number;
-  /** What the last opening left undone. */
-  readonly obstacle?: Obstacle | undefined;
-  /** The openings in a row that closed with that obstacle. */
+  /** The openings in a row that have ended with a failure. */
   readonly failures: number;
-  /** When the daily work is due, in milliseconds since the epoch. */
-  readonly dailyAt: number;
 }
 
 export class Schedule {
@@ -42,14 +34,6 @@ export class Schedule {
   constructor(storage: ObjectStorage, callbacksDueAt = () => Infinity) {
     this.#storage = storage;
     this.#callbacksDueAt = callbacksDueAt;
-  }
-
-  get isDailyWorkDue(): boolean {
-    return Date.now() >= this.#read().dailyAt;
-  }
-
-  dailyWorkDone(): void {
-    this.#write({ dailyAt: Date.now() + DAY_MS });
   }
 
   /** A webhook has come while the agent is closing or closed. */
@@ -76,17 +60,28 @@ export class Schedule {
     this.stillOpen();
   }
 
-  /** A new obstacle gets the first delay. Otherwise a stranger's message that always fails would delay every other retry by a day. */
-  closed(obstacle: Obstacle | undefined, approvalsDueAt = Infinity): void {
-    const before = this.#read();
-    const failures = obstacle === undefined ? 0 : obstacle === before.obstacle ? before.failures + 1 : 1;
-    this.#write({ unclosed: 0, obstacle, failures });
-    const dueAt = obstacle === undefined ? before.dailyAt : Date.now() + backoffMs(AFTER_FAILURE, failures);
-    this.#setAlarm(this.#isCalled ? Date.now() : Math.min(dueAt, approvalsDueAt, this.#callbacksDueAt()));
+  /** The patrol has more to do. */
+  again(): void {
+    this.#setAlarm(Date.now());
+  }
+
+  /** `dueAt` is in milliseconds since the epoch. */
+  closed(dueAt: number): void {
+    this.#rest(0, dueAt);
+  }
+
+  failed(): void {
+    const failures = this.#read().failures + 1;
+    this.#rest(failures, Date.now() + backoffMs(AFTER_FAILURE, failures));
+  }
+
+  #rest(failures: number, dueAt: number): void {
+    this.#write({ unclosed: 0, failures });
+    this.#setAlarm(this.#isCalled ? Date.now() : Math.max(Math.min(dueAt, this.#callbacksDueAt()), Date.now()));
   }
 
   #read(): Stored {
-    return this.#storage.kv.get<Stored>(KEY) ?? { unclosed: 0, failures: 0, dailyAt: Date.now() + DAY_MS };
+    return this.#storage.kv.get<Stored>(KEY) ?? { unclosed: 0, failures: 0 };
   }
 
   #write(change: Partial<Stored>): Stored {

@@ -1,5 +1,5 @@
 /** Standard Webhooks: checks the deployment's webhook, and signs the callbacks of approvals. */
-import { fromBase64url } from "../../rules/util/base64url.js";
+import { fromBase64url, toBase64url } from "../../rules/util/base64url.js";
 import { shortBody } from "./short_body.js";
 
 /** The deployment's bodies have under 300 bytes. */
@@ -13,17 +13,36 @@ const SIGNATURE = /(?:^| )v1,([A-Za-z0-9+/]{43}=)(?: |$)/;
 
 const SECRET = /^whsec_([A-Za-z0-9+/]{32,86}={0,2})$/;
 
-export async function isSignedWith(signingKey: Uint8Array<ArrayBuffer>, request: Request): Promise<boolean> {
+/** What a webhook tells: a topic in base64url has an envelope with this id, in decimal digits. */
+export interface Pushed {
+  readonly topic: string;
+  readonly sequenceId: string;
+}
+
+/** Returns the body of a request that the deployment has signed. */
+export async function signedBody(signingKey: Uint8Array<ArrayBuffer>, request: Request): Promise<string | undefined> {
   const [id, seconds, signatures] = ["id", "timestamp", "signature"].map((name) =>
     request.headers.get(`webhook-${name}`),
   );
   const signature = SIGNATURE.exec(signatures ?? "")?.[1];
   const isRecent = Math.abs(Number(seconds) * 1_000 - Date.now()) <= TOLERANCE_MS;
-  if (!id || signature === undefined || !isRecent) return false;
+  if (!id || signature === undefined || !isRecent) return undefined;
   const body = await shortBody(request.body, BODY_BYTES_MAX).catch(() => undefined);
-  if (body === undefined) return false;
+  if (body === undefined) return undefined;
   const signed = await signedBytes(id, seconds ?? "", body);
-  return crypto.subtle.verify("HMAC", await keyOf(signingKey), fromBase64url(signature), signed);
+  const isSigned = await crypto.subtle.verify("HMAC", await keyOf(signingKey), fromBase64url(signature), signed);
+  return isSigned ? body.text() : undefined;
+}
+
+/** Returns `undefined` for a body of another form, which a later release may send. */
+export function parsePushed(body: string): Pushed | undefined {
+  try {
+    const { topic, sequence_id: sequenceId } = JSON.parse(body);
+    const isId = typeof sequenceId === "string" && /^\d{1,19}$/.test(sequenceId);
+    return isId ? { topic: toBase64url(fromBase64url(topic)), sequenceId } : undefined;
+  } catch {
+    return undefined;
+  }
 }
 
 /** Returns the headers that sign `body` now. Throws if the secret has another form. */

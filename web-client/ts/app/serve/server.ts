@@ -77,11 +77,6 @@ export class Server {
     return this.#turns.isBusy;
   }
 
-  /** The `sequence` of the newest delivery that has failed or is held. */
-  get newestSetAside(): number | undefined {
-    return this.#turns.newestSetAside;
-  }
-
   /** Call it once. When it has settled, no further step begins. */
   async run(): Promise<void> {
     const [endpoint, { signal }, { takeOver = false }] = [this.#endpoint, this.#ending, this.#options];

@@ -144,6 +144,8 @@ export async function acceptDevice(endpoint: Endpoint, agent: AgentAddress): Pro
   const user = await userOf(endpoint, agent);
   if (user === undefined) throw new ConclaveError("unknown-agent", `${agent} is no device`);
   await Directory.of(endpoint).accept(user, agent);
+  // An object has the device's held messages only while their conversation is loaded.
+  endpoint.residence?.read(agent).catch(() => undefined);
 }
 
 /**

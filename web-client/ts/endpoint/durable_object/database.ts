@@ -4,7 +4,7 @@
  * A commit does not wait for the disk. The runtime holds back everything that the object sends until its earlier writes are durable.
  */
 import { ConclaveError } from "../../rules/errors.js";
-import type { Change, Database, Decide, Lookup } from "../host/host.js";
+import type { Change, Database, Decide, Lookup, Row } from "../host/host.js";
 import { createTable, quoted, readTable, type RunSql, writeTable } from "../host/sql_tables.js";
 import { describeError } from "../../rules/util/foreign_error.js";
 import { tagOf } from "../../rules/util/kinds.js";
@@ -56,11 +56,14 @@ export class ObjectDatabase implements Database {
     lookups: readonly Lookup[],
     decide: Decide,
   ): Promise<void> {
-    if (this.#isClosed) throw new ConclaveError("closed", "the store is closed");
     // Nothing is awaited, so no other code runs between the reads and the writes.
-    const answers = typed(() => lookups.map(([table, ...rest]) => readTable(this.#run, [this.#own(table), ...rest])));
-    const changes = decide(answers) ?? [];
+    const changes = decide(this.readNow(lookups)) ?? [];
     if (changes.length > 0) this.#commit(changes);
+  }
+
+  readNow(lookups: readonly Lookup[]): Row[][] {
+    if (this.#isClosed) throw new ConclaveError("closed", "the store is closed");
+    return typed(() => lookups.map(([table, ...rest]) => readTable(this.#run, [this.#own(table), ...rest])));
   }
 
   /** Deletes the database. */

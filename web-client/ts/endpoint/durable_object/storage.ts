@@ -4,6 +4,7 @@ export interface ObjectStorage {
     get<T>(key: string): T | undefined;
     put(key: string, value: unknown): void;
     delete(key: string): unknown;
+    list<T>(options: { prefix: string; limit: number }): Iterable<[key: string, value: T]>;
   };
   readonly sql: {
     readonly databaseSize: number;

@@ -2,6 +2,7 @@
  * What an endpoint needs from the platform that it runs on. `browser.ts` provides it with IndexedDB and Web Locks, and
  * `../node/host.ts` with SQLite files and local sockets. See `docs/decisions/0031-store-in-a-file.md`.
  */
+import type { ConclaveError } from "../../rules/errors.js";
 import type { StorageUseEvent } from "../../rules/events.js";
 import type { SeedVault } from "./keys/seed_vault.js";
 
@@ -71,6 +72,8 @@ export interface Peers {
 
 /** Keeps stores, and connects their users. A caller can pass its own; see `HOST` in `select.ts`. */
 export interface Host extends Databases {
+  /** Present if its databases have `readNow`. `onSetAside` learns of each conversation that the endpoint leaves alone for a day. */
+  readonly lazy?: { onSetAside(error: ConclaveError): void };
   /** The most bytes of an agent's values, if it is not the default. */
   readonly valuesBytesMax?: number;
   /** Where a store is, in words for an error message. */

@@ -1,7 +1,7 @@
 /** Receives the wasm module's callbacks, which `src/observer.rs` declares, and passes its events to the tabs. */
 import type { ConnectionEvent, EndpointEvent, StoreChange } from "../../rules/events.js";
 import { fromCore } from "../module/core_errors.js";
-import type { ConclaveError } from "../../rules/errors.js";
+import { ConclaveError } from "../../rules/errors.js";
 import type { Host } from "../host/host.js";
 import { KnownKeys } from "../host/keys/known_keys.js";
 import type { Watcher } from "./messages.js";
@@ -29,9 +29,11 @@ export class EventHub {
   readonly opening: (progress: OpeningProgress) => void;
   /** Set by the part that follows the topics with push subscriptions. */
   topicsChanged: () => void = () => undefined;
+  readonly #lazy: Host["lazy"];
   #connection: ConnectionEvent | undefined;
 
   constructor(host: Host, store: string, onOpening: OpenOptions["onOpening"], pool: CheckerPool) {
+    this.#lazy = host.lazy;
     this.startCheckers = () => pool.start();
     this.checkRecords = (batch) => pool.check(batch);
     this.storage = new StorageUse(host, store, (event) => this.#emit(event));
@@ -75,6 +77,18 @@ export class EventHub {
   key(address: AgentAddress, thumbprint: string): void {
     const change = this.keys.add(address, thumbprint);
     if (change !== undefined) this.#emit(change);
+  }
+
+  unloaded(address: string): void {
+    const event = { kind: "unloaded", address } as const;
+    this.live.take(event);
+    for (const watcher of this.watchers) watcher([event]);
+  }
+
+  setAside(address: string, damage: string | undefined): void {
+    const why = damage ?? "the object was reset each time that it was loaded";
+    const code = damage === undefined ? "resource-exhausted" : "corrupt";
+    this.#lazy?.onSetAside(new ConclaveError(code, `the conversation ${address} is set aside for a day: ${why}`));
   }
 
   closed(failure: unknown): void {

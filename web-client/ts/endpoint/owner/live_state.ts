@@ -43,6 +43,12 @@ function endOf(event: EndpointEvent): EndpointEvent[] {
 /** The first event that an endpoint sends to a new watcher. Any earlier events came from a previous owner. */
 export const BEGIN = { kind: "begin" } as const;
 
+/** A conversation has left the memory of an endpoint that loads them one by one. Its next load reports its state again. */
+export interface Unloaded {
+  readonly kind: "unloaded";
+  readonly address: string;
+}
+
 /** Tells a reader that it may have missed events. */
 export const MISSED = Object.freeze({ kind: "missed" } as const);
 
@@ -50,7 +56,14 @@ export class LiveState {
   readonly #latest = new Map<string, EndpointEvent>();
 
   /** Applies an event and returns the events to pass on to readers. */
-  take(event: EndpointEvent | typeof BEGIN): readonly EndpointEvent[] {
+  take(event: EndpointEvent | typeof BEGIN | Unloaded): readonly EndpointEvent[] {
+    if (event.kind === "unloaded") {
+      // A second key is a fact about a name, and not about its conversation.
+      for (const [name, kept] of this.#latest)
+        if ("address" in kept && kept.address === event.address && kept.kind !== "key-change")
+          this.#latest.delete(name);
+      return [];
+    }
     if (event.kind === "begin") {
       // The previous owner has gone. The new owner reports its own state.
       const ended = this.current().flatMap(endOf);

@@ -27,6 +27,7 @@ import { PushFollower } from "./push/follower.js";
 import type { Target } from "./push/recipient.js";
 import { untilSettled } from "./settled.js";
 import { CheckerPool, type StartThreads } from "./stored_records/pool.js";
+import { sweep } from "./sweep.js";
 import { fetchTimestamp } from "./timestamp.js";
 
 /** How often a closing endpoint looks whether its outbox is empty. */
@@ -168,6 +169,12 @@ const OPERATIONS = {
   statistics: operation([], ({ connection }) => connection.counters.get()),
   clearStatistics: operation([], ({ connection }) => connection.counters.clear()),
   wake: operation([], ({ handle }) => handle.wake()),
+  visit: operation([String, String], ({ handle }, topic, sequenceId) => handle.visit(topic, BigInt(sequenceId))),
+  read: operation([String], ({ handle }, address) => handle.read(address)),
+  pushRound: operation([], ({ push }) => push.round()),
+  sweep: operation([String], sweep),
+  scrub: operation([String], ({ handle }, after) => handle.scrub(after)),
+  rest: operation([], ({ handle }) => handle.rest()),
 };
 
 export type Operation = keyof typeof OPERATIONS;
@@ -194,7 +201,7 @@ export async function openLocalEndpoint(
   const handle = await opening
     .finally(() => pool.close())
     .catch((thrown: unknown) => Promise.reject(withStoreNamed(fromCore(thrown), name, host, store)));
-  const push = new PushFollower(handle, transport, events);
+  const push = new PushFollower(handle, transport, events, host.lazy !== undefined);
   const { retired } = transport;
   void whenAborted(retired).then(() => events.retired());
   if (principalId !== undefined) {

@@ -1,7 +1,7 @@
 /** What the owner of a store hands to the tabs. */
 import type { EndpointEvent } from "../../rules/events.js";
 import type { Standing } from "../../rules/types.js";
-import type { BEGIN } from "./live_state.js";
+import type { BEGIN, Unloaded } from "./live_state.js";
 
 /** A delivery as the store has it. Only the tab that reads the message parses it. */
 export type RawDelivery = readonly [
@@ -13,4 +13,4 @@ export type RawDelivery = readonly [
 ];
 
 /** Receives `BEGIN` and the current state, then every event. */
-export type Watcher = (events: readonly (EndpointEvent | typeof BEGIN)[]) => void;
+export type Watcher = (events: readonly (EndpointEvent | typeof BEGIN | Unloaded)[]) => void;

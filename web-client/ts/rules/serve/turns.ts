@@ -183,11 +183,6 @@ export class Turns<T extends Job> {
     return this.#lanes > this.#setAside.size;
   }
 
-  /** The `sequence` of the newest message that has failed or is held. */
-  get newestSetAside(): number | undefined {
-    return lowest(this.#setAside.items(), ({ first }) => [-first.sequence])?.first.sequence;
-  }
-
   /** Counts a further lane of a party. A new party begins with the given ticket and rank. */
   #join(name: string, { ticket, rank }: Pick<Party<T>, "ticket" | "rank">): Party<T> {
     const party = this.#parties.get(name) ?? { name, ticket, rank, lanes: 0, isRunning: false, ready: newLines() };

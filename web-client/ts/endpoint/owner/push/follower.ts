@@ -8,7 +8,7 @@ import { delayAfter, waitOut } from "../../transport/retry.js";
 import type { CoreTransport } from "../core_transport.js";
 import type { EventHub } from "../event_hub.js";
 import { callPush, GET_KEY, pushError } from "./calls.js";
-import { type Listed, type Look, Recipient, RENEW_MS, type Target } from "./recipient.js";
+import { type Listed, Recipient, RENEW_MS, type Target, type View } from "./recipient.js";
 import { PushRows } from "./rows.js";
 
 /** The least time between two updates in the background, so that a flood of invitations shares its calls and its writes. */
@@ -19,12 +19,20 @@ const RETRY_MS_MAX = 60_000;
 
 const OFF: PushStateEvent = { kind: "push", state: "off", code: null, detail: null };
 
+/** Some stored topics in their order, and the last of them if more follow. */
+interface Page {
+  readonly topics: readonly { readonly topic: string; readonly key: string }[];
+  readonly next: string | null;
+}
+
 export class PushFollower {
   /** Resolves when the stored state has been reported. Never rejects. */
   readonly loaded: Promise<unknown>;
   readonly #recipient: Promise<Recipient>;
   readonly #handle: Handle;
   readonly #rows: PushRows;
+  /** A lazy engine lists only the topics that it has loaded. So only `renew` can tell that a subscription is not needed. */
+  readonly #isLazy: boolean;
   readonly #connection: Connection;
   readonly #events: EventHub;
   readonly #closed = new AbortController();
@@ -34,10 +42,11 @@ export class PushFollower {
   #free: Promise<unknown>;
   #reported = OFF;
 
-  constructor(handle: Handle, transport: CoreTransport, events: EventHub) {
+  constructor(handle: Handle, transport: CoreTransport, events: EventHub, isLazy: boolean) {
     const [{ connection }, rows] = [transport, new PushRows(handle.database())];
     this.#handle = handle;
     this.#rows = rows;
+    this.#isLazy = isLazy;
     this.#connection = connection;
     this.#events = events;
     this.#recipient = rows.recipient().then((stored) => {
@@ -95,6 +104,27 @@ export class PushFollower {
     return true;
   }
 
+  /** See `Recipient.round`. An update comes first, because it is what notices a new Router instance. */
+  async round(): Promise<number> {
+    await this.flush();
+    return (await this.#recipient).round;
+  }
+
+  /**
+   * Makes the subscriptions between the topic `after` and the end of a page match that page, and returns it. No other update runs
+   * meanwhile, so a topic that is newer than the page cannot lose its subscription.
+   */
+  async renew<Read extends Page>(after: string, readPage: () => Promise<Read>): Promise<Read> {
+    let page: Read | undefined;
+    await this.#update(undefined, async () => {
+      page = await readPage();
+      const listed = page.topics.map(({ topic, key }): Listed => [topic, key]);
+      return { listed, stored: await this.#rows.between(after, page.next ?? undefined) };
+    });
+    // A deployment that refuses the webhook can still be swept.
+    return page ?? readPage();
+  }
+
   async #follow(): Promise<void> {
     const { signal } = this.#closed;
     for (let failures = 0; !signal.aborted; ) {
@@ -112,17 +142,30 @@ export class PushFollower {
     }
   }
 
-  /** Runs `change` and an update, after all earlier ones. */
-  #update(change?: (recipient: Recipient) => Promise<void>): Promise<ConclaveError | undefined> {
+  /** Runs `change` and an update, after all earlier ones. The update sees the engine's topics, and `more`. */
+  #update(
+    change?: (recipient: Recipient) => Promise<void>,
+    more?: () => Promise<View>,
+  ): Promise<ConclaveError | undefined> {
     const result = this.#free.then(async () => {
       const recipient = await this.#recipient;
       await change?.(recipient);
-      const problem = await recipient.update(this.#look).catch((thrown: unknown) => {
+      let own: Listed[] = [];
+      const look = async (target: Target): Promise<View> => {
+        const others = await more?.();
+        own = await this.#listed(target);
+        const stored = others?.stored ?? (this.#isLazy ? new Map() : await this.#rows.between());
+        return { listed: [...new Map([...own, ...(others?.listed ?? [])])], stored };
+      };
+      const problem = await recipient.update(look).catch((thrown: unknown) => {
         // A failure of the store has an event of its own.
         if (hasCode(thrown, "network-unavailable", "unauthenticated", "credential-failed", "resource-exhausted"))
           this.#report(true, thrown);
         throw thrown;
       });
+      if (problem && own.length === 0 && recipient.target) own = await this.#listed(recipient.target);
+      // A topic that cannot have a subscription is left to the sweep. Otherwise its conversation would never give up its place.
+      if (this.#isLazy) await this.#handle.subscribed(own.map(([topic]) => topic));
       this.#report(recipient.isEnabled, problem);
       return problem;
     });
@@ -130,13 +173,11 @@ export class PushFollower {
     return result;
   }
 
-  readonly #look: Look = async (target) => {
-    const lines = await this.#handle.push_topics(
-      target.kind === "webhook",
-      target.kind === "browser" && target.requests,
-    );
-    return { listed: lines.map((line) => line.split(" ") as unknown as Listed), stored: await this.#rows.between() };
-  };
+  async #listed(target: Target): Promise<Listed[]> {
+    const wantsInvitations = target.kind === "browser" && target.requests;
+    const lines = await this.#handle.push_topics(target.kind === "webhook", wantsInvitations);
+    return lines.map((line) => line.split(" ") as unknown as Listed);
+  }
 
   #report(isEnabled: boolean, problem: ConclaveError | undefined): void {
     const event: PushStateEvent = problem

@@ -1,0 +1,141 @@
+// What a wake of an `AgentObject` loads and sends, in workerd. agent_object.test.mjs has the resets, and the lost webhook of a message.
+// The link is not delayed: these tests wait mostly for the agent's ten quiet seconds.
+
+import assert from "node:assert/strict";
+import { after, before, describe, test } from "node:test";
+import { Webhook } from "standardwebhooks";
+import { approvals } from "../../target/client-package/dist/app.js";
+import { contentText, Endpoint } from "../../target/client-package/dist/node.js";
+import { AgentObjects } from "../support/agent_objects.mjs";
+import { Deployment, temporaryFolder } from "../support/deployment.mjs";
+import { OPERATOR, operate } from "../support/operator.mjs";
+import { SOON_MS, until } from "../support/until.mjs";
+import { loginOf, PROGRAM_KEY, WITH_USERS } from "../support/users.mjs";
+
+const eventually = (what, probe) => until(what, probe, 6 * SOON_MS, 250);
+
+const objects = Object.assign(new AgentObjects(), { credential: PROGRAM_KEY });
+const backup = temporaryFolder();
+let deployment;
+
+before(async () => {
+  const { url } = await objects.listen();
+  const variables = { ...WITH_USERS, ...OPERATOR, CONCLAVE_PUSH_LOCAL_ORIGINS: url, CONCLAVE_LIMITS_FACTOR: 100 };
+  deployment = await Deployment.start({ shards: 1, variables });
+  await objects.start(deployment.url);
+});
+after(() => Promise.all([objects.stop(), deployment?.stop()]).finally(backup.remove));
+
+async function device(t, user, storageName = user) {
+  const credential = await loginOf(user);
+  const endpoint = await Endpoint.open({ url: deployment.url, store: ":memory:", storageName, credential });
+  t.after(() => endpoint.close());
+  return endpoint;
+}
+
+/** Sends a text to an object, and waits for its reply. */
+async function talk(endpoint, name, text) {
+  await endpoint.send(`agent:${name}`, text, { until: "stored" });
+  await replied(endpoint, name, text);
+}
+
+function replied(endpoint, name, text) {
+  const texts = () => Array.fromAsync(endpoint.history(`agent:${name}`), ({ content }) => contentText(content));
+  return eventually(`the reply to "${text}"`, async () => (await texts()).includes(`re: ${text}`));
+}
+
+/** Waits until the agent has been opened more than `openings` times, and has closed with nothing due soon. Returns its log. */
+function asleep(name, openings = 0) {
+  return eventually(`${name} to sleep`, async () => {
+    const [log, { unclosed, alarm }] = [await objects.call(name, "log"), await objects.call(name, "stored")];
+    const isLater = alarm > Date.now() + 60_000 || alarm % 3_600_000 === 0;
+    return log.openings > openings && unclosed === 0 && isLater && objects.call(name, "log");
+  });
+}
+
+/** Leaves a post of the object unfinished, for a device that stays away. */
+async function leaveUnfinished(t, name, user) {
+  const absent = await device(t, user);
+  await talk(absent, name, "goodbye");
+  await absent.close();
+  await objects.call(name, "say", absent.address, "are you there?");
+}
+
+describe("a wake", { concurrency: true, timeout: 12 * SOON_MS }, () => {
+  test("publishes nothing for repeated webhooks, a sweep and a scrub, although a post is unfinished", async (t) => {
+    await objects.call("idle", "start");
+    await leaveUnfinished(t, "idle", "ann");
+    const before = await asleep("idle");
+    const { signingKey, keys } = await objects.call("idle", "stored");
+    const topics = await objects.call("idle", "keys", "local", "push-topic");
+    assert.equal(topics.length, 2);
+    for (const [, topic] of [...topics, ...topics]) {
+      const body = JSON.stringify({ topic: Buffer.from(topic, "base64url").toString("base64"), sequence_id: "1" });
+      const time = new Date();
+      const signature = new Webhook(Buffer.from(signingKey).toString("base64")).sign("id", time, body);
+      const headers = {
+        "webhook-id": "id",
+        "webhook-timestamp": Math.floor(time / 1000),
+        "webhook-signature": signature,
+      };
+      assert.equal((await fetch(`${objects.url}/idle/webhook`, { method: "POST", headers, body })).status, 204);
+    }
+    await objects.call("idle", "patrol", true);
+    const { publishes, errors } = await asleep("idle", before.openings);
+    assert.ok(before.publishes > 0);
+    assert.deepEqual([publishes, errors], [before.publishes, []]);
+    const stored = await objects.call("idle", "stored");
+    assert.deepEqual([stored.keys, stored.scrubbedAt > 0], [keys, true], "no news is left, and the scrub has ended");
+  });
+
+  test("reads a rejection whose webhook was lost before it counts an approval", async (t) => {
+    const [phone, stolen] = [await device(t, "bea", "phone"), await device(t, "bea", "stolen")];
+    await objects.call("bank", "order", "user:bea", "loan");
+    const [rejected, approved] = await Promise.all([phone, stolen].map((one) => approvals(one).next()));
+    await asleep("bank");
+    objects.lost.add("/bank/webhook");
+    await rejected.reject();
+    await phone.settled();
+    await phone.close();
+    objects.lost.delete("/bank/webhook");
+    await approved.approve();
+    const results = async () => (await objects.call("bank", "log")).results[0];
+    assert.equal(await eventually("the result", results), "loan rejected");
+  });
+
+  test("does not touch a damaged conversation without news, and then names it and serves the others", async (t) => {
+    const [cem, dana] = [await device(t, "cem"), await device(t, "dana")];
+    await objects.call("worn", "start");
+    await Promise.all([cem, dana].map((one) => talk(one, "worn", "first")));
+    await asleep("worn");
+    await objects.call("worn", "damage", cem.address);
+    await talk(dana, "worn", "second");
+    const errors = async () => (await objects.call("worn", "log")).errors;
+    assert.deepEqual(await errors(), []);
+    await cem.send("agent:worn", "unheard", { until: "stored" });
+    assert.match(
+      await eventually("the report", async () => (await errors())[0]),
+      new RegExp(`${cem.address} is set aside`),
+    );
+    await talk(dana, "worn", "third");
+  });
+});
+
+// CONV-J01
+test("after a restore, an object asks once in its unfinished conversation, and hears a topic that the backup lacks", async (t) => {
+  const emil = await device(t, "emil");
+  await objects.call("old", "start");
+  await leaveUnfinished(t, "old", "finn");
+  await operate(deployment.url, "backup", backup.path);
+  await talk(emil, "old", "not in the backup");
+  await emil.close();
+  let log = await asleep("old");
+  await operate(deployment.url, "restore", backup.path);
+  for (const most of [1, 0]) {
+    const { openings, publishes } = log;
+    await objects.call("old", "patrol");
+    log = await asleep("old", openings);
+    assert.equal(log.publishes - publishes, most);
+  }
+  await talk(await device(t, "emil"), "old", "after the restore");
+});

@@ -1,0 +1,38 @@
+/** Keeps what webhooks have told, until the agent has stored it. A webhook is answered without opening the agent. */
+import type { ObjectStorage, Residence } from "../../endpoint/index.js";
+import { hasCode } from "../../rules/errors.js";
+import type { Pushed } from "./webhook.js";
+
+/** One row for each topic, with its highest sequence id. */
+const PREFIX = "conclave.news.";
+
+const AT_ONCE = 64;
+
+export class News {
+  readonly #kv: ObjectStorage["kv"];
+
+  constructor({ kv }: ObjectStorage) {
+    this.#kv = kv;
+  }
+
+  add({ topic, sequenceId }: Pushed): void {
+    if (BigInt(sequenceId) > BigInt(this.#kv.get<string>(PREFIX + topic) ?? -1))
+      this.#kv.put(PREFIX + topic, sequenceId);
+  }
+
+  /** Resolves when no news is left. */
+  async passOn(residence: Residence): Promise<void> {
+    const pass = async ([key, sequenceId]: [string, string]): Promise<void> => {
+      await residence.visit(key.slice(PREFIX.length), sequenceId).catch((thrown: unknown) => {
+        // A damaged conversation must not hold up the others. The sweep finds its news again.
+        if (!hasCode(thrown, "corrupt")) throw thrown;
+      });
+      if (this.#kv.get(key) === sequenceId) this.#kv.delete(key);
+    };
+    for (;;) {
+      const rows = [...this.#kv.list<string>({ prefix: PREFIX, limit: AT_ONCE })];
+      if (rows.length === 0) return;
+      await Promise.all(rows.map(pass));
+    }
+  }
+}

@@ -1,0 +1,40 @@
+/** One slice of an object's sweep: renews the subscriptions of some topics, and makes those with news due (decision 0074). */
+import type { Handle } from "../../conclave_web_client.js";
+import { newsOf } from "../../rules/object/sweep.js";
+import { fromBase64url } from "../../rules/util/base64url.js";
+import { callOnce } from "../backend/calls.js";
+import { QUERY_NEWEST } from "../backend/rpcs.js";
+import type { StoredEnvelope } from "../backend/types.js";
+import type { Connection } from "../transport/connection.js";
+import { hexOf } from "../transport/wire.js";
+import type { PushFollower } from "./push/follower.js";
+
+/** The deployment adds 2,000 subscriptions a minute, and a call for push waits at most half a minute. */
+const TOPICS = 500;
+
+const QUERY_MS_MAX = 30_000;
+
+interface Parts {
+  readonly handle: Handle;
+  readonly push: PushFollower;
+  readonly connection: Connection;
+}
+
+/** Sweeps the topics after one. Returns the last of them, or `undefined` if no more follow. */
+export async function sweep({ handle, push, connection }: Parts, after: string): Promise<string | undefined> {
+  // The subscriptions come first, so each envelope is either found here or causes a webhook.
+  const { topics, next } = await push.renew(after, () => handle.sweep_page(after, TOPICS));
+  const byHex = new Map(topics.map((read) => [hexOf(fromBase64url(read.topic)), read]));
+  const request = { topics: [...byHex.keys()], includeFullEnvelope: false };
+  const answer = byHex.size > 0 && (await callOnce(connection, QUERY_NEWEST, request, { timeoutMs: QUERY_MS_MAX }));
+  const metas = new Map((answer as { results?: StoredEnvelope[] }).results?.map(({ meta }) => [meta.topic, meta]));
+  const visits = [...byHex].map(([hex, read]) => {
+    const meta = metas.get(hex);
+    const storedMs = Number((meta?.serverNs ?? 0n) / 1_000_000n) - connection.clockOffsetMs;
+    const news = newsOf(read, meta && { sequenceId: meta.sequenceId, storedMs });
+    return news === undefined ? undefined : handle.visit(read.topic, news);
+  });
+  await Promise.all(visits);
+  if (next === null) await handle.swept();
+  return next ?? undefined;
+}

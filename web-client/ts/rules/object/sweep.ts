@@ -1,0 +1,25 @@
+/** Decides whether a conversation that is not loaded has news that no webhook has told (decision 0074). Does no I/O. */
+
+/** How far a topic was read. */
+export interface ReadSoFar {
+  /** The id of the last envelope that was read, in decimal digits; `null` if it is from another Router instance. */
+  readonly readTo: string | null;
+  /** When it was last read to its end. */
+  readonly readMs: number;
+  readonly isUnfinished: boolean;
+}
+
+/** A topic's newest envelope. Its time is on the same clock as `readMs`. */
+export interface Newest {
+  readonly sequenceId: bigint;
+  readonly storedMs: number;
+}
+
+/** In place of a sequence id: load the conversation, however far it was read. */
+export const IN_ANY_CASE = 0n;
+
+/** Returns the id up to which the topic must be read, if it must. The ids of two Router instances cannot be compared, but times can. */
+export function newsOf({ readTo, readMs, isUnfinished }: ReadSoFar, newest: Newest | undefined): bigint | undefined {
+  if (readTo === null) return isUnfinished || (newest?.storedMs ?? 0) > readMs ? IN_ANY_CASE : undefined;
+  return newest !== undefined && newest.sequenceId > BigInt(readTo) ? newest.sequenceId : undefined;
+}
