@@ -91,9 +91,13 @@ export class AgentObjects {
     return this.#runtime?.pid;
   }
 
-  /** Kills workerd with SIGKILL, and starts it on the same storage. */
-  async restart() {
+  /**
+   * Kills workerd with SIGKILL, and starts it on the same storage.
+   * @param {(stateFolder: string) => void} [meanwhile] May change the objects' files.
+   */
+  async restart(meanwhile) {
     await this.#kill();
+    meanwhile?.(path.join(this.#folder.path, "state"));
     // Only a shell knows the process id before workerd starts.
     const script = 'exec "$@" --socket-addr=http=127.0.0.1:0 --control-fd=3 "--socket-addr=limits=unix:$0/$$.sock"';
     const command = [path.join(root, "node_modules/workerd/bin/workerd"), "serve", this.#config];

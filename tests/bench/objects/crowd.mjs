@@ -1,0 +1,72 @@
+// Runs real approvals for many users, a third of whom never return. Then it scrubs that store, and restarts the Router.
+
+import { temporaryFolder } from "../../support/deployment.mjs";
+import { operate } from "../../support/operator.mjs";
+import { reportTurns, reportValue } from "../support/figures.mjs";
+import { counted, eventually } from "./stage.mjs";
+
+const AT_ONCE = 8;
+
+/** The goal for the scrub is that of an agent with this many approvals. */
+const LARGE = 100_000;
+
+const MEASURES = [
+  ["CPU time", "cpuMs", "ms"],
+  ["wasm memory", "wasmMiB", "MiB"],
+  ["rows read", "rowsRead", "rows"],
+  ["rows written", "rowsWritten", "rows"],
+  ["publishes", "publishes", "calls"],
+];
+
+/** Calls `work` with the numbers from `first` to below `end`, a few at once. */
+async function each(first, end, atOnce, work) {
+  let next = first;
+  const worker = async () => {
+    while (next < end) await work(next++);
+  };
+  await Promise.all(Array.from({ length: atOnce }, worker));
+}
+
+export async function measure(stage, scaled) {
+  const [users, total, batch] = [300, 2_000, 100].map(scaled);
+  await stage.start();
+  const { objects, deployment } = stage;
+  const [devices, isAway] = [[], (user) => user % 3 === 2];
+  await each(0, users, AT_ONCE, async (user) => {
+    devices[user] = await stage.device(`user-${user}`);
+    if (isAway(user)) await devices[user].close();
+  });
+  // A device decides one request at a time.
+  const turns = [];
+  const ask = (first, end) =>
+    each(first, end, AT_ONCE, (number) => {
+      const user = number % users;
+      const work = () => (isAway(user) ? stage.order("shop", devices[user]) : stage.approval("shop", devices[user]));
+      return (turns[user] = (turns[user] ?? Promise.resolve()).then(work));
+    });
+  const first = await stage.cost("shop", () => ask(0, batch));
+  await stage.cost("shop", () => ask(batch, total - batch));
+  const last = await stage.cost("shop", () => ask(total - batch, total));
+  const what = `the last ${batch} of ${counted(total)} approvals for ${users} users, over the first`;
+  for (const [name, field, unit] of MEASURES)
+    reportTurns(`${what}: ${name}`, [[first[field], last[field]]], unit, 1.25);
+
+  await Promise.all(devices.map((device) => device.close()));
+  const patrol = (scrubs) =>
+    stage.cost("shop", async () => {
+      await objects.call("shop", "patrol", scrubs);
+      await eventually("the patrol", async () => (await objects.call("shop", "stored")).sweptAt > 0);
+    });
+  const scrub = await patrol(true);
+  reportValue("a sweep and a scrub of that store: publishes", scrub.publishes, "calls", 0);
+  reportValue("the same: CPU time of the longest event", scrub.eventMs, "ms", 30_000);
+  const dailyMs = (scrub.cpuMs * LARGE) / total / 7;
+  reportValue(`the same, scaled to ${counted(LARGE)} approvals: CPU time for a day`, dailyMs / 1_000, "s", 40);
+
+  const backup = temporaryFolder();
+  await operate(deployment.url, "backup", backup.path);
+  await operate(deployment.url, "restore", backup.path).finally(backup.remove);
+  const away = devices.filter((_, user) => isAway(user)).length;
+  reportValue(`a restart of the Router, with ${away} users away: publishes`, (await patrol()).publishes, "calls", away);
+  reportValue("the next wake: publishes", (await patrol()).publishes, "calls", 0);
+}

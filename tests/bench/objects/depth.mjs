@@ -1,0 +1,24 @@
+// Measures the longest chain of invocations while two agents in the Worker of their backend answer each other.
+
+import { reportValue } from "../support/figures.mjs";
+import { eventually } from "./stage.mjs";
+
+export async function measure({ objects }, scaled) {
+  await objects.listen();
+  const variables = { CONCLAVE_IDENTIFIER: "depth", CONCLAVE_OPEN: "true", CONCLAVE_LIMITS_FACTOR: "100" };
+  await objects.start(variables, "tests/support/agent_objects/with_backend.js");
+  for (const name of ["ping", "pong"]) await objects.call(name, "start");
+  // Each answers a number with the next lower one. So after an even number, `ping` gets the last message.
+  for (const [round, messages] of [10, 10 + 2 * scaled(95)].entries()) {
+    await objects.limits.take();
+    await objects.call("ping", "say", "agent:pong", String(messages));
+    const ends = async () => (await objects.call("ping", "log")).handled.filter((text) => text === "1").length;
+    await eventually("the last message", async () => (await ends()) > round);
+    reportValue(
+      `depth after ${messages} messages between two agents`,
+      (await objects.limits.take()).depth,
+      "invocations",
+      8,
+    );
+  }
+}

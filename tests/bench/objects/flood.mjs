@@ -1,0 +1,60 @@
+// Measures how much later one user's result comes while another user floods the agent.
+
+import { approvals } from "../../../target/client-package/dist/app.js";
+import { reportValue } from "../support/figures.mjs";
+import { eventually, MIB } from "./stage.mjs";
+
+/** What the Worker's handler takes for the text `slow`. */
+const HANDLER_MS = 1_000;
+
+/** 60 of these are about 2 MiB. Parsed, each is several thousand objects. */
+const NESTED = [{ type: "data", value: Array(100).fill(JSON.parse(`${'{"":'.repeat(58)}0${"}".repeat(58)}`)) }];
+
+const STORED = { until: "stored" };
+
+/** One step of each flood, and how many steps come before the click. */
+const FLOODS = {
+  nudges: [50, (_, flooder) => flooder.nudge().then(() => flooder.send("agent:shop", "quiet"))],
+  orders: [20, (stage, flooder) => stage.approval("shop", flooder)],
+  notices: [60, (_, flooder) => flooder.send("agent:shop", [{ type: "text", text: "quiet" }, ...NESTED], STORED)],
+  messages: [20, (_, flooder) => flooder.send("agent:shop", "slow")],
+};
+
+export async function measure(stage) {
+  await stage.start();
+  const { objects } = stage;
+  const honest = await stage.device("honest");
+  const timeResult = async (beforeClick) => {
+    const key = await stage.order("shop", honest);
+    const request = await approvals(honest).next();
+    await beforeClick?.();
+    const clickedMs = performance.now();
+    await request.approve();
+    await eventually(
+      "the result",
+      async () => (await objects.call("shop", "log")).results.includes(`${key} approved`),
+      20,
+    );
+    return performance.now() - clickedMs;
+  };
+  await timeResult();
+  const calmMs = await timeResult();
+  await objects.limits.take();
+  for (const [name, [steps, step]] of Object.entries(FLOODS)) {
+    const flooder = await stage.device(`flooder of ${name}`);
+    await stage.approval("shop", flooder);
+    let [done, isOver, flood] = [0, false];
+    const floodedMs = await timeResult(async () => {
+      flood = (async () => {
+        for (; !isOver && done < 10 * steps; done += 1) await step(stage, flooder);
+      })();
+      await Promise.race([flood, eventually("the flood", () => done >= steps, 20)]);
+    });
+    isOver = true;
+    await flood;
+    await flooder.close();
+    const goalMs = 1_000 + (name === "messages" ? HANDLER_MS : 0);
+    reportValue(`a result, while another user floods with ${name}: later by`, floodedMs - calmMs, "ms", goalMs);
+  }
+  reportValue("the isolate's memory in those floods", (await objects.limits.take()).memoryBytes / MIB, "MiB", 64);
+}

@@ -1,0 +1,100 @@
+// Compares the wakes of a new agent with those of a large one. The large one has three real users, and copies of two as ballast.
+
+import { approvals } from "../../../target/client-package/dist/app.js";
+import { reportTurns, reportValue } from "../support/figures.mjs";
+import { Ballast } from "./ballast.mjs";
+import { counted, eventually } from "./stage.mjs";
+
+const APPROVALS_EACH = 10;
+
+/** These are real, and each takes a fraction of a second. `CONCLAVE_BENCH_LONG=5000` measures the user of the goal. */
+const LONG = Number(process.env.CONCLAVE_BENCH_LONG ?? 200);
+
+const MEASURES = [
+  ["CPU time", "cpuMs", "ms", 2],
+  ["wasm memory", "wasmMiB", "MiB", 2],
+  ["rows read", "rowsRead", "rows", 2],
+  ["rows written", "rowsWritten", "rows", 2],
+  ["publishes", "publishes", "calls", 1],
+];
+
+async function repeat(count, work) {
+  for (let done = 0; done < count; done += 1) await work();
+}
+
+export async function measure(stage, scaled) {
+  const [users, away, longCount] = [10_000, 2_000, LONG].map(scaled);
+  await stage.start();
+  const { objects } = stage;
+  const names = ["first", "active", "absent", "long"].map((kind) => `${kind}-0000000000`);
+  let [first, active, absent, long] = await Promise.all(names.map((name) => stage.device(name)));
+  const leave = async () => {
+    await stage.approval("large", absent);
+    await absent.close();
+    await repeat(APPROVALS_EACH - 1, async () => objects.call("large", "cancel", await stage.order("large", absent)));
+  };
+  await Promise.all([
+    stage.approval("new", first),
+    repeat(APPROVALS_EACH, () => stage.approval("large", active)),
+    repeat(longCount, () => stage.approval("large", long)),
+    leave(),
+  ]);
+  await Promise.all(["new", "large"].map((agent) => stage.asleep(agent)));
+  await objects.restart((state) => {
+    const ballast = new Ballast(state, active.address);
+    ballast.copyUser(active, users - away);
+    ballast.copyUser(absent, away);
+    ballast.close();
+  });
+
+  // The worst case: each side is away whenever the other writes. It also warms the new process up.
+  const visit = async (work, options) => {
+    active = await stage.device(names[1]);
+    await work();
+    await active.settled(options);
+    await active.close();
+  };
+  await active.close();
+  const whole = await stage.cost("large", async () => {
+    await stage.order("large", active);
+    await stage.asleep("large");
+    await visit(() => approvals(active).next());
+    await stage.asleep("large");
+    const { openings } = await objects.call("large", "log");
+    await visit(async () => (await approvals(active).next()).approve(), { quietMs: 0 });
+    await stage.asleep("large", openings);
+    await visit(() => undefined);
+  });
+  reportValue("an approval whose device comes three times: openings", whole.openings, "openings", 4);
+  reportValue("the same: rows written", whole.rowsWritten, "rows", 150);
+
+  active = await stage.device(names[1]);
+  const quick = await stage.cost("large", () => stage.approval("large", active));
+  reportValue("an approval that is decided at once: rows written", quick.rowsWritten, "rows", 150);
+
+  const cases = [
+    ["new", first],
+    ["large", active],
+    ["large", long],
+  ];
+  await Promise.all(cases.map((one) => stage.order(...one)));
+  await Promise.all(["new", "large"].map((agent) => stage.asleep(agent)));
+  const costs = [];
+  for (const [agent, device] of cases)
+    costs.push(await stage.cost(agent, async () => (await approvals(device).next()).approve()));
+  const [young, large, longest] = costs;
+  const size = `${counted(users)} users and ${counted(users * APPROVALS_EACH)} approvals`;
+  for (const [name, field, unit, goal] of MEASURES)
+    reportTurns(`a wake for one decision, with ${size}: ${name}`, [[young[field], large[field]]], unit, goal);
+  const user = `the same for a user with ${counted(longCount)} approvals`;
+  reportValue(`${user}: more CPU time`, longest.cpuMs - large.cpuMs, "ms", 150);
+  reportValue(`${user}: more wasm memory`, longest.wasmMiB - large.wasmMiB, "MiB", 12);
+
+  const day = await stage.cost("large", async () => {
+    await objects.call("large", "patrol");
+    await eventually("the sweep", async () => (await objects.call("large", "stored")).sweptAt > 0);
+  });
+  reportValue("a day with nothing new: publishes", day.publishes, "calls", 0);
+  reportValue("its sweep: CPU time", day.cpuMs, "ms");
+  reportValue("its sweep: rows read", day.rowsRead, "rows");
+}
