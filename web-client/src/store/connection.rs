@@ -233,7 +233,8 @@ fn databases() -> Result<Databases, StoreFailure> {
 }
 
 fn names(tables: &[&'static str]) -> Array {
-    tables.iter().map(|name| JsValue::from_str(name)).collect()
+    // One crossing for all names, in the place of two for each.
+    crate::platform::to_js(&tables).unchecked_into()
 }
 
 fn unanswered(_: oneshot::Canceled) -> StoreFailure {

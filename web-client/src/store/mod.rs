@@ -119,7 +119,7 @@ impl HostStore {
 
     /// Moves the recent changes into their tables, so that a closed store can be read table by table.
     pub(crate) async fn flush(&self) {
-        if self.live.borrow().has_recent_changes() {
+        if self.live.borrow().needs_last_flush() {
             // They are durable already, so a failure loses nothing.
             let _ = self.commit(Vec::new(), Flush::Now).await;
         }

@@ -14,6 +14,9 @@ const RECENT_BYTES_MAX: usize = 60 * 1024;
 /// They also go there after this many commits, so that a stalled post is not rewritten for ever.
 const COMMITS_A_FLUSH: u64 = 64;
 
+/// A store without rows in memory closes with up to this many bytes of recent changes. Its next opening deletes most of them.
+const CLOSED_BYTES_MAX: usize = 16 * 1024;
+
 /// The key of the recent changes.
 const CHANGES: &str = "changes";
 /// The key of the number of commits, in decimal. It is the *fence*: a writer that finds another number than it wrote is not alone.
@@ -33,7 +36,8 @@ pub enum Flush {
 enum Kept {
     #[default]
     InMemory,
-    /// So a row that the engine has not loaded is never taken for a missing one.
+    /// So a row that the engine has not loaded is never taken for a missing one. The platform admits only one writer to such
+    /// a database, and bills each written row, so it has no fence.
     InDatabase,
 }
 
@@ -116,6 +120,14 @@ impl LiveRows {
         !self.recent.is_empty()
     }
 
+    /// Whether the recent changes should go to their tables before the store closes.
+    pub fn needs_last_flush(&self) -> bool {
+        match self.kept {
+            Kept::InMemory => self.has_recent_changes(),
+            Kept::InDatabase => self.recent.encode().len() > CLOSED_BYTES_MAX,
+        }
+    }
+
     /// The read that must accompany other reads of the database, so that [`new`](Self::new) can complete their results.
     pub fn recent_read() -> Read {
         Read::Row(Table::RecentChanges, Key::of(CHANGES))
@@ -142,8 +154,9 @@ impl LiveRows {
 
     /// What [`decide`](Self::decide) needs from the database: the fence, and the rows that are not in memory.
     pub fn lookups(&self, transitions: &[Transition]) -> Vec<Read> {
-        let mut reads = vec![Read::Row(Table::RecentChanges, Key::of(COMMITS))];
+        let mut reads = Vec::new();
         if self.kept == Kept::InMemory {
+            reads.push(Read::Row(Table::RecentChanges, Key::of(COMMITS)));
             reads.extend(transitions.iter().filter_map(Transition::record_read));
             return reads;
         }
@@ -169,7 +182,7 @@ impl LiveRows {
         found: &Snapshot,
         flush: Flush,
     ) -> Result<(Commit, Vec<Write>), (usize, Refusal)> {
-        if commits_in(found) != Some(self.commits) {
+        if self.kept == Kept::InMemory && commits_in(found) != Some(self.commits) {
             return Err((0, Refusal::Overtaken));
         }
         let asked: Vec<Read> = transitions.iter().flat_map(Transition::reads).collect();
@@ -219,10 +232,8 @@ impl LiveRows {
             writes.extend(commit.recent.take());
             text.clear();
         }
-        for (name, bytes) in [
-            (CHANGES, text),
-            (COMMITS, commit.commits.to_string().into_bytes()),
-        ] {
+        let fence = (self.kept == Kept::InMemory).then(|| (COMMITS, commit.commits.to_string().into_bytes()));
+        for (name, bytes) in [(CHANGES, text)].into_iter().chain(fence) {
             let (table, key) = (Table::RecentChanges, Key::of(name));
             writes.push(Write::Put { table, key, bytes });
         }
