@@ -178,3 +178,18 @@ fn after_a_router_restart_a_first_post_that_nobody_has_seen_is_proposed_anew_onc
     world.run_out();
     assert_eq!(world.members[1].texts(), ["hello"]);
 }
+
+#[test]
+fn a_program_takes_back_the_first_post_that_a_member_stored_before_the_router_restarted() {
+    let mut world = World::new(2);
+    world.set_policy(0, |policy| policy.sleeps = true);
+    let direct = world.everyone();
+    world.send(0, &direct, "hello");
+    while world.transmit_one(0) | world.deliver_one(0) {}
+    while world.deliver_one(1) {}
+    let locked = world.engine(1).locked_post(direct.conversation_id());
+    assert!(locked.is_some_and(|post| post.is_stored));
+    world.restart_router(1);
+    world.run_out();
+    assert_eq!(world.chain(0, &direct).len(), 1);
+}

@@ -137,8 +137,11 @@ impl Conversation {
         // The head's successor may be among the lost messages.
         self.early.clear();
         // No GENESIS can be certified without the local signature, so there is nothing to request. A program that sleeps
-        // is not awake for long enough to use up its retries, and so acts at once as `Task::SettleEmpty` does.
-        let may_be_certified = self.is_locked() && (self.is_staged() || !shared.local.sleeps());
+        // is not awake for long enough to use up its retries, and so acts at once as `Task::SettleEmpty` does. But it keeps a
+        // GENESIS with all signatures, which it is about to stage.
+        let may_be_certified = self.voting.locked().is_some_and(|locked| {
+            locked.is_staged() || locked.action_complete(&self.membership) || !shared.local.sleeps()
+        });
         !is_reanchoring || !self.chain.is_empty() || may_be_certified
     }
 
