@@ -5,11 +5,11 @@
 
 use conclave_crypto::AgentCard;
 
-use super::Engine;
 use super::io::{Choice, Effect, Fatal, Feed, OpenError, ResidenceEvent, StepBuilder, TimerId};
 use super::notices::Notices;
 use super::residence::Residence;
 use super::startup::Entry;
+use super::{Engine, Standing};
 use crate::membership::Membership;
 use crate::store::rows::{AccountRow, Index, IndexRow, Party, SummaryRow};
 use crate::store::transition::KeepPage;
@@ -22,7 +22,7 @@ impl Engine {
         source: Box<dyn Source>,
         builder: &mut StepBuilder<'_>,
     ) -> Result<(), OpenError> {
-        self.residence = Some(Residence::new(source, builder));
+        self.residence = Some(Residence::new(source, self.shared.local().policy.places, builder));
         self.read_accounts(vec![None])
     }
 
@@ -64,23 +64,32 @@ impl Engine {
         builder: &mut StepBuilder<'_>,
     ) -> Result<(), OpenError> {
         self.need(membership.conversation_id(), builder)?;
-        if membership.len() == 2 {
-            return self.need_parties(membership.cards());
-        }
-        membership
-            .cards()
-            .iter()
-            .try_for_each(|card| self.need_contact(card, builder))
+        let mut cards = membership.cards().iter();
+        cards.try_for_each(|card| self.need_contact(card, builder))
     }
 
-    /// Loads an agent's account, and the direct entry with it.
+    /// Loads an agent's account, and the direct entry with it. A stranger's invitations may wait until it is known, so they
+    /// are loaded too.
     fn need_contact(&mut self, card: &AgentCard, builder: &mut StepBuilder<'_>) -> Result<(), OpenError> {
-        if self.residence.is_some()
+        self.need_parties(std::slice::from_ref(card))?;
+        if self.is_lazy()
             && let Some(direct) = self.shared.local().direct_with(card)
         {
             self.need(direct.conversation_id(), builder)?;
+            if self.contacts.standing_of(Party::of(card)) == Standing::Stranger {
+                self.need_invitations(Party::of(card), builder)?;
+            }
         }
-        self.need_parties(std::slice::from_ref(card))
+        Ok(())
+    }
+
+    /// Loads the unsigned invitations that a party has sent.
+    fn need_invitations(&mut self, party: Party, builder: &mut StepBuilder<'_>) -> Result<(), OpenError> {
+        let mut invitations = self.unloaded(Index::Invitations(None));
+        invitations.extend(self.unloaded(Index::Invitations(Some(party))));
+        invitations.retain(|invitation| invitation.party == Some(party));
+        let mut ids = invitations.iter().map(|invitation| &invitation.conversation_id);
+        ids.try_for_each(|id| self.need(id, builder))
     }
 
     /// Loads the accounts of these agents' parties.
@@ -121,12 +130,8 @@ impl Engine {
             {
                 self.need(&id, builder)?;
             }
-            if let Choice::Block(_) = choice {
-                let mut invitations = self.unloaded(Index::Invitations(None));
-                invitations.extend(self.unloaded(Index::Invitations(party)));
-                for invitation in invitations.iter().filter(|invitation| invitation.party == party) {
-                    self.need(&invitation.conversation_id, builder)?;
-                }
+            if let (Choice::Block(_), Some(party)) = (choice, party) {
+                self.need_invitations(party, builder)?;
             }
         }
         Ok(())

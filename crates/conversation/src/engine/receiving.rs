@@ -95,7 +95,9 @@ impl Engine {
         builder: &mut StepBuilder<'_>,
     ) -> Result<(), Ignored> {
         let content = self.open_envelope(&id, delivered)?;
-        self.on_activity(&id, builder.now_ms);
+        if let Some(resident) = self.resident(&id) {
+            resident.on_envelope(delivered.router_instance_id, delivered.position, builder.now_ms);
+        }
         self.wake(&id, builder);
         let before = builder.step.transitions.len();
         let mut is_recovered = self.conversations.get(&id).map(Conversation::is_recovered);

@@ -4,9 +4,9 @@ use conclave_crypto::base64url;
 
 use super::Engine;
 use super::io::{Context, Feed, OpenError, ResidenceInput, Step, StepBuilder, Use};
-use super::residence::{Facts, Residence};
+use super::residence::{Facts, Residence, Resident};
 use super::run::Touched;
-use super::topics::Watched;
+use super::topics::{Verdict, Watched};
 use crate::address::{agent_address, canonical_address};
 use crate::binding::{ConversationTopic, PushKey};
 use crate::store::rows::{AccountRow, Index, Party, ReadTo, SummaryRow};
@@ -18,6 +18,7 @@ impl Engine {
     /// the end of the batch.
     pub fn make_round(&mut self, shell: &dyn Use, context: Context<'_>) -> Step {
         self.step(Touched::None, context, |engine, builder| {
+            engine.prove_residents(builder);
             engine.judge_residents(shell, builder.now_ms);
             for id in engine
                 .residence
@@ -130,15 +131,9 @@ impl Engine {
         }
     }
 
-    /// Keeps a conversation for the quiet time, because an envelope has come.
-    pub(super) fn on_activity(&mut self, id: &ConversationId, now_ms: u64) {
-        if let Some(resident) = self
-            .residence
-            .as_mut()
-            .and_then(|residence| residence.get_mut(id))
-        {
-            resident.on_activity(now_ms);
-        }
+    /// A loaded conversation's stay, if the engine is lazy.
+    pub(super) fn resident(&mut self, id: &ConversationId) -> Option<&mut Resident> {
+        self.residence.as_mut()?.get_mut(id)
     }
 
     /// Does what waited for the Router's instance in the conversations that were just loaded.
@@ -164,6 +159,12 @@ impl Engine {
         };
         let mut ids = Vec::new();
         for transition in &builder.step.transitions {
+            // A conversation that this batch has judged to be done stays if a timer has made a message since.
+            if let Transition::Enqueue(enqueue) = transition
+                && let Some(resident) = residence.get_mut(&enqueue.outbound.conversation_id)
+            {
+                resident.on_use(builder.now_ms);
+            }
             let Some(id) = transition.changes_summary_of() else {
                 continue;
             };
@@ -230,6 +231,17 @@ impl Engine {
         })
     }
 
+    fn prove_residents(&mut self, builder: &mut StepBuilder<'_>) {
+        for id in self.residence.as_ref().map(Residence::ids).unwrap_or_default() {
+            if self
+                .resident(&id)
+                .is_some_and(|resident| resident.prove(builder.now_ms))
+            {
+                self.keep_summary(id, builder);
+            }
+        }
+    }
+
     fn judge_residents(&mut self, shell: &dyn Use, now_ms: u64) {
         let Some(mut residence) = self.residence.take() else {
             return;
@@ -274,6 +286,7 @@ impl Engine {
             has_deliveries: self.shared.deliveries().has_pending(&id),
             is_waiting,
             needs_nudge: is_waiting && self.may_nudge(watched),
+            lacks_room: matches!(watched.verdict(), Some(Verdict::Waits | Verdict::UsedUp(_))),
         }
     }
 }

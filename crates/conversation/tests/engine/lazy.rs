@@ -1,9 +1,9 @@
 //! Tests an engine that loads its conversations one by one. Member 0 is that agent.
 
-use conclave_conversation::engine::limits::{INVITATIONS_PER_BEGINNER_MAX, LOADED_PER_PARTY_MAX};
-use conclave_conversation::engine::timing::{DAY_MS, QUIET_MS, ROUND_MS};
+use conclave_conversation::engine::limits::{INVITATIONS_PER_BEGINNER_MAX, PARTIES_FOR_ALL_PLACES};
+use conclave_conversation::engine::timing::{DAY_MS, PROVED_MS, QUIET_MS, ROUND_MS};
 use conclave_conversation::engine::{
-    Accept, Choice, Engine, Input, OpenError, ResidenceEvent, ResidenceInput, SendError, Standing,
+    Accept, Choice, Engine, Input, OpenError, Policy, ResidenceEvent, ResidenceInput, SendError, Standing,
 };
 use conclave_conversation::membership::Membership;
 use conclave_conversation::store::rows::{AccountRow, Party, SummaryRow};
@@ -283,10 +283,8 @@ fn groups(world: &World, count: usize) -> Vec<Membership> {
 #[test]
 fn a_party_with_many_due_conversations_does_not_delay_another() {
     let mut world = lazy(World::new(6));
-    let (groups, direct) = (
-        groups(&world, LOADED_PER_PARTY_MAX + 2),
-        world.membership(&[0, 5]),
-    );
+    let per_party = Policy::default().places / PARTIES_FOR_ALL_PLACES;
+    let (groups, direct) = (groups(&world, per_party + 2), world.membership(&[0, 5]));
     world.choose(0, Choice::Know(world.members[1].agent.card.clone()));
     for group in &groups {
         assert!(world.post(1, group, "hello"));
@@ -299,7 +297,7 @@ fn a_party_with_many_due_conversations_does_not_delay_another() {
         news(&mut world, conversation);
     }
     world.pass(0);
-    assert_eq!(loads(&world), LOADED_PER_PARTY_MAX + 1);
+    assert_eq!(loads(&world), per_party + 1);
     assert!(world.engine(0).conversation(direct.conversation_id()).is_some());
     run(&mut world, 3 * ROUND_MS);
     assert_eq!(loads(&world), groups.len() + 1);
@@ -337,4 +335,94 @@ fn a_conversation_that_is_loaded_after_a_gap_recovers() {
             .iter()
             .any(|(_, state)| state.is_some())
     );
+}
+
+#[test]
+fn the_quiet_time_outlasts_another_load_and_a_reset() {
+    let (mut world, directs) = acquainted(1);
+    let question = ResidenceInput::Load(*directs[0].conversation_id());
+    wake(&mut world);
+    assert!(world.post(0, &directs[0], "again"));
+    let due_ms = world.rest(0);
+    wake(&mut world);
+    tell(&mut world, question.clone());
+    assert_eq!(world.rest(0), due_ms);
+
+    world.restart(0);
+    assert!(world.post(0, &directs[0], "before the reset"));
+    world.restart(0);
+    tell(&mut world, question);
+    assert_eq!(world.rest(0), Some(world.now_ms + QUIET_MS));
+}
+
+#[test]
+fn resets_that_follow_no_load_closely_set_nothing_aside() {
+    let (mut world, directs) = acquainted(1);
+    wake(&mut world);
+    news(&mut world, &directs[0]);
+    for _ in 0..8 {
+        wake(&mut world);
+        run(&mut world, PROVED_MS);
+        assert_eq!(loads(&world), 1);
+    }
+}
+
+#[test]
+fn a_conversation_nudges_once_a_day_however_often_it_is_loaded() {
+    let (mut world, directs) = acquainted(1);
+    world.crash(1);
+    wake(&mut world);
+    world.send(0, &directs[0], "unanswered");
+    world.now_ms = sleep(&mut world).expect("a nudge is due");
+    let before = world.router.log.len();
+    wake(&mut world);
+    let nudged = world.router.log.len();
+    world.now_ms = world.rest(0).expect("the quiet time ends");
+    wake(&mut world);
+    assert_eq!((loads(&world), nudged > before), (1, true));
+    assert_eq!(world.router.log.len(), nudged);
+}
+
+#[test]
+fn envelopes_that_a_recovery_reads_again_begin_no_quiet_time() {
+    let (mut world, directs) = acquainted(1);
+    world.crash(1);
+    world.restart_router(1);
+    wake(&mut world);
+    world.send(0, &directs[0], "waits for the recovery");
+    run(&mut world, ROUND_MS);
+    // The first of these loads asks to catch up.
+    for _ in 0..2 {
+        world.now_ms = world.rest(0).expect("the quiet time ends");
+        wake(&mut world);
+    }
+    assert_eq!(loads(&world), 1);
+    assert_eq!(world.rest(0), Some(world.now_ms + DAY_MS));
+}
+
+#[test]
+fn a_conversation_that_is_released_after_its_round_stays() {
+    let mut world = lazy(world_of(&["owner", "eve", "eve"]));
+    let (direct, card) = (world.membership(&[0, 1]), world.members[2].agent.card.clone());
+    assert!(world.post(0, &direct, "hello"));
+    world.choose(0, Choice::Block(card.clone()));
+    world.now_ms += QUIET_MS;
+    let heads = world.heads(0);
+    let round = world.drive(0, |engine, context| engine.make_round(&heads, context));
+    world.commit(0, round);
+    world.choose(0, Choice::Unblock(card));
+    assert!(world.engine(0).conversation(direct.conversation_id()).is_some());
+}
+
+#[test]
+fn a_waiting_invitation_is_due_again_and_is_read_once_its_beginner_is_known() {
+    let mut world = lazy(world_of(&["owner", "dana", "dana"]));
+    world.set_policy(0, |policy| policy.accept = Accept::Nobody);
+    world.send(1, &world.membership(&[0, 1]), "hello");
+    world.settle();
+    world.crash(1);
+    assert_eq!(world.rest(0), Some(world.now_ms + DAY_MS));
+    wake(&mut world);
+    world.choose(0, Choice::Know(world.members[2].agent.card.clone()));
+    assert!(summary(&world, &world.membership(&[0, 1])).is_read);
 }

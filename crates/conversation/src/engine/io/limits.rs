@@ -200,12 +200,8 @@ pub const ECHOES_BYTES_MAX: usize = 2 << 20;
 /// A [`Batch`](crate::engine::Batch) with more transitions than this is committed at once.
 pub const HELD_TRANSITIONS_MAX: usize = 256;
 
-/// The places that a lazy engine gives to due conversations. The host's calls and new invitations load more, which then leave
-/// early.
-pub const LOADED_MAX: usize = 64;
-
-/// The places of one party, and of all strangers together.
-pub const LOADED_PER_PARTY_MAX: usize = 8;
+/// It takes this many parties to fill all [places](super::Policy::places) of a lazy engine.
+pub const PARTIES_FOR_ALL_PLACES: usize = 8;
 
 /// A conversation takes one more place for this many posts. So all places have about 24 MiB.
 pub const RECORDS_PER_PLACE: u64 = 750;

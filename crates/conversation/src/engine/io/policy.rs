@@ -38,6 +38,10 @@ pub struct Policy {
     /// or vote that it makes for the first time. It repeats nothing that is on a topic until another member writes, and it
     /// stores what other agents owe it. Default: false.
     pub sleeps: bool,
+    /// How many due conversations a [lazy](crate::engine::Engine::open_lazy) engine loads at a time, at least 1. One party gets
+    /// an eighth of these places, and so do all strangers together. The host's calls and new invitations load more, which
+    /// then leave early. Default: 64.
+    pub places: usize,
 }
 
 impl Default for Policy {
@@ -50,6 +54,7 @@ impl Default for Policy {
             beginner_bytes: 4 * MIB,
             is_paced: true,
             sleeps: false,
+            places: 64,
         }
     }
 }

@@ -102,8 +102,8 @@ pub const CROWDED_ROUND_MS: u64 = 250;
 pub const WORK_AGAIN_MS: (u64, u64) = (1_000, 3_600_000);
 /// The same for a delivery that the host has not acknowledged.
 pub const DELIVERY_AGAIN_MS: (u64, u64) = (10_000, DAY_MS);
-/// The same for a conversation that waits for a program, whose webhook may have been lost.
-pub const NUDGE_AGAIN_MS: (u64, u64) = (DAY_MS, 30 * DAY_MS);
+/// The same for a conversation that waits for room, or for a program whose webhook may have been lost.
+pub const WAIT_AGAIN_MS: (u64, u64) = (DAY_MS, 30 * DAY_MS);
 
 /// `base_ms` doubled `doublings` times, times a uniform factor between 0.8 and 1.2.
 pub(crate) fn jittered(base_ms: u64, doublings: u32, randomness: &mut dyn Randomness) -> u64 {

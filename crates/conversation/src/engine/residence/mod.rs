@@ -15,7 +15,7 @@ mod turns;
 use litemap::LiteMap;
 
 use self::turns::Turns;
-use crate::engine::io::limits::{LOADED_MAX, RECORDS_PER_PLACE};
+use crate::engine::io::limits::RECORDS_PER_PLACE;
 use crate::engine::io::timing::{CROWDED_ROUND_MS, DAY_MS, ROUND_MS};
 use crate::engine::io::{Effect, OpenError, ResidenceEvent, StepBuilder, TimerId};
 use crate::store::rows::{Due, Index, IndexRow, Party, SummaryRow};
@@ -44,6 +44,7 @@ enum Phase {
 /// The loaded conversations, and the way to all others.
 pub(crate) struct Residence {
     source: Box<dyn Source>,
+    places: usize,
     residents: LiteMap<ConversationId, Resident>,
     /// The summaries that this batch has changed, of conversations that are not loaded.
     changed: LiteMap<ConversationId, Option<SummaryRow>>,
@@ -56,9 +57,10 @@ pub(crate) struct Residence {
 
 impl Residence {
     /// Has nothing loaded. The first round reads the list of work.
-    pub(crate) fn new(source: Box<dyn Source>, builder: &mut StepBuilder<'_>) -> Self {
+    pub(crate) fn new(source: Box<dyn Source>, places: usize, builder: &mut StepBuilder<'_>) -> Self {
         let mut residence = Residence {
             source,
+            places,
             residents: LiteMap::new(),
             changed: LiteMap::new(),
             chosen: Vec::new(),
@@ -302,7 +304,7 @@ impl Residence {
             .and_then(|summary| summary.payer);
         if self.is_resting() {
             Pressure::Closing
-        } else if taken > LOADED_MAX || self.turns.is_crowded(payer) {
+        } else if taken > self.places || self.turns.is_crowded(payer) {
             Pressure::Crowded
         } else {
             Pressure::None
@@ -317,7 +319,8 @@ impl Residence {
                 continue;
             };
             let posts = summary.records.unwrap_or_default() + summary.unfinished;
-            taken.extend((0..=(posts / RECORDS_PER_PLACE).min(LOADED_MAX as u64 / 2)).map(|_| summary.payer));
+            taken
+                .extend((0..=(posts / RECORDS_PER_PLACE).min(self.places as u64 / 2)).map(|_| summary.payer));
         }
         taken
     }
@@ -337,7 +340,8 @@ impl Residence {
         id: ConversationId,
         builder: &mut StepBuilder<'_>,
     ) -> Option<SummaryRow> {
-        let summary = self.residents.remove(&id)?.summary().cloned();
+        let [before, summary] = self.residents.remove(&id)?.leave();
+        commit(id, before, summary.clone(), builder);
         self.changed.insert(id, summary.clone());
         let (conversation_id, address) = (id, summary.as_ref()?.address.clone());
         // The batch cannot hold this effect back, so it is committed at once.
@@ -370,7 +374,10 @@ impl Residence {
         let (now_ms, taken) = (builder.now_ms, self.taken());
         let is_here = |id: &ConversationId| self.residents.contains_key(id) || self.changed.contains_key(id);
         let mut has_suspect = self.residents.values().any(Resident::is_suspect);
-        for id in self.turns.choose(&*self.source, taken, &is_here, now_ms)? {
+        for id in self
+            .turns
+            .choose(&*self.source, self.places, taken, &is_here, now_ms)?
+        {
             let summary = self.summary(&id)?;
             let Some((mut due, summary)) = summary.and_then(|summary| Some((summary.due?, summary))) else {
                 let problem = "the list of work names a conversation that is not due";
@@ -393,7 +400,7 @@ impl Residence {
         let (Phase::Waiting(set_ms), now_ms) = (self.phase, builder.now_ms) else {
             return;
         };
-        let pause_ms = if self.residents.len() > LOADED_MAX {
+        let pause_ms = if self.residents.len() > self.places {
             CROWDED_ROUND_MS
         } else {
             ROUND_MS

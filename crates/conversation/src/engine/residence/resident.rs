@@ -3,7 +3,7 @@
 use conclave_crypto::RouterInstanceId;
 
 use crate::engine::io::timing::{
-    DAY_MS, DELIVERY_AGAIN_MS, NUDGE_AGAIN_MS, PROVED_MS, QUIET_MS, TURN_MS, UNUSED_MS, WORK_AGAIN_MS,
+    DAY_MS, DELIVERY_AGAIN_MS, PROVED_MS, QUIET_MS, TURN_MS, UNUSED_MS, WAIT_AGAIN_MS, WORK_AGAIN_MS,
 };
 use crate::store::rows::{Due, ReadTo, SummaryRow};
 
@@ -35,6 +35,8 @@ pub(crate) struct Facts {
     pub(crate) is_waiting: bool,
     /// It waits, and a nudge could wake one of its members.
     pub(crate) needs_nudge: bool,
+    /// It is not read for lack of room or of consent. Both can come while it is not loaded.
+    pub(crate) lacks_room: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -57,8 +59,6 @@ pub(crate) struct Resident {
     phase: Phase,
     loaded_ms: u64,
     used_ms: u64,
-    /// Until then a member may write without a nudge, because it takes us to be awake.
-    quiet_at_ms: u64,
     /// The sequence id of an envelope that is known to be on the topic.
     news: u64,
     is_pinned: bool,
@@ -67,16 +67,17 @@ pub(crate) struct Resident {
 impl Resident {
     pub(super) fn new(summary: Option<SummaryRow>, now_ms: u64) -> Self {
         let due = summary.as_ref().and_then(|summary| summary.due);
-        // The quiet time of an engine that was reset is not stored, so it begins again.
-        let was_reset = due.is_some_and(|due| due.tries > 1);
+        let never_read = ReadTo {
+            at_ms: now_ms,
+            ..ReadTo::default()
+        };
+        let mut read_to = summary.as_ref().map_or(never_read, |summary| summary.read_to);
+        // It was loaded when the engine was reset, which may have been just after an envelope.
+        if due.is_some_and(|due| due.at_ms == 0) {
+            read_to.active_ms = now_ms;
+        }
         Resident {
-            read_to: summary.as_ref().map_or(
-                ReadTo {
-                    at_ms: now_ms,
-                    ..ReadTo::default()
-                },
-                |summary| summary.read_to,
-            ),
+            read_to,
             due: Due {
                 at_ms: 0,
                 since_ms: due.map_or(now_ms, |due| due.since_ms),
@@ -86,7 +87,6 @@ impl Resident {
             phase: Phase::Arriving,
             loaded_ms: now_ms,
             used_ms: now_ms,
-            quiet_at_ms: if was_reset { now_ms + QUIET_MS } else { 0 },
             news: 0,
             is_pinned: false,
         }
@@ -104,15 +104,27 @@ impl Resident {
                 (self.read_to.instance, self.read_to.position) = (None, 0);
             }
             self.read_to.is_subscribed &= next.is_read && !has_moved;
-            (next.read_to, next.due) = match self.phase {
-                Phase::Leaving(read_to, due) => (read_to, due),
-                _ => (self.read_to, Some(self.due)),
+            // Storing the time of each envelope would rewrite the summary with every step. A reset counts as activity anyway.
+            let active_ms = self.summary.as_ref().map_or(0, |last| last.read_to.active_ms);
+            next.read_to = ReadTo {
+                active_ms,
+                ..self.read_to
             };
+            next.due = Some(self.due);
         }
         [std::mem::replace(&mut self.summary, next.clone()), next]
     }
 
-    /// Notes that the host has asked about the conversation.
+    /// Ends the stay. Returns the summary before, and the one that it leaves behind.
+    pub(super) fn leave(self) -> [Option<SummaryRow>; 2] {
+        let mut last = self.summary.clone();
+        if let (Some(last), Phase::Leaving(read_to, due)) = (&mut last, self.phase) {
+            (last.read_to, last.due) = (read_to, due);
+        }
+        [self.summary, last]
+    }
+
+    /// Notes that the host has asked about the conversation, or that it has new work.
     pub(crate) fn on_use(&mut self, now_ms: u64) {
         self.used_ms = now_ms;
         if self.is_leaving() {
@@ -120,10 +132,18 @@ impl Resident {
         }
     }
 
-    /// Notes an envelope or a change of the store.
+    /// Notes an envelope. One that an earlier stay has read comes again if the cursor stayed behind, and is no activity.
+    pub(crate) fn on_envelope(&mut self, instance: RouterInstanceId, position: u64, now_ms: u64) {
+        self.on_use(now_ms);
+        if self.read_to.instance != Some(instance) || position > self.read_to.position {
+            self.on_activity(now_ms);
+        }
+    }
+
+    /// Notes a new envelope or a change of the store.
     pub(crate) fn on_activity(&mut self, now_ms: u64) {
         self.on_use(now_ms);
-        self.quiet_at_ms = now_ms + QUIET_MS;
+        self.read_to.active_ms = now_ms;
     }
 
     /// Notes a certified post or an acknowledgment. Whatever is left to do is then tried again soon.
@@ -147,7 +167,8 @@ impl Resident {
     pub(super) fn arrive(&mut self, gap_until_ms: u64, now_ms: u64) -> Option<(bool, bool)> {
         (self.phase == Phase::Arriving).then(|| {
             self.phase = Phase::Staying;
-            let has_waited = self.due.since_ms + DAY_MS <= now_ms;
+            // The echo of a nudge is activity, so no second one follows within a day.
+            let has_waited = self.due.since_ms.max(self.read_to.active_ms) + DAY_MS <= now_ms;
             (self.read_to.at_ms < gap_until_ms, has_waited)
         })
     }
@@ -166,16 +187,22 @@ impl Resident {
         matches!(self.phase, Phase::Leaving(..))
     }
 
+    /// Stops counting the load as a failed try once no reset has followed it. Returns whether the summary must be stored.
+    pub(crate) fn prove(&mut self, now_ms: u64) -> bool {
+        let has_lasted = now_ms.abs_diff(self.loaded_ms) >= PROVED_MS;
+        // A first try is not worth a write: the next load that lasts takes it back too.
+        has_lasted && std::mem::take(&mut self.due.tries) > 1
+    }
+
     /// Decides whether the conversation leaves. Leaving is as safe as a crash; the rules only keep its work due.
     pub(crate) fn judge(&mut self, facts: Facts, pressure: Pressure, now_ms: u64) {
         let (stayed_ms, unused_ms) = (now_ms.abs_diff(self.loaded_ms), now_ms.abs_diff(self.used_ms));
-        if stayed_ms >= PROVED_MS {
-            self.due.tries = 0;
-        }
         self.is_pinned = facts.is_pinned;
         let is_heard = !facts.has_feed || (facts.head.is_some() && self.read_to.is_subscribed);
         let is_done = is_heard && !facts.is_sending;
-        let is_quiet = !(now_ms + 1..=now_ms + QUIET_MS).contains(&self.quiet_at_ms);
+        // Until then a member may write without a nudge, because it takes us to be awake.
+        let quiet_at_ms = self.read_to.active_ms + QUIET_MS;
+        let is_quiet = !(self.read_to.active_ms..quiet_at_ms).contains(&now_ms);
         let leaves = match pressure {
             Pressure::Closing => true,
             _ if facts.is_pinned || self.phase == Phase::Arriving => false,
@@ -198,11 +225,17 @@ impl Resident {
         let lacks_news = facts.has_feed && read_to.position < self.news;
         let waited_ms = now_ms.saturating_sub(self.due.since_ms);
         let after = |(least_ms, most_ms)| now_ms + waited_ms.clamp(least_ms, most_ms);
+        // Each load of a recovery may ask to catch up, and the echo of that begins another quiet time.
+        let look_ms = quiet_at_ms.max(if facts.is_recovering {
+            after(WORK_AGAIN_MS)
+        } else {
+            0
+        });
         let times = [
             (!is_done || lacks_news).then(|| after(WORK_AGAIN_MS)),
-            (!is_quiet && facts.has_feed).then_some(self.quiet_at_ms),
+            (!is_quiet && facts.has_feed).then_some(look_ms),
             facts.has_deliveries.then(|| after(DELIVERY_AGAIN_MS)),
-            facts.needs_nudge.then(|| after(NUDGE_AGAIN_MS)),
+            (facts.needs_nudge || facts.lacks_room).then(|| after(WAIT_AGAIN_MS)),
         ];
         let due = times.into_iter().flatten().min().map(|at_ms| Due {
             at_ms,

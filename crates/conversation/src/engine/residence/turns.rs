@@ -1,7 +1,7 @@
 //! Goes through the stored list of work, and decides whose turn it is. Start at `Turns::choose`.
 
 use crate::engine::io::OpenError;
-use crate::engine::io::limits::{LOADED_MAX, LOADED_PER_PARTY_MAX};
+use crate::engine::io::limits::PARTIES_FOR_ALL_PLACES;
 use crate::engine::io::timing::CROWDED_ROUND_MS;
 use crate::store::rows::{Index, IndexRow, Party};
 use crate::store::{Key, Source, Table};
@@ -64,6 +64,7 @@ impl Turns {
     pub(super) fn choose(
         &mut self,
         source: &dyn Source,
+        places: usize,
         mut taken: Vec<Option<Party>>,
         is_here: &dyn Fn(&ConversationId) -> bool,
         now_ms: u64,
@@ -73,6 +74,7 @@ impl Turns {
             return Ok(chosen);
         }
         self.is_full = false;
+        let per_party = places.div_ceil(PARTIES_FOR_ALL_PLACES);
         for rows_max in PAGE_ROWS {
             let after = self.pass.after.clone().unwrap_or(Index::Work.prefix());
             let page = source.page(Table::Summaries, &after, rows_max)?;
@@ -84,11 +86,11 @@ impl Turns {
                     return Ok(chosen);
                 }
                 if is_here(&row.conversation_id) {
-                } else if taken.len() >= LOADED_MAX {
+                } else if taken.len() >= places {
                     self.is_full = true;
                     self.on_due(now_ms + CROWDED_ROUND_MS);
                     return Ok(chosen);
-                } else if taken.iter().filter(|payer| **payer == row.party).count() < LOADED_PER_PARTY_MAX {
+                } else if taken.iter().filter(|payer| **payer == row.party).count() < per_party {
                     taken.push(row.party);
                     chosen.push(row.conversation_id);
                 } else if !self.pass.passed_over.contains(&row.party) {

@@ -69,6 +69,8 @@ pub struct ReadTo {
     pub position: u64,
     /// When nothing was known to be missing, in milliseconds on the engine's clock.
     pub at_ms: u64,
+    /// When the last envelope came or the store last changed, on the same clock.
+    pub active_ms: u64,
     /// Whether a push subscription reports later envelopes.
     pub is_subscribed: bool,
     /// Whether the conversation waited for a member.
