@@ -10,14 +10,15 @@ const HANDLER_MS = 1_000;
 /** 60 of these are about 2 MiB. Parsed, each is several thousand objects. */
 const NESTED = [{ type: "data", value: Array(100).fill(JSON.parse(`${'{"":'.repeat(58)}0${"}".repeat(58)}`)) }];
 
-const STORED = { until: "stored" };
+const approve = async (endpoint, _, { approvals }) => void (await (await approvals(endpoint).next()).approve());
+const send = (endpoint, [content, options]) => endpoint.send("agent:shop", content, options);
 
-/** One step of each flood, and how many steps come before the click. */
+/** How many steps of each flood come before the click, and one step. The flooder has its own process, so it delays no click. */
 const FLOODS = {
-  nudges: [50, (_, flooder) => flooder.nudge().then(() => flooder.send("agent:shop", "quiet"))],
-  orders: [20, (stage, flooder) => stage.approval("shop", flooder)],
-  notices: [60, (_, flooder) => flooder.send("agent:shop", [{ type: "text", text: "quiet" }, ...NESTED], STORED)],
-  messages: [20, (_, flooder) => flooder.send("agent:shop", "slow")],
+  nudges: [50, (flooder) => flooder.run((endpoint) => endpoint.nudge()).then(() => flooder.run(send, ["quiet"]))],
+  orders: [20, (flooder, order) => order().then(() => flooder.run(approve))],
+  notices: [60, (flooder) => flooder.run(send, [[{ type: "text", text: "quiet" }, ...NESTED], { until: "stored" }])],
+  messages: [20, (flooder) => flooder.run(send, ["slow"])],
 };
 
 export async function measure(stage) {
@@ -41,18 +42,20 @@ export async function measure(stage) {
   const calmMs = await timeResult();
   await objects.limits.take();
   for (const [name, [steps, step]] of Object.entries(FLOODS)) {
-    const flooder = await stage.device(`flooder of ${name}`);
-    await stage.approval("shop", flooder);
+    const flooder = await stage.member(name);
+    const order = () => stage.order("shop", { user: `user:${name}` });
+    // The flooder is a known user.
+    await order().then(() => flooder.run(approve));
     let [done, isOver, flood] = [0, false];
     const floodedMs = await timeResult(async () => {
       flood = (async () => {
-        for (; !isOver && done < 10 * steps; done += 1) await step(stage, flooder);
+        for (; !isOver && done < 3 * steps; done += 1) await step(flooder, order);
       })();
       await Promise.race([flood, eventually("the flood", () => done >= steps, 20)]);
     });
     isOver = true;
     await flood;
-    await flooder.close();
+    await flooder.kill();
     const goalMs = 1_000 + (name === "messages" ? HANDLER_MS : 0);
     reportValue(`a result, while another user floods with ${name}: later by`, floodedMs - calmMs, "ms", goalMs);
   }

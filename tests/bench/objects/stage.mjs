@@ -3,7 +3,7 @@
 import { approvals } from "../../../target/client-package/dist/app.js";
 import { Endpoint } from "../../../target/client-package/dist/node.js";
 import { AgentObjects } from "../../support/agent_objects.mjs";
-import { Deployment } from "../../support/deployment.mjs";
+import { Machine } from "../../support/machine.mjs";
 import { OPERATOR } from "../../support/operator.mjs";
 import { until } from "../../support/until.mjs";
 import { loginOf, PROGRAM_KEY, WITH_USERS } from "../../support/users.mjs";
@@ -18,13 +18,15 @@ export const eventually = (what, probe, everyMs = 100) => until(what, probe, 600
 export class Stage {
   objects = Object.assign(new AgentObjects(), { credential: PROGRAM_KEY });
   deployment;
+  #machine = new Machine([process.execPath]);
   #devices = [];
   #orders = 0;
 
   async start() {
     const { url } = await this.objects.listen();
     const variables = { ...WITH_USERS, ...OPERATOR, ...RAISED_LIMITS, CONCLAVE_PUSH_LOCAL_ORIGINS: url };
-    this.deployment = await Deployment.start({ shards: 1, direct: true, variables });
+    await this.#machine.start(variables, { direct: true });
+    this.deployment = this.#machine.deployment;
     await this.objects.start(this.deployment.url);
   }
 
@@ -34,6 +36,11 @@ export class Stage {
     const device = await Endpoint.open({ url: this.deployment.url, store: ":memory:", credential, shareBytes });
     this.#devices.push(device);
     return device;
+  }
+
+  /** Opens a user's device in a process of its own. */
+  async member(user) {
+    return this.#machine.member(undefined, { store: ":memory:", credential: await loginOf(user) });
   }
 
   /** Makes an agent ask a device's user. Returns the request's key. */
@@ -88,6 +95,6 @@ export class Stage {
 
   async stop() {
     await Promise.all(this.#devices.map((device) => device.close()));
-    await Promise.all([this.objects.stop(), this.deployment?.stop()]);
+    await Promise.all([this.objects.stop(), this.#machine.stop()]);
   }
 }

@@ -33,7 +33,7 @@ function forEachPass(residence: Residence, reader: Reader, closed: AbortSignal):
           await withDeadline({ ms: WAIT_MS_MAX }, closed, (signal) =>
             Promise.allSettled(devices.map((device) => residence.read(device, signal))),
           );
-          await reader.catchUp();
+          await reader.takeLoaded((address) => devices.includes(address as AgentAddress));
           progress.isDone = true;
         },
       };

@@ -81,15 +81,22 @@ export class Reader {
     }
   }
 
-  async #readStore(): Promise<void> {
-    const endpoint = this.#endpoint;
-    // These come first: a post that is certified in between is then found twice, and not lost.
-    await Promise.allSettled(endpoint.state.posts.map((post) => this.#takeStatement(post, false)));
-    if (endpoint.residence === undefined) return this.#readHistories();
-    for await (const { message } of endpoint.inbox()) await Promise.allSettled([this.#takeStatement(message, true)]);
+  /** In an object: takes the posts of the loaded conversations that are `wanted`. */
+  async takeLoaded(wanted: (conversation: Address) => boolean): Promise<void> {
+    await this.#takeUncertified(wanted);
+    for await (const { message } of this.#endpoint.inbox())
+      if (wanted(message.address)) await Promise.allSettled([this.#takeStatement(message, true)]);
   }
 
-  async #readHistories(): Promise<void> {
+  /** Call it first: a post that is certified meanwhile is then found twice, and not lost. */
+  async #takeUncertified(wanted: (conversation: Address) => boolean): Promise<void> {
+    const posts = this.#endpoint.state.posts.filter(({ address }) => wanted(address));
+    await Promise.allSettled(posts.map((post) => this.#takeStatement(post, false)));
+  }
+
+  async #readStore(): Promise<void> {
+    if (this.#endpoint.residence) return this.takeLoaded(() => true);
+    await this.#takeUncertified(() => true);
     const [endpoint, { cursors, readsNewHistories }] = [this.#endpoint, this.#side];
     const [conversations, stored] = await Promise.all([
       endpoint.conversations(),
