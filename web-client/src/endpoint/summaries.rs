@@ -25,7 +25,7 @@ type Item = fn(&Driver, &SummaryRow) -> Result<Option<Value>, Failure>;
 impl Handle {
     /// Lists about `limit` topics after the topic `after`, with how far each was read. Topics and keys are in base64url.
     #[wasm_bindgen(
-        unchecked_return_type = "{ next: string | null, topics: { topic: string, key: string, readTo: string | null, readMs: number, isUnfinished: boolean }[] }"
+        unchecked_return_type = "{ next: string | null, topics: { topic: string, key: string, readTo: string | null, readMs: number, isUnfinished: boolean, isRead: boolean }[] }"
     )]
     pub async fn sweep_page(&self, after: String, limit: u32) -> Result<JsValue, Failure> {
         // A conversation's id sorts before the tilde.
@@ -124,7 +124,7 @@ fn topic(driver: &Driver, summary: &SummaryRow) -> Result<Option<Value>, Failure
         json!({
             "topic": summary.topic, "key": base64url::encode(driver.engine.push_key(&topic).as_bytes()),
             "readTo": is_current.then(|| summary.read_to.position.to_string()), "readMs": summary.read_to.at_ms,
-            "isUnfinished": summary.read_to.is_waiting,
+            "isUnfinished": summary.read_to.is_waiting, "isRead": summary.is_read,
         })
     }))
 }

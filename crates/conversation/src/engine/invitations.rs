@@ -1,6 +1,8 @@
 //! Carries invitations, secrets and topic signatures to `topics`, and tells the conversation what they changed. Start at
 //! `on_invitation`.
 
+use conclave_crypto::base64url;
+
 use super::Engine;
 use super::contacts::{Party, Standing};
 use super::io::{Feed, Ignored, StepBuilder, TimerId};
@@ -18,6 +20,7 @@ impl Engine {
         builder: &mut StepBuilder<'_>,
     ) -> Result<(), Ignored> {
         let id = invitation.conversation_id;
+        self.require_member(invitation)?;
         self.need(&id, builder)
             .map_err(|_| Ignored::UnknownConversation)?;
         let Some(watched) = self.topics.get(&id) else {
@@ -40,6 +43,26 @@ impl Engine {
             self.save(&id, builder);
         }
         Ok(())
+    }
+
+    /// Anybody can compute a conversation's id, so only a member's invitation may have it loaded.
+    fn require_member(&self, invitation: &Invitation) -> Result<(), InvitationError> {
+        let id = &invitation.conversation_id;
+        let unloaded = self
+            .residence
+            .as_ref()
+            .filter(|residence| residence.get(id).is_none());
+        // The load reports a summary that cannot be read.
+        let Some(Ok(Some(summary))) = unloaded.map(|residence| residence.summary(id)) else {
+            return Ok(());
+        };
+        if !summary
+            .keys
+            .contains(&base64url::encode(invitation.sender_key.as_bytes()))
+        {
+            return Err(InvitationError::NotAMember);
+        }
+        invitation.verify_signature(&self.shared.local_id())
     }
 
     fn on_first_invitation(

@@ -215,6 +215,12 @@ impl Engine {
             conversation_id: id,
             address: canonical_address(membership, &local_id)?,
             beginner: agent_address(beginner.agent_name()),
+            keys: membership
+                .cards()
+                .iter()
+                .filter(|card| card.agent_id() != local_id)
+                .map(|card| base64url::encode(card.public_key().as_bytes()))
+                .collect(),
             beginner_party: Party::of(beginner),
             topic: watched
                 .keys()
@@ -246,7 +252,7 @@ impl Engine {
         let Some(mut residence) = self.residence.take() else {
             return;
         };
-        let taken = residence.taken().len();
+        let taken = residence.places_needed();
         for id in residence.ids() {
             let facts = self.topics.get(&id).map(|watched| self.facts(watched, shell));
             let pressure = residence.pressure(&id, taken);

@@ -8,8 +8,10 @@ use conclave_conversation::engine::{
 use conclave_conversation::membership::Membership;
 use conclave_conversation::store::rows::{AccountRow, Party, SummaryRow};
 use conclave_conversation::store::{Key, MemoryStore, Table};
+use conclave_conversation::test_support::{Agent, Conversation};
 use conclave_crypto::base64url;
 
+use super::strangers::{invite, invite_into};
 use super::users::world_of;
 use super::world::World;
 
@@ -425,4 +427,35 @@ fn a_waiting_invitation_is_due_again_and_is_read_once_its_beginner_is_known() {
     wake(&mut world);
     world.choose(0, Choice::Know(world.members[2].agent.card.clone()));
     assert!(summary(&world, &world.membership(&[0, 1])).is_read);
+}
+
+#[test]
+fn strangers_whose_invitations_fill_all_places_keep_nobody_from_a_turn() {
+    let (mut world, directs) = acquainted(1);
+    world.members[0].policy.places = 2;
+    wake(&mut world);
+    for stranger in 10..13 {
+        invite(&mut world, &[stranger]);
+    }
+    news(&mut world, &directs[0]);
+    world.pass(0);
+    assert!(
+        world
+            .engine(0)
+            .conversation(directs[0].conversation_id())
+            .is_some()
+    );
+}
+
+#[test]
+fn an_invitation_of_an_outsider_loads_no_conversation() {
+    let (mut world, directs) = acquainted(1);
+    wake(&mut world);
+    let conversation = Conversation::of(vec![Agent::new(0), Agent::new(1)]);
+    assert_eq!(
+        conversation.membership.conversation_id(),
+        directs[0].conversation_id()
+    );
+    invite_into(&mut world, conversation, Agent::new(10).key);
+    assert_eq!(loads(&world), 0);
 }

@@ -42,7 +42,7 @@ pub(crate) fn invite_as(world: &mut World, sender: Agent) -> Membership {
     invite_into(world, Conversation::of(vec![sender, owner(world)]), key)
 }
 
-fn invite_into(world: &mut World, conversation: Conversation, key: AgentKey) -> Membership {
+pub(crate) fn invite_into(world: &mut World, conversation: Conversation, key: AgentKey) -> Membership {
     let card = &world.members[0].agent.card;
     let mut randomness = SeededRandomness::new(1_000 + world.router.log.len() as u64);
     let secret = conversation.keys().secret();

@@ -50,6 +50,9 @@ pub(crate) struct Residence {
     changed: LiteMap<ConversationId, Option<SummaryRow>>,
     /// The conversations that the next round loads. Their try is stored first, so that it counts if the load ends in a reset.
     chosen: Vec<ConversationId>,
+    /// The conversations that were loaded because it was their turn. Only these keep others from theirs: anybody can have a
+    /// conversation loaded at once, with an invitation.
+    with_turn: Vec<ConversationId>,
     turns: Turns,
     gap_until_ms: u64,
     phase: Phase,
@@ -64,6 +67,7 @@ impl Residence {
             residents: LiteMap::new(),
             changed: LiteMap::new(),
             chosen: Vec::new(),
+            with_turn: Vec::new(),
             turns: Turns::default(),
             gap_until_ms: 0,
             phase: Phase::Waiting(None),
@@ -279,6 +283,8 @@ impl Residence {
             return Vec::new();
         }
         self.phase = Phase::Round;
+        self.with_turn.retain(|id| self.residents.contains_key(id));
+        self.with_turn.extend(&self.chosen);
         std::mem::take(&mut self.chosen)
     }
 
@@ -304,17 +310,26 @@ impl Residence {
             .and_then(|summary| summary.payer);
         if self.is_resting() {
             Pressure::Closing
-        } else if taken > self.places || self.turns.is_crowded(payer) {
+        } else if (taken > self.places && !self.with_turn.contains(id)) || self.turns.is_crowded(payer) {
             Pressure::Crowded
         } else {
             Pressure::None
         }
     }
 
-    /// The payer of each place that is taken. A long conversation takes several, because it needs more memory.
-    pub(crate) fn taken(&self) -> Vec<Option<Party>> {
+    /// The number of places that all loaded conversations would need.
+    pub(crate) fn places_needed(&self) -> usize {
+        self.taken(&self.ids()).len()
+    }
+
+    /// The payer of each place that these conversations take. A long one takes several, because it needs more memory.
+    fn taken(&self, ids: &[ConversationId]) -> Vec<Option<Party>> {
         let mut taken = Vec::new();
-        for resident in self.residents.values().filter(|resident| resident.takes_place()) {
+        for resident in ids
+            .iter()
+            .filter_map(|id| self.get(id))
+            .filter(|resident| resident.takes_place())
+        {
             let Some(summary) = resident.summary() else {
                 continue;
             };
@@ -371,7 +386,7 @@ impl Residence {
     }
 
     fn choose(&mut self, builder: &mut StepBuilder<'_>) -> Result<(), OpenError> {
-        let (now_ms, taken) = (builder.now_ms, self.taken());
+        let (now_ms, taken) = (builder.now_ms, self.taken(&self.with_turn));
         let is_here = |id: &ConversationId| self.residents.contains_key(id) || self.changed.contains_key(id);
         let mut has_suspect = self.residents.values().any(Resident::is_suspect);
         for id in self

@@ -33,6 +33,8 @@ pub struct SummaryRow {
     pub beginner: String,
     /// That agent's party.
     pub beginner_party: Party,
+    /// The other members' public keys, in base64url.
+    pub keys: Vec<String>,
     /// Its topic in base64url, once the secret is known.
     pub topic: Option<String>,
     /// The other party of a direct conversation.
