@@ -1,7 +1,8 @@
-// Tests when an `AgentObject` sets its alarm. tests/agents/agent_object.test.mjs runs the whole object.
+// Tests when an `AgentObject` sets its alarm, and when it tries a message again. tests/agents/agent_object.test.mjs runs the whole object.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { Attempts } from "../../target/client-package/dist/app/cloudflare/attempts.js";
 import { Schedule } from "../../target/client-package/dist/app/cloudflare/schedule.js";
 
 const DAY_SECONDS = 86_400;
@@ -38,4 +39,24 @@ test("resets delay the next opening only while no work is finished between them"
   const open = (schedule) => schedule.opening();
   assert.deepEqual([after(open), after(open), after(open)], [2, 4, 8]);
   assert.deepEqual([after((schedule) => (open(schedule), schedule.provedStable())), after(open)], [2, 4]);
+});
+
+test("a message in which the object is reset again and again waits ever longer, and the others do not", async (t) => {
+  t.mock.timers.enable({ apis: ["Date"] });
+  const values = new Map();
+  const kv = Object.assign(values, { put: values.set });
+  const run = (id, handle) => new Attempts({ kv }).run(id, handle);
+  const resetIn = (id) => void run(id, () => new Promise(() => undefined));
+  const waits = (count) => assert.rejects(run("heavy", assert.fail), new RegExp(`reset in it ${count} times`));
+  for (let count = 0; count < 3; count++) resetIn("heavy");
+  await waits(3);
+  assert.equal(await run("light", () => "reply"), "reply");
+  t.mock.timers.tick(600_000);
+  resetIn("heavy");
+  t.mock.timers.tick(600_000);
+  await waits(4);
+  t.mock.timers.tick(600_000);
+  const failing = run("heavy", () => Promise.reject(new Error("the app has failed")));
+  await assert.rejects(failing, /the app has failed/);
+  assert.equal(values.size, 0);
 });

@@ -14,6 +14,7 @@ import { Rerun } from "../../rules/util/rerun.js";
 import { Server } from "../serve/server.js";
 import type { MessageHandler } from "../serve/types.js";
 import { type ApprovalHandlers, ObjectApprovals } from "./approvals.js";
+import { Attempts } from "./attempts.js";
 import { News } from "./news.js";
 import { Patroller } from "./patroller.js";
 import { ReplyDebts } from "./reply_debts.js";
@@ -170,7 +171,10 @@ export class AwakeAgent {
   }
 
   #serverFor(endpoint: Endpoint, app: App, signal: AbortSignal): Server {
-    return new Server(endpoint, app.onMessage, {
+    const attempts = new Attempts(this.#storage);
+    const handler: MessageHandler = (message, context) =>
+      attempts.run(context.id, () => app.onMessage(message, context));
+    return new Server(endpoint, handler, {
       signal,
       firstRetryMs: FIRST_RETRY_MS,
       inTurn: (work) => this.#inTurn(work),

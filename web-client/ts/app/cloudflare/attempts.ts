@@ -1,0 +1,40 @@
+/**
+ * Counts the calls of `onMessage` that have not ended. A message that makes the app pass a limit of memory or CPU resets the object.
+ * Without a stored count, it would be the first of every opening, and no other message would get its turn.
+ */
+import type { ObjectStorage } from "../../endpoint/index.js";
+import { backoffMs, DAY_MS } from "../../rules/util/time.js";
+
+/** One row for each message whose latest call has not ended. */
+const PREFIX = "conclave.attempts.";
+
+/** A deploy resets the object too, so this many calls cause no wait. */
+const TRUSTED_MAX = 2;
+const WAIT_MS = { first: 600_000, longest: DAY_MS };
+
+interface Unended {
+  readonly count: number;
+  /** When the latest began, in milliseconds since the epoch. */
+  readonly at: number;
+}
+
+export class Attempts {
+  readonly #kv: ObjectStorage["kv"];
+
+  constructor({ kv }: ObjectStorage) {
+    this.#kv = kv;
+  }
+
+  /** Calls `handle` for the message `id`. Throws instead while that message must wait. */
+  async run<T>(id: string, handle: () => T | Promise<T>): Promise<T> {
+    const { count, at } = this.#kv.get<Unended>(PREFIX + id) ?? { count: 0, at: 0 };
+    if (count > TRUSTED_MAX && Date.now() < at + backoffMs(WAIT_MS, count - TRUSTED_MAX))
+      throw new Error(`the message ${id} waits, because \`onMessage\` has hung or was reset in it ${count} times`);
+    this.#kv.put(PREFIX + id, { count: count + 1, at: Date.now() });
+    try {
+      return await handle();
+    } finally {
+      this.#kv.delete(PREFIX + id);
+    }
+  }
+}
