@@ -41,6 +41,7 @@ class Shop:
     def __init__(self, worker: FakeWorker, is_async: bool) -> None:
         self.worker, self.is_async = worker, is_async
         self.saver: InMemorySaver | None = InMemorySaver()
+        self.thread_id: str | None = "thread-1"
         self.turns = [["buy"]]
         self.paid: list[tuple[str, int]] = []
 
@@ -66,7 +67,7 @@ class Shop:
         )
         model = ScriptedModel(turns=self.turns)
         agent: Any = create_agent(model, [buy, look], middleware=[middleware], checkpointer=self.saver)
-        config = {"configurable": {"thread_id": "thread-1"}} if self.saver else {}
+        config = {"configurable": {"thread_id": self.thread_id}} if self.thread_id else {}
         if self.is_async:
             return asyncio.run(agent.ainvoke(given, config, context={"user": DANA}))
         return agent.invoke(given, config, context={"user": DANA})
@@ -93,12 +94,13 @@ def test_an_approved_tool_runs_once_and_keeps_the_receipt(shop: Shop, worker: Fa
     verify_approval(message.response_metadata["conclave_receipt"], registry_key=FINGERPRINT, expect=expect)
 
 
-def test_the_tool_gets_an_edit(shop: Shop, worker: FakeWorker) -> None:
+def test_the_tool_gets_an_edit_and_the_model_hears_of_it(shop: Shop, worker: FakeWorker) -> None:
     shop.start()
     [key] = worker.open_keys()
     worker.end(key, "edited", {"total": 50})
-    shop.run()
+    [message] = results(shop.run())
     assert shop.paid == [(key, 50)]
+    assert message.text.startswith('Bought\n\nThe approver changed the call, so the tool ran with {"total":50}.')
 
 
 @pytest.mark.parametrize("outcome", ["rejected", "withdrawn", "expired"])
@@ -132,6 +134,23 @@ def test_three_equal_calls_with_one_id_are_three_requests(shop: Shop, worker: Fa
     assert [key for key, _ in shop.paid] == list(worker.requests)
 
 
+def test_a_subagent_uses_the_checkpointer_of_its_parent(worker: FakeWorker) -> None:
+    shop = Shop(worker, is_async=False)
+    shop.saver = shop.thread_id = None
+
+    @tool(description="Lets another agent buy.")
+    def delegate(total: int) -> str:
+        return results(shop.start())[0].text
+
+    parent: Any = create_agent(ScriptedModel(turns=[["delegate"]]), [delegate], checkpointer=InMemorySaver())
+    config = {"configurable": {"thread_id": "parent"}}
+    parent.invoke({"messages": ["Buy chairs"]}, config)
+    [key] = worker.open_keys()
+    worker.end(key)
+    parent.invoke(None, config)
+    assert (worker.states, shop.paid) == ({key: "parent"}, [(key, 80)])
+
+
 def test_calls_of_one_turn_are_decided_apart_and_other_tools_just_run(shop: Shop, worker: FakeWorker) -> None:
     shop.turns = [["buy", "look", "buy"]]
     shop.start()
@@ -143,8 +162,9 @@ def test_calls_of_one_turn_are_decided_apart_and_other_tools_just_run(shop: Shop
     assert shop.paid == [(first, 80)]
 
 
-def test_an_agent_that_could_not_resume_asks_nobody(shop: Shop, worker: FakeWorker) -> None:
-    shop.saver = None
+@pytest.mark.parametrize("thread_id", [None, "thread-1"])
+def test_an_agent_that_could_not_resume_asks_nobody(shop: Shop, worker: FakeWorker, thread_id: str | None) -> None:
+    shop.saver, shop.thread_id = None, thread_id
     with pytest.raises(ConclaveError, match="checkpointer"):
         shop.start()
     assert (worker.received, shop.paid) == ([], [])

@@ -1,5 +1,6 @@
 """Runs the capability in an agent, with a scripted model that repeats its ids of tool calls in every turn."""
 
+import json
 from typing import Any
 
 import pytest
@@ -17,6 +18,7 @@ from pydantic_ai import (
     ToolApproved,
     ToolCallPart,
     ToolReturnPart,
+    UserPromptPart,
 )
 from pydantic_ai.models.function import AgentInfo, FunctionModel
 
@@ -100,13 +102,16 @@ def test_the_validated_arguments_are_approved_and_the_result_keeps_the_receipt(s
 
 # The model sends the fields of `Order` at the top, but the validated arguments have them under `order`.
 @pytest.mark.parametrize(("tool", "edit"), [("buy", {"total": 50}), ("place", {"order": {"total": 50}})])
-def test_the_tool_gets_an_edit(shop: Shop, worker: FakeWorker, tool: str, edit: Any) -> None:
+def test_the_tool_gets_an_edit_and_the_model_hears_of_it(shop: Shop, worker: FakeWorker, tool: str, edit: Any) -> None:
     shop.turns = [[tool]]
     shop.run()
     [key] = worker.open_keys()
     worker.end(key, "edited", edit)
     shop.run()
     assert shop.paid == [(key, 50)]
+    messages = ModelMessagesTypeAdapter.validate_json(shop.messages)
+    _, notice = (part for message in messages for part in message.parts if isinstance(part, UserPromptPart))
+    assert f"the tool ran with {json.dumps(edit, separators=(',', ':'))}." in str(notice.content)
 
 
 def test_a_tool_does_not_run_if_its_validation_changes_an_edit(shop: Shop, worker: FakeWorker) -> None:

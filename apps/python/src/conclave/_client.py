@@ -27,7 +27,8 @@ _T = TypeVar("_T")
 _Http = TypeVar("_Http", httpx.Client, httpx.AsyncClient)
 
 # Each call that waits holds a connection. The default of 100 would make the next call wait for one of them.
-_LIMITS = httpx.Limits(max_connections=256, max_keepalive_connections=20)
+# None is kept: after a fork two processes would read each other's answers, and another event loop could not use it.
+_LIMITS = httpx.Limits(max_connections=256, max_keepalive_connections=0)
 
 
 class _Client(Generic[_Http]):

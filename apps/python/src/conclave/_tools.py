@@ -1,9 +1,10 @@
-"""What the adapters share: how a model's call of a tool becomes a request, and what the model hears of a refusal."""
+"""What the adapters share: how a model's call of a tool becomes a request, and what the model hears of the answer."""
 
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any, Generic, TypeAlias, TypeVar
 
 from ._client import Conclave
+from ._encoding import canonical
 from ._errors import ConclaveError
 from ._receipt.approval import Approval
 
@@ -50,3 +51,12 @@ def refusal_of(approval: Approval) -> str | None:
         return None
     note = approval.decisions[0].note if approval.decisions else approval.note
     return f"The tool did not run. Its request for approval is {approval.outcome}." + (f" Note: {note}" if note else "")
+
+
+def edit_notice_of(approval: Approval) -> str | None:
+    """Returns what to tell the model of an edit. Otherwise it would report its own values, or call the tool again."""
+    if approval.outcome != "edited":
+        return None
+    asked = approval.requested_input
+    changed = {name: value for name, value in approval.input.items() if canonical(value) != canonical(asked[name])}
+    return f"The approver changed the call, so the tool ran with {canonical(changed).decode()}. Do not repeat it."

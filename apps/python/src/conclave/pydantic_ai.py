@@ -25,7 +25,7 @@ from ._client import Conclave
 from ._errors import ConclaveError
 from ._receipt.approval import Approval
 from ._receipt.expected import encode_content
-from ._tools import RECEIPT_FIELD, Approver, Editable, GuardedTools, refusal_of
+from ._tools import RECEIPT_FIELD, Approver, Editable, GuardedTools, edit_notice_of, refusal_of
 
 __all__ = ["ApprovalCapability"]
 
@@ -40,9 +40,9 @@ class ApprovalCapability(AbstractCapability[Any]):
     The key names the run that made the call, and the call's position. The tool runs each time that you resume the same
     messages, so give your payment service that key: a tool reads it from `ctx.tool_call_metadata["approval"].key`.
 
-    The approver sees the validated arguments, and the tool gets them with the edit. Its `ToolReturnPart` has
-    `answered_by`, and has the receipt in `metadata["conclave_receipt"]`, which the model does not read.
-    A `ConclaveError` ends the run before the tool runs.
+    The approver sees the validated arguments, and the tool gets them with the edit, of which the model is told. Its
+    `ToolReturnPart` has `answered_by`, and has the receipt in `metadata["conclave_receipt"]`, which the model does not
+    read. A `ConclaveError` ends the run before the tool runs.
 
     Args:
         conclave: The client. It is called in a thread.
@@ -84,7 +84,7 @@ class ApprovalCapability(AbstractCapability[Any]):
         match ctx.tool_call_metadata:
             case {"approval": Approval() as approval} if refusal_of(approval) is None:
                 _require_signed(args, approval)
-                return _with_receipt(await handler(args), approval)
+                return _annotated(await handler(args), approval)
         raise ApprovalRequired
 
     @override
@@ -130,8 +130,11 @@ def _require_signed(args: ValidatedToolArgs, approval: Approval) -> None:
         raise ConclaveError("unexpected-receipt", "The tool's validation has changed the approved arguments.")
 
 
-def _with_receipt(result: Any, approval: Approval) -> ToolReturn[Any]:
+def _annotated(result: Any, approval: Approval) -> ToolReturn[Any]:
     returned = result if isinstance(result, ToolReturn) else ToolReturn(result)
+    if (notice := edit_notice_of(approval)) is not None:
+        own = [returned.content] if isinstance(returned.content, str) else returned.content or []
+        returned = replace(returned, content=[*own, notice])
     if not isinstance(returned.metadata, dict | None):
         return returned
     return replace(returned, metadata={**(returned.metadata or {}), RECEIPT_FIELD: approval.receipt.decode()})
