@@ -42,6 +42,7 @@ class Shop:
         self.worker, self.is_async = worker, is_async
         self.saver: InMemorySaver | None = InMemorySaver()
         self.thread_id: str | None = "thread-1"
+        self.guarded = {"buy": "Buy?"}
         self.turns = [["buy"]]
         self.paid: list[tuple[str, int]] = []
 
@@ -61,9 +62,9 @@ class Shop:
 
         middleware = ApprovalMiddleware(
             self.worker.client(),
-            tools={"buy": "Buy?"},
+            tools=self.guarded,
             approver=lambda runtime: runtime.context["user"],
-            editable={"buy": {"total": {"type": "integer"}, "absent": {}}},
+            editable={name: {"total": {"type": "integer"}, "absent": {}} for name in self.guarded},
         )
         model = ScriptedModel(turns=self.turns)
         agent: Any = create_agent(model, [buy, look], middleware=[middleware], checkpointer=self.saver)
@@ -110,6 +111,13 @@ def test_the_model_hears_why_a_tool_did_not_run(shop: Shop, worker: FakeWorker, 
     [message] = results(shop.run())
     assert (message.status, shop.paid) == ("error", [])
     assert message.text.endswith(f"{outcome}. Note: Too dear")
+
+
+def test_a_misspelt_name_lets_no_tool_run_unasked(shop: Shop) -> None:
+    shop.guarded = {"Buy": "Buy?"}
+    with pytest.raises(ConclaveError, match="names Buy, but"):
+        shop.start()
+    assert shop.paid == []
 
 
 def test_a_forged_resume_changes_nothing(shop: Shop, worker: FakeWorker) -> None:

@@ -35,6 +35,7 @@ class Shop:
 
     def __init__(self, worker: FakeWorker) -> None:
         self.worker = worker
+        self.guarded = {"buy": "Buy?", "place": "Order?"}
         self.turns = [["buy"]]
         self.paid: list[tuple[str, int]] = []
         self.messages = b"[]"
@@ -48,9 +49,9 @@ class Shop:
     def run(self, results: DeferredToolResults | None = None) -> None:
         approvals = ApprovalCapability(
             self.worker.client(),
-            tools={"buy": "Buy?", "place": "Order?"},
+            tools=self.guarded,
             approver=lambda ctx: ctx.deps,
-            editable={"buy": {"total": {"type": "integer"}}, "place": {"order": {}}},
+            editable={name: {"total": {"type": "integer"}, "order": {}} for name in self.guarded},
         )
         agent = Agent(
             FunctionModel(self.answer), deps_type=str, output_type=[str, DeferredToolRequests], capabilities=[approvals]
@@ -130,6 +131,13 @@ def test_the_model_hears_why_a_tool_did_not_run(shop: Shop, worker: FakeWorker, 
     [part] = shop.results()
     assert (part.outcome, shop.paid) == ("denied", [])
     assert str(part.content).endswith(f"{outcome}. Note: Too dear")
+
+
+def test_a_misspelt_name_lets_no_tool_run_unasked(shop: Shop) -> None:
+    shop.guarded = {"Buy": "Buy?"}
+    with pytest.raises(ConclaveError, match="names Buy, but"):
+        shop.run()
+    assert shop.paid == []
 
 
 def test_a_forged_resume_changes_nothing(shop: Shop, worker: FakeWorker) -> None:

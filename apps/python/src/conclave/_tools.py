@@ -1,6 +1,6 @@
 """What the adapters share: how a model's call of a tool becomes a request, and what the model hears of the answer."""
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import Any, Generic, TypeAlias, TypeVar
 
 from ._client import Conclave
@@ -33,6 +33,11 @@ class GuardedTools(Generic[_Context]):
 
     def __contains__(self, tool: str) -> bool:
         return tool in self._texts
+
+    def require_known(self, names: Iterable[str]) -> None:
+        """Call it with the agent's tools before one runs unasked. That one could be the tool whose name is misspelt."""
+        if unknown := ", ".join(sorted(self._texts.keys() - set(names))):
+            raise ConclaveError("invalid-options", f"`tools` names {unknown}, but the agent has no such tool.")
 
     def submit(
         self, tool: str, arguments: dict[str, Any], context: _Context, *, key: str, state: str | None

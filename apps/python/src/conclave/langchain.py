@@ -39,7 +39,7 @@ class ApprovalMiddleware(AgentMiddleware[AgentState[Any], Any]):
     Args:
         conclave: The client, also for an async agent.
         tools: The name of each tool that needs an approval, with the question to ask. The input is its arguments.
-            Every other tool runs without an approval, so test that you have spelt the names right.
+            Every other tool runs without an approval, but only while the agent has all the tools that you name.
         approver: Whom to ask, or a function of the `ToolRuntime` that returns it. It must be the same after a resume.
         editable: For a tool's name, the arguments that the approver may change, each with a JSON Schema.
     """
@@ -58,6 +58,7 @@ class ApprovalMiddleware(AgentMiddleware[AgentState[Any], Any]):
     @override
     def wrap_tool_call(self, request: ToolCallRequest, handler: Callable[[ToolCallRequest], _Result]) -> _Result:
         if request.tool_call["name"] not in self._guarded:
+            self._guarded.require_known(tool.name for tool in request.runtime.tools)
             return handler(request)
         approval = self._decide(request)
         result = _refusal(request, approval) or handler(_as_approved(request, approval))
@@ -68,6 +69,7 @@ class ApprovalMiddleware(AgentMiddleware[AgentState[Any], Any]):
         self, request: ToolCallRequest, handler: Callable[[ToolCallRequest], Awaitable[_Result]]
     ) -> _Result:
         if request.tool_call["name"] not in self._guarded:
+            self._guarded.require_known(tool.name for tool in request.runtime.tools)
             return await handler(request)
         approval = await asyncio.to_thread(self._decide, request)
         result = _refusal(request, approval) or await handler(_as_approved(request, approval))

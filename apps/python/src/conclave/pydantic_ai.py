@@ -47,7 +47,7 @@ class ApprovalCapability(AbstractCapability[Any]):
     Args:
         conclave: The client. It is called in a thread.
         tools: The name of each tool that needs an approval, with the question to ask. The input is its arguments.
-            Every other tool runs without an approval, so test that you have spelt the names right.
+            Every other tool runs without an approval, but only while the agent has all the tools that you name.
         approver: Whom to ask, or a function of the `RunContext` that returns it. It must be the same after a resume.
         editable: For a tool's name, the arguments that the approver may change, each with a JSON Schema.
     """
@@ -79,6 +79,7 @@ class ApprovalCapability(AbstractCapability[Any]):
         handler: WrapToolExecuteHandler,
     ) -> Any:
         if call.tool_name not in self._guarded:
+            self._guarded.require_known(ctx.tools)
             return await handler(args)
         # Only `handle_deferred_tool_calls` passes an `Approval`. No JSON from a browser or a store can be one.
         match ctx.tool_call_metadata:
