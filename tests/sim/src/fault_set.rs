@@ -95,6 +95,13 @@ impl<K: FaultKind> Rates<K> {
         self.0.retain(|(known, _)| *known != kind);
     }
 
+    /// Makes a kind rarer.
+    pub fn divide(&mut self, kind: K, divisor: u64) {
+        for (_, rate) in self.0.iter_mut().filter(|(known, _)| *known == kind) {
+            *rate = rate.div_ceil(divisor);
+        }
+    }
+
     /// The rate of a kind.
     #[must_use]
     pub fn of(&self, kind: K) -> u64 {

@@ -196,6 +196,33 @@ mod thorough {
     }
 
     #[test]
+    fn a_program_with_two_places_loses_no_work_of_a_crowd() {
+        let options = Options {
+            scenario: Some(Scenario::Crowd),
+            ..Options::default()
+        };
+        for seed in 1..=8 {
+            assert_holds(&simulate(seed, &options));
+        }
+    }
+
+    #[test]
+    fn finds_the_mistakes_of_a_lazy_engines_host() {
+        for (bug, faults, checker) in [
+            (Bug::NewsDroppedWhileOpen, "none", "nothing_due"),
+            (Bug::SubscriptionNotMade, "none", "nothing_due"),
+            (Bug::NoSweep, "restart", "nothing_due"),
+            (Bug::NoAlarm, "none", "nothing_due"),
+            (Bug::OlderDeliveryDropped, "none", "nothing_due"),
+            (Bug::AccountsNotKept, "none", "same_as_start"),
+        ] {
+            let report = find_in(Some(Scenario::Crowd), bug, 6, 0, faults, 1);
+            let mut violations = report.outcome.violations.iter();
+            assert!(violations.any(|found| found.checker == checker), "{report}");
+        }
+    }
+
+    #[test]
     fn ten_members_take_no_more_trips_than_two() {
         run_scenario(Scenario::Steady, 10, 0);
     }

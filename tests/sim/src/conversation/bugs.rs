@@ -45,4 +45,16 @@ pub enum Bug {
     NudgeWithResend,
     /// A program's daily alarm fires only once.
     AlarmNotSetAgain,
+    /// A lazy engine's host takes an open engine for one that reads every topic, and does not pass a webhook on.
+    NewsDroppedWhileOpen,
+    /// That host reports subscriptions that it has not made.
+    SubscriptionNotMade,
+    /// That host never sweeps.
+    NoSweep,
+    /// That host sets no alarm for the work that is due.
+    NoAlarm,
+    /// That host drops a delivery whose number is lower than that of the last one.
+    OlderDeliveryDropped,
+    /// A commit that changes a summary leaves the accounts as they were.
+    AccountsNotKept,
 }

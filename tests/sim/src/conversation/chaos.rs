@@ -99,6 +99,9 @@ impl World {
     /// Records that the Router has lost envelopes.
     pub(super) fn lose(&mut self, loss: Loss) {
         self.history.losses.push((self.history.events.len(), loss));
+        if self.host.is_some() {
+            self.tell_host_of_loss(loss);
+        }
         self.disturb(match loss {
             Loss::Instance => "the Router is another instance",
             Loss::Expiry => "the Router forgets",
@@ -120,7 +123,8 @@ impl World {
             let was_offline = !self.members[member].is_online;
             self.members[member].is_online = true;
             let life = self.members[member].life;
-            if self.members[member].engine.is_none() {
+            // Waking a lazy member would hide an alarm that is missing.
+            if self.members[member].engine.is_none() && !self.is_lazy(member) {
                 self.schedule(MS, Future::Open { member });
             } else if was_offline || self.members[member].instance() != Some(self.router.instance()) {
                 self.schedule(MS, Future::Attach { member, life });

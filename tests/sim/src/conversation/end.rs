@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 
 use conclave_conversation::{
     certificates::{conversion_votes, quorum},
-    engine::{ConversationStatus, Feed, history},
+    engine::{ConversationStatus, Engine, Feed, history},
     store::{
         Corruption, Key, Snapshot,
         rows::{ConversationStateRow, ReanchorRow, StagedRecordRow},
@@ -73,7 +73,7 @@ impl World {
     pub(super) fn rest(&mut self) -> bool {
         let members = self.members.len() as u64;
         let inputs_max = INPUTS_MAX * members * members;
-        self.run(self.now_us + END_US, inputs_max)
+        self.run(self.now_us + END_US, inputs_max) && (self.host.is_none() || self.look_for_work(inputs_max))
     }
 
     pub(super) fn attach_all(&mut self) {
@@ -90,9 +90,20 @@ impl World {
         }
     }
 
+    fn twin(&mut self) -> Option<Engine> {
+        self.history.lazy?;
+        Some(self.open_twin()?.0)
+    }
+
+    /// An engine that has all of a member's conversations. Loading them into a lazy one would hide the work that it forgot.
+    fn whole_engine<'a>(&'a self, member: usize, twin: Option<&'a Engine>) -> Option<&'a Engine> {
+        twin.filter(|_| self.is_lazy(member))
+            .or(self.members[member].engine.as_ref())
+    }
+
     /// Lists the reasons why each unfinished conversation is unfinished.
-    fn unfinished(&self) -> BTreeMap<ConversationId, Vec<String>> {
-        let mut all = BTreeMap::new();
+    fn unfinished(&mut self) -> BTreeMap<ConversationId, Vec<String>> {
+        let (mut all, twin) = (BTreeMap::new(), self.twin());
         for known in &self.history.conversations {
             let mut reasons = Vec::new();
             let mut lengths = Vec::new();
@@ -101,7 +112,7 @@ impl World {
                 .iter()
                 .filter(|member| self.history.honest[**member])
             {
-                let Some(engine) = &self.members[*member].engine else {
+                let Some(engine) = self.whole_engine(*member, twin.as_ref()) else {
                     reasons.push(format!("{member} is down"));
                     continue;
                 };
@@ -174,7 +185,7 @@ impl World {
 
     /// Reads and verifies every honest member's store, and records its contents in the history.
     pub(super) fn read_stores(&mut self) {
-        let conversations = self.history.conversations.clone();
+        let (conversations, twin) = (self.history.conversations.clone(), self.twin());
         for known in &conversations {
             let honest = &self.history.honest;
             let members: Vec<usize> = known
@@ -201,15 +212,18 @@ impl World {
                         self.history.end.chains.insert((known.id, member), chain);
                     }
                 }
-                if let Some(reader) = self.members[member].readers.get(&Feed::Conversation(known.id)) {
-                    self.history
-                        .end
-                        .topics
-                        .insert((known.id, member), reader.topic.clone());
+                let topic = if self.is_lazy(member) {
+                    self.read_topic(&known.id)
+                } else {
+                    let reader = self.members[member].readers.get(&Feed::Conversation(known.id));
+                    reader.map(|reader| reader.topic.clone())
+                };
+                if let Some(topic) = topic {
+                    self.history.end.topics.insert((known.id, member), topic);
                 }
-                let bound: Vec<_> = self.members[member]
-                    .engine
-                    .iter()
+                let bound: Vec<_> = self
+                    .whole_engine(member, twin.as_ref())
+                    .into_iter()
                     .flat_map(|engine| engine.unfinished_posts(&known.id).map(|intent| intent.post_id))
                     .collect();
                 self.history.end.bound.entry(member).or_default().extend(bound);

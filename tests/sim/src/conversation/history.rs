@@ -164,6 +164,24 @@ pub(super) enum Event {
     Delivered(Delivery),
     /// The host acknowledged a delivery.
     Acknowledged(String),
+    /// A lazy engine has loaded a conversation.
+    Loaded(ConversationId),
+    /// A lazy engine has unloaded a conversation. If it `is_done`, it is not due within a day.
+    Unloaded {
+        conversation: ConversationId,
+        is_done: bool,
+    },
+    /// A lazy engine and a whole start on its store disagree.
+    Differs {
+        what: String,
+        lazy: String,
+        whole: String,
+    },
+    /// A whole start finds work in a conversation, although the lazy engine is idle.
+    Overlooked {
+        conversation: ConversationId,
+        work: &'static str,
+    },
     /// A fatal error, such as a rejected commit.
     Broken { what: &'static str, text: String },
 }
@@ -244,6 +262,8 @@ pub(super) struct History {
     /// Whether each member is honest, which means that it only runs its engine.
     pub(super) honest: Vec<bool>,
     pub(super) conversations: Vec<Known>,
+    /// The member whose engine loads its conversations one by one.
+    pub(super) lazy: Option<usize>,
     /// Whether all members know each other from the start, and have the default shares.
     pub(super) are_friends: bool,
     /// The topics of the conversations whose first two members are both honest.

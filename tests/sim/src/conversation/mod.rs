@@ -1,11 +1,12 @@
 //! Simulates conversations: several engines with their stores, one Router, and injected faults. Everything runs
 //! in one thread under virtual time (docs/decisions/0005-simulation.md).
 //!
-//! - `world`: the event queue; `shell`: runs each engine; `network`: connects the engines to the Router;
+//! - `world`: the event queue; `shell`, `timers`: run each engine; `network`: connects the engines to the Router;
 //! - `member`, `router`, `agents`: the participants; `crypto_cache`: results that members share, for speed;
 //! - [`faults`], `chaos`: injected faults; [`bugs`], `planted`: planted bugs; `adversary`: Byzantine members;
 //! - `strangers`: attackers outside the conversations; `copied_store`: two endpoints with one key;
 //! - `visits`: members that never overlap; `sleepers`: programs that webhooks wake; `false_notices`: a member that lies in them;
+//! - `crowd`: a program that loads its conversations one by one;
 //! - `topics`: looks into the encrypted topics, for the checkers and the attackers;
 //! - `history`: the recorded events; [`checkers`]: the invariants they must satisfy;
 //! - [`simulation`], `end`: runs one seed; `timeline`: formats its history.
@@ -17,6 +18,7 @@ pub mod bugs;
 mod chaos;
 pub mod checkers;
 mod copied_store;
+mod crowd;
 mod crypto_cache;
 mod end;
 mod false_notices;
@@ -31,6 +33,7 @@ pub mod simulation;
 mod sleepers;
 mod strangers;
 mod timeline;
+mod timers;
 mod topics;
 mod visits;
 mod world;

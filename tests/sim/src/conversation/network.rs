@@ -116,6 +116,7 @@ impl World {
             if let Some(pushed) = &mut self.pushed {
                 pushed.push((*envelope).clone());
             }
+            self.call_host(envelope);
             self.ordered(&envelope.topic);
             self.carry_over_bridge(envelope);
             self.read_as_stranger(envelope);
@@ -229,7 +230,9 @@ impl World {
             return;
         };
         self.record_topic(member, feed, &topic);
-        self.members[member].subscribed.insert(topic.clone());
+        if !self.is_lazy(member) {
+            self.members[member].subscribed.insert(topic.clone());
+        }
         let mut last = after.unwrap_or(0);
         if self.breaks(Bug::TopicReadFromHead) && after.is_none() {
             last = self.router.log(&topic).map_or(0, |log| log.last);

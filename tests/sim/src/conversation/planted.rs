@@ -1,12 +1,16 @@
 //! Planted bugs that imitate a mistake of the engine by changing its commits and messages.
 
 use conclave_conversation::{
-    engine::{ConversationStatus, Input},
+    engine::{ConversationStatus, Delivery, Input},
     store::{Key, Read, Row, Table, Transition, rows::EvidenceRow},
     values::{ConversationId, Plaintext},
 };
 
-use super::{bugs::Bug, history::Said, world::World};
+use super::{
+    bugs::Bug,
+    history::{Event, Said},
+    world::World,
+};
 
 impl World {
     /// Changes a commit on its way to the store.
@@ -29,7 +33,7 @@ impl World {
         }
     }
 
-    /// The rows about a released lock that the store fails to delete in this commit.
+    /// The rows that the store fails to delete or to change in this commit.
     pub(super) fn undeleted_rows(
         &self,
         member: usize,
@@ -37,6 +41,11 @@ impl World {
     ) -> Vec<(Table, Key, Vec<u8>)> {
         let mut rows = Vec::new();
         for transition in transitions {
+            if self.breaks(Bug::AccountsNotKept) && matches!(transition, Transition::KeepSummary(_)) {
+                let read = Read::Prefix(Table::Summaries, Key::of("account"));
+                let found = self.members[member].store.rows(&read).into_iter();
+                rows.extend(found.map(|(key, bytes)| (Table::Summaries, key, bytes)));
+            }
             if self.breaks(Bug::RestartKeepsSignatures)
                 && let Transition::RestartEmpty(restart) = transition
             {
@@ -67,6 +76,19 @@ impl World {
             }
         }
         rows
+    }
+
+    /// Whether a host takes a delivery for one that it has had, because it has had a higher number.
+    pub(super) fn drops_delivery(&self, member: usize, delivery: &Delivery) -> bool {
+        let mut events = self
+            .history
+            .events
+            .iter()
+            .filter(|happened| happened.member == member);
+        self.breaks(Bug::OlderDeliveryDropped)
+            && events.any(|happened| {
+                matches!(&happened.event, Event::Delivered(had) if had.delivery_sequence > delivery.delivery_sequence)
+            })
     }
 
     /// Whether a member fails to send this message.

@@ -1,12 +1,12 @@
 //! Runs each engine: a batch of inputs, one commit, then the effects in order, with a possible crash at each point. Also
-//! simulates the host and the timers.
+//! simulates the host.
 
 use super::world::{Future, MS, SECOND, World};
-use super::{absence::Waiting, bugs::Bug, faults::Fault, history::Event};
+use super::{absence::Waiting, bugs::Bug, crowd::Call, faults::Fault, history::Event};
 use conclave_conversation::{
     engine::{
         Batch, Choice, Context, ConversationStatus, Effect, Engine, Fatal, Ignored, Input, OpenError,
-        RequestId, SendRequest, Step, TimerId,
+        RequestId, SendRequest, Step,
     },
     store::{MemoryStore, Transition, rows::StagedRecordRow},
     values::{Content, ConversationId, PostId},
@@ -14,7 +14,7 @@ use conclave_conversation::{
 
 impl World {
     pub(super) fn open(&mut self, member: usize) {
-        let now_us = self.now_us;
+        let (now_us, is_lazy) = (self.now_us, self.is_lazy(member));
         let this = &mut self.members[member];
         if this.engine.is_some() {
             return;
@@ -22,12 +22,17 @@ impl World {
         this.life += 1;
         this.active_us = now_us;
         let life = this.life;
-        let (local, now_ms, snapshot) = (this.local(), this.clock(now_us), this.store.snapshot());
+        let (local, now_ms) = (this.local(), this.clock(now_us));
         let context = Context {
             now_ms,
             randomness: &mut this.randomness,
         };
-        match Engine::open(local, &snapshot, context) {
+        let opened = if is_lazy {
+            Engine::open_lazy(local, this.store.source(), context)
+        } else {
+            Engine::open(local, &this.store.snapshot(), context)
+        };
+        match opened {
             Err(OpenError::KeyUsedElsewhere) => self.record(member, Event::StaysRetired),
             Err(error) => self.broken(member, "startup", format!("the store does not open: {error}")),
             Ok((engine, step)) => {
@@ -35,6 +40,9 @@ impl World {
                 self.record(member, Event::Opened);
                 self.finish(member, step);
                 self.name_friends(member);
+                if is_lazy {
+                    self.on_lazy_opened();
+                }
                 let delay = self.latency();
                 self.schedule(delay, Future::Attach { member, life });
             }
@@ -61,6 +69,10 @@ impl World {
         {
             let input = Box::new(Input::Choice(Box::new(Choice::Accept(known.clone()))));
             let (life, delay) = (self.members[member].life, self.random.between(MS, 5 * SECOND));
+            if self.is_lazy(member) {
+                // The owner's answer wakes the agent.
+                return self.plan_call(delay, Call::Tell(*input));
+            }
             self.schedule(delay, Future::Answer { member, life, input });
         }
     }
@@ -142,7 +154,7 @@ impl World {
     }
 
     /// Schedules the end of a member's batch. The inputs that arrive until then join it.
-    fn open_batch(&mut self, member: usize) {
+    pub(super) fn open_batch(&mut self, member: usize) {
         if std::mem::replace(&mut self.members[member].is_batch_open, true) {
             return;
         }
@@ -187,6 +199,7 @@ impl World {
         if !self.commit(member, transitions) {
             return self.crash(member);
         }
+        self.compare_after(&effects);
         match crash {
             None => self.carry_out_all(member, effects),
             Some(1) => self.crash(member),
@@ -314,6 +327,7 @@ impl World {
             } => {
                 self.record(member, Event::Sent { request, result });
             }
+            Effect::Deliver(delivery) if self.drops_delivery(member, &delivery) => {}
             Effect::Deliver(delivery) => {
                 let token = delivery.delivery_token;
                 self.record(member, Event::Delivered(delivery));
@@ -364,9 +378,9 @@ impl World {
                     },
                 );
             }
+            Effect::Residence(event) => self.on_residence_event(event),
             Effect::Progress { .. }
             | Effect::Notice(_)
-            | Effect::Residence(_)
             | Effect::Recovery { .. }
             | Effect::Stalled { .. }
             | Effect::Share { .. }
@@ -388,57 +402,6 @@ impl World {
         self.record(member, Event::Broken { what, text });
     }
 
-    pub(super) fn ring(&mut self, member: usize, life: u32, id: TimerId, set: u64) {
-        if !self.is_alive(member, life) {
-            return;
-        }
-        match self.members[member].timers.get(&id) {
-            Some((found, at_ms)) if *found == set => {
-                let delay = self.members[member].until(*at_ms, self.now_us);
-                if delay > 0 {
-                    // The clock went back meanwhile.
-                    return self.schedule(
-                        delay,
-                        Future::Timer {
-                            member,
-                            life,
-                            id,
-                            set,
-                        },
-                    );
-                }
-            }
-            _ => return,
-        }
-        self.members[member].timers.remove(&id);
-        if id == TimerId::Commit {
-            self.members[member].batch.hurry();
-        }
-        self.input(member, Input::Timer(id));
-    }
-
-    pub(super) fn jump_clock(&mut self, member: usize, jump_ms: i64) {
-        self.members[member].clock_ms += jump_ms;
-        let life = self.members[member].life;
-        let timers: Vec<_> = self.members[member]
-            .timers
-            .iter()
-            .map(|(id, timer)| (*id, *timer))
-            .collect();
-        for (id, (set, at_ms)) in timers {
-            let delay = self.members[member].until(at_ms, self.now_us);
-            self.schedule(
-                delay,
-                Future::Timer {
-                    member,
-                    life,
-                    id,
-                    set,
-                },
-            );
-        }
-    }
-
     pub(super) fn online(&mut self, member: usize) {
         self.members[member].is_online = true;
         let life = self.members[member].life;
@@ -452,6 +415,9 @@ impl World {
 
     /// Like [`post`](Self::post). A member that is down posts later, under an id of its own choice.
     pub(super) fn post_as(&mut self, post_id: Option<PostId>, member: usize, conversation: usize) {
+        if self.is_lazy(member) {
+            self.open(member);
+        }
         if self.members[member].engine.is_none() {
             return self.schedule(SECOND, Future::Post { member, conversation });
         }

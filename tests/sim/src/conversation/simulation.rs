@@ -13,7 +13,7 @@ use super::{
     adversary::Adversary,
     agents::agents,
     bugs::Bug,
-    checkers, crypto_cache,
+    checkers, crowd, crypto_cache,
     faults::{Fault, FaultSet, Rates},
     history::{Event, Happened, History, Known},
     member::Member,
@@ -70,6 +70,8 @@ pub enum Scenario {
     Sleepers,
     /// One member is away while the others post. Only with four or more members.
     Away,
+    /// A program with twelve peers loads its conversations one by one. Only when named, and without Byzantine members.
+    Crowd,
 }
 
 /// When the members of a seed are there.
@@ -100,6 +102,15 @@ impl Options {
         }
     }
 
+    fn draw_rates(&self, random: &Random) -> Rates {
+        let likely = if self.faults == FaultSet::default() {
+            FAULT_LIKELY
+        } else {
+            NAMED_FAULT_LIKELY
+        };
+        Rates::draw(&self.faults, likely, random)
+    }
+
     /// Decides whether a seed has a scenario.
     fn draws(&self, scenario: Scenario, random: &Random) -> bool {
         let thousandths = match scenario {
@@ -112,6 +123,7 @@ impl Options {
             | Scenario::Copy
             | Scenario::FalseNotices => 200,
             Scenario::Visits | Scenario::Sleepers => 80,
+            Scenario::Crowd => 0,
         };
         random.chance(thousandths) || self.scenario == Some(scenario)
     }
@@ -133,7 +145,11 @@ impl Simulation for Options {
 
     fn run(&self, seed: u64) -> Outcome {
         crypto_cache::start();
-        run(seed, self)
+        if self.scenario == Some(Scenario::Crowd) {
+            run_crowd(seed, self)
+        } else {
+            run(seed, self)
+        }
     }
 }
 
@@ -144,6 +160,9 @@ const SIZES: [(usize, usize); 5] = [(2, 34), (3, 26), (4, 24), (7, 8), (10, 8)];
 /// The largest conversation that gets a full-length run. A recovery costs the cube of the member count, so larger ones
 /// get about half the time and half the posts. Every kind of fault and attack still occurs, only less often.
 const SMALL: usize = 4;
+
+/// The members of a crowd.
+const CROWD: usize = 13;
 
 /// The share of seeds with `f` Byzantine members, in thousandths. The others have a random lower number.
 const FULLY_BYZANTINE: u64 = 850;
@@ -185,7 +204,25 @@ fn run(seed: u64, options: &Options) -> Outcome {
     } else {
         world.read_stores();
     }
+    outcome(world)
+}
+
+fn run_crowd(seed: u64, options: &Options) -> Outcome {
+    let (random, members) = (Random::new(seed), options.members.unwrap_or(CROWD));
+    let rates = options.draw_rates(&random);
+    let mut world = crowd::build(seed, random, members, rates, options.bug);
+    if crowd::run(&mut world) {
+        world.end();
+    } else {
+        world.read_stores();
+    }
+    outcome(world)
+}
+
+/// Counts what happened, and runs the checkers.
+fn outcome(world: World) -> Outcome {
     let history = world.history;
+    let (members, byzantine) = (history.agents.len(), history.byzantine());
     let records = history.end.chains.values().map(Vec::len).max().unwrap_or(0);
     let is_early = |happened: &&Happened| matches!(happened.event, Event::AppliedEarly(_));
     let early = history.events.iter().filter(is_early).count();
@@ -196,6 +233,13 @@ fn run(seed: u64, options: &Options) -> Outcome {
         ("virtual ms".to_owned(), world.now_us / 1_000),
         (format!("ended in {} stages", history.end.stages), 1),
     ];
+    if history.lazy.is_some() {
+        let is_load = |happened: &&Happened| matches!(happened.event, Event::Loaded(_));
+        counts.push((
+            "loads".to_owned(),
+            history.events.iter().filter(is_load).count() as u64,
+        ));
+    }
     for checker in checkers::failing_beyond_f(&history) {
         counts.push((format!("broke {checker} with more than f Byzantine"), 1));
     }
@@ -263,15 +307,10 @@ fn build(
         && options.bug.is_none()
         && matches!(options.scenario, None | Some(Scenario::Steady))
         && options.draws(Scenario::Steady, &random);
-    let likely = if options.faults == FaultSet::default() {
-        FAULT_LIKELY
-    } else {
-        NAMED_FAULT_LIKELY
-    };
     let mut rates = if is_quiet {
         Rates::none()
     } else {
-        Rates::draw(&options.faults, likely, &random)
+        options.draw_rates(&random)
     };
     if presence == Presence::Sleepers {
         // A new Router instance has no push subscriptions.

@@ -15,12 +15,13 @@ use super::{
     visits::LOOK_US,
     world::{MS, SECOND, World},
 };
+use crate::random::Random;
 
 pub(super) const HOUR: u64 = 3_600 * SECOND;
 pub(super) const DAY: u64 = 24 * HOUR;
 
 /// How long a program stays after the last envelope.
-const QUIET_US: u64 = 2 * AWAKE_MS * MS;
+pub(super) const QUIET_US: u64 = 2 * AWAKE_MS * MS;
 
 /// Enough days for every post, even if each step needs a daily alarm.
 const DAYS_MAX: u64 = 40;
@@ -29,10 +30,41 @@ const DAYS_MAX: u64 = 40;
 const WAKES_MAX: usize = 400;
 
 /// How webhooks fail in one run, in thousandths.
-struct Webhooks {
+pub(super) struct Webhooks {
     lost: u64,
     late: u64,
     repeated: u64,
+}
+
+impl Webhooks {
+    pub(super) fn draw(random: &Random) -> Self {
+        let share = |likely| u64::from(random.chance(likely)) * random.between(100, 1_000);
+        Webhooks {
+            lost: share(300),
+            late: share(700),
+            repeated: share(500),
+        }
+    }
+
+    /// The delay of each call for one envelope. There is none if the webhook is lost.
+    pub(super) fn delays_us(&self, random: &Random) -> Vec<u64> {
+        if random.chance(self.lost) {
+            return Vec::new();
+        }
+        let delay_us = |_| {
+            random.between(
+                0,
+                if random.chance(self.late) {
+                    120 * SECOND
+                } else {
+                    SECOND
+                },
+            )
+        };
+        (0..=u8::from(random.chance(self.repeated)))
+            .map(delay_us)
+            .collect()
+    }
 }
 
 /// The hosts of all members.
@@ -94,14 +126,9 @@ impl World {
 
     fn draw_hosts(&mut self) -> Hosts {
         let (random, members) = (&self.random, self.history.conversations[0].members.clone());
-        let share = |likely| u64::from(random.chance(likely)) * random.between(100, 1_000);
         let mut hosts = Hosts {
             person: random.chance(700).then(|| *random.pick(&members)),
-            webhooks: Webhooks {
-                lost: share(300),
-                late: share(700),
-                repeated: share(500),
-            },
+            webhooks: Webhooks::draw(random),
             calls: BTreeMap::new(),
             scheduled: 0,
             awake: BTreeMap::new(),
@@ -136,22 +163,16 @@ impl World {
                 if hosts.person == Some(member) || !self.is_notified(member, &envelope) {
                     continue;
                 }
-                if self.random.chance(hosts.webhooks.lost) {
-                    self.history.is_disturbed = true;
-                    continue;
-                }
-                for _ in 0..=u8::from(self.random.chance(hosts.webhooks.repeated)) {
-                    let is_late = self.random.chance(hosts.webhooks.late);
-                    let delay_us = self
-                        .random
-                        .between(0, if is_late { 120 * SECOND } else { SECOND });
+                let delays_us = hosts.webhooks.delays_us(&self.random);
+                self.history.is_disturbed |= delays_us.is_empty();
+                for delay_us in delays_us {
                     hosts.call(self.now_us + delay_us, member, Cause::Webhook);
                 }
             }
         }
     }
 
-    fn is_notified(&self, member: usize, envelope: &Publication) -> bool {
+    pub(super) fn is_notified(&self, member: usize, envelope: &Publication) -> bool {
         let this = &self.members[member];
         if envelope.topic == invitation_topic::of(this.agent.id()) {
             return true;

@@ -67,6 +67,21 @@ fn describe(event: &Event) -> Option<String> {
         ),
         Event::Delivered(delivery) => format!("is given {}", short(&delivery.record_hash)),
         Event::Acknowledged(token) => format!("accepts {}", short(token)),
+        Event::Loaded(conversation) => format!("loads {}", short(conversation)),
+        Event::Unloaded {
+            conversation,
+            is_done,
+        } => {
+            format!(
+                "unloads {}{}",
+                short(conversation),
+                if *is_done { "" } else { ", which stays due" }
+            )
+        }
+        Event::Differs { what, .. } => format!("DIFFERS from a whole start in {what}"),
+        Event::Overlooked { conversation, work } => {
+            format!("OVERLOOKS that it could {work} in {}", short(conversation))
+        }
         Event::Broken { what, text } => format!("BROKEN {what}: {text}"),
     };
     Some(line)

@@ -4,6 +4,7 @@
 use super::{
     adversary::{Adversary, Forgeries},
     bugs::Bug,
+    crowd::{Call, Host},
     false_notices::Liar,
     faults::{Fault, Rates},
     history::{History, Said},
@@ -83,6 +84,8 @@ pub(super) enum Future {
         life: u32,
         token: DeliveryToken,
     },
+    /// Something happens to the lazy member's host.
+    Host(Box<Call>),
     /// A round of the fault injector.
     Chaos,
     /// The Router becomes a new instance.
@@ -123,6 +126,8 @@ pub(super) struct World {
     pub(super) forgeries: Forgeries,
     pub(super) strangers: Option<Strangers>,
     pub(super) liar: Option<Liar>,
+    /// The host of the lazy member, if there is one.
+    pub(super) host: Option<Host>,
     /// The stored envelopes for which no webhooks were sent yet. `None` unless members sleep.
     pub(super) pushed: Option<Vec<Publication>>,
     /// The keys of every topic that an engine has read.
@@ -160,6 +165,7 @@ impl World {
             forgeries: Forgeries::default(),
             strangers: None,
             liar: None,
+            host: None,
             pushed: None,
             keys: BTreeMap::new(),
             tips: BTreeMap::new(),
@@ -296,6 +302,7 @@ impl World {
                     self.input(member, Input::Acknowledge { delivery_token });
                 }
             }
+            Future::Host(call) => self.on_call(*call),
             Future::Chaos => self.chaos(),
             Future::Restart => self.restart_router(),
             Future::FalseNotice => self.lie_in_notice(),

@@ -1,5 +1,5 @@
 //! Checks that a feed delivers its messages in order and skips none, except those that the Router has dropped. After a
-//! crash, a feed must resume at its durable cursor, even if later messages were already delivered. A new topic
+//! crash or a load, a feed must resume at its durable cursor, even if later messages were already delivered. A new topic
 //! is read from its start.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -27,6 +27,9 @@ pub(super) fn check(history: &History) -> Vec<String> {
             Event::Opened => {
                 handed_over.retain(|(reader, _), _| *reader != member);
                 gaps.retain(|(reader, _)| *reader != member);
+            }
+            Event::Loaded(conversation) => {
+                handed_over.remove(&(member, Feed::Conversation(*conversation)));
             }
             Event::Durable(transitions) => {
                 for transition in transitions {

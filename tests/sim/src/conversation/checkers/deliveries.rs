@@ -1,11 +1,12 @@
 //! Checks that each host receives every post of other members and none of its own.
 //!
-//! Deliveries must follow the order of local commits, and so each conversation's order. A post is delivered once per
+//! Deliveries must follow the order of local commits, and so each conversation's order. A lazy engine keeps only the
+//! latter. A post is delivered once per
 //! start of the endpoint, with the same token and bytes, until it is acknowledged.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use conclave_conversation::values::{DeliveryToken, RecordHash};
+use conclave_conversation::values::{ConversationId, DeliveryToken, RecordHash};
 use conclave_conversation::{engine::Delivery, store::Transition};
 
 use crate::conversation::history::{Event, History, short};
@@ -19,12 +20,12 @@ struct Given {
     certified: BTreeSet<RecordHash>,
     /// The tokens whose acknowledgment is durable.
     accepted: BTreeSet<DeliveryToken>,
-    /// The last sequence number since the endpoint was opened.
-    last: Option<u64>,
+    /// The last sequence number since the endpoint was opened: of each conversation if the engine is lazy, or else of all.
+    last: BTreeMap<Option<ConversationId>, u64>,
 }
 
 impl Given {
-    fn give(&mut self, delivery: &Delivery) -> Option<&'static str> {
+    fn give(&mut self, delivery: &Delivery, is_lazy: bool) -> Option<&'static str> {
         let record = delivery.record_hash;
         let is_certified = self.certified.contains(&record);
         let before = self.first.entry(record).or_insert_with(|| delivery.clone());
@@ -37,7 +38,10 @@ impl Given {
         if self.accepted.contains(&delivery.delivery_token) {
             return Some("although it was accepted");
         }
-        let last = self.last.replace(delivery.delivery_sequence);
+        let last = self.last.insert(
+            is_lazy.then_some(delivery.conversation_id),
+            delivery.delivery_sequence,
+        );
         last.is_some_and(|last| last >= delivery.delivery_sequence)
             .then_some("after a later one")
     }
@@ -53,9 +57,9 @@ pub(super) fn check(history: &History) -> Vec<String> {
     {
         let given = all.entry(happened.member).or_default();
         match &happened.event {
-            Event::Opened => given.last = None,
+            Event::Opened => given.last.clear(),
             Event::Delivered(delivery) => {
-                if let Some(problem) = given.give(delivery) {
+                if let Some(problem) = given.give(delivery, history.lazy == Some(happened.member)) {
                     let record = short(&delivery.record_hash);
                     found.push(format!("{} is given {record} {problem}", happened.member));
                 }

@@ -22,7 +22,7 @@ pub(super) fn check(history: &History) -> Vec<String> {
             } => {
                 fenced.insert((member, *conversation));
             }
-            Event::Fenced { conversation, .. } => {
+            Event::Fenced { conversation, .. } | Event::Unloaded { conversation, .. } => {
                 fenced.remove(&(member, *conversation));
             }
             Event::Left {

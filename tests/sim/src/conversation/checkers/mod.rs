@@ -19,6 +19,7 @@ mod kept_topic;
 mod key_use;
 mod message_counts;
 mod named_secrets;
+mod nothing_due;
 mod notice_order;
 mod one_genesis;
 mod one_lock;
@@ -28,6 +29,8 @@ mod post_ids;
 mod progress;
 mod receipts;
 mod resends;
+mod rest;
+mod same_as_start;
 mod same_history;
 mod sent_is_seen;
 mod signed_stays;
@@ -47,7 +50,7 @@ use crate::report::Violation;
 type Checker = fn(&History) -> Vec<String>;
 
 /// Checks of each honest member's own behaviour. They apply with any number of Byzantine members.
-const ALWAYS: [(&str, Checker); 15] = [
+const ALWAYS: [(&str, Checker); 18] = [
     ("unbroken", unbroken::check),
     ("durable_before_sent", durable_before_sent::check),
     ("receipts", receipts::check),
@@ -63,6 +66,9 @@ const ALWAYS: [(&str, Checker); 15] = [
     ("signed_stays", signed_stays::check),
     ("junk", junk::check),
     ("key_use", key_use::check),
+    ("same_as_start", same_as_start::check),
+    ("nothing_due", nothing_due::check),
+    ("rest", rest::check),
 ];
 
 /// Checks that apply only with at most `f` Byzantine members.

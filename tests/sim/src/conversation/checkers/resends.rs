@@ -23,7 +23,12 @@ pub(super) fn check(history: &History) -> Vec<String> {
     {
         let member = happened.member;
         let (id, conversation, said) = match &happened.event {
-            Event::Opened => {
+            // A lazy engine starts each conversation on its own. `rest` checks that such a start has a cause.
+            Event::Loaded(conversation) => {
+                *moves.entry((member, conversation)).or_insert(0) += 1;
+                continue;
+            }
+            Event::Opened if history.lazy != Some(member) => {
                 *lives.entry(member).or_default() += 1;
                 continue;
             }

@@ -1,6 +1,7 @@
 //! Tests the checkers with hand-written invalid histories, and one valid history.
 
 mod absence;
+mod crowd;
 mod privacy;
 mod publishes;
 

@@ -1,0 +1,58 @@
+//! Checks that a load alone sends nothing. A conversation that left with nothing to do stays silent until it gets an
+//! envelope, the owner's post or choice, or a reason to recover. After a day it may also nudge.
+
+use std::collections::BTreeSet;
+
+use conclave_conversation::{engine::Feed, store::Transition};
+
+use crate::conversation::{
+    history::{Event, History, short},
+    sleepers::DAY,
+};
+
+pub(super) fn check(history: &History) -> Vec<String> {
+    let (mut found, mut resting) = (Vec::new(), BTreeSet::new());
+    let events = history.events.iter().take_while(|happened| happened.at_us < DAY);
+    for happened in events.filter(|happened| history.lazy == Some(happened.member)) {
+        match &happened.event {
+            Event::Unloaded {
+                conversation,
+                is_done: true,
+            } => {
+                resting.insert(conversation);
+            }
+            Event::Handed {
+                feed: Feed::Conversation(conversation),
+                ..
+            }
+            | Event::Fenced {
+                conversation,
+                is_fenced: true,
+            } => {
+                resting.remove(conversation);
+            }
+            Event::Durable(transitions) => {
+                for transition in transitions {
+                    match transition {
+                        Transition::BindPostIntent(bind) => resting.remove(&bind.intent.conversation_id),
+                        Transition::WatchConversation(watch) => {
+                            resting.remove(&watch.watched.conversation_id)
+                        }
+                        Transition::RestartEmpty(restart) => resting.remove(&restart.anchor.conversation_id),
+                        _ => false,
+                    };
+                }
+            }
+            Event::Left {
+                conversation, said, ..
+            } if resting.remove(conversation) => {
+                let (member, conversation) = (happened.member, short(conversation));
+                found.push(format!(
+                    "{member} sends the {said} in {conversation} without a cause"
+                ));
+            }
+            _ => {}
+        }
+    }
+    found
+}

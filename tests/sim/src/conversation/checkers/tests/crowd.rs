@@ -1,0 +1,46 @@
+//! Tests the checkers of a lazy engine.
+
+use super::*;
+
+#[test]
+fn a_conversation_at_rest_sends_only_after_an_envelope() {
+    for is_written_to in [false, true] {
+        let mut history = quiet(2);
+        history.lazy = Some(0);
+        let (conversation, is_done) = (CONVERSATION, true);
+        history.push(
+            0,
+            0,
+            Event::Unloaded {
+                conversation,
+                is_done,
+            },
+        );
+        history.push(0, 0, Event::Loaded(conversation));
+        if is_written_to {
+            let (feed, instance) = (Feed::Conversation(conversation), router_instance(0));
+            history.push(
+                0,
+                0,
+                Event::Handed {
+                    feed,
+                    instance,
+                    position: 1,
+                },
+            );
+        }
+        history.says(0, Said::Proposal(action(11)));
+        assert_eq!(refuses(rest::check, &history), !is_written_to);
+    }
+}
+
+#[test]
+fn whatever_a_whole_start_finds_is_reported() {
+    let mut history = quiet(2);
+    let (what, lazy, whole) = ("a lock".into(), "absent".into(), "held".into());
+    history.push(0, 0, Event::Differs { what, lazy, whole });
+    assert!(refuses(same_as_start::check, &history) && !refuses(nothing_due::check, &history));
+    let (conversation, work) = (CONVERSATION, "sign");
+    history.push(0, 0, Event::Overlooked { conversation, work });
+    assert!(refuses(nothing_due::check, &history));
+}

@@ -1,0 +1,166 @@
+//! Gives one lazy program that sleeps a crowd of peers, and far fewer places than conversations (decision 0074). Start at
+//! `run`.
+//!
+//! - `host`: does what an `AgentObject` does around the lazy engine;
+//! - `twin`: opens a whole engine on a copy of the store, for the checkers to compare.
+
+mod host;
+mod twin;
+
+use std::{collections::BTreeSet, rc::Rc};
+
+use conclave_conversation::{
+    engine::{Accept, Choice, Input, Policy, ResidenceInput, RouterKind},
+    membership::Membership,
+    test_support::{self, Agent},
+};
+use conclave_crypto::{PrincipalId, user::device_name};
+
+pub(super) use self::host::{Call, Host};
+use super::{
+    agents::agents,
+    bugs::Bug,
+    faults::{Fault, Rates},
+    history::{History, Known},
+    member::Member,
+    router::Router,
+    sleepers::Webhooks,
+    world::{Future, SECOND, World},
+};
+use crate::random::Random;
+
+/// The number of the lazy member.
+pub(super) const AGENT: usize = 0;
+
+/// The user of each peer that is a device. The other peers are programs.
+const USERS: [u8; 7] = [1, 1, 1, 2, 2, 3, 4];
+
+/// How long posts, choices and faults go on. That is long enough for the agent to sleep several times.
+const BUSY_US: u64 = 400 * SECOND;
+
+/// The most inputs in that time. A normal seed uses a tenth.
+const INPUTS_MAX: u64 = 60_000;
+
+/// Builds the world of a seed. Only [`AGENT`] is in every conversation.
+pub(super) fn build(seed: u64, random: Random, members: usize, mut rates: Rates, bug: Option<Bug>) -> World {
+    // A sweep compares the agent's clock with the Router's.
+    rates.remove(Fault::Clock);
+    // Few of the loads would find their conversation at rest, if the Router lost everything every few seconds.
+    rates.divide(Fault::Restart, 10);
+    rates.divide(Fault::Forget, 10);
+    let mut agents = agents(members);
+    for (number, user) in (1..members).zip(USERS) {
+        let agent = Agent::new(number);
+        let name = device_name(agent.id());
+        agents[number] = Rc::new(agent.reissued(name, PrincipalId::from_bytes([200 + user; 16])));
+    }
+    let mut groups: BTreeSet<BTreeSet<usize>> = (1..members).map(|peer| [AGENT, peer].into()).collect();
+    for _ in 0..3 {
+        let peers = (0..random.between(2, 3)).map(|_| 1 + random.below(members - 1));
+        groups.insert(peers.chain([AGENT]).collect());
+    }
+    let mut history = History {
+        agents: agents.iter().map(|agent| agent.id()).collect(),
+        honest: vec![true; members],
+        lazy: Some(AGENT),
+        // A block drops notices as a small share does.
+        has_small_shares: true,
+        ..History::default()
+    };
+    let mut conversations = Vec::new();
+    for group in groups {
+        let cards = group.iter().map(|member| agents[*member].card.clone()).collect();
+        let membership = Membership::from_cards(cards, &test_support::history()).expect("a membership");
+        history.conversations.push(Known {
+            id: *membership.conversation_id(),
+            members: group.into_iter().collect(),
+        });
+        conversations.push(membership);
+    }
+    let mut members: Vec<_> = (0..)
+        .zip(agents)
+        .map(|(number, agent)| {
+            let seed = seed.wrapping_mul(1_000).wrapping_add(number);
+            Member::new(agent, Policy::default(), RouterKind::Backend, seed)
+        })
+        .collect();
+    members[AGENT].policy = draw_policy(&random);
+    // A peer's resends would bring back most work that the agent forgets. So the peers often rest like programs that sleep,
+    // unless something may take their messages from the topic.
+    let keeps_all = rates.of(Fault::Restart) == 0 && rates.of(Fault::Forget) == 0;
+    if keeps_all && random.chance(700) {
+        members.iter_mut().for_each(|member| member.policy.sleeps = true);
+    }
+    let host = Host::new(Webhooks::draw(&random));
+    let router = Router::new(RouterKind::Backend, usize::MAX);
+    let mut world = World::new(random, rates, router, members, conversations, history);
+    (world.host, world.bug) = (Some(host), bug);
+    world
+}
+
+fn draw_policy(random: &Random) -> Policy {
+    let mut policy = Policy {
+        sleeps: true,
+        places: 2,
+        ..Policy::default()
+    };
+    if random.chance(300) {
+        policy.contact_bytes = random.between(1, 30_000);
+        policy.beginner_bytes = random.between(10_000, 40_000);
+    }
+    if random.chance(200) {
+        policy.accept = Accept::Nobody;
+    }
+    policy
+}
+
+/// Runs the time of posts, choices and faults. Returns false if the members take too many inputs.
+pub(super) fn run(world: &mut World) -> bool {
+    world.record_true_topics();
+    for member in 0..world.members.len() {
+        world.schedule(world.random.between(0, SECOND), Future::Open { member });
+    }
+    for _ in 0..8 {
+        plan_burst(world);
+    }
+    for _ in 0..20 {
+        let id = *world.random.pick(&world.conversations).conversation_id();
+        let question = Input::Residence(ResidenceInput::Load(id));
+        world.plan_call(world.random.between(SECOND, BUSY_US), Call::Tell(question));
+    }
+    for _ in 0..world.random.between(0, 2) {
+        // It stays away until the faults stop.
+        let member = 1 + world.random.below(world.members.len() - 1);
+        world.schedule(world.random.between(0, BUSY_US), Future::Offline { member });
+    }
+    // A peer that rests would not repeat the invitation that a block has refused.
+    if !world.members[1].policy.sleeps && world.random.chance(600) {
+        let card = world.members[1 + world.random.below(world.members.len() - 1)]
+            .agent
+            .card
+            .clone();
+        let from_us = world.random.between(SECOND, BUSY_US / 2);
+        let until_us = world.random.between(from_us + SECOND, BUSY_US);
+        for (at_us, choice) in [
+            (from_us, Choice::Block(card.clone())),
+            (until_us, Choice::Unblock(card)),
+        ] {
+            world.plan_call(at_us, Call::Tell(Input::Choice(Box::new(choice))));
+        }
+    }
+    world.schedule(2 * SECOND, Future::Chaos);
+    world.run(BUSY_US, INPUTS_MAX)
+}
+
+/// Plans a few posts at nearly the same time, so that their conversations compete for the places.
+fn plan_burst(world: &mut World) {
+    let from_us = world.random.between(2 * SECOND, BUSY_US - 10 * SECOND);
+    for _ in 0..world.random.between(1, 6) {
+        let conversation = world.random.below(world.conversations.len());
+        let member = *world
+            .random
+            .pick(&world.history.conversations[conversation].members);
+        let at_us = from_us + world.random.between(0, 6 * SECOND);
+        world.schedule(at_us, Future::Post { member, conversation });
+    }
+}

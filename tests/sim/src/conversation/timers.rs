@@ -1,0 +1,64 @@
+//! Fires the engines' timers, also after a member's clock has jumped.
+
+use conclave_conversation::engine::{Engine, Input, TimerId};
+
+use super::world::{Future, World};
+
+impl World {
+    pub(super) fn ring(&mut self, member: usize, life: u32, id: TimerId, set: u64) {
+        if !self.is_alive(member, life) {
+            return;
+        }
+        match self.members[member].timers.get(&id) {
+            Some((found, at_ms)) if *found == set => {
+                let delay = self.members[member].until(*at_ms, self.now_us);
+                if delay > 0 {
+                    // The clock went back meanwhile.
+                    return self.schedule(
+                        delay,
+                        Future::Timer {
+                            member,
+                            life,
+                            id,
+                            set,
+                        },
+                    );
+                }
+            }
+            _ => return,
+        }
+        self.members[member].timers.remove(&id);
+        if id == TimerId::Commit {
+            self.members[member].batch.hurry();
+        }
+        if id == TimerId::Round {
+            let step = self.with_heads(Engine::make_round);
+            self.inputs += 1;
+            self.members[member].batch.add(step);
+            return self.open_batch(member);
+        }
+        self.input(member, Input::Timer(id));
+    }
+
+    pub(super) fn jump_clock(&mut self, member: usize, jump_ms: i64) {
+        self.members[member].clock_ms += jump_ms;
+        let life = self.members[member].life;
+        let timers: Vec<_> = self.members[member]
+            .timers
+            .iter()
+            .map(|(id, timer)| (*id, *timer))
+            .collect();
+        for (id, (set, at_ms)) in timers {
+            let delay = self.members[member].until(at_ms, self.now_us);
+            self.schedule(
+                delay,
+                Future::Timer {
+                    member,
+                    life,
+                    id,
+                    set,
+                },
+            );
+        }
+    }
+}
