@@ -62,7 +62,11 @@ class World {
     });
     // By default an update sees everything.
     const update = recipient.update.bind(recipient);
-    const look = (names, stored) => async () => ({ listed: names.map((name) => [name, text("key")]), stored });
+    const look = (names, stored) => async () => ({
+      listed: names.map((name) => [name, text("key")]),
+      covers: () => stored === this.rounds,
+      stored,
+    });
     return Object.assign(recipient, {
       update: (names = this.wanted, stored = this.rounds) => update(look(names, stored)),
     });
@@ -170,6 +174,22 @@ test("an update that sees a few topics leaves the others alone, and its row does
   world.instance = "restored";
   await recipient.update([topic(0)], new Map());
   assert.deepEqual([recipient.round, world.rounds.get(topic(0)), world.topics.length], [round + 1, round + 1, 501]);
+});
+
+test("the topics of a call without an answer keep their subscriptions until an update sees them", async () => {
+  const world = new World();
+  world.wanted = range(3);
+  const recipient = await world.enabled(WEBHOOK);
+  world.instance = "restored";
+  world.fault = (method) => {
+    if (method === "UpdateSubscriptions") throw refusal("unavailable");
+  };
+  await assert.rejects(recipient.update(), { code: "network-unavailable" });
+  world.fault = () => undefined;
+  await world.open().update([topic(0)], new Map());
+  assert.deepEqual(world.topics, range(3).sort());
+  await world.open().update(range(2));
+  assert.deepEqual([world.topics, JSON.parse(world.row).unsure], [range(2).sort(), []]);
 });
 
 // PUSH-262

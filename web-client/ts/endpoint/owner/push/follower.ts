@@ -119,7 +119,9 @@ export class PushFollower {
     await this.#update(undefined, async () => {
       page = await readPage();
       const listed = page.topics.map(({ topic, key }): Listed => [topic, key]);
-      return { listed, stored: await this.#rows.between(after, page.next ?? undefined) };
+      const last = page.next ?? undefined;
+      const covers = (topic: string): boolean => topic > after && topic <= (last ?? topic);
+      return { listed, covers, stored: await this.#rows.between(after, last) };
     });
     // A deployment that refuses the webhook can still be swept.
     return page ?? readPage();
@@ -155,7 +157,8 @@ export class PushFollower {
         const others = await more?.();
         own = await this.#listed(target);
         const stored = others?.stored ?? (this.#isLazy ? new Map() : await this.#rows.between());
-        return { listed: [...new Map([...own, ...(others?.listed ?? [])])], stored };
+        const covers = others?.covers ?? (() => !this.#isLazy);
+        return { listed: [...new Map([...own, ...(others?.listed ?? [])])], covers, stored };
       };
       const problem = await recipient.update(look).catch((thrown: unknown) => {
         // A failure of the store has an event of its own.

@@ -71,7 +71,9 @@ export type Listed = readonly [topic: string, key: string | undefined];
 export interface View {
   /** Those that should have a subscription, the most important first. */
   readonly listed: readonly Listed[];
-  /** Stored subscriptions. Those that are not listed are removed. */
+  /** Whether a topic would be listed if it should have a subscription. Only such a topic loses one by not being listed. */
+  covers(topic: string): boolean;
+  /** The stored subscriptions that the view covers. */
   readonly stored: Rounds;
 }
 
@@ -216,11 +218,13 @@ export class Recipient {
    * Sends the differences to a view. Returns how many listed topics have found no room, or `again` if the recipient must be
    * registered again first (PUSH-260).
    */
-  async #subscribe(target: Target, { listed, stored }: View): Promise<number | "again"> {
-    const unread = [...listed.map(([topic]) => topic), ...this.#row.unsure].filter((topic) => !stored.has(topic));
+  async #subscribe(target: Target, { listed, covers, stored }: View): Promise<number | "again"> {
+    const names = new Set(listed.map(([topic]) => topic));
+    const seenUnsure = () => this.#row.unsure.filter((topic) => names.has(topic) || covers(topic));
+    const unread = [...names, ...seenUnsure()].filter((topic) => !stored.has(topic));
     const rounds = new Map([...stored, ...(await this.#around.rounds(unread))]);
     for (;;) {
-      const unsure = new Set(this.#row.unsure);
+      const unsure = new Set(seenUnsure());
       const held = [...rounds.keys()].filter((topic) => this.#isCounted(rounds, topic)).length;
       const unseen = this.#row.count - held;
       const keys = new Map(listed.slice(0, Math.max(this.#room - unseen, 0)));
