@@ -7,6 +7,8 @@ export interface ReadSoFar {
   /** When it was last read to its end. */
   readonly readMs: number;
   readonly isUnfinished: boolean;
+  /** Whether a load would read the topic. That of a blocked conversation, or of one that waits to be accepted, is not read. */
+  readonly isRead: boolean;
 }
 
 /** A topic's newest envelope. Its time is on the same clock as `readMs`. */
@@ -19,7 +21,11 @@ export interface Newest {
 export const IN_ANY_CASE = 0n;
 
 /** Returns the id up to which the topic must be read, if it must. The ids of two Router instances cannot be compared, but times can. */
-export function newsOf({ readTo, readMs, isUnfinished }: ReadSoFar, newest: Newest | undefined): bigint | undefined {
+export function newsOf(
+  { readTo, readMs, isUnfinished, isRead }: ReadSoFar,
+  newest: Newest | undefined,
+): bigint | undefined {
+  if (!isRead) return undefined;
   if (readTo === null) return isUnfinished || (newest?.storedMs ?? 0) > readMs ? IN_ANY_CASE : undefined;
   return newest !== undefined && newest.sequenceId > BigInt(readTo) ? newest.sequenceId : undefined;
 }
