@@ -1,5 +1,5 @@
 // An `AgentObject` asks for approvals, in workerd. An agent stays open for ten seconds, so the tests run side by side.
-// Only the devices have a delayed link, because a flood must arrive faster than the object handles it.
+// Only the devices have a delayed link.
 
 import assert from "node:assert/strict";
 import path from "node:path";
@@ -115,11 +115,26 @@ describe("approvals in a Durable Object", { concurrency: true, timeout: 8 * SOON
     await objects.call("crowded", "order", gus.user, "urgent");
     const request = await approvals(gus).next();
     const handled = async () => (await objects.call("crowded", "log")).handled;
-    // Each takes a second, so the inbox is never empty before the last one.
-    await Promise.all(Array.from({ length: 40 }, () => flooder.send("agent:crowded", "slow")));
+    // The others wait behind the first until the result is due, however slow the machine is.
+    const flood = ["stuck", "slow", "slow", "slow"];
+    for (const text of flood) await flooder.send("agent:crowded", text, { until: "stored" });
+    await eventually("the flood", async () => (await flooder.history("agent:crowded")).total === flood.length);
     await request.approve();
+    await eventually("the outcome", async () => (await gus.history("agent:crowded")).total >= 3);
+    await objects.call("crowded", "release");
     await eventually("the result", async () => (await handled()).includes("urgent"));
-    assert.ok((await handled()).indexOf("urgent") < 40);
+    assert.ok((await handled()).indexOf("urgent") < flood.length);
+  });
+
+  test("an addressee whose budget is used up gets no new request, but still an outcome", async (t) => {
+    const hal = await open(t, { credential: await loginOf("hal") });
+    await objects.call("thrifty", "order", hal.user, "first");
+    assert.ok((await objects.call("thrifty", "owe", hal.user, 16 << 20)) > 0, "the request is charged");
+    await assert.rejects(objects.call("thrifty", "order", hal.user, "second"), /used up its budget/);
+    await objects.call("thrifty", "order", "user:ida", "another's");
+    assert.equal(await objects.call("thrifty", "cancel", "first"), "withdrawn");
+    const posts = async () => (await hal.conversations()).find(({ address }) => address === "agent:thrifty")?.posts;
+    await eventually("the outcome and the reply", async () => (await posts()) >= 3);
   });
 
   test("an alarm ends a request that nobody decides, and a result comes again if the app throws", async (t) => {

@@ -149,3 +149,11 @@ test("a step does not look at the other conversations that wait", () => {
   turns.done(turns.start(0).job);
   assert.ok(looks < 10, `${looks} looks`);
 });
+
+test("the devices of one user take one slot for checks, so slow checks of theirs delay nobody else", () => {
+  const desk = new Desk();
+  for (const [sequence, sender] of ["ann:a", "ann:b", "ann:c", "ann:d"].entries())
+    desk.turns.add({ name: sender, sender, conversation: sender, sequence: 100 + sequence }, "known", "ann");
+  assert.deepEqual(desk.add("known", "ben 1").settle(/^ann/), ["ben 1"]);
+  assert.deepEqual([...desk.running.keys()], ["ann:a", "ben 1"]);
+});

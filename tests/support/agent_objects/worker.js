@@ -74,9 +74,27 @@ export class Agent extends AgentObject {
     this.#log.handled.push(text);
     if (text.startsWith("quiet") || text.startsWith("re: ")) return undefined;
     if (text === "refused" && !this.ctx.storage.kv.get("isMended")) throw new Error("refused by the app");
+    if (text === "stuck") return this.#untilReleased();
     if (text === "slow") return scheduler.wait(1_000);
     if (text.startsWith("bad")) return text === "bad: long" ? "x".repeat(40_000) : null;
     return `re: ${text}`;
+  }
+
+  async #untilReleased() {
+    while (!this.#log.isReleased) await scheduler.wait(50);
+  }
+
+  /** Ends the handler of the text `stuck`. */
+  release() {
+    this.#log.isReleased = true;
+  }
+
+  /** Sets the bytes that a party has caused today. Returns the earlier number. */
+  owe(party, bytes) {
+    const [{ kv }, key] = [this.ctx.storage, `conclave.replies.${party}`];
+    const before = kv.get(key)?.bytes ?? 0;
+    kv.put(key, { day: Math.floor(Date.now() / 86_400_000), bytes });
+    return before;
   }
 
   order(to, key, openMs) {
@@ -139,12 +157,24 @@ export class Agent extends AgentObject {
       `SELECT key FROM ${tableOf(table)} WHERE instr(key, CAST(? AS BLOB))`,
       text,
     );
-    return found.toArray().map(({ key }) => new TextDecoder().decode(key).slice(1, -1).split("\0\x02"));
+    const parts = found.toArray().map(({ key }) => new TextDecoder().decode(key).slice(1, -1).split("\0\x02"));
+    const places = new Set(parts.map((key) => JSON.stringify([table, ...key])));
+    // A closed store still has recent changes that are not in their tables. A line without a row is a deletion.
+    for (const { value } of this.ctx.storage.sql.exec(`SELECT value FROM ${tableOf("recent_changes")}`))
+      for (const [place, row] of new TextDecoder()
+        .decode(value)
+        .split("\n")
+        .map((line) => line.split("\t")))
+        if (place.startsWith(`["${table}",`) && place.includes(text))
+          places[row === undefined ? "delete" : "add"](place);
+    return [...places].map((place) => JSON.parse(place).slice(1));
   }
 
   /** Overwrites the certified records of a sleeping agent's conversation. */
   damage(address) {
-    const id = this.keys("summaries", address)[0].at(-1);
+    const id = this.keys("summaries", address)
+      .find(([index]) => index === "address")
+      .at(-1);
     const statement = `UPDATE ${tableOf("certified_records")} SET value = x'00' WHERE instr(key, CAST(? AS BLOB))`;
     this.ctx.storage.sql.exec(statement, id);
   }

@@ -13,11 +13,11 @@ import { Deferred } from "../../rules/util/deferred.js";
 import { Queues } from "../../rules/util/queues.js";
 import { Rerun } from "../../rules/util/rerun.js";
 import { checkAuthored } from "../receipt/statements.js";
-import { userOf } from "../users/devices.js";
+import { deviceOf, userOf } from "../users/devices.js";
 import { type CatchingUp, catchingUpOf } from "./catching_up.js";
 import { closingOf } from "./exchange.js";
 import { Ledger } from "./ledger.js";
-import { type Cause, Pass, type Passed, type Reading } from "./pass.js";
+import { type Cause, isTold, Pass, type Passed, type Reading } from "./pass.js";
 import { Reader, type ReadPost } from "./reader.js";
 import { timeIn } from "./table.js";
 
@@ -156,11 +156,18 @@ export class Asker {
     return this.#greetings.join(device, async () => {
       const since = Date.now();
       if (await this.#ledger.isEmpty()) return;
-      const greeter = await userOf(this.#endpoint, device, { signal: this.#closed.signal });
+      const [endpoint, { signal }] = [this.#endpoint, this.#closed];
+      const greeter = await userOf(endpoint, device, { signal });
       if (greeter === undefined) return;
+      // If the lookup fails, the passes store their next attempt.
+      const stored = await deviceOf(endpoint, device, { maxAgeMs: Infinity, signal }).catch(ignore);
+      if (stored && stored.state === "retired") return;
       // One at a time, so that a click on the first request does not wait for the commits of all the others.
-      for await (const { target } of this.#ledger.scan(INDEX.to(greeter), sortable(this.#endpoint.now())))
+      for await (const { target } of this.#ledger.scan(INDEX.to(greeter), sortable(endpoint.now()))) {
+        // A pass reads the conversations of all the user's devices, so a repeated hello must not cause one.
+        if (await isTold(endpoint, device, await this.#ledger.get(target))) continue;
         await this.#passAlone(target, { since, greeter });
+      }
     });
   }
 

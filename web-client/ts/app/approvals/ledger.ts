@@ -13,14 +13,24 @@ import type { Stored } from "../../rules/approvals/inquiry.js";
 import { sortable } from "../../rules/approvals/times.js";
 import type { Party } from "../../rules/content/statement.js";
 import { ConclaveError } from "../../rules/errors.js";
-import type { AgentAddress } from "../../rules/types.js";
+import type { AgentAddress, Content } from "../../rules/types.js";
 import { Queues } from "../../rules/util/queues.js";
 import { type Entry, scan, Table, timeIn } from "./table.js";
 
 type Listener = (key: string | undefined) => void;
 
+/** Limits the posts that the approvals for one addressee cause. It keeps back only new requests, and never an outcome. */
+export interface Budget {
+  isUsedUp(addressee: Party): boolean;
+  /** Counts a post that is stored for one of the addressee's devices. */
+  chargeAddressee(addressee: Party, content: Content): void;
+}
+
 /** The target of each index entry is an approval's key. */
 export class Ledger {
+  /** Only an `AgentObject` has one. */
+  budget: Budget | undefined;
+
   readonly #endpoint: Endpoint;
   readonly #asked: Table<Asked>;
   readonly #lines: Table<Line>;
@@ -61,7 +71,7 @@ export class Ledger {
   /**
    * Stores what `make` returns, unless the key has an approval. Returns what is stored afterwards, which may be another request.
    *
-   * @throws `resource-exhausted`, before it calls `make`, if one of `to` has too many open requests.
+   * @throws `resource-exhausted`, before it calls `make`, if one of `to` has too many open requests, or has used up its budget.
    */
   findOrCreate(key: string, to: readonly Party[], make: () => Promise<Asked>): Promise<Asked> {
     return this.#creations.run(key, async () => {
@@ -84,6 +94,10 @@ export class Ledger {
 
   /** `open` begins with the keys of the requests that are being made for the addressee. */
   async #requireRoom(addressee: Party, open: Set<string>): Promise<void> {
+    if (this.budget?.isUsedUp(addressee)) {
+      const message = `${addressee} has used up its budget for this agent's posts: ask again on the next day of UTC`;
+      throw new ConclaveError("resource-exhausted", message, { retryable: true });
+    }
     for await (const { place, target } of this.scan(INDEX.to(addressee), sortable(this.#endpoint.now())))
       if (isOpenAt(place)) open.add(target);
     if (open.size < OPEN_MAX) return;

@@ -66,6 +66,15 @@ export async function end(
   return endpoint.part(Ledger).change(key, (asked) => withEnding(asked, { outcome, decisions }));
 }
 
+const postKey = (kind: "request" | "outcome", { request }: Asked): string => `${kind}-${request.hash}`;
+
+/** Whether the request is stored for a device, and also the outcome if there is one. */
+export async function isTold(endpoint: Endpoint, device: AgentAddress, asked: Asked): Promise<boolean> {
+  const has = async (kind: "request" | "outcome") =>
+    (await endpoint.findSent(device, postKey(kind, asked))) !== undefined;
+  return (await has("request")) && (asked.ending === undefined || has("outcome"));
+}
+
 export class Pass {
   readonly #endpoint: Endpoint;
   readonly #ledger: Ledger;
@@ -134,7 +143,7 @@ export class Pass {
         await this.#reading.include(step.line.device);
         return void (await this.#ledger.changeLine(step.line, (line) => line));
       case "tell":
-        return this.#tell(step, asked, signal);
+        return this.#tell(step, { asked, lines }, signal);
     }
   }
 
@@ -149,16 +158,22 @@ export class Pass {
     if (checkDevice(device) !== "ok") await this.#ledger.changeLine(line, retired);
   }
 
-  async #tell({ device, posts }: Step & { kind: "tell" }, asked: Asked, signal: AbortSignal): Promise<void> {
+  async #tell(
+    { device, posts }: Step & { kind: "tell" },
+    { asked, lines }: Stored,
+    signal: AbortSignal,
+  ): Promise<void> {
     const [endpoint, { request, files, ending }] = [this.#endpoint, asked];
     if ((await deviceOf(endpoint, device, { maxAgeMs: Infinity, signal }))?.state === "retired") return;
     for (const kind of posts) {
       const isOutcome = kind === "outcome" && ending !== undefined;
       const statements = (isOutcome ? [ending.outcome, ...ending.decisions] : [request]).map((one) => one.statement);
-      const id = `${kind}-${request.hash}`;
+      const id = postKey(kind, asked);
       if ((await endpoint.findSent(device, id)) !== undefined) continue;
       const content = approvalContent(statements, isOutcome ? [] : files, { at: endpoint.now(), after: null, id });
       await storeOnce(endpoint, device, id, content, signal);
+      for (const line of lines)
+        if (line.device === device) this.#ledger.budget?.chargeAddressee(line.addressee, content);
     }
     this.#hasTold = true;
   }

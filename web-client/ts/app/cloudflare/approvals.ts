@@ -10,7 +10,7 @@ import { ResultTurns } from "../../rules/object/result_turns.js";
 import type { Content } from "../../rules/types.js";
 import { Deferred } from "../../rules/util/deferred.js";
 import { Asker } from "../approvals/asker.js";
-import { Ledger } from "../approvals/ledger.js";
+import { type Budget, Ledger } from "../approvals/ledger.js";
 import { type ApprovalResult, resultOf } from "../approvals/result.js";
 import { storeOnce } from "../approvals/store_once.js";
 import { timeIn } from "../approvals/table.js";
@@ -38,11 +38,12 @@ export class ObjectApprovals {
   readonly #turns = new ResultTurns();
   #changed = new Deferred();
 
-  constructor(endpoint: Endpoint, handlers: ApprovalHandlers, inTurn: InTurn) {
+  constructor(endpoint: Endpoint, handlers: ApprovalHandlers, inTurn: InTurn, budget: Budget) {
     this.#endpoint = endpoint;
     this.#handlers = handlers;
     this.#inTurn = inTurn;
     this.#ledger = endpoint.part(Ledger);
+    this.#ledger.budget = budget;
     this.#ledger.watch(() => this.#changed.resolve());
     endpoint.part(Asker).onFailure = (error) => handlers.onError(error);
   }
@@ -100,9 +101,11 @@ export class ObjectApprovals {
   /** A reply that some device cannot get must not make the app act again. */
   async #reply(asked: Asked, reply: string | Content): Promise<void> {
     const [endpoint, id] = [this.#endpoint, `reply-${asked.request.hash}`];
-    const posts = (await this.#ledger.linesOf(asked)).map(async ({ device, heard = null }) => {
+    const posts = (await this.#ledger.linesOf(asked)).map(async ({ addressee, device, heard = null }) => {
       if ((await deviceOf(endpoint, device, { maxAgeMs: Infinity }))?.state === "retired") return;
-      await storeOnce(endpoint, device, id, withContext(reply, { at: endpoint.now(), after: heard, id }));
+      const content = withContext(reply, { at: endpoint.now(), after: heard, id });
+      await storeOnce(endpoint, device, id, content);
+      this.#ledger.budget?.chargeAddressee(addressee, content);
     });
     for (const post of await Promise.allSettled(posts))
       if (post.status === "rejected") this.#handlers.onError(post.reason);

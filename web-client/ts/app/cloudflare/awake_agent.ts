@@ -149,7 +149,7 @@ export class AwakeAgent {
       const { endpoint, webhook } = opened;
       // The same call before closing reports a failure. Messages are handled meanwhile.
       endpoint.enablePush(webhook).catch(() => undefined);
-      const approvals = new ObjectApprovals(endpoint, app, (work) => this.#inTurn(work));
+      const approvals = new ObjectApprovals(endpoint, app, (work) => this.#inTurn(work), new ReplyDebts(this.#storage));
       void reportLimits(endpoint, app);
       const server = (this.#server = this.#serverFor(endpoint, app, closing.signal));
       serving = server.run().then(() => {

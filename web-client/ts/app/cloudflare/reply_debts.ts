@@ -3,11 +3,12 @@ import type { ObjectStorage } from "../../endpoint/index.js";
 import { canonicalBytes } from "../../rules/content/canonical.js";
 import { charged, type Debt, usedUpBudget } from "../../rules/object/reply_budget.js";
 import type { Content } from "../../rules/types.js";
+import type { Budget } from "../approvals/ledger.js";
 
 const ALL = "conclave.replies";
 const keyOf = (party: string): string => `${ALL}.${party}`;
 
-export class ReplyDebts {
+export class ReplyDebts implements Budget {
   readonly #kv: ObjectStorage["kv"];
 
   constructor({ kv }: ObjectStorage) {
@@ -22,7 +23,20 @@ export class ReplyDebts {
   }
 
   charge(party: string, reply: Content): void {
-    const bytes = canonicalBytes(reply).length;
-    for (const key of [keyOf(party), ALL]) this.#kv.put(key, charged(this.#kv.get<Debt>(key), bytes, Date.now()));
+    this.#add([keyOf(party), ALL], reply);
+  }
+
+  isUsedUp(addressee: string): boolean {
+    return usedUpBudget(this.#kv.get(keyOf(addressee)), undefined, Date.now()) !== undefined;
+  }
+
+  /** Approvals do not count for all parties together: that budget exists to leave room for them. */
+  chargeAddressee(addressee: string, content: Content): void {
+    this.#add([keyOf(addressee)], content);
+  }
+
+  #add(keys: readonly string[], content: Content): void {
+    const bytes = canonicalBytes(content).length;
+    for (const key of keys) this.#kv.put(key, charged(this.#kv.get<Debt>(key), bytes, Date.now()));
   }
 }

@@ -7,6 +7,7 @@ import { hasCode } from "../../rules/errors.js";
 import { type Job, type Rank, type Step, Turns } from "../../rules/serve/turns.js";
 import type { AgentAddress, Content, Delivery, UserAddress } from "../../rules/types.js";
 import type { PostKind } from "../../rules/users/judgement.js";
+import { looksLikeDevice, userKey } from "../../rules/users/principal.js";
 import { isUser } from "../../rules/addresses.js";
 import { following } from "../../rules/util/abort.js";
 import { describeError } from "../../rules/util/foreign_error.js";
@@ -85,7 +86,8 @@ export class Server {
       for await (const delivery of endpoint.messages({ takeOver, signal, readsAhead: true })) {
         const { id, sequence, message } = delivery;
         const { address: conversation, author: sender } = message;
-        this.#turns.add({ id, sequence, conversation, sender, from: sender }, this.#rankOf(delivery));
+        const user = await this.#storedUserOf(sender);
+        this.#turns.add({ id, sequence, conversation, sender, from: user ?? sender }, this.#rankOf(delivery), user);
         this.#startSteps();
       }
     } finally {
@@ -103,6 +105,12 @@ export class Server {
       this.#turns.release();
       this.#startSteps();
     }
+  }
+
+  /** Needs no network. With it, all devices of a user take only one of the slots for checks. The check reports a store that fails. */
+  async #storedUserOf(sender: AgentAddress): Promise<UserAddress | undefined> {
+    if (!looksLikeDevice(sender)) return undefined;
+    return this.#endpoint.values.get<UserAddress>(userKey(sender)).catch(() => undefined);
   }
 
   #rankOf({ standing, message }: Delivery): Rank {
@@ -159,10 +167,10 @@ export class Server {
       return end(work, { acknowledge, replier: new Replier(endpoint, message, undefined) });
 
     const { kind, from, device } = await judgePost(endpoint, message.address, message, { signal: this.#ending.signal });
+    work.from = from;
     await this.#asker.take(message);
     if (!FOR_THE_HANDLER.includes(kind)) return end(work, { acknowledge });
     if (device === "unaccepted") return this.#hold(work, `${sender} is held back until that device is accepted`);
-    work.from = from;
     if (device === "ok") {
       const refusal = this.#options.replies?.refusal(from);
       return refusal === undefined ? "handle" : this.#hold(work, refusal);

@@ -1,6 +1,6 @@
 /**
  * Limits the replies that other parties can make an `AgentObject` publish. The deployment gives an agent 512 MiB a day, and the app's
- * requests and outcomes need their part of it. Does no I/O.
+ * requests and outcomes need their part of it. Those count only for their addressee. Does no I/O.
  */
 import { DAY_MS } from "../util/time.js";
 

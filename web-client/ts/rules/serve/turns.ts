@@ -98,8 +98,8 @@ export class Turns<T extends Job> {
     this.#firstRetryMs = firstRetryMs;
   }
 
-  /** Queues a message, unless it is queued already. `rank` replaces the party's earlier one. */
-  add(job: T, rank: Rank): void {
+  /** Queues a message, unless it is queued already. `rank` replaces the party's earlier one. Pass the sender's `user` if it is known. */
+  add(job: T, rank: Rank, user?: string): void {
     if (this.#sequences.has(job.sequence)) return;
     this.#sequences.add(job.sequence);
     const lanes = this.#conversations.get(job.conversation) ?? new Map<string, Lane<T>>();
@@ -107,7 +107,7 @@ export class Turns<T extends Job> {
     let lane = lanes.get(job.sender);
     if (lane === undefined) {
       const ticket = this.#nextTicket++;
-      const party = this.#join(job.sender, { ticket, rank });
+      const party = this.#join(user ?? job.sender, { ticket, rank });
       lane = { ticket, party, first: job, later: [], step: "check", phase: { kind: "waiting" }, failures: 0 };
       lanes.set(job.sender, lane);
     } else lane.later.push(job);
@@ -132,7 +132,7 @@ export class Turns<T extends Job> {
     return { job: lane.first, step: lane.step };
   }
 
-  /** The step has succeeded, and `next` follows it. A sender is its own party until a check has found its `user`. */
+  /** The step has succeeded, and `next` follows it. A sender is its own party until its `user` is known. */
   advance(job: T, next: Step, user?: string): void {
     const lane = this.#stop(job);
     const before = lane.party;
