@@ -164,21 +164,23 @@ describe("approvals over HTTP", { concurrency: true, timeout: 8 * SOON_MS }, () 
   test("a callback that hangs delays no other, and its retry does not repeat onApproval", async (t) => {
     const { got, callback } = await receiver(t, (response, _, count) => count > 1 && response.end());
     await stage.worker.call("bell", "callBack", callback);
-    const { id } = await call("bell", "", requestOf("slow", { state: "run 1" }));
-    await assertRefused(
-      call("bell", "", requestOf("slow", { text: "Sell?", state: "x" })),
-      409,
-      "idempotency-conflict",
-    );
+    const one = await call("bell", "", requestOf("one", { state: "run 1" }));
+    await assertRefused(call("bell", "", requestOf("one", { text: "Sell?", state: "x" })), 409, "idempotency-conflict");
     await call("bell", "", requestOf("silent"));
-    await call("bell", "", requestOf("quick", { state: "run 2" }));
-    for (const key of ["slow", "silent", "quick"]) await call("bell", "/withdraw", { key });
-    await eventually("the retry", () => got.length === 3);
-    assert.deepEqual(got[0], { key: "slow", state: "run 1", id });
-    assert.deepEqual([got[1].state, got[2]], ["run 2", got[0]]);
+    const two = await call("bell", "", requestOf("two", { state: "run 2" }));
+    await call("bell", "/withdraw", { key: "silent" });
+    // Both end together, so that the retry cannot overtake a slow call of this test. Whichever comes first hangs.
+    await Promise.all(["one", "two"].map((key) => call("bell", "/withdraw", { key })));
+    await eventually("the retry", () => got.length >= 3);
+    const expected = [
+      { key: "one", state: "run 1", id: one.id },
+      { key: "two", state: "run 2", id: two.id },
+    ];
+    const [hung, other] = got[0].key === "one" ? expected : expected.toReversed();
+    assert.deepEqual(got, [hung, other, hung]);
     const { results, errors } = await logOf("bell");
-    assert.deepEqual(results.toSorted(), ["quick", "silent", "slow"]);
-    assert.match(errors.join(), /callback for slow will be tried again/);
+    assert.deepEqual(results.toSorted(), ["one", "silent", "two"]);
+    assert.match(errors.join(), new RegExp(`callback for ${hung.key} will be tried again`));
   });
 
   test("the guide's approval with curl gives a receipt", async (t) => {

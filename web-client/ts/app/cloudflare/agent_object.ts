@@ -42,6 +42,9 @@ const SIGNING_KEY_BYTES = 32;
 /** The runtime ends an alarm's handler after 15 minutes. The next alarm takes over before that. */
 const ALARM_MS_MAX = 300_000;
 
+/** How often the alarm looks for callbacks and slices that have become due while the agent is open. */
+const LOOK_MS = 10_000;
+
 /** How many approvals one opening lists at a time. */
 const LIST_PAGE = 32;
 
@@ -160,7 +163,8 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
    * Asks for an approval, like `requestApproval` of `@conclave/client/app`, but resolves when the request is stored. The object
    * then sleeps, and {@link AgentObject.onApproval} gets the result. Safe to repeat.
    *
-   * @throws the errors of `Endpoint.open` and of that function.
+   * @throws the errors of `Endpoint.open` and of that function, and `resource-exhausted` if the agent has posted 16 MiB to an
+   * addressee on this day of UTC.
    */
   protected async requestApproval(to: Party | readonly Party[], options: ApprovalOptions): Promise<void> {
     await this.use((endpoint) => submitApproval(endpoint, to, options));
@@ -236,8 +240,13 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
     const over = new AbortController();
     await this.#whenAwake(async (agent) => {
       this.#schedule.stillOpen();
-      if (await agent.patrol()) return this.#schedule.again();
-      await Promise.race([agent.closed, delay(ALARM_MS_MAX, over.signal).then(() => this.#schedule.provedStable())]);
+      for (let looks = 0; looks < ALARM_MS_MAX / LOOK_MS; looks += 1) {
+        if (await agent.patrol()) return this.#schedule.again();
+        await Promise.race([agent.closed, delay(LOOK_MS, over.signal)]);
+        if (agent.isClosing) return agent.closed;
+        this.#http.callbacks.sendDue();
+      }
+      this.#schedule.provedStable();
     }).finally(() => over.abort());
   }
 
