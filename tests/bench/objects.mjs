@@ -1,19 +1,21 @@
 // `cargo xtask bench objects`: what an `AgentObject` costs when it is old and has many users. docs/benchmarks.md explains the rows.
 //
-// `CONCLAVE_BENCH_PARTS` selects parts, such as `wakes,flood`. `CONCLAVE_BENCH_SCALE` multiplies the numbers of users and approvals.
+// `CONCLAVE_BENCH_PARTS` selects parts, such as `wakes,flood`. Parts that are joined by `+` run side by side, which is quicker and
+// less exact. `CONCLAVE_BENCH_SCALE` multiplies the numbers of users and approvals.
 
-import { isQuick } from "./support/figures.mjs";
-import { Stage } from "./objects/stage.mjs";
+import { fork } from "node:child_process";
+import { once } from "node:events";
+import { reportValue } from "./support/figures.mjs";
 
-const PARTS = process.env.CONCLAVE_BENCH_PARTS?.split(",") ?? ["wakes", "crowd", "flood", "depth"];
-const SCALE = Number(process.env.CONCLAVE_BENCH_SCALE ?? (isQuick ? 0.05 : 1));
+const PARTS = process.env.CONCLAVE_BENCH_PARTS ?? "wakes,crowd,flood,depth";
 
-for (const part of PARTS) {
-  const { measure } = await import(`./objects/${part}.mjs`);
-  const stage = new Stage();
-  try {
-    await measure(stage, (count) => Math.ceil(count * SCALE));
-  } finally {
-    await stage.stop();
-  }
+/** Each part has its own process. One that fails counts as a missed goal, so that the others' figures are kept. */
+async function run(part) {
+  const [status] = await once(
+    fork(new URL("objects/part.mjs", import.meta.url), [part, ...process.argv.slice(2)]),
+    "exit",
+  );
+  if (status !== 0) reportValue(`the part \`${part}\` has failed`, 1, "failures", 0);
 }
+
+for (const together of PARTS.split(",")) await Promise.all(together.split("+").map(run));

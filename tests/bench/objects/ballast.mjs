@@ -5,6 +5,7 @@
 import fs from "node:fs";
 import path from "node:path";
 import { DatabaseSync } from "node:sqlite";
+import { writeTable } from "../../../target/client-package/dist/endpoint/host/sql_tables.js";
 
 const PREFIX = "conclave/agent/";
 
@@ -12,11 +13,31 @@ const PREFIX = "conclave/agent/";
 const textOf = (bytes) => Buffer.from(bytes).toString("latin1");
 const partsOf = (key) => key.slice(1, -1).split("\0\x02");
 
-/** Another name of the same length, for each `number` below a million. The first and last characters of an id may have a meaning. */
-function renamed(name, number) {
-  const at = name.length - 10;
-  const letters = [...String(number).padStart(6, "0")].map((digit) => "abcdefghij"[digit]).join("");
-  return name.slice(0, at) + letters + name.slice(at + letters.length);
+/** A copy's name differs in six letters, which begin this far before its end. The first and last characters of an id may have a meaning. */
+const LETTERS_FROM_END = 10;
+const lettersOf = (number) => Buffer.from([...String(number).padStart(6, "0")].map((digit) => 97 + Number(digit)));
+
+/** Returns a function that gives the bytes of `text` with other letters in each name. It reuses its buffer. */
+function template(text, names) {
+  const bytes = Buffer.from(text, "latin1");
+  const places = [...text.matchAll(names)].map(({ 0: name, index }) => index + name.length - LETTERS_FROM_END);
+  return (letters) => {
+    for (const at of places) bytes.set(letters, at);
+    return bytes;
+  };
+}
+
+/** A closed store still has recent changes that are not in their tables. This moves them there. */
+function flush(database) {
+  const run = (statement, ...values) => database.prepare(statement).all(...values);
+  for (const { value } of run(`SELECT value FROM "${PREFIX}recent_changes"`))
+    for (const [, place, row] of Buffer.from(value)
+      .toString()
+      .matchAll(/([^\t\n]+)(?:\t([^\n]*))?\n/g)) {
+      const [table, ...key] = JSON.parse(place);
+      writeTable(run, [PREFIX + table, key, row === undefined ? row : Buffer.from(row)]);
+    }
+  run(`DELETE FROM "${PREFIX}recent_changes"`);
 }
 
 export class Ballast {
@@ -29,6 +50,7 @@ export class Ballast {
     for (const file of fs.globSync("**/*.sqlite", { cwd: stateFolder })) {
       const database = new DatabaseSync(path.join(stateFolder, file));
       const tables = database.prepare(`SELECT name FROM sqlite_schema WHERE name LIKE '${PREFIX}%'`).all();
+      if (tables.length > 0) flush(database);
       const rows = tables.flatMap(({ name }) =>
         database
           .prepare(`SELECT key, value FROM "${name}"`)
@@ -38,30 +60,28 @@ export class Ballast {
       if (rows.some(([, key]) => key.includes(address))) [this.#database, this.#rows] = [database, rows];
       else database.close();
     }
-    this.#database.exec("PRAGMA synchronous = OFF; PRAGMA cache_size = -500000");
+    this.#database.exec("PRAGMA journal_mode = OFF; PRAGMA synchronous = OFF; PRAGMA cache_size = -500000");
   }
 
   /** Adds `count` users like the one with this device. Its id ends with ten characters of padding, and begins the keys of its approvals. */
   copyUser({ address, user }, count) {
     const names = this.#namesOf(address, user);
     const pattern = new RegExp(names.join("|"), "g");
-    const rows = this.#rows.filter(([, key]) => names.some((name) => key.includes(name)));
+    const rows = this.#rows
+      .filter(([, key]) => names.some((name) => key.includes(name)))
+      .map(([table, key, value]) => [table, template(key, pattern), template(value, pattern)]);
     const insert = (table) => [table, this.#database.prepare(`INSERT INTO "${table}" VALUES (?, ?)`)];
     const inserts = new Map([...new Set(rows.map(([table]) => table))].map(insert));
     this.#database.exec("BEGIN");
     for (let number = 0; number < count; number += 1) {
-      const others = new Map(names.map((name) => [name, renamed(name, number)]));
-      const copy = (text) =>
-        Buffer.from(
-          text.replace(pattern, (name) => others.get(name)),
-          "latin1",
-        );
-      for (const [table, key, value] of rows) inserts.get(table).run(copy(key), copy(value));
+      const letters = lettersOf(number);
+      for (const [table, key, value] of rows) inserts.get(table).run(key(letters), value(letters));
     }
     this.#database.exec("COMMIT");
   }
 
   close() {
+    this.#database.exec("PRAGMA journal_mode = WAL");
     this.#database.close();
   }
 

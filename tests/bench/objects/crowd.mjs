@@ -44,10 +44,12 @@ export async function measure(stage, scaled) {
       const work = () => (isAway(user) ? stage.order("shop", devices[user]) : stage.approval("shop", devices[user]));
       return (turns[user] = (turns[user] ?? Promise.resolve()).then(work));
     });
-  const first = await stage.cost("shop", () => ask(0, batch));
-  await stage.cost("shop", () => ask(batch, total - batch));
+  // A user's first approval also begins the conversation, and the process is still cold then.
+  await stage.cost("shop", () => ask(0, users));
+  const first = await stage.cost("shop", () => ask(users, users + batch));
+  await stage.cost("shop", () => ask(users + batch, total - batch));
   const last = await stage.cost("shop", () => ask(total - batch, total));
-  const what = `the last ${batch} of ${counted(total)} approvals for ${users} users, over the first`;
+  const what = `the last ${batch} of ${counted(total)} approvals for ${users} users, over the first in begun conversations`;
   for (const [name, field, unit] of MEASURES)
     reportTurns(`${what}: ${name}`, [[first[field], last[field]]], unit, 1.25);
 
@@ -57,11 +59,12 @@ export async function measure(stage, scaled) {
       await objects.call("shop", "patrol", scrubs);
       await eventually("the patrol", async () => (await objects.call("shop", "stored")).sweptAt > 0);
     });
-  const scrub = await patrol(true);
+  const [sweep, scrub] = [await patrol(false), await patrol(true)];
   reportValue("a sweep and a scrub of that store: publishes", scrub.publishes, "calls", 0);
   reportValue("the same: CPU time of the longest event", scrub.eventMs, "ms", 30_000);
-  const dailyMs = (scrub.cpuMs * LARGE) / total / 7;
-  reportValue(`the same, scaled to ${counted(LARGE)} approvals: CPU time for a day`, dailyMs / 1_000, "s", 40);
+  // The opening and the sweep are in both.
+  const dailyMs = ((scrub.cpuMs - sweep.cpuMs) * LARGE) / total / 7;
+  reportValue(`the scrub alone, scaled to ${counted(LARGE)} approvals: CPU time for a day`, dailyMs / 1_000, "s", 40);
 
   const backup = temporaryFolder();
   await operate(deployment.url, "backup", backup.path);

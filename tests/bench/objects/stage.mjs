@@ -8,12 +8,13 @@ import { OPERATOR } from "../../support/operator.mjs";
 import { until } from "../../support/until.mjs";
 import { loginOf, PROGRAM_KEY, WITH_USERS } from "../../support/users.mjs";
 import { cpuMs } from "../support/cpu.mjs";
+import { reportValue } from "../support/figures.mjs";
 import { RAISED_LIMITS } from "../support/load.mjs";
 
 export const MIB = 2 ** 20;
 
 export const counted = (count) => count.toLocaleString("en");
-export const eventually = (what, probe, everyMs = 100) => until(what, probe, 600_000, everyMs);
+export const eventually = (what, probe, everyMs = 100) => until(what, probe, 180_000, everyMs);
 
 export class Stage {
   objects = Object.assign(new AgentObjects(), { credential: PROGRAM_KEY });
@@ -57,7 +58,7 @@ export class Stage {
     await this.order(agent, device);
     await (await approvals(device).next()).approve();
     // The request, the decision, the outcome and the reply.
-    await eventually("the reply", async () => (await posts()) >= before + 4, 20);
+    await eventually("the reply", async () => (await posts()) >= before + 4, 50);
   }
 
   /** Resolves when an agent has closed, and nothing is due in it for a minute, apart from the sweep at the full hour. */
@@ -80,7 +81,10 @@ export class Stage {
     const [spentMs, log] = [cpuMs(objects.pid) - cpuBefore, await objects.call(agent, "log")];
     const { rowsRead, rowsWritten, memoryBytes, cpuMs: eventMs } = await objects.limits.take();
     const errors = log.errors.slice(before.errors.length);
-    if (errors.length > 0) throw new Error(`${agent} has failed: ${errors.slice(0, 3).join("; ")}`);
+    if (errors.length > 0) {
+      console.error(`${agent} has failed: ${errors.slice(0, 3).join("; ")}`);
+      reportValue(`errors of the agent \`${agent}\` during a measurement`, errors.length, "errors", 0);
+    }
     return {
       cpuMs: spentMs,
       eventMs,

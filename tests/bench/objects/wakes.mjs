@@ -36,7 +36,8 @@ export async function measure(stage, scaled) {
   await Promise.all([
     stage.approval("new", first),
     repeat(APPROVALS_EACH, () => stage.approval("large", active)),
-    repeat(longCount, () => stage.approval("large", long)),
+    // The budget of one day would not last for the user of the goal.
+    repeat(longCount, () => stage.approval("large", long).then(() => objects.call("large", "owe", long.user, 0))),
     leave(),
   ]);
   await Promise.all(["new", "large"].map((agent) => stage.asleep(agent)));
