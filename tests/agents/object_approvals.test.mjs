@@ -128,12 +128,13 @@ describe("approvals in a Durable Object", { concurrency: true, timeout: 8 * SOON
 
   test("an addressee whose budget is used up gets no new request, but still an outcome", async (t) => {
     const hal = await open(t, { credential: await loginOf("hal") });
+    const posts = async () => (await hal.conversations()).find(({ address }) => address === "agent:thrifty")?.posts;
     await objects.call("thrifty", "order", hal.user, "first");
+    await eventually("the request", async () => (await posts()) >= 1);
     assert.ok((await objects.call("thrifty", "owe", hal.user, 16 << 20)) > 0, "the request is charged");
     await assert.rejects(objects.call("thrifty", "order", hal.user, "second"), /used up its budget/);
     await objects.call("thrifty", "order", "user:ida", "another's");
     assert.equal(await objects.call("thrifty", "cancel", "first"), "withdrawn");
-    const posts = async () => (await hal.conversations()).find(({ address }) => address === "agent:thrifty")?.posts;
     await eventually("the outcome and the reply", async () => (await posts()) >= 3);
   });
 
