@@ -197,7 +197,13 @@ impl Conversation {
 
     /// Handles the catch-up timer.
     pub(crate) fn retry_catch_up(&mut self, shared: &mut Shared, builder: &mut StepBuilder<'_>) {
-        let task = self.recovery.on_timer(self.chain.is_empty());
+        // A program that sleeps is never awake until its retries run out, so it would wait for an absent member for ever.
+        let early = shared
+            .local
+            .sleeps()
+            .then(|| self.recovery.settle_early())
+            .flatten();
+        let task = early.unwrap_or_else(|| self.recovery.on_timer(self.chain.is_empty()));
         self.carry_out(task, shared, builder);
     }
 

@@ -114,6 +114,11 @@ impl Recovery {
         self.run_mut().map_or(Task::Wait, |run| run.on_timer(is_empty))
     }
 
+    /// Stops waiting for every member, if a quorum has answered.
+    pub(super) fn settle_early(&mut self) -> Option<Task> {
+        self.run_mut()?.settle_early()
+    }
+
     /// Restarts a paused run's retries, after activity from the host or the transport.
     pub(super) fn on_activity(&mut self) -> Task {
         self.run_mut().map_or(Task::Wait, Run::on_activity)

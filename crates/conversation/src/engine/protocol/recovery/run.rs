@@ -164,6 +164,13 @@ impl Run {
         }
     }
 
+    /// Settles with a quorum's answers, as if the retries had run out. `None` if there are too few.
+    pub(super) fn settle_early(&mut self) -> Option<Task> {
+        let is_asking = matches!(self.phase, Phase::Asking { .. });
+        (is_asking && self.answered.len() >= readiness_answers(self.members))
+            .then(|| self.enter(Phase::Settled { retries: 0 }, Task::Settle))
+    }
+
     /// Restarts the retries if they ran out, after activity from a member, the host or the transport.
     pub(super) fn on_activity(&mut self) -> Task {
         match self.phase {
