@@ -60,7 +60,7 @@ export class Ballast {
       if (rows.some(([, key]) => key.includes(address))) [this.#database, this.#rows] = [database, rows];
       else database.close();
     }
-    this.#database.exec("PRAGMA journal_mode = OFF; PRAGMA synchronous = OFF; PRAGMA cache_size = -500000");
+    this.#database.exec("PRAGMA journal_mode = DELETE; PRAGMA synchronous = OFF; PRAGMA cache_size = -500000");
   }
 
   /** Adds `count` users like the one with this device. Its id ends with ten characters of padding, and begins the keys of its approvals. */
