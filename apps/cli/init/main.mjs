@@ -82,6 +82,7 @@ export const main = defineCommand(
     }
     const sources = takePackages(folder, options.from ?? (manifest.private ? ownReleaseFolder() : undefined));
     writeApp(folder, template, sources);
+    warnOfOldNode(folder);
     if (!options["no-install"]) await install(folder);
     const steps = [
       `cd ${/\s/.test(folder) ? `"${folder}"` : folder}`,
@@ -92,6 +93,14 @@ export const main = defineCommand(
     console.log("After you deploy it, `npx conclave check URL` tries its main paths, and says what fails.\n");
   },
 );
+
+/** The command runs on an older Node than the app's tools do, and these would fail only after the long installation. */
+function warnOfOldNode(/** @type {string} */ folder) {
+  const needed = JSON.parse(fs.readFileSync(path.join(folder, "package.json"), "utf8")).engines.node.replace(">=", "");
+  const { node } = process.versions;
+  if (node.localeCompare(needed, "en", { numeric: true }) < 0)
+    console.error(`warning: the app needs Node ${needed} or later, and this is ${node}`);
+}
 
 /** Returns where the app gets Conclave's packages: from its copy of a `release` folder, or else from the registry. */
 function takePackages(/** @type {string} */ folder, /** @type {string | undefined} */ release) {
