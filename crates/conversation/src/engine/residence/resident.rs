@@ -146,9 +146,10 @@ impl Resident {
         self.read_to.active_ms = now_ms;
     }
 
-    /// Notes a certified post or an acknowledgment. Whatever is left to do is then tried again soon.
+    /// Notes a certified post or an acknowledgment. Whatever is left to do is then tried again soon, and earlier resets no
+    /// longer count against the conversation.
     pub(crate) fn on_progress(&mut self, now_ms: u64) {
-        self.due.since_ms = now_ms;
+        (self.due.since_ms, self.due.tries) = (now_ms, 0);
     }
 
     pub(super) fn on_news(&mut self, position: u64, now_ms: u64) {
