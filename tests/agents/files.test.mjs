@@ -12,7 +12,7 @@ import { Deployment } from "../support/deployment.mjs";
 import { AGENT, Machine, RUNTIMES } from "../support/machine.mjs";
 import { connect, REVISIONS } from "../support/mcp.mjs";
 import { OPERATOR, operate } from "../support/operator.mjs";
-import { root } from "../support/project.mjs";
+import { copyCommand } from "../support/project.mjs";
 import { SOON_MS, until } from "../support/until.mjs";
 
 const MIB = 1 << 20;
@@ -256,12 +256,7 @@ test("the commands send and save a file, and both checkers are green only with t
   const exported = await buyer.export(seller.address, { confirm: true, within: SOON_MS });
   fs.writeFileSync(machine.file("deal.jsonl"), await exported.bytes());
 
-  // The command needs the client beside it. Packing replaces the second file in the same way.
-  fs.cpSync(path.join(root, "apps/cli"), machine.file("cli"), { recursive: true });
-  fs.copyFileSync(
-    path.join(root, "web-client/ts/rules/util/foreign_error.js"),
-    machine.file("cli/shared/foreign_error.mjs"),
-  );
+  copyCommand(machine.file("cli"));
   const key = JSON.stringify(await buyer.registryKey());
   for (const [program, supplied, exit, answer] of [
     ["cli/conclave.mjs", ["contract.pdf"], 0, "Yes"],

@@ -130,7 +130,7 @@ describe("approvals over HTTP", { concurrency: true, timeout: 8 * SOON_MS }, () 
     await assertRefused(call("user", "", request), 403, "permission-denied");
     assert.equal((await stage.fetch("shop", "/withdraw")).status, 405);
     const long = JSON.stringify(requestOf("long", { text: "x".repeat(131_072) }));
-    for (const body of [long, new Blob([long]).stream()]) await assertRefused(call("shop", "", body), 413, "too-large");
+    for (const body of [long, new Blob([long])]) await assertRefused(call("shop", "", body), 413, "too-large");
     const withInput = (input) => `{"to":"user:ann","key":"k","text":"Buy?","input":${input}}`;
     for (const input of ["1917043659912705281", '"\\ud800"', "[".repeat(60_000) + "]".repeat(60_000)])
       await assertRefused(call("shop", "", withInput(input)), 400, "content-invalid");

@@ -1,8 +1,6 @@
 // Valid exports that give a false account, made with real endpoints. None may come out green, and honest ones must.
 
 import assert from "node:assert/strict";
-import fs from "node:fs";
-import path from "node:path";
 import { after, before, test } from "node:test";
 import { ask } from "../../target/client-package/dist/app.js";
 import { Endpoint, readContent, readQuestion, withContext } from "../../target/client-package/dist/node.js";
@@ -10,7 +8,7 @@ import { checkExport, reportText } from "../../target/client-package/dist/verify
 import * as withholdSignature from "../support/attacks/withhold_signature.mjs";
 import { AGENT, Machine } from "../support/machine.mjs";
 import { connect, REVISIONS } from "../support/mcp.mjs";
-import { root } from "../support/project.mjs";
+import { copyCommand } from "../support/project.mjs";
 import { SOON_MS, until } from "../support/until.mjs";
 
 const INVOICE = "Approve my invoice of 50,000?";
@@ -19,13 +17,7 @@ let key;
 before(async () => {
   await machine.start();
   process.env.XDG_STATE_HOME = machine.env.XDG_STATE_HOME;
-  // The command needs the client beside it.
-  fs.cpSync(path.join(root, "apps/cli"), machine.file("cli"), { recursive: true });
-  // Packing replaces this file in the same way, because it points into the checkout.
-  fs.copyFileSync(
-    path.join(root, "web-client/ts/rules/util/foreign_error.js"),
-    machine.file("cli/shared/foreign_error.mjs"),
-  );
+  copyCommand(machine.file("cli"));
 });
 after(() => machine.stop());
 

@@ -1,11 +1,10 @@
 // `conclave verify` and `conclave-agent verify`, on receipts. Neither needs a deployment.
 
 import assert from "node:assert/strict";
-import fs from "node:fs";
 import path from "node:path";
 import { after, test } from "node:test";
 import { AGENT, Child } from "../support/machine.mjs";
-import { makeProject, root } from "../support/project.mjs";
+import { copyCommand, makeProject } from "../support/project.mjs";
 import { ann, ask, decide, end, NAMED_QUOTE, QUOTE, receiptOf, registry } from "../support/receipts.mjs";
 
 const CLI = "cli/conclave.mjs";
@@ -20,12 +19,7 @@ const project = makeProject({
   "month/notes.txt": "nothing",
 });
 after(() => project.remove());
-// The command needs the client beside it. Packing replaces the second file in the same way.
-fs.cpSync(path.join(root, "apps/cli"), path.join(project.path, "cli"), { recursive: true });
-project.write(
-  "cli/shared/foreign_error.mjs",
-  fs.readFileSync(path.join(root, "web-client/ts/rules/util/foreign_error.js")),
-);
+copyCommand(path.join(project.path, "cli"));
 
 async function verify(program, ...words) {
   const child = new Child([process.execPath, program, "verify", ...words], { cwd: project.path });

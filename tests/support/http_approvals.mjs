@@ -46,19 +46,23 @@ export class HttpApprovals {
     return { endpoint, next: () => list.next() };
   }
 
-  /** Calls the route as `agent`. A plain object is sent as JSON. */
+  /** Calls the route as `agent`. A plain object is sent as JSON, and a `Blob` as a stream of unknown length. */
   fetch(agent, path, body, headers = {}) {
     const isJson = body?.constructor === Object;
-    return fetch(`${this.url}/approvals${path}`, {
-      method: body === undefined ? "GET" : "POST",
-      headers: {
-        ...(agent && { authorization: `Bearer ${secretOf(agent)}` }),
-        ...(!(body instanceof FormData) && { "content-type": "application/json" }),
-        ...headers,
-      },
-      body: isJson ? JSON.stringify(body) : body,
-      duplex: "half",
-    });
+    const send = () =>
+      fetch(`${this.url}/approvals${path}`, {
+        method: body === undefined ? "GET" : "POST",
+        headers: {
+          ...(agent && { authorization: `Bearer ${secretOf(agent)}` }),
+          ...(!(body instanceof FormData) && { "content-type": "application/json" }),
+          ...headers,
+        },
+        body: isJson ? JSON.stringify(body) : body instanceof Blob ? body.stream() : body,
+        duplex: "half",
+      });
+    // The runtime resets a connection whose body it has refused unread. Every call is safe to repeat.
+    const attempt = (left) => send().catch((error) => (left > 0 ? attempt(left - 1) : Promise.reject(error)));
+    return attempt(3);
   }
 
   /**

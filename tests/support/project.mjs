@@ -100,3 +100,12 @@ export async function serve(folder, headers = {}) {
       }),
   };
 }
+
+/** Copies the command `conclave` to `folder`, with the two parts that packing adds for `verify`. @param {string} folder */
+export function copyCommand(folder) {
+  fs.cpSync(path.join(root, "apps/cli"), folder, { recursive: true });
+  const errors = "web-client/ts/rules/util/foreign_error.js";
+  fs.copyFileSync(path.join(root, errors), path.join(folder, "shared/foreign_error.mjs"));
+  fs.mkdirSync(path.join(folder, "dist"), { recursive: true });
+  fs.symlinkSync(path.join(root, "target/client-package"), path.join(folder, "dist/client"));
+}
