@@ -7,7 +7,7 @@ import { counted, eventually } from "./stage.mjs";
 
 const APPROVALS_EACH = 10;
 
-/** These are real, and each takes a fraction of a second. `CONCLAVE_BENCH_LONG=5000` measures the user of the goal. */
+/** These are real, and each takes a fraction of a second. `CONCLAVE_BENCH_LONG=5000` measures a longer history. */
 const LONG = Number(process.env.CONCLAVE_BENCH_LONG ?? 200);
 
 const MEASURES = [
@@ -36,7 +36,7 @@ export async function measure(stage, scaled) {
   await Promise.all([
     stage.approval("new", first),
     repeat(APPROVALS_EACH, () => stage.approval("large", active)),
-    // The budget of one day would not last for the user of the goal.
+    // The budget of one day would not last for 5,000 approvals.
     repeat(longCount, () => stage.approval("large", long).then(() => objects.call("large", "owe", long.user, 0))),
     leave(),
   ]);
