@@ -146,6 +146,7 @@ impl HostStore {
 
     /// Runs `reads` on the database, in one transaction. The result has their rows, and may have others.
     pub(crate) async fn read(&self, mut reads: Vec<Read>) -> Result<Snapshot, StoreFailure> {
+        // The recent changes in memory will not do: a commit may move them into their tables before the answer arrives.
         reads.push(LiveRows::recent_read());
         let lookups = reads.iter().map(lookup).collect();
         let answers = self

@@ -34,10 +34,11 @@ pub enum Flush {
 /// Where the rows are found that a transition reads.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 enum Kept {
+    /// In a copy of the tables, as in a browser or a file.
     #[default]
     InMemory,
-    /// So a row that the engine has not loaded is never taken for a missing one. The platform admits only one writer to such
-    /// a database, and bills each written row, so it has no fence.
+    /// In the database, as in a Durable Object, so that a row that the engine has not loaded is never taken for a missing
+    /// one. The platform admits only one writer, and bills each written row, so such a store has no fence.
     InDatabase,
 }
 
@@ -60,6 +61,8 @@ pub struct Commit {
     recent: Recent,
     commits: u64,
 }
+
+type Decided = Result<(Commit, Vec<Write>), (usize, Refusal)>;
 
 impl LiveRows {
     /// Applies the stored recent changes to the rows of the other tables.
@@ -115,15 +118,10 @@ impl LiveRows {
         self.rows
     }
 
-    /// Whether a change is not in its own table yet.
-    pub fn has_recent_changes(&self) -> bool {
-        !self.recent.is_empty()
-    }
-
     /// Whether the recent changes should go to their tables before the store closes.
     pub fn needs_last_flush(&self) -> bool {
         match self.kept {
-            Kept::InMemory => self.has_recent_changes(),
+            Kept::InMemory => !self.recent.is_empty(),
             Kept::InDatabase => self.recent.encode().len() > CLOSED_BYTES_MAX,
         }
     }
@@ -182,24 +180,53 @@ impl LiveRows {
         found: &Snapshot,
         flush: Flush,
     ) -> Result<(Commit, Vec<Write>), (usize, Refusal)> {
-        if self.kept == Kept::InMemory && commits_in(found) != Some(self.commits) {
+        match self.kept {
+            Kept::InMemory => self.decide_in_memory(transitions, found, flush),
+            Kept::InDatabase => self.decide_in_database(transitions, found, flush),
+        }
+    }
+
+    fn decide_in_memory(&self, transitions: &[Transition], found: &Snapshot, flush: Flush) -> Decided {
+        if commits_in(found) != Some(self.commits) {
             return Err((0, Refusal::Overtaken));
         }
-        let asked: Vec<Read> = transitions.iter().flat_map(Transition::reads).collect();
-        let completed = (self.kept == Kept::InDatabase).then(|| self.complete(&asked, found.clone()));
-        let (rows, mut reads) = (completed.as_ref().unwrap_or(&self.rows), ReadSet::new());
-        for read in &asked {
+        let mut reads = ReadSet::new();
+        for read in transitions.iter().flat_map(Transition::reads) {
             let (Read::Row(table, _) | Read::Prefix(table, _)) = read;
-            reads.answer(
-                read.clone(),
-                if *table == Table::CertifiedRecords {
-                    found
-                } else {
-                    rows
-                },
-            );
+            reads.answer(read, if is_live(table) { &self.rows } else { found });
         }
         let (outcomes, decided) = decide_batch(transitions, reads)?;
+        let live = decided.iter().filter(|write| is_live(write.place().0));
+        let changes = live.cloned().collect();
+        let existed = |write: &Write| has_row_of(&self.rows, write);
+        let (commit, mut writes) = self.gather(outcomes, decided, flush, existed);
+        if !writes.is_empty() {
+            writes.push(put(COMMITS, commit.commits.to_string().into_bytes()));
+        }
+        Ok((Commit { changes, ..commit }, writes))
+    }
+
+    fn decide_in_database(&self, transitions: &[Transition], found: &Snapshot, flush: Flush) -> Decided {
+        let asked: Vec<Read> = transitions.iter().flat_map(Transition::reads).collect();
+        let (rows, mut reads) = (self.complete(&asked, found.clone()), ReadSet::new());
+        for read in &asked {
+            reads.answer(read.clone(), &rows);
+        }
+        let (outcomes, decided) = decide_batch(transitions, reads)?;
+        // A row that nobody has read may exist.
+        let existed = |write: &Write| !is_among(&asked, write) || has_row_of(&rows, write);
+        Ok(self.gather(outcomes, decided, flush, existed))
+    }
+
+    /// Gathers the writes of short-lived rows in the recent changes, and returns the writes that remain for the database.
+    /// `existed` says whether the row of a write existed before the batch.
+    fn gather(
+        &self,
+        outcomes: Vec<Outcome>,
+        decided: Vec<Write>,
+        flush: Flush,
+        existed: impl Fn(&Write) -> bool,
+    ) -> (Commit, Vec<Write>) {
         let mut commit = Commit {
             outcomes,
             changes: Vec::new(),
@@ -207,17 +234,12 @@ impl LiveRows {
             commits: self.commits,
         };
         if decided.is_empty() && (flush == Flush::WhenDue || self.recent.is_empty()) {
-            return Ok((commit, Vec::new()));
+            return (commit, Vec::new());
         }
         let mut writes = Vec::new();
         for write in decided {
-            let (table, _) = write.place();
-            if table != Table::CertifiedRecords && self.kept == Kept::InMemory {
-                commit.changes.push(write.clone());
-            }
-            if table.is_short_lived() {
-                let is_unknown = self.kept == Kept::InDatabase && !is_among(&asked, &write);
-                let existed = is_unknown || has_row_of(rows, &write);
+            if write.place().0.is_short_lived() {
+                let existed = existed(&write);
                 commit.recent.add(write, existed);
             } else {
                 writes.push(write);
@@ -232,12 +254,8 @@ impl LiveRows {
             writes.extend(commit.recent.take());
             text.clear();
         }
-        let fence = (self.kept == Kept::InMemory).then(|| (COMMITS, commit.commits.to_string().into_bytes()));
-        for (name, bytes) in [(CHANGES, text)].into_iter().chain(fence) {
-            let (table, key) = (Table::RecentChanges, Key::of(name));
-            writes.push(Write::Put { table, key, bytes });
-        }
-        Ok((commit, writes))
+        writes.push(put(CHANGES, text));
+        (commit, writes)
     }
 
     /// Takes over a commit whose writes are durable, and returns the outcome of each transition.
@@ -246,6 +264,16 @@ impl LiveRows {
         (self.recent, self.commits) = (commit.recent, commit.commits);
         commit.outcomes
     }
+}
+
+/// Whether a store that keeps its rows in memory has those of this table there.
+fn is_live(table: Table) -> bool {
+    table != Table::CertifiedRecords
+}
+
+fn put(name: &str, bytes: Vec<u8>) -> Write {
+    let (table, key) = (Table::RecentChanges, Key::of(name));
+    Write::Put { table, key, bytes }
 }
 
 fn is_among(reads: &[Read], write: &Write) -> bool {

@@ -73,8 +73,11 @@ impl ReadSet {
     fn require_asked(&self, read: Read) -> Result<(), Refusal> {
         let was_asked = self.asked.contains(&read);
         let (Read::Row(table, key) | Read::Prefix(table, key)) = read;
-        let covers = |asked: &Read| matches!(asked, Read::Prefix(of, prefix) if *of == table && key.starts_with(prefix));
-        if was_asked || self.asked.iter().any(covers) {
+        let mut prefixes = self
+            .asked
+            .iter()
+            .filter(|asked| matches!(asked, Read::Prefix(..)));
+        if was_asked || prefixes.any(|asked| asked.covers(table, &key)) {
             Ok(())
         } else {
             Err(Refusal::NotRead { table, key })
