@@ -2,11 +2,10 @@
 
 use std::rc::Rc;
 
-use conclave_conversation::binding::Attendance;
 use conclave_conversation::engine::{Input, ResidenceInput};
 use conclave_conversation::store::Key;
 use conclave_conversation::values::ConversationId;
-
+use conclave_crypto::RouterInstanceId;
 use wasm_bindgen::prelude::*;
 
 use super::driver::{Driver, Message};
@@ -28,11 +27,11 @@ impl Handle {
 impl Driver {
     /// Handles a connection to the Router. Reports a gap in every conversation if the endpoint was offline beyond the
     /// retention period.
-    pub(super) fn check_for_gaps(&mut self, connected: Input) {
+    pub(super) fn on_connected(&mut self, router_instance_id: RouterInstanceId) {
         let has_gap = self.attendance.find_gap(now_ms());
         let until_ms = self.attendance.gap_until_ms();
         self.handle(Input::Residence(ResidenceInput::Gap { until_ms }));
-        self.handle(connected);
+        self.handle(Input::RouterInstance { router_instance_id });
         if has_gap {
             let held: Vec<ConversationId> = self
                 .engine
@@ -44,7 +43,7 @@ impl Driver {
             }
         }
         // A lazy engine counts from its first connection, and then from each sweep.
-        if has_gap || !self.engine.is_lazy() || self.attendance == Attendance::default() {
+        if has_gap || !self.engine.is_lazy() || !self.attendance.has_followed() {
             self.mark_feeds_read();
         }
     }

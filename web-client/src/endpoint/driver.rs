@@ -269,7 +269,7 @@ impl Driver {
         match event {
             FeedEvent::Online { router_instance_id } => {
                 self.observer.online();
-                self.check_for_gaps(Input::RouterInstance { router_instance_id });
+                self.on_connected(router_instance_id);
             }
             FeedEvent::Offline { detail, retry_in_ms } => self.observer.offline(&detail, retry_in_ms),
             FeedEvent::Refused { detail } => {

@@ -289,7 +289,7 @@ impl Handle {
         let mut held = None;
         if names
             .clone()
-            .any(|name| matches!(self.registry.pinned(name.as_str()), Ok(None)))
+            .any(|name| matches!(self.registry.is_pinned(name), Ok(false)))
         {
             let found = self.at_address(destination.canonical(), |driver, address| {
                 driver.held_membership(address).cloned()

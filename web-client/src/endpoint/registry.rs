@@ -156,6 +156,14 @@ impl Registry {
         self.cards.borrow().values().for_each(visit);
     }
 
+    /// Whether a card is pinned for a name. Unlike [`Self::pinned`], this checks no signature.
+    pub(crate) fn is_pinned(&self, name: &AgentName) -> Result<bool, RegistryError> {
+        if !self.store.answers_at_once() {
+            return Ok(self.cards.borrow().contains_key(name.as_str()));
+        }
+        Ok(self.store.local_now(Key::new([CARD, name.as_str()]))?.is_some())
+    }
+
     /// Returns the card that is pinned for a name.
     pub(crate) fn pinned(&self, name: &str) -> Result<Option<AgentCard>, RegistryError> {
         if !self.store.answers_at_once() {
@@ -176,7 +184,7 @@ impl Registry {
         name: &AgentName,
         held: Option<&AgentCard>,
     ) -> Result<Option<AgentCard>, RegistryError> {
-        if held.is_some() && self.pinned(name.as_str())?.is_none() {
+        if held.is_some() && !self.is_pinned(name)? {
             return self.keep(held.cloned()).await;
         }
         self.card_named(name).await

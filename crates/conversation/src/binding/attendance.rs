@@ -59,6 +59,11 @@ impl Attendance {
         is_due
     }
 
+    /// Whether the feeds were ever read.
+    pub fn has_followed(&self) -> bool {
+        self.followed_until_ms > 0
+    }
+
     /// Whether the endpoint [may have missed](Self::may_have_missed) an envelope. If so, remembers the time.
     pub fn find_gap(&mut self, now_ms: u64) -> bool {
         let has_gap = self.may_have_missed(now_ms);
