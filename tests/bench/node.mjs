@@ -1,5 +1,4 @@
-// `cargo xtask bench node`: what a post costs its members in Node, in CPU time, bytes and memory. Name parts in
-// CONCLAVE_BENCH_PARTS to run only those.
+// `cargo xtask bench node`: what a post costs its members in Node, in CPU time, bytes and memory.
 
 import { Machine, RUNTIMES } from "../support/machine.mjs";
 import { broadcast } from "./node/broadcast.mjs";
@@ -7,6 +6,7 @@ import { history } from "./node/history.mjs";
 import { missed } from "./node/missed.mjs";
 import { posts } from "./node/posts.mjs";
 import { sizes } from "./node/sizes.mjs";
+import { chosenParts } from "./support/figures.mjs";
 import { RAISED_LIMITS } from "./support/load.mjs";
 
 const PARTS = { posts, sizes, missed, broadcast, history };
@@ -14,7 +14,7 @@ const PARTS = { posts, sizes, missed, broadcast, history };
 const machine = new Machine(RUNTIMES.Node);
 await machine.start(RAISED_LIMITS);
 try {
-  for (const name of process.env.CONCLAVE_BENCH_PARTS?.split(",") ?? Object.keys(PARTS)) {
+  for (const name of chosenParts(Object.keys(PARTS))) {
     await PARTS[name](machine);
     await machine.stopChildren();
   }

@@ -1,13 +1,9 @@
 // `cargo xtask bench objects`: what an `AgentObject` costs when it is old and has many users. docs/benchmarks.md explains the rows.
-//
-// `CONCLAVE_BENCH_PARTS` selects parts, such as `wakes,flood`. Parts that are joined by `+` run side by side, which is quicker and
-// less exact. `CONCLAVE_BENCH_SCALE` multiplies the numbers of users and approvals.
+// `CONCLAVE_BENCH_SCALE` multiplies the numbers of users and approvals.
 
 import { fork } from "node:child_process";
 import { once } from "node:events";
-import { reportValue } from "./support/figures.mjs";
-
-const PARTS = process.env.CONCLAVE_BENCH_PARTS ?? "wakes,crowd,flood,depth";
+import { chosenParts, reportValue } from "./support/figures.mjs";
 
 /** Each part has its own process. One that fails counts as a missed goal, so that the others' figures are kept. */
 async function run(part) {
@@ -18,4 +14,4 @@ async function run(part) {
   if (status !== 0) reportValue(`the part \`${part}\` has failed`, 1, "failures", 0);
 }
 
-for (const together of PARTS.split(",")) await Promise.all(together.split("+").map(run));
+for (const part of chosenParts(["wakes", "crowd", "flood", "depth"])) await run(part);

@@ -8,6 +8,12 @@ import { profile } from "./profile.mjs";
 /** Whether to do a shorter, less precise run. */
 export const isQuick = process.argv.includes("--quick");
 
+/** Returns those of a family's `parts` that `CONCLAVE_BENCH_PARTS` names, such as `posts,wakes`, or all of them if it is not set. */
+export function chosenParts(parts) {
+  const named = process.env.CONCLAVE_BENCH_PARTS?.split(",") ?? parts;
+  return parts.filter((part) => named.includes(part));
+}
+
 // The warm-up is long because WebAssembly starts unoptimised and is recompiled while it runs.
 export const TURNS = isQuick ? 3 : 5;
 export const TURN_MS = isQuick ? 250 : 500;
