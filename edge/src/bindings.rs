@@ -2,8 +2,8 @@
 //!
 //! `worker` 0.8.7 has no synchronous transactions, random numbers or signature checks, and cannot know our RPC method.
 //! It passes a socket's attachment through serde.
-//! The functions of `edge/js` replace its body streams and WebSocket events; the header of each file says why. They gain
-//! no measurable speed and only 2 KiB gzipped (docs/decisions/0001-worker-build.md).
+//! The functions of `edge/js` replace its body streams and WebSocket events; the header of each file says why. Speed and
+//! size are not the reason (docs/decisions/0001-worker-build.md).
 
 use js_sys::{Promise, Uint8Array};
 use wasm_bindgen::prelude::*;

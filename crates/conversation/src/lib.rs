@@ -2,7 +2,7 @@
 //! The conversation engine: verified messages in, transitions to persist and messages to send out.
 //!
 //! In this crate, *the specification* is Social Harness's "Addressed conversation history". `docs/specifications.md` links
-//! it, and lists where we differ.
+//! it, and lists where we differ. A title in quotation marks, such as "Addresses and membership", names one of its sections.
 //!
 //! The crate has no I/O, clock or randomness. Each module uses only those listed above it.
 //!

@@ -17,7 +17,7 @@ pub const DEFAULT_MIN_NAME_LENGTH: u32 = 3;
 /// How long an inbox must wait between claims, in nanoseconds: seven days (API-298).
 pub const CLAIM_INTERVAL_NS: u64 = 604_800_000_000_000;
 
-/// Name parts that nobody may claim, unless the deployment sets its own list (API-297). The reference backend reserves
+/// Name parts that nobody may claim, unless the deployment sets its own list (API-297). XMTP's own backend reserves
 /// the same names.
 pub const DEFAULT_RESERVED_NAMES: [&str; 17] = [
     "abuse",

@@ -91,7 +91,7 @@ impl Category {
         Self::ALL.into_iter().find(|category| category.name() == name)
     }
 
-    /// docs/decisions/0047-who-pays.md and 0051-two-editions.md derive these numbers.
+    /// docs/decisions/0047-who-pays.md and 0051-two-editions.md explain the rates of publishes and of identity updates.
     pub(crate) fn default_rates(self, kind: CallerKind) -> Rates {
         let minute = |count| Rates::of(&[Rate::new(count, 60)]);
         let minute_and_hour = |minute, hour| Rates::of(&[Rate::new(minute, 60), Rate::new(hour, 3_600)]);

@@ -1,4 +1,4 @@
-//! Verifies an exported history without the endpoint that stored it ("Owner-authorized history and proof reads").
+//! Verifies an exported history without the endpoint that stored it ("Persistence and compatibility").
 //!
 //! Each line is one canonical closed value, ended by a line feed: first the membership descriptor, then certified
 //! records and completed re-anchors in chain order. Only the Registry's key, obtained separately, is trusted. The key

@@ -1,4 +1,4 @@
-//! Tests that member 0 does not repeat what is on a topic to a member that is away (decision 0063).
+//! Tests that member 0 does not repeat what is on a topic to a member that is away (decision 0074).
 
 use conclave_conversation::engine::limits::SLEEPERS_UNFINISHED_SENDS_MAX;
 use conclave_conversation::engine::timing::RESENDS_MAX;

@@ -1,6 +1,6 @@
 //! Formats metrics in the Prometheus text format 0.0.4 (OPS-016).
 //!
-//! Names, types and labels follow the OPS catalogue, for the values that this process knows. As the catalogue
+//! Names, types and labels follow the catalogue of metrics in XMTP's OPS, for the values that this process knows. As it
 //! specifies, a metric family appears only after its first event. Gauges that are not in the catalogue begin with
 //! `conclave_`.
 

@@ -1,6 +1,6 @@
 //! Limits on the memory and work that other agents' messages and local sends can cost the engine.
 //!
-//! No limit that strangers can fill may stop a known agent. Decision 0024 checks each limit against this rule.
+//! No limit that strangers can fill may stop a known agent. Decision 0024 explains this rule.
 
 pub use super::debt::ByteRate;
 

@@ -1,4 +1,5 @@
-//! Sends one conversation's bundles and retries them ("Direct packets and Router envelopes", 1 to 5). Start at `outcome`.
+//! Sends one conversation's bundles and retries them (the five steps of a send in "Direct packets and Router
+//! envelopes"). Start at `outcome`.
 //!
 //! A drain is a series of at most [`SEND_ATTEMPTS_MAX`] attempts to send one bundle. An unknown outcome or a lost
 //! retry identity uses up an attempt. A conflict on an `initial` does not, because the following `retry` resolves it.

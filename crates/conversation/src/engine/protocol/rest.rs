@@ -1,4 +1,4 @@
-//! Decides when messages that are on the topic already are sent again (decision 0063). Start at `Rest`.
+//! Decides when messages that are on the topic already are sent again (decision 0074). Start at `Rest`.
 //!
 //! A proposal that was read back stays on the topic for the backend's retention time, so a copy helps no absent member. A
 //! member that returns later than that asks to catch up, and this ends the rest.

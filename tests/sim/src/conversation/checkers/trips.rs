@@ -94,7 +94,8 @@ fn check_post(history: &History, post: &Post, trip_us: u64) -> Vec<String> {
             "takes {taken_ms} ms, and {trips} trips are {expected_ms}"
         ));
     }
-    // The goal of decision 0060. A first post needs another trip, in which the invited members subscribe.
+    // A notice shows the text to every member within a trip and a half (decision 0060).
+    // A first post needs another trip, in which the invited members subscribe.
     let has_text = |member: &usize| {
         history.events.iter().any(|happened| {
             let is_notice = |transition: &Transition| {

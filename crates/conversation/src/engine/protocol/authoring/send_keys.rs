@@ -1,4 +1,4 @@
-//! Finds the local posts of one conversation by the keys that the host gave them (decision 0024).
+//! Finds the local posts of one conversation by the keys that the host gave them with `sendOnce`.
 
 use std::collections::BTreeMap;
 

@@ -1,5 +1,6 @@
-//! Decides when a record is staged, and when it is certified ("Action validity and storage durability"). Start at
-//! [`ActionProgress::due`].
+//! Decides when a record is staged, and when it is certified ("Action validity and storage durability" in the
+//! conversation specification). Start at [`ActionProgress::due`]. `conversation/certifying.rs` acts on its answer, and
+//! `tests/engine/certification.rs` tests the rule.
 //!
 //! ```text
 //!     Signing ── enough signatures ──▶ Staged ── a quorum of votes ──▶ Certified
