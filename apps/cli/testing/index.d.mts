@@ -1,6 +1,10 @@
-/** Starts the real Worker for a test, in Node. It needs `wrangler` in your project. See the guide "Testing". */
+/** Starts the real Worker for a test, in Node. It needs `wrangler` in your project. See the guide "Test your app". */
 
-/** A Worker on a free port of this machine. Its storage is empty at the start, and is removed at the end. */
+/**
+ * A Worker on a free port of this machine. Its storage is empty at the start, and is removed at the end.
+ *
+ * Each start gets a new `CONCLAVE_IDENTIFIER`, so the stores of one test never meet another test's backend.
+ */
 export interface TestServer extends AsyncDisposable {
   /** Such as `http://127.0.0.1:41234`. */
   readonly origin: string;

@@ -1,4 +1,4 @@
-/** The backend inside your own Worker. See the guide "Your own Worker". */
+/** The backend inside your own Worker. See the guide "Add Conclave to your Worker". */
 import { DurableObject, WorkerEntrypoint } from "cloudflare:workers";
 
 /**
@@ -17,6 +17,9 @@ export interface RouteOptions {
    *
    * It is called for every call, also for each call on a WebSocket, so keep it quick. If it throws, the call fails with
    * `UNAVAILABLE`. With this option, pages of other origins are refused unless `CONCLAVE_ALLOWED_ORIGINS` lists them.
+   *
+   * It is not called for the transfer of a file: an upload has a ticket from an earlier call, and a download is encrypted. A user
+   * never gets the operator's commands.
    */
   readonly authenticate?: ((request: Request) => Login | Promise<Login>) | undefined;
 }

@@ -75,7 +75,14 @@ export interface PushStateEvent {
   readonly kind: "push";
   /** `failed` lasts until a retry succeeds. After a code that is final, it lasts until the app enables or disables push. */
   readonly state: "on" | "off" | "failed";
-  /** Why it has failed; otherwise `null`. */
+  /**
+   * Why it has failed; otherwise `null`.
+   *
+   * - `network-unavailable`: the endpoint tries again.
+   * - `target-gone`: a webhook is registered again. An open page subscribes again, if notifications are still allowed.
+   * - `resource-exhausted`: the deployment takes no more subscriptions, so some conversations wake nobody.
+   * - `unimplemented` and `invalid-argument` are final. An earlier target may still get pushes.
+   */
   readonly code: ErrorCode | null;
   /** The same in words for people. */
   readonly detail: string | null;
@@ -177,7 +184,12 @@ export type PostStage =
   /** Enough members have confirmed that they stored it. This is the last stage. */
   | "certified";
 
-/** A post's progress, as this agent sees it. */
+/**
+ * A post's progress, as this agent sees it.
+ *
+ * Identify a post by its `author` and `postId`. Its `content` and `hash` are final only when it is certified, because a dishonest
+ * author can announce one text and propose another. If the author never returns, the post stays in {@link EndpointState.posts}.
+ */
 export interface PostEvent extends Post {
   readonly kind: "post";
   readonly address: Address;

@@ -3,7 +3,12 @@
 /** `agent:<name>`. */
 export type AgentAddress = `agent:${string}`;
 
-/** `group:<name>,<name>,…`. You may leave out your own name. The client always reports all members, sorted. */
+/**
+ * `group:<name>,<name>,…`. You may leave out your own name. The client always reports all members, sorted.
+ *
+ * So compare `message.address` only with that full form. A group with one other member, such as `group:bob`, is the same
+ * conversation as `agent:bob`. The same members always have the same conversation, so use a data part to tell subjects apart.
+ */
 export type GroupAddress = `group:${string}`;
 
 /**

@@ -56,7 +56,11 @@ export interface Approval extends ApprovalTerms {
   /** Sentences about hidden characters, letters that look like others, and similar tricks. An honest request has none. */
   readonly warnings: readonly string[];
   readonly status: ApprovalStatus;
-  /** Whether the buttons work: the request is `open`, and has not appeared or moved in the last second. Disable them otherwise. */
+  /**
+   * Whether the buttons work: the request is `open`, and has not appeared or moved in the last second. Disable them otherwise.
+   *
+   * This assumes that your page shows the requests in the order of the list.
+   */
   readonly isReady: boolean;
   /** What this device has decided. */
   readonly decision: ApprovalDecision | undefined;
@@ -68,6 +72,9 @@ export interface Approval extends ApprovalTerms {
   readonly decidedAt: number | undefined;
   /**
    * Resolves when the decision is stored, also offline. `status` then goes from `sending` to `sent`, and to the outcome. Safe to repeat.
+   *
+   * A device decides once, and cannot take its decision back. If the tab closes while the status is `sending`, the decision is sent
+   * when the app is next opened. The signed decision, with its note and edit, may have 24,000 bytes divided by `need`.
    *
    * @throws {@link client!ConclaveError ConclaveError} `content-invalid` if the edit does not fit, or the note is too long.
    * `idempotency-conflict` if this device has decided otherwise, or the request has ended. A retryable `resource-exhausted` if the request has

@@ -38,8 +38,11 @@ export interface ApprovalsState {
 }
 
 /**
- * The requests that this device has got. While it has a subscriber, it takes that for a page: a request's buttons then work only a
- * second after it has appeared or moved.
+ * The requests that this device has got. While the list has a subscriber, it assumes that a page shows it. `approve` and `reject` then
+ * fail for a second after a request has appeared or moved.
+ *
+ * A new device asks for its user's earlier requests only while the list has a subscriber, or while `next` waits. `get` and `load`
+ * alone show only the requests that the device already has.
  */
 export interface Approvals extends Live<ApprovalsState> {
   /**

@@ -44,6 +44,15 @@ const checkList = /* @__PURE__ */ optionCheck<ListApprovalsOptions>({ since: tru
  * After a restart, call it again with the same key: it resumes, or resolves with the stored result. Only `expiresAt` may differ then.
  * Files are compared by name, type and bytes, so do not write the current time into a file that you generate.
  *
+ * - You cannot ask your own user, or a single device of a user. A user who has never opened the app gets the request on the first
+ *   device. An agent's name must be registered.
+ * - The addressees see each other's user ids. At the end they also get the decisions that counted, with their notes and edits, and
+ *   so does every reader of the receipt.
+ * - A decision counts when this endpoint reads it. If the endpoint stays closed until after `expiresAt`, the request expires, even
+ *   if somebody approved in time.
+ * - An endpoint that was away first reads the waiting decisions, for up to 10 seconds. If one of them is a rejection, the request is
+ *   rejected.
+ *
  * @example
  * ```ts
  * const team = ["user:ann", "user:ben", "user:cem"] as const;

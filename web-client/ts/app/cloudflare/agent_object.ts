@@ -79,6 +79,12 @@ export type AgentOptions = Omit<
  *
  * **Never restore the object's storage to an earlier time:** the agent could sign two posts for one position.
  *
+ * Its name is free until it registers. Under the Registry's policy `open`, another caller can take that name first, and ask your
+ * users for approvals under it. So use the policy `token`, or reserve the name. If the object's storage is lost, continue under
+ * another name.
+ *
+ * Call the `protected` methods from methods of your own, and check in your Worker who may call those.
+ *
  * @example
  * ```ts
  * export class Shouter extends AgentObject<Env> {
@@ -114,6 +120,10 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
    *
    * A device's messages are dropped once the agent has learnt that it is retired, which takes up to a minute if the Registry answers.
    * With `newDevices: "ask"`, those of a new device wait until it is accepted.
+   *
+   * One call may take five minutes. After this method has thrown, that sender's later messages in the conversation wait, and other
+   * senders are served. A reply that cannot be sent, such as `null` or one over 32 KiB, goes to {@link AgentObject.onError} once,
+   * and the message is acknowledged.
    */
   protected onMessage?(message: Message, context: MessageContext): Reply | Promise<Reply>;
 

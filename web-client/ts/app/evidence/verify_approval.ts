@@ -78,6 +78,9 @@ function differences(approval: VerifiedApproval, report: ReceiptReport, expect: 
  * Verifies a receipt, compares it with what you expect, and returns its facts. To read a receipt without expecting anything, use
  * {@link verify!checkFile checkFile}.
  *
+ * An approval with an edit fails, unless `expect.outcome` includes `edited`. A warning does not make the call fail, so read the
+ * result's `warnings`. They report hidden text, a missing date, or a device that was registered after the request had ended.
+ *
  * @example
  * ```ts
  * const expect = { asker: "agent:shop", to: ["user:ann", "user:ben"], need: 2, key: orderId, input: { euros: 400 } } as const;

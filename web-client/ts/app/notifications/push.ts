@@ -54,6 +54,12 @@ export type DescribePost = (
  *
  * Pass the options that the page opens with. No page may be open, so a `credential` function must get its token by itself.
  *
+ * - If the login has ended, the plain notification stays, and the post waits until the app is next opened.
+ * - The plain notification also stays if a hidden page has already acknowledged the message.
+ * - One push shows at most the eight newest posts. It never shows the text of a stranger, a blocked agent or a retired device.
+ * - The deployment writes the plain notification, so a dishonest one can change its title. A click opens only a page of your own
+ *   origin, except in Safari, which shows that notification by itself.
+ *
  * @example
  * ```ts
  * self.addEventListener("push", (event) => handlePush(event, { url: "https://conclave.example", name: "alice" }));
@@ -76,6 +82,7 @@ export function handlePush(
  * Closes a notification of {@link handlePush}, and focuses the app or opens its page. It ignores the app's other notifications.
  *
  * To find the app, it sends the text `conclave: is the app open?` to your pages. Ignore that in your own `message` listener.
+ * An endpoint that you open inside a worker of your own does not answer it.
  */
 export function handleNotificationClick(event: NotificationClickEvent): void {
   event.waitUntil(Tray.follow(event.notification));

@@ -42,6 +42,9 @@ const SessionContext = /* @__PURE__ */ createContext<Session | undefined>(undefi
  * It opens another endpoint when a prop that selects the agent changes: `url`, `backend`, `name`, `user`, `store` or `storageName`. The latest
  * `credential` is always used. When another user logs in, change `user` or the provider's `key`.
  *
+ * It works in `StrictMode` and across hot reloads. While a login has expired, the status is `offline`, and the provider keeps
+ * trying.
+ *
  * @example
  * ```tsx
  * <ConclaveProvider key={userId} url="/conclave" credential={getToken}>

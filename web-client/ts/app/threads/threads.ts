@@ -47,6 +47,9 @@ class Threads {
  *
  * The first call of this function or of {@link thread} also resumes the messages that were `waiting` when the agent was last closed.
  *
+ * A thread's place in the list follows the time that the author gave its newest message. If that time is missing or in the future,
+ * the time at which this device first saw the message is used. Marking a thread as read never moves it.
+ *
  * @example
  * ```ts
  * const list = threads(endpoint);
@@ -59,6 +62,12 @@ export function threads(endpoint: Endpoint): Live<readonly ThreadSummary[] | und
 
 /**
  * Returns the thread with an agent, a group or a user. It is empty if nobody has written yet.
+ *
+ * A message to a user becomes one post for each of that user's active devices, and nothing proves that two devices got the same
+ * text. If the user has never opened the app, the message stays `waiting`. It is sent after that user's first visit, while this
+ * endpoint is open.
+ *
+ * The own user's other devices get a copy of each message to a user or an agent. They get no copy of a message to a group.
  *
  * @example
  * ```ts

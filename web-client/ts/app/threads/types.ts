@@ -20,7 +20,11 @@ export interface ThreadActions {
    * Sends a message, with its time and the last post that its author was shown. Resolves when the message is stored, which needs
    * no network. From then on it is sent once, also after a crash. If it is refused, for example for an unknown agent, its row is `failed`.
    *
-   * A message with files is stored when they are uploaded. Later messages do not wait for it.
+   * A message with files is stored when they are uploaded. Until then it has no row, and a reload loses it. Later messages do not
+   * wait for it.
+   *
+   * At most 256 messages can wait in one thread, and 4,096 in all threads together. In a script, call `Endpoint.settled` before you
+   * close the endpoint, so that the messages have left.
    *
    * @throws {@link client!ConclaveError ConclaveError} if the message is invalid, an upload fails, too many messages wait, or this
    * device is retired. The message then has no row.

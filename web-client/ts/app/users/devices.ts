@@ -121,6 +121,13 @@ export async function deviceOf(
 /**
  * Ends a device of the endpoint's own user for good; by default this one. Safe to repeat. The device keeps its history until
  * `Endpoint.reset` is called there.
+ *
+ * - A retired device still opens. Its `state.connection.isRetired` is set, and a send fails with `device-retired`.
+ * - A group keeps the device as a member. A group of three then certifies no more posts. A larger one continues, and a modified
+ *   client on the retired device can read it.
+ * - Retiring another device does not delete its push subscription at the deployment. That device ends it at its next push, but a
+ *   modified client can still learn when its conversations get a post.
+ * - A program drops the device's messages that it has not handled yet, so wait for its replies first.
  */
 export async function retireDevice(
   endpoint: Endpoint,

@@ -16,6 +16,8 @@ import { Directory, isLookupFailure } from "./directory.js";
  * A post with a `position` that was once `ok` after a lookup stays so, as do its author's earlier posts. If the Registry does not
  * answer, the result follows what is stored, and may change later.
  *
+ * In a loop over `messages()`, acknowledge the posts of the kinds `approval` and `signal`, and do nothing else with them.
+ *
  * @example
  * ```ts
  * const { kind, from, device } = await judgePost(endpoint, message.address, message);

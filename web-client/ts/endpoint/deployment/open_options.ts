@@ -14,7 +14,8 @@ export type DeploymentOptions =
       readonly url: string | URL;
       /**
        * A bearer token, or a function that returns one, if the deployment requires authentication. The function is
-       * called before the first call, and again when the token is rejected.
+       * called before the first call, and again when the token is rejected. A user's device calls it before every call. If it throws or
+       * returns no token, the call fails with `credential-failed`.
        */
       readonly credential?: Credential;
       readonly backend?: never;
@@ -41,6 +42,9 @@ export interface EndpointOptions extends InvitationOptions {
    * The agent's name. It is registered at first use and belongs to this store's key from then on.
    *
    * Leave it out in an app with a login. The agent is then a device of the user who is logged in, and the Registry names it.
+   *
+   * `open` then fails with `unauthenticated` if nobody is logged in, and with `no-user` if the caller is admitted but is no user. If
+   * another user logs in, the endpoint ends at its next call. Its stored posts are sent when the first user opens the app again.
    */
   readonly name?: string;
   /** Without `name`: the user whom the app expects. Another login is refused, and a device that exists also opens offline. */
@@ -48,6 +52,8 @@ export interface EndpointOptions extends InvitationOptions {
   /**
    * With `"ask"`, threads and approvals leave out a user's later devices until `acceptDevice` of `@conclave/client/app` is
    * called. The default is `"accept"`.
+   *
+   * The devices that this store finds at its first lookup of a user are trusted without asking.
    */
   readonly newDevices?: "accept" | "ask";
   /**
@@ -68,6 +74,9 @@ export interface EndpointOptions extends InvitationOptions {
    * use a copy of it.
    *
    * With `":memory:"` no file is written. The key then ends with the process, and its name stays taken.
+   *
+   * Only its owner can read the file, and a file that another user owns is refused. A store has more files beside it, so in a
+   * container, mount the whole folder.
    */
   readonly store?: string | URL;
   /** The store's name, in IndexedDB, in the state folder or in memory. By default, the deployment and the agent's name or user select the store. */

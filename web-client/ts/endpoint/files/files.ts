@@ -34,7 +34,12 @@ export interface FileProgress {
 export interface DownloadOptions {
   /** Ends the transfer. */
   readonly signal?: AbortSignal | undefined;
-  /** Called as bytes move. If it throws, the transfer fails with that error. */
+  /**
+   * Called as bytes move. If it throws, the transfer fails with that error.
+   *
+   * An upload reports only its end in a service worker, and if the endpoint was opened with `fetch`. In a browser, the options
+   * `headers` and `credentials: "omit"` have the same effect.
+   */
   readonly onProgress?: ((progress: FileProgress) => void) | undefined;
 }
 

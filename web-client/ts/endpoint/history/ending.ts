@@ -18,7 +18,11 @@ import { type Exporter, usersOf } from "./member_users.js";
 
 /** How to export a conversation. */
 export interface ExportOptions {
-  /** Asks all other members, or these, to sign where their history ends. Their endpoints answer if they are online. */
+  /**
+   * Asks all other members, or these, to sign where their history ends. Their endpoints answer if they are online.
+   *
+   * All members can see that you have asked. A report is green only if all of them have confirmed.
+   */
   readonly confirm?: boolean | readonly AgentAddress[];
   /** Asks the Registry to sign the file's hash with its clock. The default is `true`. */
   readonly timestamp?: boolean;

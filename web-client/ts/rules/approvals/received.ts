@@ -19,6 +19,9 @@ import { deadlineOf, END_OF_TIME, sortable, timeOf } from "./times.js";
  * - An outcome is the asker's signed word. A request that this device has not decided is also `expired` by its own clock.
  * - `disputed`: the asker has signed two different outcomes.
  * - `unknown`: this device was retired before it learned the outcome.
+ *
+ * A device cannot check when the asker read its decision. So tell the person "the shop has withdrawn this", and not "your approval
+ * came too late".
  */
 export type ApprovalStatus = "open" | "sending" | "sent" | ApprovalOutcome | "disputed" | "unknown";
 

@@ -12,7 +12,11 @@ import type { Content, ContentPart, JsonValue } from "../types.js";
 export interface PostContext {
   /** When the post was written, in milliseconds since the epoch. */
   readonly at: number;
-  /** The `hash` of the last post of another member that the author was shown, certified or not; `null` if there was none. */
+  /**
+   * The `hash` of the last post of another member that the author was shown, certified or not; `null` if there was none.
+   *
+   * Take it when the person begins to type. Otherwise a post that arrives just before the Enter key counts as shown.
+   */
   readonly after: string | null;
   /** The `hash` of the post that this one answers. */
   readonly replyTo?: string;

@@ -31,7 +31,10 @@ export interface Row {
   readonly author: AgentAddress;
   /** Whether this agent or another device of its user wrote it. */
   readonly mine: boolean;
-  /** When it was written, by its author's word, in milliseconds since the epoch. `undefined` if the author gives no credible time. */
+  /**
+   * When it was written, by its author's word, in milliseconds since the epoch. `undefined` if the author gives no credible time, such
+   * as one that is more than five minutes ahead. A post of a plain `Endpoint.send` has no time.
+   */
   readonly at: number | undefined;
   /** Everything but the files, ready to show. Questions and answers are sentences, other data is JSON, and hidden characters are marked. */
   readonly text: string;
