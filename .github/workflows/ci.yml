@@ -18,31 +18,35 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 5
     steps:
-      - uses: actions/checkout@v6
+      - uses: actions/checkout@de0fac2e4500dabe0009e67214ff5f5447ce83dd # v6.0.2
         with:
           persist-credentials: false
       - uses: docker://rhysd/actionlint:1.7.12
 
   test:
     runs-on: ubuntu-24.04
-    timeout-minutes: 90
+    timeout-minutes: 120
     # As root on Debian, xtask installs the three browsers and Python. Ubuntu has Chromium and Firefox only as snaps.
     container:
       image: rust:1.95-bookworm
       # Tests kill processes and wait until they are gone, which needs an init process. Browsers need shared memory.
-      options: --init --shm-size=2g
+      # The tests of limits open many connections. With IPv6, a server on `localhost` may not listen on 127.0.0.1.
+      options: --init --shm-size=2g --ulimit nofile=65536 --sysctl net.ipv6.conf.all.disable_ipv6=1
       volumes:
         - /usr/local/lib/android:/unused/android
         - /usr/share/dotnet:/unused/dotnet
     steps:
       - name: Make room for the builds
         run: find /unused -mindepth 2 -delete
-      - uses: actions/checkout@v6
+      - uses: actions/checkout@de0fac2e4500dabe0009e67214ff5f5447ce83dd # v6.0.2
         with:
           persist-credentials: false
-      - uses: actions/setup-node@v6
+      - uses: actions/setup-node@48b55a011bda9f5d6aeb4c2d9c7362e8dae4041e # v6.4.0
         with:
           node-version: 24
           package-manager-cache: false
+      # Without nextest, xtask runs one test program after the other, which takes longer.
+      - name: Install nextest
+        run: curl -fsSL --retry 3 https://get.nexte.st/0.9.143/linux | tar -xz -C /usr/local/bin
       # The runner's user owns the checkout and the home folder. Git and Firefox refuse another user's folders.
       - run: chown -R root:root . && HOME=/root .ci/run
