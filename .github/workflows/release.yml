@@ -1,4 +1,5 @@
-# Publishes the tag's version to npm and PyPI, with provenance. docs/releases.md says what must be set up first.
+# Publishes the tag's version to npm and PyPI, with provenance. Both trust this workflow, so it needs no secret.
+# docs/releases.md says what must be set up first.
 name: Release
 
 on:
@@ -18,7 +19,7 @@ jobs:
     timeout-minutes: 60
     container: rust:1.95-bookworm
     steps:
-      - uses: actions/checkout@v6
+      - uses: actions/checkout@de0fac2e4500dabe0009e67214ff5f5447ce83dd # v6.0.2
         with:
           persist-credentials: false
       - name: Compare the tag and the repository with Cargo.toml
@@ -26,12 +27,12 @@ jobs:
           for line in "version = \"${GITHUB_REF_NAME#v}\"" "repository = \"$GITHUB_SERVER_URL/$GITHUB_REPOSITORY\""; do
             grep -qxF "$line" Cargo.toml || { echo "::error::Cargo.toml must have the line: $line"; exit 1; }
           done
-      - uses: actions/setup-node@v6
+      - uses: actions/setup-node@48b55a011bda9f5d6aeb4c2d9c7362e8dae4041e # v6.4.0
         with:
           node-version: 24
           package-manager-cache: false
       - run: chown -R root:root . && HOME=/root cargo xtask release --for-npm
-      - uses: actions/upload-artifact@v6
+      - uses: actions/upload-artifact@043fb46d1a93c77aae656e7c1c64a875d1fc6a0a # v7.0.1
         with:
           name: packages
           path: target/packages
@@ -45,42 +46,45 @@ jobs:
     permissions:
       id-token: write
     steps:
-      - uses: actions/download-artifact@v7
+      - uses: actions/download-artifact@3e5f45b2cfb9172054b4087a40e8e0b5a5461e7c # v8.0.1
         with:
           name: packages
       - run: sha256sum --check SHA256SUMS
-      - uses: actions/setup-node@v6
+      - uses: actions/setup-node@48b55a011bda9f5d6aeb4c2d9c7362e8dae4041e # v6.4.0
         with:
           node-version: 24
-          registry-url: https://registry.npmjs.org
           package-manager-cache: false
-      # The command goes last, because it depends on the gateway. A second run skips what the first one has published.
+      # The command goes last, because it depends on the gateway. A second attempt skips the archives that the first has
+      # published. It stops at any other archive with that version, so that a release never mixes two builds.
       - name: Publish
-        env:
-          NODE_AUTH_TOKEN: ${{ secrets.NPM_TOKEN }}
         run: |
           version="${GITHUB_REF_NAME#v}"
           for archive in ./conclave-*-"$version".tgz "./conclave-$version.tgz"; do
-            name="$(tar -xzOf "$archive" package/package.json | jq -r .name)"
-            if [ "$(npm view "$name@$version" version 2>/dev/null)" = "$version" ]; then
-              echo "::warning::$name $version is already on npm"
-            else
+            name="$(tar -xzOf "$archive" package/package.json | node -p 'JSON.parse(fs.readFileSync(0)).name')"
+            published="$(npm view "$name@$version" dist.shasum 2>/dev/null || true)"
+            if [ -z "$published" ]; then
               npm publish "$archive" --provenance --access public
+            elif echo "$published  $archive" | shasum --check --status; then
+              echo "$name $version is already on npm"
+            else
+              echo "::error::npm has $name $version from another build. Release a new version."
+              exit 1
             fi
           done
 
+  # If npm refuses the first package, no registry has the version yet, and the tag can still be moved.
   pypi:
-    needs: [test, build]
+    needs: npm
     runs-on: ubuntu-24.04
     timeout-minutes: 15
     environment: release
     permissions:
       id-token: write
     steps:
-      - uses: actions/download-artifact@v7
+      - uses: actions/download-artifact@3e5f45b2cfb9172054b4087a40e8e0b5a5461e7c # v8.0.1
         with:
           name: packages
       - run: sha256sum --check SHA256SUMS && mkdir dist && mv ./*.whl dist
-      - uses: pypa/gh-action-pypi-publish@release/v1
+      - uses: pypa/gh-action-pypi-publish@dc37677b2e1c63e2034f94d8a5b11f265b73ba33 # v1.14.2
         with:
           attestations: true

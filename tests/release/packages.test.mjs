@@ -18,7 +18,7 @@ describe("the release", () => {
   const manifestOf = (name) => JSON.parse(user.read(`node_modules/${name}/package.json`));
   after(() => user.stop());
 
-  test("has each package with its checksum, licence and changelog", () => {
+  test("has each package with its checksum, README, licence and changelog", () => {
     const sum = (file) =>
       `${createHash("sha256")
         .update(fs.readFileSync(path.join(RELEASE, file)))
@@ -30,6 +30,7 @@ describe("the release", () => {
     for (const name of PACKAGES) {
       assert.ok(user.read(`node_modules/${name}/CHANGELOG.md`).includes(`## ${manifestOf(name).version}`), name);
       assert.match(user.read(`node_modules/${name}/LICENSE`), /Apache/);
+      assert.match(user.read(`node_modules/${name}/README.md`), /^# /);
     }
   });
 

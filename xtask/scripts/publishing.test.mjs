@@ -2,11 +2,13 @@
 
 import assert from "node:assert/strict";
 import { execFileSync, spawnSync } from "node:child_process";
+import { createHash } from "node:crypto";
 import fs from "node:fs";
 import path from "node:path";
 import { test } from "node:test";
+import { parse } from "smol-toml";
 import { scratchFolder } from "../../apps/cli/shared/files.mjs";
-import { addRepository, repositoryIn } from "../../apps/cli/tools/repository.mjs";
+import { addRepository, addRepositoryToPython, repositoryIn } from "../../apps/cli/tools/repository.mjs";
 import { allFiles, readFile, ROOT } from "./checkout.mjs";
 
 /** @param {string} file @param {string} text */
@@ -53,6 +55,41 @@ test("actionlint accepts the workflows", { skip }, () => {
   assert.equal(status, 0, stdout);
 });
 
+/**
+ * Runs the release workflow's step "Publish" on two archives, with an npm that prints what it would publish.
+ * @param {(archive: Buffer) => Buffer | string} [published] What npm has for the gateway, given the archive of this build.
+ */
+function publish(published) {
+  const cwd = scratchFolder();
+  for (const name of ["conclave", "conclave-gateway"]) {
+    write(`${cwd}/package/package.json`, JSON.stringify({ name }));
+    execFileSync("tar", ["-czf", `${name}-1.2.3.tgz`, "package"], { cwd });
+  }
+  const gateway = published?.(fs.readFileSync(`${cwd}/conclave-gateway-1.2.3.tgz`));
+  if (gateway) write(`${cwd}/conclave-gateway@1.2.3`, createHash("sha1").update(gateway).digest("hex"));
+  write(`${cwd}/bin/npm`, '#!/bin/sh\nif [ "$1" = view ]; then cat "$2"; else echo "$1 $2"; fi\n');
+  const [, script] = /name: Publish\n +run: \|\n(.+?)\n\n/s.exec(readFile(".github/workflows/release.yml")) ?? [];
+  const env = { PATH: `${cwd}/bin:${process.env.PATH}`, GITHUB_REF_NAME: "v1.2.3" };
+  const { status, stdout } = spawnSync("bash", ["-ec", script], { cwd, env, encoding: "utf8" });
+  return { status, archives: stdout.match(/(?<=^publish ).*/gm) ?? [] };
+}
+
+test("a release publishes the command after the gateway, and a second attempt publishes what is left", () => {
+  const archives = ["./conclave-gateway-1.2.3.tgz", "./conclave-1.2.3.tgz"];
+  assert.deepEqual(publish(), { status: 0, archives });
+  assert.deepEqual(
+    publish((archive) => archive),
+    { status: 0, archives: archives.slice(1) },
+  );
+});
+
+test("a release stops if npm has its version from another build", () => {
+  assert.deepEqual(
+    publish(() => "another build"),
+    { status: 1, archives: [] },
+  );
+});
+
 test("a package for npm gets the repository's address, and keeps its files", () => {
   const cwd = scratchFolder();
   const files = ["package/package.json", "package/verify/node_modules/a.js"];
@@ -60,12 +97,21 @@ test("a package for npm gets the repository's address, and keeps its files", () 
   /** @param {string[]} options */
   const tar = (...options) => execFileSync("tar", options, { cwd, encoding: "utf8" });
   tar("-czf", "a.tgz", ...files);
-  addRepository(path.join(cwd, "a.tgz"), repositoryIn('workspace.package.repository = "https://code.example/a"'));
+  const address = repositoryIn('workspace.package.repository = "https://code.example/a"');
+  addRepository(path.join(cwd, "a.tgz"), address, "apps/a");
   assert.deepEqual(tar("-tzf", "a.tgz").trim().split("\n"), files);
   assert.deepEqual(JSON.parse(tar("-xzOf", "a.tgz", files[0])), {
     name: "a",
-    repository: { type: "git", url: "git+https://code.example/a.git" },
+    repository: { type: "git", url: "git+https://code.example/a.git", directory: "apps/a" },
   });
+});
+
+test("the Python package gets the repository's address too", () => {
+  const file = path.join(scratchFolder(), "pyproject.toml");
+  write(file, readFile("apps/python/pyproject.toml"));
+  addRepositoryToPython(file, "https://code.example/a");
+  const { name, urls } = Object(parse(fs.readFileSync(file, "utf8")).project);
+  assert.deepEqual([name, { ...urls }], ["conclave-client", { Repository: "https://code.example/a" }]);
 });
 
 test("no package is made for npm while the repository's address is not filled in", () => {

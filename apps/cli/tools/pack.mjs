@@ -11,7 +11,7 @@ import { archiveName, writeChecksums } from "../init/release_folder.mjs";
 import { copy, readJson, scratchFolder, writeJson } from "../shared/files.mjs";
 import { GATEWAY_PREFIX, GATEWAY_PROGRAM, manifest } from "../shared/package.mjs";
 import { copyWorker } from "../shared/runtime_config.mjs";
-import { addRepository, repositoryIn } from "./repository.mjs";
+import { addRepository, addRepositoryToPython, repositoryIn } from "./repository.mjs";
 import { writeVerifyPage } from "./verify_module.mjs";
 import { readWranglerFile } from "./wrangler_file.mjs";
 
@@ -31,14 +31,14 @@ checkVersions();
 const repository = values["for-npm"] ? repositoryIn(fs.readFileSync("Cargo.toml", "utf8")) : undefined;
 fs.rmSync(output, { recursive: true, force: true });
 fs.mkdirSync(output, { recursive: true });
-for (const [name, folder] of [
-  ["@conclave/client", "target/npm"],
-  ["@conclave/agent", "target/npm-agent"],
+for (const [name, folder, source] of [
+  ["@conclave/client", "target/npm", "web-client"],
+  ["@conclave/agent", "target/npm-agent", "apps/agent"],
 ]) {
   copy(path.join(folder, archiveName(name)), path.join(output, archiveName(name)));
+  linkToSource(name, source);
 }
 packCommand(values.gateway.map(packGateway));
-if (repository !== undefined) for (const archive of fs.globSync(`${output}/*.tgz`)) addRepository(archive, repository);
 packWheel();
 writeChecksums(output);
 
@@ -56,7 +56,7 @@ function checkVersions() {
     fs.readFileSync(project, "utf8").includes(`\nversion = "${version}"\n`),
     `${project} must have version ${version}`,
   );
-  for (const file of ["apps/cli", "apps/agent", "web-client", "apps/gateway"].map(
+  for (const file of ["apps/cli", "apps/agent", "web-client", "apps/gateway", "apps/python"].map(
     (folder) => `${folder}/CHANGELOG.md`,
   )) {
     assert.ok(fs.readFileSync(file, "utf8").includes(`\n## ${version}\n`), `${file} has no section for ${version}`);
@@ -70,9 +70,10 @@ function packGateway(/** @type {string} */ argument) {
   const name = GATEWAY_PREFIX + platform;
   const folder = scratchFolder();
   copy(program, path.join(folder, GATEWAY_PROGRAM));
-  copy("apps/gateway/CHANGELOG.md", path.join(folder, "CHANGELOG.md"));
+  for (const file of ["CHANGELOG.md", "README.md"]) copy(`apps/gateway/${file}`, path.join(folder, file));
   const description = `Native gRPC for the conclave command, on ${platform}.`;
   pack(folder, { name, version, description, license, os: [os], cpu: [cpu], preferUnplugged: true });
+  linkToSource(name, "apps/gateway");
   return name;
 }
 
@@ -95,6 +96,7 @@ function packCommand(/** @type {string[]} */ gateways) {
   // An unpublished package must not make npm look up its gateways: those names could belong to somebody else.
   const optionalDependencies = Object.fromEntries(gateways.map((name) => [name, version]));
   pack(folder, { ...manifest, ...(values["for-npm"] ? { optionalDependencies } : { private: true }) });
+  linkToSource("conclave", "apps/cli");
 }
 
 /** Calls the build backend directly. pip would download it again, in a version that is not pinned. */
@@ -102,9 +104,15 @@ function packWheel() {
   const folder = scratchFolder();
   for (const name of ["pyproject.toml", "README.md", "src"]) copy(`apps/python/${name}`, path.join(folder, name));
   copy("LICENSE", path.join(folder, "LICENSE"));
+  if (repository !== undefined) addRepositoryToPython(path.join(folder, "pyproject.toml"), repository);
   const script = "import sys, flit_core.buildapi as backend; backend.build_wheel(sys.argv[1])";
   const python = path.resolve("target/python-wheel/bin/python");
   execFileSync(python, ["-c", script, path.resolve(output)], { cwd: folder });
+}
+
+/** In a release for npm, says in a packed package where its sources are. */
+function linkToSource(/** @type {string} */ name, /** @type {string} */ source) {
+  if (repository !== undefined) addRepository(path.join(output, archiveName(name)), repository, source);
 }
 
 function pack(/** @type {string} */ folder, /** @type {object} */ packageJson) {

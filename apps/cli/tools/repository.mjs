@@ -1,9 +1,9 @@
-// Writes the repository's address into a packed npm package. npm refuses provenance for a package without it.
+// Writes the repository's address into the packages. npm refuses provenance for a package without it.
 
 import { execFileSync } from "node:child_process";
 import fs from "node:fs";
 import path from "node:path";
-import { parse } from "smol-toml";
+import { parse, stringify } from "smol-toml";
 import { readJson, scratchFolder, writeJson } from "../shared/files.mjs";
 
 /**
@@ -19,16 +19,25 @@ export function repositoryIn(manifest) {
 
 /**
  * Sets `repository` in the archive's package.json, and keeps every other file as it is.
- * @param {string} archive @param {string} address
+ * npm's site resolves the relative links of the README from `directory`, the package's folder in the repository.
+ * @param {string} archive @param {string} address @param {string} directory
  */
-export function addRepository(archive, address) {
+export function addRepository(archive, address, directory) {
   const [cwd, file] = [scratchFolder(), path.resolve(archive)];
   // Only the listed files go back, because npm's registry refuses entries for folders.
   const names = execFileSync("tar", ["-tzf", file]);
   execFileSync("tar", ["-xzf", file], { cwd });
   const manifest = path.join(cwd, "package/package.json");
-  writeJson(manifest, { ...readJson(manifest), repository: { type: "git", url: `git+${address}.git` } });
+  writeJson(manifest, { ...readJson(manifest), repository: { type: "git", url: `git+${address}.git`, directory } });
   fs.writeFileSync(path.join(cwd, "names"), names);
   // The variable keeps the tar of macOS from adding files of its own.
   execFileSync("tar", ["-czf", file, "-T", "names"], { cwd, env: { ...process.env, COPYFILE_DISABLE: "1" } });
+}
+
+/**
+ * Adds the link that PyPI shows to a pyproject.toml, which must have no links yet.
+ * @param {string} file @param {string} address
+ */
+export function addRepositoryToPython(file, address) {
+  fs.appendFileSync(file, `\n${stringify({ project: { urls: { Repository: address } } })}`);
 }
