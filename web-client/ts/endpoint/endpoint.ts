@@ -1,9 +1,11 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 import { type ArriveOptions, checkOpenOptions, type OpenOptions } from "./deployment/open_options.js";
+import { Events } from "./events.js";
+import { Signatures } from "./signatures.js";
 import { Residence } from "./residence.js";
 import { UserRegistry } from "./user_registry.js";
 import { deploymentClock } from "./posts/clock.js";
-import { exportConversation, type ExportedHistory, type ExportOptions, timestampOf } from "./history/ending.js";
+import { exportConversation, type ExportedHistory, type ExportOptions } from "./history/ending.js";
 import { History, type HistoryOptions, Snapshots } from "./history/history.js";
 import { BrowserSubscription, inTurn } from "./browser_subscription.js";
 import { servePushInPage } from "./push_in_page.js";
@@ -47,12 +49,10 @@ import { isPlatform } from "./host/select.js";
 import type { AgentPage } from "./owner/directory.js";
 import type { EndpointSettings } from "./owner/local_endpoint.js";
 import type { EndpointClient } from "./tabs/endpoint_client.js";
-import { LiveState, MISSED } from "./owner/live_state.js";
 import type { Connection } from "./transport/connection.js";
 import { type Statistics, summary } from "./transport/statistics.js";
 import { abortable } from "../rules/util/abort.js";
 import type { AsyncReader } from "../rules/util/async_reader.js";
-import { Broadcast } from "../rules/util/broadcast.js";
 import { bindMembers } from "../rules/util/proxy.js";
 
 /** How long `close` waits for the outbox. */
@@ -91,6 +91,8 @@ export class Endpoint {
   readonly values: Values;
   /** @internal */
   readonly userRegistry: UserRegistry;
+  /** @internal */
+  readonly signatures: Signatures;
   /**
    * `undefined` unless the endpoint loads its conversations one by one.
    *
@@ -102,8 +104,7 @@ export class Endpoint {
   readonly #host: Host;
   readonly #settings: EndpointSettings;
   readonly #files: Files;
-  readonly #live = new LiveState();
-  readonly #events = new Broadcast<EndpointEvent>(MISSED);
+  readonly #events: Events;
   readonly #snapshots = new Snapshots();
   readonly #parts = new Parts<Endpoint>(this);
 
@@ -120,23 +121,12 @@ export class Endpoint {
     this.now = deploymentClock(client);
     this.values = valuesOf(client);
     this.userRegistry = new UserRegistry(client, connection, this.address, settings.asksAboutNewDevices === true);
+    this.signatures = new Signatures(client);
     this.residence = host.lazy && new Residence(client);
     this.#client = client;
     this.#files = new Files(host, settings.store, client, connection);
-    const stopWatching = client.watch((events) => {
-      // Copied, so that a reader who changes an event can not change what other tabs get.
-      for (const event of structuredClone(events)) {
-        for (const change of this.#live.take(event)) this.#events.publish(change);
-      }
-    });
-    // Ignore errors: the endpoint may have ended in the meantime.
-    const wake = () => void client.call("wake", []).catch(() => undefined);
-    const stopWaking = isPlatform(host) ? watchForWaking(wake) : undefined;
-    void client.closed.then(() => {
-      stopWaking?.();
-      stopWatching();
-      this.#events.end();
-    });
+    this.#events = new Events(client);
+    if (isPlatform(host)) watchForWaking(client);
   }
 
   /**
@@ -379,33 +369,6 @@ export class Endpoint {
   }
 
   /**
-   * Returns the line in which the Registry dates a file, for a receipt.
-   *
-   * @internal
-   */
-  timestamp(file: Blob): Promise<string> {
-    return timestampOf(this.#client, file);
-  }
-
-  /**
-   * Signs the canonical JSON of a statement's payload. Returns this agent's card as JSON, and the JWS. It needs no network.
-   *
-   * @internal
-   */
-  signStatement(payloadJson: string): Promise<[card: string, jws: string]> {
-    return this.#client.call("signStatement", [payloadJson]);
-  }
-
-  /**
-   * Verifies a signature in the module that runs this endpoint, because this thread may have none. All three are base64url.
-   *
-   * @internal
-   */
-  isSigned(key: string, message: string, signature: string): Promise<boolean> {
-    return this.#client.call("isSigned", [key, message, signature]);
-  }
-
-  /**
    * Whether the Registry knows an agent. Use it to check a name before a post is written. Nothing is sent to that agent.
    *
    * @throws {@link ConclaveError} if a send would fail at the same lookup, for example with `invalid-address` or
@@ -557,7 +520,7 @@ export class Endpoint {
    */
   events(options: { readonly signal?: AbortSignal } = {}): AsyncReader<EndpointEvent> {
     checkOptions.events(options);
-    return this.#events.subscribe(this.#live.current(), options.signal);
+    return this.#events.read(options.signal);
   }
 
   /**
@@ -572,7 +535,7 @@ export class Endpoint {
 
   /** The current state: the events that {@link Endpoint.events} starts with, as one object. */
   get state(): EndpointState {
-    return this.#live.state();
+    return this.#events.state();
   }
 
   /**

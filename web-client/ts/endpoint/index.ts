@@ -2,6 +2,7 @@
  * The door between `Endpoint` and the code for apps: `app/` imports nothing else from this folder, except `verify.ts`. The package's
  * declarations leave out what is marked as internal.
  */
+export { closingOf } from "./closing.js";
 export type { DeploymentOptions, EndpointOptions, OpenOptions } from "./deployment/open_options.js";
 export type { ObjectStorage } from "./durable_object/storage.js";
 export { Endpoint } from "./endpoint.js";

@@ -4,7 +4,7 @@
  */
 import { checkResponse, type QuestionResponse } from "../../rules/content/question.js";
 import { type AnswerSchema, type Check, compile, isEqual, isObject } from "../../rules/content/schema.js";
-import { type Endpoint, HandedOut, type KeyedPost, withDeadline } from "../../endpoint/index.js";
+import { closingOf, type Endpoint, HandedOut, type KeyedPost, withDeadline } from "../../endpoint/index.js";
 import { type FilePart, isTime, readContent } from "../../rules/content/read.js";
 import { ConclaveError } from "../../rules/errors.js";
 import type { AgentAddress, Content } from "../../rules/types.js";
@@ -12,7 +12,7 @@ import { abortable, following } from "../../rules/util/abort.js";
 import { describeError } from "../../rules/util/foreign_error.js";
 import { optionCheck } from "../../rules/util/options.js";
 import { judgePost } from "../users/judge.js";
-import { closingOf, Exchange, isUnsent } from "./exchange.js";
+import { Exchange, isUnsent } from "./exchange.js";
 import { questionContent } from "../../rules/approvals/format.js";
 import { conflict, parseKey, Subject } from "./subject.js";
 

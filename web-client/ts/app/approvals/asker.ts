@@ -2,7 +2,7 @@
  * Follows an endpoint's approvals, also when no caller waits. An approval costs nothing until it has a decision, a new device or a
  * time that is due. Start at `#watch`.
  */
-import { type Endpoint, startTimer } from "../../endpoint/index.js";
+import { closingOf, type Endpoint, startTimer } from "../../endpoint/index.js";
 import { type Asked, INDEX, withDecision } from "../../rules/approvals/asked.js";
 import { decisionProblem } from "../../rules/approvals/outcome.js";
 import { sortable } from "../../rules/approvals/times.js";
@@ -15,7 +15,6 @@ import { Rerun } from "../../rules/util/rerun.js";
 import { checkAuthored } from "../receipt/statements.js";
 import { deviceOf, userOf } from "../users/devices.js";
 import { type CatchingUp, catchingUpOf } from "./catching_up.js";
-import { closingOf } from "./exchange.js";
 import { Ledger } from "./ledger.js";
 import { type Cause, isTold, Pass, type Passed, type Reading } from "./pass.js";
 import { Reader, type ReadPost } from "./reader.js";

@@ -87,11 +87,6 @@ function certifiedPost(endpoint: Endpoint, agent: AgentAddress, postId: string) 
   });
 }
 
-/** Resolves, when the endpoint has ended, with the error that its reads throw from then on. */
-export async function closingOf(endpoint: Endpoint): Promise<Error> {
-  return (await endpoint.closed) ?? new ConclaveError("closed", "the endpoint is closed");
-}
-
 /** Whether one post was refused, while the endpoint still works. */
 export function isUnsent(thrown: unknown): thrown is ConclaveError {
   return thrown instanceof ConclaveError && thrown.code !== "closed" && thrown.code !== "persistence-failed";

@@ -1,5 +1,5 @@
 /** The requests that a device has got, as a value that follows the store. Start at `#read`. */
-import { type Endpoint, startTimer } from "../../endpoint/index.js";
+import { closingOf, type Endpoint, startTimer } from "../../endpoint/index.js";
 import { ClickGuard } from "../../rules/approvals/click_guard.js";
 import { type Circumstances, type Listed, RECEIVED_INDEX, statusOf } from "../../rules/approvals/received.js";
 import { END_OF_TIME } from "../../rules/approvals/times.js";
@@ -11,7 +11,6 @@ import { optionCheck } from "../../rules/util/options.js";
 import { type Live, LiveValue } from "../threads/live.js";
 import { type Approval, functionsOf, type Shown, shownOf } from "./approval.js";
 import { Desk, nameOf } from "./desk.js";
-import { closingOf } from "./exchange.js";
 import { Intake } from "./intake.js";
 import { receiptOf } from "./result.js";
 import { scan, timeIn } from "./table.js";

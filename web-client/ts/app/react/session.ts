@@ -1,5 +1,5 @@
 /** Keeps an endpoint open while a provider is mounted. Knows nothing of React. */
-import { type Endpoint, startTimer } from "../../endpoint/index.js";
+import { closingOf, type Endpoint, startTimer } from "../../endpoint/index.js";
 import { ConclaveError } from "../../rules/errors.js";
 import type { ConnectionEvent } from "../../rules/events.js";
 import { describeError } from "../../rules/util/foreign_error.js";
@@ -115,7 +115,7 @@ export class Session {
       this.#set(error ? { status: "retired", endpoint, error } : { status: state, endpoint });
     }
     if (signal.aborted) return this.#opener.reset && endpoint.close();
-    return (await endpoint.closed) ?? new ConclaveError("closed", "the endpoint was closed");
+    return closingOf(endpoint);
   }
 
   #set(state: SessionState): void {

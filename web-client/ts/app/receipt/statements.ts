@@ -21,7 +21,7 @@ export type Unsigned<Kind extends Payload["kind"]> = { readonly kind: Kind } & O
 
 async function trustOf(endpoint: Endpoint): Promise<Trust> {
   const { x, rotations = "" } = await endpoint.registryKey();
-  return { keys: keysOf(x, rotations), isSigned: (...signed) => endpoint.isSigned(...signed) };
+  return { keys: keysOf(x, rotations), isSigned: (...signed) => endpoint.signatures.isSigned(...signed) };
 }
 
 /**
@@ -38,7 +38,7 @@ export async function signStatement<Kind extends Payload["kind"]>(
   const [payload] = JSON.parse(json) as unknown[];
   const field = invalidField(payload);
   if (field !== undefined) throw new ConclaveError("content-invalid", `the ${fields.kind}'s \`${field}\` is not valid`);
-  const [card, jws] = await endpoint.signStatement(canonicalJson(payload));
+  const [card, jws] = await endpoint.signatures.signStatement(canonicalJson(payload));
   const statement = parseStatement<Kind>({ card: JSON.parse(card) as unknown, payload, jws });
   if (statement === undefined)
     throw new ConclaveError("content-invalid", `the ${fields.kind} is too large for a post, or is nested too deeply`);
@@ -78,7 +78,7 @@ export async function checkAuthored<Said extends Payload>(
 
 /** Returns the Registry's timestamp of a text with the rotations that it knows, or `undefined` if it does not answer. */
 async function dateOf(endpoint: Endpoint, text: string) {
-  const line = await endpoint.timestamp(new Blob([text])).catch(() => undefined);
+  const line = await endpoint.signatures.timestamp(new Blob([text])).catch(() => undefined);
   return line === undefined ? undefined : (JSON.parse(line) as Record<"rotations" | "signature" | "time", string>);
 }
 

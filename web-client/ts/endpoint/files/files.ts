@@ -8,6 +8,7 @@ import { FILE_BYTES_MAX } from "../../rules/content/fields.js";
 import { type FilePart, readFiles } from "../../rules/content/read.js";
 import { ConclaveError } from "../../rules/errors.js";
 import { bytesOf, labelOf, UNKNOWN_TYPE } from "../../rules/content/file_label.js";
+import { closingOf } from "../closing.js";
 import { browser } from "../host/browser.js";
 import type { Host } from "../host/host.js";
 import type { EndpointClient } from "../tabs/endpoint_client.js";
@@ -85,9 +86,7 @@ export class Files {
     this.#kept = new KeptFiles(host, store);
     this.#turns = new Turns(host.fileBytesMax === undefined ? TRANSFERS_AT_ONCE : 1);
     this.#bytesMax = host.fileBytesMax ?? FILE_BYTES_MAX;
-    void client.closed.then((failure) =>
-      this.#lifetime.abort(failure ?? new ConclaveError("closed", "the endpoint is closed")),
-    );
+    void closingOf(client).then((error) => this.#lifetime.abort(error));
   }
 
   /** See `Endpoint.attach`. */

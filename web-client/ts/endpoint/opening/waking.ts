@@ -2,19 +2,20 @@
  * Detects when a connection may have silently broken or recovered: the browser goes offline or online, or the page
  * becomes visible. (A frozen page reopens its endpoint instead; see `tabs/tab_client.ts`.)
  */
+import type { EndpointClient } from "../tabs/endpoint_client.js";
 
-/** Calls `wake` on each of those events. Returns a function that stops watching. */
-export function watchForWaking(wake: () => void): () => void {
-  const controller = new AbortController();
+/** Wakes the endpoint on each of those events, until it ends. */
+export function watchForWaking(client: EndpointClient): void {
+  // Ignore errors: the endpoint may have ended in the meantime.
+  const wake = () => void client.call("wake", []).catch(() => undefined);
   const listen = (target: EventTarget | undefined, type: string, listener: () => void): void => {
     // Not the option `signal`: jsdom refuses a signal of Node's.
     target?.addEventListener?.(type, listener);
-    controller.signal.addEventListener("abort", () => target?.removeEventListener?.(type, listener));
+    void client.closed.then(() => target?.removeEventListener?.(type, listener));
   };
   // Workers have no document, and outside browsers these events do not exist.
   const page = globalThis.document as Document | undefined;
   const context = globalThis as Partial<typeof globalThis> as EventTarget;
   for (const type of ["online", "offline"]) listen(context, type, wake);
   listen(page, "visibilitychange", () => page?.visibilityState === "visible" && wake());
-  return () => controller.abort();
 }

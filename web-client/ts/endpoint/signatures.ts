@@ -1,0 +1,27 @@
+/** The calls that statements and receipts need: the agent's signature, the Registry's timestamp, and the check of a signature. */
+import { timestampOf } from "./history/ending.js";
+import type { EndpointClient } from "./tabs/endpoint_client.js";
+
+/** @internal */
+export class Signatures {
+  readonly #client: EndpointClient;
+
+  constructor(client: EndpointClient) {
+    this.#client = client;
+  }
+
+  /** Signs the canonical JSON of a statement's payload. Returns this agent's card as JSON, and the JWS. It needs no network. */
+  signStatement(payloadJson: string): Promise<[card: string, jws: string]> {
+    return this.#client.call("signStatement", [payloadJson]);
+  }
+
+  /** Returns the line in which the Registry dates a file. */
+  timestamp(file: Blob): Promise<string> {
+    return timestampOf(this.#client, file);
+  }
+
+  /** Verifies a signature in the module that runs the endpoint, because this thread may have none. All three are base64url. */
+  isSigned(key: string, message: string, signature: string): Promise<boolean> {
+    return this.#client.call("isSigned", [key, message, signature]);
+  }
+}
