@@ -11,7 +11,7 @@ const SUBCOMMANDS = new Map([
     { summary: "Write what `dev` serves into one folder, for your own Linux server", module: "./bundle/main.mjs" },
   ],
   ["operate", { summary: "Inspect, repair, back up and restore a running deployment", module: "./operate/main.mjs" }],
-  ["verify", { summary: "Check an exported history, offline", module: "./verify/main.mjs" }],
+  ["verify", { summary: "Check a receipt or an exported history, offline", module: "./verify/main.mjs" }],
 ]);
 
 const HELP = `Certified conversations: every post is signed and stored by its members.

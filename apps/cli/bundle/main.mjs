@@ -85,7 +85,7 @@ export const main = defineCommand(
     copy(fs.realpathSync(workerd), path.join(folder, "bin/workerd"));
     copy(gateway, path.join(folder, GATEWAY_PROGRAM));
     console.log(
-      `${folder} is ready. Copy it to ${prefix} on the server, and follow the page "Self-hosting" of the documentation.`,
+      `${folder} is ready. Copy it to ${prefix} on the server, and follow the page "Host it yourself" of the documentation.`,
     );
   },
 );
