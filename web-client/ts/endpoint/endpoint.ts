@@ -242,6 +242,8 @@ export class Endpoint {
   /**
    * Returns the post that {@link Endpoint.sendOnce} has recorded under `key`, or `undefined`. Needs no network.
    *
+   * Call it before `sendOnce` if your content differs at each attempt, for example by its time. A key never expires.
+   *
    * @throws {@link ConclaveError} for an invalid address or key, or if the endpoint is closed.
    */
   findSent(to: Address, key: string): Promise<KeyedPost | undefined> {
@@ -252,6 +254,9 @@ export class Endpoint {
    * Encrypts a file of up to 25 MiB and uploads it. Resolves, when the deployment has it, with a part for {@link Endpoint.send}.
    * An `AgentObject` attaches and downloads files of up to 8 MiB.
    * The part contains the key, so whoever gets the post or an export of it can read the file.
+   *
+   * One part can go to several conversations. Sending it again does not make the deployment keep the file longer: download the file
+   * and attach it again. A tab runs four transfers at once, and each holds its whole file in memory.
    *
    * @example
    * ```ts
@@ -268,6 +273,9 @@ export class Endpoint {
   /**
    * Downloads one of {@link readFiles}, checks its hashes and decrypts it. A file that this store has kept needs no network.
    * The result has the author's type only if that type runs no script, and `application/octet-stream` otherwise.
+   *
+   * The store keeps up to 1,000 files and 256 MiB, and adds none while the site uses half of its quota. {@link Endpoint.move} leaves them
+   * behind.
    *
    * @throws {@link ConclaveError}, or the signal's reason.
    */
@@ -486,6 +494,8 @@ export class Endpoint {
   /**
    * Ends the pushes. Resolves when the deployment has deleted the target and its subscriptions. If it cannot be reached, the
    * endpoint goes on trying, also after it is opened again.
+   *
+   * After {@link Endpoint.reset} or {@link Endpoint.move} without this call, the browser shows one more plain notification.
    *
    * @throws the errors of {@link Endpoint.enablePush}.
    */
