@@ -122,16 +122,21 @@ describe("a wake", { concurrency: true, timeout: 12 * SOON_MS }, () => {
 });
 
 // CONV-J01
-test("after a restore, an object asks once in its unfinished conversation, and hears a topic that the backup lacks", async (t) => {
+test("after a restore, an object asks once in its unfinished conversation, repeats a first post once, and hears a topic that the backup lacks", async (t) => {
   const emil = await device(t, "emil");
   await objects.call("old", "start");
   await leaveUnfinished(t, "old", "finn");
+  const gone = await device(t, "gone");
+  await gone.close();
+  await objects.call("old", "say", gone.address, "a first post");
   await operate(deployment.url, "backup", backup.path);
   await talk(emil, "old", "not in the backup");
   await emil.close();
   let log = await asleep("old");
   await operate(deployment.url, "restore", backup.path);
-  for (const most of [1, 0]) {
+  // Finn gets one catch-up request. The first post names the old Router instance, so the object proposes it again. It signs
+  // the proposal only after reading it back, which takes a second publish.
+  for (const most of [1 + 2, 0]) {
     const { openings, publishes } = log;
     await objects.call("old", "patrol");
     log = await asleep("old", openings);
