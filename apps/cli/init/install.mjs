@@ -28,7 +28,8 @@ export async function install(/** @type {string} */ folder) {
 async function showLog(/** @type {NodeJS.ReadableStream} */ input) {
   const start = performance.now();
   let downloads = 0;
-  const show = () => progress(`${downloads} downloads, ${Math.round((performance.now() - start) / 1000)} s`);
+  const seconds = () => Math.round((performance.now() - start) / 1000);
+  const show = () => progress(`${downloads} ${downloads === 1 ? "download" : "downloads"}, ${seconds()} s`);
   const timer = setInterval(show, 500);
   for await (const line of createInterface({ input })) {
     if (line.startsWith("npm http ")) downloads += 1;

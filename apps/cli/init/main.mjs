@@ -90,7 +90,7 @@ export const main = defineCommand(
       `${MANAGER} run dev`,
     ];
     console.log(`\nYour app is ready. Start it with:\n\n  ${steps.join("\n  ")}\n`);
-    console.log("After you deploy it, `npx conclave check URL` tries its main paths, and says what fails.\n");
+    console.log("Then open the address that it prints. The app's README.md says which file does what.\n");
   },
 );
 
