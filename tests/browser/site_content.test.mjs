@@ -8,6 +8,7 @@ import { describe, test } from "node:test";
 import { addressOf, resolveLink } from "../../www/build/addresses.mjs";
 import { inCheckout, read, write } from "../../www/build/files.mjs";
 import { temporaryFolder } from "../support/deployment.mjs";
+import { samplesOf } from "../support/samples.mjs";
 
 const SITE = inCheckout("target/site");
 const ORIGIN = "http://site.invalid";
@@ -77,6 +78,12 @@ describe("the site's content", () => {
   test("the README's three commands are those of the quick start", () => {
     const commandsOf = (file) => /^```sh.*\n(npx [^`]+)/m.exec(read(file))[1];
     assert.equal(commandsOf("README.md"), commandsOf("docs/quick-start.md"));
+  });
+
+  test("the quick start's change for a team applies to the starter", () => {
+    const [{ label, code }] = samplesOf("docs/quick-start.md", "diff");
+    const before = code.replace(/^\+.*\n/gm, "").replace(/^[- ] */gm, "");
+    assert.ok(read(`apps/cli/init/templates/react/${label}`).replace(/^ +/gm, "").includes(before), before);
   });
 
   test("the code in the guides has the right types", (context) => {

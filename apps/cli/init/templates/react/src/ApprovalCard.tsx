@@ -34,6 +34,11 @@ export function OpenCard({ request }: { request: Approval }) {
       ) : (
         <Subject request={request} edit={decision?.edit} />
       )}
+      {status === "sent" && decision?.verdict === "approve" && request.need > 1 && (
+        <p className="quiet">
+          You have approved. The request ends when {request.need} people have, or when one rejects it.
+        </p>
+      )}
       {/* A request that has just appeared or moved is not ready, so that nobody can slide it under a finger. */}
       <footer>
         <Action className="primary" disabled={!isReady} run={() => request.approve({ edit })}>

@@ -8,7 +8,8 @@ export class Shop extends AgentObject<Env> {
   /** Asks a user to approve a purchase. A second call with the same `orderId` asks nothing new. */
   async order(user: string, orderId: string): Promise<void> {
     const quote = makePdf(["Quote from Oak & Iron", "Office chairs: 410 EUR each", `Order ${orderId}`]);
-    // To ask a team, pass a list of users. With `need: 2` in place of `editable`, two of them must approve.
+    // To ask a team, pass a list such as ["user:ann@example.org", "user:ben@example.org"]. With `need: 2` in place
+    // of `editable`, two of them must approve. If you change `input`, change `onApproval` too.
     await this.requestApproval(`user:${user}`, {
       key: orderId,
       text: "Buy up to 3 office chairs for 410 EUR each?",
@@ -28,7 +29,8 @@ export class Shop extends AgentObject<Env> {
   /** Runs when the request has ended, even days later. `input` has the person's edit. */
   protected onApproval({ key, outcome, input }: ApprovalResult) {
     const { supplier, quantity } = (input ?? {}) as { supplier?: string; quantity: number };
-    // A program that has asked over HTTP acts by itself.
+    // Requests that programs make over HTTP end here too, and those programs act by themselves. So this line must
+    // recognise the `input` of `order`. Otherwise an approved order does nothing.
     if (supplier !== "Oak & Iron") return undefined;
     if (outcome !== "approved" && outcome !== "edited") return "I have ordered nothing.";
     // After a crash this runs again. Give your supplier `key` as its idempotency key, so that it delivers once.
