@@ -1,5 +1,5 @@
 /** Searches the documentation's sections in the browser. No query leaves the page. */
-import MiniSearch, { type SearchResult } from "minisearch";
+import MiniSearch, { type SearchOptions, type SearchResult } from "minisearch";
 
 /** A heading and the text below it. */
 interface Section {
@@ -20,10 +20,30 @@ const HITS_MAX = 12;
 const LOAD_MS = 30_000;
 
 /** Pages about the project's past and its insides rank below the guides. */
-const BACKGROUND = /\/(decisions|requirements|changelog|architecture|tests|benchmarks|requirements)\//;
+const BACKGROUND = /\/(decisions|requirements|changelog|architecture|tests|benchmarks|contributing)\//;
 
 /** The list of settings ranks first for a setting's name, although a short section that mentions it scores higher. */
 const SETTINGS = "/docs/configuration/";
+
+/** Whole queries that newcomers type, each with the words that the guides use for the same thing. */
+const GUIDE_WORDS: readonly (readonly [RegExp, string])[] = [
+  [/^(get(ting)? started|quickstart|tutorial|install(ation)?|set ?up)$/i, "quick start"],
+  [/^(authentication|sign[ -]?in)$/i, "login"],
+  [/^(oauth2?|oidc|sso|auth0|okta)$/i, "OpenID Connect"],
+  [/^(human[ -]in[ -]the[ -]loop|hitl)$/i, "ask for an approval"],
+  [/^(multiple|several) approvers$/i, "team"],
+  [/^audit (log|trail)$/i, "prove what was said"],
+  [/^(encryption|end[ -]to[ -]end|e2ee)$/i, "can the server read it"],
+  [/^notifications?$/i, "notify a person"],
+  [/^e-?mails?$/i, "send mail"],
+  [/^verify$/i, "check a receipt"],
+  [/^(price|pricing)$/i, "cost"],
+  [/^docker$/i, "container"],
+  [/^gdpr$/i, "erase"],
+];
+
+/** The first way that finds anything is taken. So a similar word counts only if no section has the typed one. */
+const WAYS: readonly SearchOptions[] = [{ combineWith: "AND", fuzzy: false }, { combineWith: "AND" }, {}];
 
 function weightOf(id: string, query: string): number {
   if (id.startsWith(SETTINGS) && query.startsWith("CONCLAVE_")) return 2;
@@ -45,12 +65,13 @@ export async function loadSearch(): Promise<Search> {
     },
   });
   await index.addAllAsync(await response.json(), { chunkSize: 50 });
-  return (query) => {
+  return (typed) => {
+    const query = GUIDE_WORDS.find(([pattern]) => pattern.test(typed))?.[1] ?? typed;
     const boostDocument = (id: string) => weightOf(id, query);
-    const withAllWords = index.search(query, { boostDocument, combineWith: "AND" });
-    return (withAllWords.length > 0 ? withAllWords : index.search(query, { boostDocument })).slice(
-      0,
-      HITS_MAX,
-    ) as (SearchResult & Section)[];
+    for (const way of WAYS) {
+      const hits = index.search(query, { ...way, boostDocument }) as (SearchResult & Section)[];
+      if (hits.length > 0) return hits.slice(0, HITS_MAX);
+    }
+    return [];
   };
 }
