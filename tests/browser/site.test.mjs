@@ -10,6 +10,12 @@ import { inBrowser } from "../support/suite.mjs";
 const PHONE = { width: 360, height: 740 };
 const DESK = { width: 1400, height: 900 };
 
+/** The texts of the samples and tables that a reader must scroll sideways, or of the whole page. */
+const cutOff = (page) =>
+  page
+    .locator("html, .code:not(.drawing) pre, .table")
+    .evaluateAll((all) => all.filter((one) => one.scrollWidth > one.clientWidth).map((one) => one.textContent));
+
 describe("the site", () => {
   const suite = inBrowser({ shards: 1 });
 
@@ -47,23 +53,32 @@ describe("the site", () => {
     });
   }
 
-  test("the home page cuts off no sample, and shows its two pictures alike and nearly at their own size", async () => {
-    for (const viewport of [PHONE, { width: 900, height: 900 }, DESK]) {
-      const page = await visit("/", { viewport });
-      const cut = await page
-        .locator("html, pre, .table")
-        .evaluateAll((all) => all.filter((one) => one.scrollWidth > one.clientWidth).map((one) => one.textContent));
-      assert.deepEqual(cut, []);
-      const [first, second] = await Promise.all([0, 1].map((at) => page.locator(".shots img").nth(at).boundingBox()));
+  test("the home page and the quick start cut off no sample, and show two pictures alike and nearly at their own size", async () => {
+    const views = [
+      ...[PHONE, { width: 900, height: 900 }, DESK].map((viewport) => ["/", viewport]),
+      ...[PHONE, DESK].map((viewport) => ["/docs/quick-start/", viewport]),
+    ];
+    for (const [address, viewport] of views) {
+      const page = await visit(address, { viewport });
+      assert.deepEqual(await cutOff(page), []);
+      const [first, second] = await Promise.all([0, 1].map((at) => page.locator("main img").nth(at).boundingBox()));
       assert.deepEqual([first.width, first.height].map(Math.round), [second.width, second.height].map(Math.round));
       assert.equal(...(viewport === PHONE ? [first.x, second.x] : [first.y, second.y]));
       // The pictures have two pixels for each one of the window that they show.
       const shown = await page
-        .locator(".shots img")
+        .locator("main img")
         .first()
         .evaluate((image) => image.naturalWidth / 2);
       assert.ok(first.width >= 0.85 * shown, `${first.width} of ${shown} pixels`);
       await page.close();
+    }
+  });
+
+  test("on a phone, a guide's samples and tables need no sideways scrolling", async () => {
+    const page = await visit("about:blank", { viewport: PHONE });
+    for (const guide of ["approvals", "evidence", "examples", "monitoring"]) {
+      await page.goto(`/docs/${guide}/`);
+      assert.deepEqual(await cutOff(page), []);
     }
   });
 
@@ -98,13 +113,17 @@ describe("the site", () => {
       ["delivery-pending", "/docs/errors/#sending"],
       ["CONCLAVE_ALLOWED_ORIGINS", "/docs/configuration/#who-may-call"],
       ["team", "/docs/approvals/#ask-a-team"],
-      ["JWT", "/docs/login/#jwt-login-with-openid-connect"],
+      ["getting started", "/docs/quick-start/"],
+      ["OAuth", "/docs/login/#jwt-login-with-openid-connect"],
+      ["pricing", "/docs/questions/#what-does-it-cost"],
       ["safty numb", "/docs/keys/#safety-numbers"],
       ["can the server read it?", "/docs/questions/#can-the-server-read-it"],
     ]) {
       await page.getByRole("combobox").fill(query);
       await page.locator(`[role=option]:nth-child(-n+3)[href="${address}"]`).waitFor();
     }
+    await page.getByRole("combobox").fill("JWT");
+    await page.locator('[role=option]:first-child[href^="/docs/login/"]').waitFor();
     await page.getByRole("combobox").fill("LangGraph");
     await page.locator('[role=option]:first-child[href^="/docs/python/"]').waitFor();
     await assertAccessible(page);
