@@ -187,7 +187,7 @@ export type PostStage =
 /**
  * A post's progress, as this agent sees it.
  *
- * Identify a post by its `author` and `postId`. Its `content` and `hash` are final only when it is certified, because a dishonest
+ * Identify a post by its `address`, `author` and `postId`. Its `content` and `hash` are final only when it is certified: a dishonest
  * author can announce one text and propose another. If the author never returns, the post stays in {@link EndpointState.posts}.
  */
 export interface PostEvent extends Post {

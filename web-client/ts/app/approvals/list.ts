@@ -40,8 +40,8 @@ export interface ApprovalsState {
  * The requests that this device has got. While the list has a subscriber, it assumes that a page shows it. `approve` and `reject` then
  * fail for a second after a request has appeared or moved.
  *
- * A new device asks for its user's earlier requests only while the list has a subscriber, or while `next` waits. `get` and `load`
- * alone show only the requests that the device already has.
+ * A new device asks for its user's open requests only if you pass `from`, and only while the list has a subscriber or `next` waits.
+ * `get` and `load` alone ask for nothing.
  */
 export interface Approvals extends Live<ApprovalsState> {
   /**

@@ -79,7 +79,7 @@ function differences(approval: VerifiedApproval, report: ReceiptReport, expect: 
  * {@link verify!checkFile checkFile}.
  *
  * An approval with an edit fails, unless `expect.outcome` includes `edited`. A warning does not make the call fail, so read the
- * result's `warnings`. They report hidden text, a missing date, or a device that was registered after the request had ended.
+ * result's `warnings`. Examples are hidden text, a missing date, and a device that was registered after the request ended.
  *
  * @example
  * ```ts

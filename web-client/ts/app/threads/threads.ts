@@ -67,7 +67,7 @@ export function threads(endpoint: Endpoint): Live<readonly ThreadSummary[] | und
  * text. If the user has never opened the app, the message stays `waiting`. It is sent after that user's first visit, while this
  * endpoint is open.
  *
- * The own user's other devices get a copy of each message to a user or an agent. They get no copy of a message to a group.
+ * Your user's other devices get a copy of each message, unless it goes to a group.
  *
  * @example
  * ```ts

@@ -127,7 +127,7 @@ export async function deviceOf(
  *   client on the retired device can read it.
  * - Retiring another device does not delete its push subscription at the deployment. That device ends it at its next push, but a
  *   modified client can still learn when its conversations get a post.
- * - A program drops the device's messages that it has not handled yet, so wait for its replies first.
+ * - `serve` may drop the device's messages that it has not handled yet, so wait for the replies first.
  */
 export async function retireDevice(
   endpoint: Endpoint,

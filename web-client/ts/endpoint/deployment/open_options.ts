@@ -43,7 +43,7 @@ export interface EndpointOptions extends InvitationOptions {
    *
    * Leave it out in an app with a login. The agent is then a device of the user who is logged in, and the Registry names it.
    *
-   * `open` then fails with `unauthenticated` if nobody is logged in, and with `no-user` if the caller is admitted but is no user. If
+   * Without a name, `open` fails with `unauthenticated` if the caller is refused, and with `no-user` if it is admitted but is no user. If
    * another user logs in, the endpoint ends at its next call. Its stored posts are sent when the first user opens the app again.
    */
   readonly name?: string;
@@ -53,7 +53,7 @@ export interface EndpointOptions extends InvitationOptions {
    * With `"ask"`, threads and approvals leave out a user's later devices until `acceptDevice` of `@conclave/client/app` is
    * called. The default is `"accept"`.
    *
-   * The devices that this store finds at its first lookup of a user are trusted without asking.
+   * The first devices that this store finds for a user are always trusted, whenever they were registered.
    */
   readonly newDevices?: "accept" | "ask";
   /**

@@ -20,8 +20,8 @@ import { deadlineOf, END_OF_TIME, sortable, timeOf } from "./times.js";
  * - `disputed`: the asker has signed two different outcomes.
  * - `unknown`: this device was retired before it learned the outcome.
  *
- * A device cannot check when the asker read its decision. So tell the person "the shop has withdrawn this", and not "your approval
- * came too late".
+ * A device cannot check whether its decision reached the asker before a withdrawal. So show "the shop has withdrawn this", not "you
+ * were too late".
  */
 export type ApprovalStatus = "open" | "sending" | "sent" | ApprovalOutcome | "disputed" | "unknown";
 
