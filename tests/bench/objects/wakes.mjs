@@ -7,7 +7,7 @@ import { counted, eventually } from "./stage.mjs";
 
 const APPROVALS_EACH = 10;
 
-/** These are real, and each takes a fraction of a second. `CONCLAVE_BENCH_LONG=5000` measures a longer history. */
+/** These are real, and each takes a fraction of a second. `CONCLAVE_BENCH_LONG=5000` measures the history that the goals are meant for. */
 const LONG = Number(process.env.CONCLAVE_BENCH_LONG ?? 200);
 
 const MEASURES = [
