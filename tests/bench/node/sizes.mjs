@@ -8,9 +8,10 @@ import { Agents, Conversation, newNames } from "./agents.mjs";
 export async function sizes(machine) {
   const relay = await Relay.start(machine.url);
   try {
+    // A store's file grows in steps, so its growth needs many posts.
     for (const [members, count, receivedGoal, storedGoal] of [
       [2, 200, 9, 1],
-      [4, 60, 18, 2],
+      [4, 200, 18, 2],
       [10, 3, 55],
       [32, 1, 400],
     ]) {
