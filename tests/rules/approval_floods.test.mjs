@@ -46,7 +46,7 @@ test("a card under an unknown key causes a lookup only if it names the post's au
   const lookups = [];
   const endpoint = {
     registryKey: async () => registry.key,
-    isSigned: () => false,
+    signatures: { isSigned: () => false },
     isRegistered: async (agent) => void lookups.push(agent),
   };
   for (const author of ["agent:liar", shop.address])
