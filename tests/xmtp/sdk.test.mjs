@@ -25,7 +25,7 @@ afterEach(async () => {
 after(async () => {
   await bridged.stop();
   await evm?.stop();
-  assert.doesNotMatch(bridged.bridge.stderr, /failed/);
+  assert.doesNotMatch(bridged.bridge?.stderr ?? "", /failed/);
 });
 
 const ethereum = (address) => ({ identifier: address.toLowerCase(), identifierKind: IdentifierKind.Ethereum });

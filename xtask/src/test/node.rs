@@ -73,9 +73,13 @@ fn run_file(
     node.arg(format!("--test-timeout={TEST_TIMEOUT_MS}"))
         .args(["--test-reporter=spec", "--test-reporter-destination=stdout"])
         .arg("--test-reporter=tap")
-        .arg(format!("--test-reporter-destination={}", report.display()))
-        .args(filter.map(|text| format!("--test-name-pattern={}", literal_pattern(text))))
-        .arg(file.path());
+        .arg(format!("--test-reporter-destination={}", report.display()));
+    if let Some(text) = filter {
+        node.arg(format!("--test-name-pattern={}", literal_pattern(text)));
+        // If no test of a file matches, Node runs `after` without waiting for `before`, and nobody stops the deployment.
+        node.arg("--test-force-exit");
+    }
+    node.arg(file.path());
     node.stdout(output.try_clone()?).stderr(output);
     let status = children::finish_within(&file.path(), &mut node, FILE_TIMEOUT);
     let log = String::from_utf8_lossy(&fs::read(log)?).into_owned();
