@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { contentText, Endpoint } from "../../target/client-package/dist/node.js";
 import { Machine } from "../support/machine.mjs";
+import { Relay } from "../support/relay.mjs";
 import { SOON_MS, until } from "../support/until.mjs";
 
 const machine = new Machine();
@@ -80,6 +81,28 @@ test("an attached endpoint learns from the owner when it may leave, and the noti
   await dora.close();
   const again = await open(t, "dora");
   assert.deepEqual([shown(again), again.state.posts[1].stage], [["c1", "c2"], "sent"]);
+});
+
+test("a post leaves although its author closes before it has connected", async (t) => {
+  const [hal, ida] = [await open(t, "hal"), await open(t, "ida")];
+  await hal.send("agent:ida", "first");
+  await Promise.all([hal, ida].map(settled));
+  await Promise.all([hal.close(), ida.close()]);
+
+  const link = await Relay.start(machine.url);
+  t.after(() => link.stop());
+  await (await open(t, "hal", { url: link.url, confirmAddress: true })).close();
+  const release = link.hold();
+  const brief = await open(t, "hal", { url: link.url });
+  await brief.send("agent:ida", "second", { until: "stored" });
+  assert.equal(brief.state.connection.state, "connecting");
+  link.tripMs = 50;
+  release();
+  await brief.close();
+
+  const back = await open(t, "ida");
+  await settled(back);
+  assert.deepEqual(shown(back), ["second"]);
 });
 
 test("`settled` ends with its signal or with the endpoint, and refuses a wrong time", async (t) => {

@@ -148,12 +148,6 @@ impl Handle {
         Some(self.shared.raw(delivery))
     }
 
-    /// The number of envelopes in the outbox.
-    pub async fn unsent(&self) -> Result<usize, Failure> {
-        self.with_driver(|driver| driver.engine.memory_use().envelopes)
-            .await
-    }
-
     /// Ends the subscription with this id.
     pub fn unsubscribe(&self, id: u32) {
         self.shared.deliveries.borrow_mut().cancel(SubscriptionId(id));

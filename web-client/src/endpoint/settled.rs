@@ -1,4 +1,4 @@
-//! Tells `ts/endpoint/owner/settled.ts` for how long the endpoint has had nothing to do.
+//! Tells `ts/endpoint/owner/` whether the endpoint has something left to do, and for how long it has had nothing.
 
 use conclave_conversation::engine::{Activity, Input};
 use wasm_bindgen::prelude::*;
@@ -45,6 +45,11 @@ impl Handle {
             .committed(move |driver| driver.quiet_ms(with_strangers))
             .await?;
         Ok(quiet_ms.filter(|_| !is_looking_up).map(|ms| ms as f64))
+    }
+
+    /// Whether closing now would leave something unsent.
+    pub async fn has_unsent(&self) -> Result<bool, Failure> {
+        self.with_driver(|driver| driver.engine.has_unsent()).await
     }
 
     /// Queues a nudge in each conversation that waits for a member.

@@ -55,7 +55,7 @@ import { abortable } from "../rules/util/abort.js";
 import type { AsyncReader } from "../rules/util/async_reader.js";
 import { bindMembers } from "../rules/util/proxy.js";
 
-/** How long `close` waits for the outbox. */
+/** How long `close` waits until everything is sent. */
 const DRAIN_MS = 3_000;
 
 /**
@@ -616,7 +616,8 @@ export class Endpoint {
   /**
    * Disconnects and releases the store. Recorded posts are kept, and resume when the agent is opened again.
    *
-   * Outside a browser, an open endpoint keeps the process alive, and closing first sends what is queued, for up to 3 seconds.
+   * Outside a browser, an open endpoint keeps the process alive, and closing first sends what is stored and has not left, for up
+   * to 3 seconds. An endpoint that has only just opened connects for that.
    */
   async close(): Promise<void> {
     // A script closes as soon as its post is certified here. The other members may still lack its vote.

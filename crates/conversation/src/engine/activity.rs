@@ -31,6 +31,16 @@ impl Engine {
         }))
     }
 
+    /// Whether an endpoint that closed now would leave something unsent.
+    ///
+    /// An empty outbox does not show that. A post that is stored before the Router is reached has no envelope yet, and
+    /// invitations never pass through the outbox.
+    pub fn has_unsent(&self) -> bool {
+        self.topics
+            .iter()
+            .any(|watched| self.is_sending(watched) || self.shared.outbox().pending(&watched.id()) > 0)
+    }
+
     /// Whether strangers write to a feed.
     pub fn is_strangers(&self, feed: Feed) -> bool {
         match feed {

@@ -132,3 +132,31 @@ fn an_author_is_busy_until_its_signature_is_stored_and_not_while_it_waits_for_ot
     }
     assert!(!is_busy(&world, 0));
 }
+
+#[test]
+fn a_post_is_unsent_before_the_router_is_reached_although_the_outbox_is_empty() {
+    let (mut world, pair) = founded(2);
+    world.crash(1);
+    world.crash(0);
+    world.open(0);
+    assert!(!world.engine(0).has_unsent());
+    world.send(0, &pair, "hello");
+    assert_eq!(world.engine(0).memory_use().envelopes, 0);
+    assert!(world.engine(0).has_unsent());
+    world.attach(0);
+    world.settle();
+    assert!(!world.engine(0).has_unsent());
+}
+
+#[test]
+fn a_request_for_the_secret_is_unsent_although_the_outbox_is_empty() {
+    let mut world = World::new(3);
+    let everyone = world.everyone();
+    world.crash(0);
+    world.crash(1);
+    world.send(2, &everyone, "hello");
+    assert_eq!(world.engine(2).memory_use().envelopes, 0);
+    assert!(world.engine(2).has_unsent());
+    world.settle();
+    assert!(!world.engine(2).has_unsent());
+}

@@ -30,7 +30,7 @@ import { CheckerPool, type StartThreads } from "./stored_records/pool.js";
 import { sweep } from "./sweep.js";
 import { fetchTimestamp } from "./timestamp.js";
 
-/** How often a closing endpoint looks whether its outbox is empty. */
+/** How often a closing endpoint looks whether everything is sent. */
 const DRAIN_POLL_MS = 10;
 
 /** The checked options of an endpoint. They can be posted to a worker. */
@@ -289,14 +289,10 @@ async function awaitDelivery({ handle, events, signal }: Context, from: number):
   return undefined;
 }
 
-/** Resolves when the outbox is empty and the push subscriptions are current, or when nothing can be sent. */
+/** Resolves when everything is sent and the push subscriptions are current, or when nothing can be sent. */
 async function drain({ handle, events, push, signal }: Context): Promise<void> {
-  while (
-    signal?.aborted !== true &&
-    events.live.state().connection.state !== "offline" &&
-    (await handle.unsent()) > 0
-  ) {
+  const isOffline = (): boolean => events.live.state().connection.state === "offline";
+  while (signal?.aborted !== true && !isOffline() && (await handle.has_unsent()))
     await new Promise((resolve) => setTimeout(resolve, DRAIN_POLL_MS));
-  }
-  if (events.live.state().connection.state !== "offline") await push.flush();
+  if (!isOffline()) await push.flush();
 }
