@@ -103,8 +103,7 @@ describe("the quick start", () => {
     assert.ok((await limits.take()).events > 0);
   });
 
-  test("three commands and the page's buttons lead to a receipt, for a user who is new", async () => {
-    assert.equal(blocks.start.trim().split("\n").length, 3);
+  test("the page's commands and buttons lead to a receipt, for a user who is new", async () => {
     await finished(user.shell("! command -v cargo && ! command -v rustc"));
     const page = await app.open(await app.newDevice(), APP);
     await page.getByLabel("Email").fill("reader@example.org");

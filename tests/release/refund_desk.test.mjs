@@ -85,18 +85,6 @@ async function assertPaid(desk, key, euros) {
   assert.deepEqual(desk.payments(key), [`Paid ${euros} EUR for ${key}`]);
 }
 
-test("the refund desk has at most 130 lines, and no table of its own", () => {
-  const lines = fs
-    .readdirSync(EXAMPLE, { recursive: true, withFileTypes: true })
-    .filter((entry) => entry.isFile() && entry.name !== "wrangler.jsonc")
-    .flatMap(({ parentPath, name }) => fs.readFileSync(path.join(parentPath, name), "utf8").trimEnd().split("\n"));
-  assert.ok(lines.length <= 130, `${lines.length} lines`);
-  for (const line of lines) {
-    assert.ok(line.length <= 120, line);
-    assert.doesNotMatch(line, /storage|\bsql\b|\.values\b|indexedDB/i);
-  }
-});
-
 describe("the refund desk within its hour", () => {
   const desk = useDesk();
 

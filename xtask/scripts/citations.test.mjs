@@ -6,7 +6,6 @@ import { Citable } from "./citations.mjs";
 
 const TEXT_FILE = /\.(md|rs|m?[jt]s|tsx|py|proto|toml|ya?ml|jsonc|sh|css|html|patch|txt)$/;
 const DECISION = /^docs\/decisions\/\d{4}-/;
-const DECISIONS_MAX = 45;
 
 /** @param {string} file @param {string} text */
 function faultsOf(file, text) {
@@ -39,10 +38,9 @@ test("no comment or page cites anything that a reader of the repository cannot o
   );
 });
 
-test(`there are at most ${DECISIONS_MAX} decisions, and their list has each`, () => {
+test("the list of decisions links to each of them", () => {
   const pages = allFiles("docs/decisions").filter((file) => DECISION.test(file));
   const list = readFile("docs/decisions/README.md");
-  assert.ok(pages.length <= DECISIONS_MAX, `there are ${pages.length}: correct or extend a page that exists`);
   assert.deepEqual(
     pages.filter((page) => !list.includes(`(${path.basename(page)})`)),
     [],

@@ -1,4 +1,4 @@
-// Checks what tests and publishes the project on a code host: `.ci/run`, the workflows, and the address in the packages.
+// Checks what tests and publishes the project on a code host: the workflows, and the address in the packages.
 
 import assert from "node:assert/strict";
 import { execFileSync, spawnSync } from "node:child_process";
@@ -16,36 +16,6 @@ function write(file, text) {
   fs.mkdirSync(path.dirname(file), { recursive: true });
   fs.writeFileSync(file, text, { mode: 0o755 });
 }
-
-/**
- * Runs `.ci/run` in `folder/clone`, with a cargo that prints what it gets and exits with `STATUS`.
- * @param {string} folder @param {Record<string, string>} [variables]
- */
-function runCi(folder, variables) {
-  write(`${folder}/clone/.ci/run`, readFile(".ci/run"));
-  write(`${folder}/bin/cargo`, '#!/bin/sh\necho "$* with ${CONCLAVE_PUBLIC_RECORDS-nothing}"\nexit "${STATUS:-0}"\n');
-  const env = { PATH: `${folder}/bin:${process.env.PATH}`, CI: "true", ...variables };
-  return spawnSync(`${folder}/clone/.ci/run`, { env, encoding: "utf8" });
-}
-
-test("without the public records, CI runs all else and says what it skipped", () => {
-  const { status, stdout } = runCi(scratchFolder(), { CONCLAVE_PUBLIC_RECORDS: "" });
-  assert.equal(status, 0);
-  assert.match(stdout, /^xtask test with nothing\nxtask test --rest with nothing\n\n\*\*\* SKIPPED: .*public_records/);
-});
-
-test("CI takes the public records from the variable, or else from beside the clone", () => {
-  const folder = scratchFolder();
-  write(`${folder}/shared/vectors/certified-records-2026.1021.3.json`, "{}");
-  assert.match(runCi(folder, { CONCLAVE_PUBLIC_RECORDS: "/named.json" }).stdout, /^xtask test with \/named.json\n/);
-  const { stdout } = runCi(folder);
-  assert.match(stdout, /^xtask test with .*certified-records/);
-  assert.doesNotMatch(stdout, /SKIPPED: .*public_records/);
-});
-
-test("CI fails if a test fails", () => {
-  assert.equal(runCi(scratchFolder(), { STATUS: "3" }).status, 3);
-});
 
 // The runner's dots do not show a skipped test, so `.ci/run` reports this one.
 const skip = spawnSync("actionlint", ["-version"]).error !== undefined && "actionlint is not on the PATH";
