@@ -26,8 +26,6 @@ const blocks = Object.fromEntries(
 const [APP, VERIFY] = guide.match(/(?<=<http:\/\/127\.0\.0\.1:8787)[^>]+/g);
 const PRESSES = [...guide.matchAll(/[Pp]ress \*\*(.+?)\*\*/g)].map(([, label]) => label);
 
-const EXAMPLE = path.join(root, "docs/examples/approval-app");
-
 const WRANGLER_DEV = "npx wrangler dev --ip 127.0.0.1 --port 0 --inspector-port 0";
 const COOKIE = { cookie: `stand-in-user=${USER}` };
 
@@ -382,25 +380,5 @@ describe("the quick start", () => {
     user.write(fingerprint, "a forger's file, which must not be read");
     await user.run(0, "verify", "history.jsonl", "--key", fingerprint);
     await user.run(2, "verify", "history.jsonl", "--key", "no key");
-  });
-
-  test("the example approval app has at most 120 lines, and a person who has cleared the site's data approves in it", async () => {
-    const lines = fs
-      .readdirSync(EXAMPLE, { recursive: true, withFileTypes: true })
-      .filter((entry) => entry.isFile() && entry.name !== "wrangler.jsonc")
-      .flatMap(({ parentPath, name }) => fs.readFileSync(path.join(parentPath, name), "utf8").trimEnd().split("\n"));
-    assert.ok(lines.length <= 120, `${lines.length} lines`);
-    for (const line of lines) assert.ok(line.length <= 120, line);
-
-    await moveToPlainApp("approvals");
-    // No code of the template may help.
-    for (const name of ["index.html", "src", "worker", "public"]) fs.rmSync(user.file(name), { recursive: true });
-    fs.cpSync(EXAMPLE, user.folder, { recursive: true });
-    await finished(user.shell("echo STAND_IN_LOGIN=local >> .dev.vars"));
-    await restart(WRANGLER_DEV);
-    // The page opens only once, with a deadline. So wait here until the Worker has started.
-    assert.match(await (await fetch(`${app.backend}/verify/`)).text(), /Check a receipt/);
-    await approveAfterLosingData(app, user.folder);
-    assert.deepEqual(app.errors, []);
   });
 });

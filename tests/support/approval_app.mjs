@@ -1,4 +1,4 @@
-// Uses an approval app as people do, by roles and labels. It fits any app that has these controls. Start at `approveAfterLosingData`.
+// Uses the starter app as people do, by roles and labels. Start at `approveAfterLosingData`.
 
 /** @import { Browser, BrowserContext, BrowserContextOptions, Page } from "playwright-core" */
 import assert from "node:assert/strict";
@@ -12,7 +12,7 @@ export const USER = "dana@example.org";
 /** @param {Page} page @param {RegExp} name */
 const control = (page, name) => page.getByRole("button", { name }).or(page.getByRole("link", { name })).first();
 
-/** Each app's own ways are methods, so that a subclass can replace them. */
+/** A running starter app, and what a person can do on its page. */
 export class ApprovalApp {
   #browser;
   /** The errors of all its pages. @type {string[][]} */
@@ -97,7 +97,7 @@ export class ApprovalApp {
   async saveEvidence(page, folder) {
     const files = [];
     for (const name of [/(save|download).* receipt|^receipt/i, /\.pdf/i]) {
-      // An app may fold the details of a request that has ended.
+      // The app folds the details of a request that has ended.
       for (const folded of await page.locator("article").first().locator("details:not([open]) > summary").all())
         await folded.click();
       const [download] = await Promise.all([page.waitForEvent("download"), control(page, name).click()]);
