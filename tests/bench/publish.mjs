@@ -3,7 +3,7 @@
 import { Deployment } from "../support/deployment.mjs";
 import * as envelopes from "../support/envelopes.mjs";
 import { MEASURES, compare } from "./support/figures.mjs";
-import { startFloor } from "./support/floor.mjs";
+import { startBaseline } from "./support/baseline.mjs";
 import { RAISED_LIMITS, addressOf } from "./support/load.mjs";
 import * as requests from "./support/requests.mjs";
 
@@ -44,13 +44,13 @@ const length = Buffer.alloc(4);
 length.writeUInt32BE(row.length);
 const rows = Buffer.concat(Array(BATCH).fill([length, row]).flat());
 
-const floor = await startFloor();
+const baseline = await startBaseline();
 let deployment;
 try {
   deployment = await Deployment.start({ shards: 1, variables: RAISED_LIMITS, direct: true });
   const bare = (name, method, body) => {
-    const fresh = new requests.Fresh(floor.request(name, method, body));
-    return { port: floor.port, pid: floor.pid, next: () => fresh.take(), expect: requests.expectStatusOk };
+    const fresh = new requests.Fresh(baseline.request(name, method, body));
+    return { port: baseline.port, pid: baseline.pid, next: () => fresh.take(), expect: requests.expectStatusOk };
   };
   const on = (next) => ({ ...addressOf(deployment), next, expect: requests.expectSuccess });
   // The busiest row comes first, because it warms up the code fastest.
@@ -61,22 +61,22 @@ try {
     await compare(`publish, ${inFlight} in flight`, {
       measure: MEASURES.requests,
       goal,
-      floor: { ...bare("one", "store", row), inFlight },
-      backend: { ...on(messages()), inFlight },
+      baseline: { ...bare("one", "store", row), inFlight },
+      conclave: { ...on(messages()), inFlight },
     });
   }
   await compare(`a commit and ${WELCOMES} Welcomes, against two calls`, {
     measure: MEASURES.latency,
     goal: 2.5,
-    floor: { ...bare("two", "pair", row), inFlight: 1 },
-    backend: { ...on(commits()), inFlight: 1 },
+    baseline: { ...bare("two", "pair", row), inFlight: 1 },
+    conclave: { ...on(commits()), inFlight: 1 },
   });
   await compare(`publish of ${BATCH} envelopes, 8 in flight`, {
     measure: MEASURES.rows(BATCH),
     goal: 0.8,
-    floor: { ...bare("one", "store-batch", rows), inFlight: 8 },
-    backend: { ...on(batches()), inFlight: 8 },
+    baseline: { ...bare("one", "store-batch", rows), inFlight: 8 },
+    conclave: { ...on(batches()), inFlight: 8 },
   });
 } finally {
-  await Promise.all([deployment?.stop(), floor.stop()]);
+  await Promise.all([deployment?.stop(), baseline.stop()]);
 }

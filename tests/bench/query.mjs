@@ -3,7 +3,7 @@
 import { Deployment } from "../support/deployment.mjs";
 import * as envelopes from "../support/envelopes.mjs";
 import { MEASURES, compare } from "./support/figures.mjs";
-import { startFloor } from "./support/floor.mjs";
+import { startBaseline } from "./support/baseline.mjs";
 import { Connection } from "./support/http.mjs";
 import { RAISED_LIMITS, addressOf } from "./support/load.mjs";
 import * as requests from "./support/requests.mjs";
@@ -40,25 +40,25 @@ const page = (groups, limit) =>
     limit,
   );
 
-const floor = await startFloor();
+const baseline = await startBaseline();
 let deployment;
 try {
   deployment = await Deployment.start({ shards: 1, variables: RAISED_LIMITS, direct: true });
   const { port, pid } = addressOf(deployment);
   const sides = (request, rows, inFlight) => ({
-    floor: {
-      port: floor.port,
-      pid: floor.pid,
+    baseline: {
+      port: baseline.port,
+      pid: baseline.pid,
       inFlight,
-      next: constant(floor.request("page", `rows/${rows}`)),
+      next: constant(baseline.request("page", `rows/${rows}`)),
       expect: requests.expectStatusOk,
     },
-    backend: { port, pid, inFlight, next: constant(request), expect: requests.expectSuccess },
+    conclave: { port, pid, inFlight, next: constant(request), expect: requests.expectSuccess },
   });
   const one = requests.groups(1);
   await fill(port, one);
   // Give the baseline the same number of rows and the same total size as the backend's page.
-  await fillFloor("page", Math.floor((await lengthOf(port, page(one, PAGE))) / PAGE));
+  await fillBaseline("page", Math.floor((await lengthOf(port, page(one, PAGE))) / PAGE));
   await compare("page of 1,000 envelopes of 1 KiB", {
     measure: MEASURES.bytes,
     goal: 0.43,
@@ -72,7 +72,7 @@ try {
     ...sides(page(many, 1), 1, 1),
   });
 } finally {
-  await Promise.all([deployment?.stop(), floor.stop()]);
+  await Promise.all([deployment?.stop(), baseline.stop()]);
 }
 
 function constant(bytes) {
@@ -80,9 +80,9 @@ function constant(bytes) {
 }
 
 /** Stores enough rows in a baseline object to fill one page. */
-async function fillFloor(object, bytes) {
-  const connection = await Connection.open(floor.port);
-  const fresh = new requests.Fresh(floor.request(object, "store", Buffer.from(requests.payload(bytes))));
+async function fillBaseline(object, bytes) {
+  const connection = await Connection.open(baseline.port);
+  const fresh = new requests.Fresh(baseline.request(object, "store", Buffer.from(requests.payload(bytes))));
   for (let row = 0; row < PAGE; row += 1) requests.expectStatusOk(await connection.send(fresh.take()));
   connection.close();
 }

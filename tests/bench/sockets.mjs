@@ -1,4 +1,4 @@
-// `cargo xtask bench sockets`: the backend's CPU time for a post of four members, against floor/relay.js, and the first
+// `cargo xtask bench sockets`: the backend's CPU time for a post of four members, against baseline/relay.js, and the first
 // publish after a shard has slept. The clients are Node's WebSockets, which offer compression as browsers do.
 
 import { randomBytes } from "node:crypto";
@@ -11,7 +11,7 @@ import { frame, headFrame } from "../support/raw.mjs";
 import { encode } from "../support/wire.mjs";
 import { cpuMs } from "./support/cpu.mjs";
 import { TURNS, TURN_MS, WARM_UP_MS, isQuick, reportTurns } from "./support/figures.mjs";
-import { startFloor } from "./support/floor.mjs";
+import { startBaseline } from "./support/baseline.mjs";
 import { RAISED_LIMITS, addressOf, median } from "./support/load.mjs";
 import { profile } from "./support/profile.mjs";
 
@@ -68,15 +68,15 @@ class Member {
   }
 }
 
-async function floorMember(floor) {
-  const member = await Member.open(`ws://127.0.0.1:${floor.port}/`);
+async function baselineMember(baseline) {
+  const member = await Member.open(`ws://127.0.0.1:${baseline.port}/`);
   const envelope = () => frame(randomBytes(ENVELOPE_BYTES)).subarray(1);
   const publish = (count) => member.ask(Buffer.concat(Array.from({ length: count }, envelope)));
   return { publish, close: () => member.close() };
 }
 
 /** Opens a stream on `groups`. Its publishes go to the first. */
-async function backendMember(deployment, groups, headers = {}) {
+async function conclaveMember(deployment, groups, headers = {}) {
   const member = await Member.open(deployment.url.replace("http", "ws") + SUBSCRIBE, ["conclave.calls"]);
   // The first frame is Started, and the second is Applied.
   await member.ask(headFrame(headers), "frame");
@@ -105,14 +105,14 @@ async function post(members, pid, milliseconds) {
   return (cpuMs(pid) - before) / posts;
 }
 
-async function measurePosts(deployment, floor) {
+async function measurePosts(deployment, baseline) {
   const [what, group, ours, theirs] = ["a post of four; the clients offer compression", groupId(), [], []];
   const { pid } = addressOf(deployment);
   for (const name of ["alice", "bob", "carol", "dave"]) {
-    ours.push(await backendMember(deployment, [group], (await registerAgent(deployment.url, name)).headers));
-    theirs.push(await floorMember(floor));
+    ours.push(await conclaveMember(deployment, [group], (await registerAgent(deployment.url, name)).headers));
+    theirs.push(await baselineMember(baseline));
   }
-  const both = async (ms) => [await post(theirs, floor.pid, ms), await post(ours, pid, ms)];
+  const both = async (ms) => [await post(theirs, baseline.pid, ms), await post(ours, pid, ms)];
   await both(2 * WARM_UP_MS);
   const turns = [];
   while (turns.length < TURNS) turns.push(await both(2 * TURN_MS));
@@ -122,7 +122,7 @@ async function measurePosts(deployment, floor) {
 }
 
 async function measureWaking(deployment) {
-  const open = () => backendMember(deployment, Array.from({ length: TOPICS_A_STREAM }, groupId));
+  const open = () => conclaveMember(deployment, Array.from({ length: TOPICS_A_STREAM }, groupId));
   const [author, ...idle] = [await open()];
   while (idle.length < IDLE_STREAMS) idle.push(await open());
   const publishAfter = async (ms) => {
@@ -147,10 +147,10 @@ async function measureWaking(deployment) {
 }
 
 const deployment = await Deployment.start({ shards: 1, direct: true, variables });
-const floor = await startFloor("relay");
+const baseline = await startBaseline("relay");
 try {
-  await measurePosts(deployment, floor);
+  await measurePosts(deployment, baseline);
   await measureWaking(deployment);
 } finally {
-  await Promise.all([deployment.stop(), floor.stop()]);
+  await Promise.all([deployment.stop(), baseline.stop()]);
 }

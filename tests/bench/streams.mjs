@@ -7,7 +7,7 @@ import { frame, request } from "../support/raw.mjs";
 import { encode } from "../support/wire.mjs";
 import { cpuMs } from "./support/cpu.mjs";
 import { TURNS, TURN_MS, WARM_UP_MS, report, reportValue } from "./support/figures.mjs";
-import { startFloor } from "./support/floor.mjs";
+import { startBaseline } from "./support/baseline.mjs";
 import { Connection } from "./support/http.mjs";
 import { Listener } from "./support/listener.mjs";
 import { RAISED_LIMITS, addressOf, median } from "./support/load.mjs";
@@ -89,21 +89,21 @@ class Scene {
   }
 }
 
-async function floorScene(floor, name, count) {
+async function baselineScene(baseline, name, count) {
   const listeners = [];
-  for (let at = 0; at < count; at += 1) listeners.push(await Listener.open(floor.port, `/${name}/listen`));
-  const fresh = new requests.Fresh(floor.request(name, "broadcast", Buffer.from(text)));
+  for (let at = 0; at < count; at += 1) listeners.push(await Listener.open(baseline.port, `/${name}/listen`));
+  const fresh = new requests.Fresh(baseline.request(name, "broadcast", Buffer.from(text)));
   return new Scene({
-    pid: floor.pid,
+    pid: baseline.pid,
     listeners,
     preamble: 0,
-    publisher: await Connection.open(floor.port),
+    publisher: await Connection.open(baseline.port),
     next: () => fresh.take(),
     expect: requests.expectStatusOk,
   });
 }
 
-async function backendScene(deployment, groups, count) {
+async function conclaveScene(deployment, groups, count) {
   const { port, pid } = addressOf(deployment);
   const update = updateOf(groups);
   const listeners = [];
@@ -142,10 +142,10 @@ async function compare(what, scenes, figures) {
       digits,
       goal,
       isMoreBetter,
-      floor: median(turns.map(([run]) => run[of])),
-      backend: median(turns.map(([, run]) => run[of])),
-      ratio: median(turns.map(([floorRun, run]) => run[of] / floorRun[of])),
-      cpuRatio: median(turns.map(([floorRun, run]) => run.cpuMs / floorRun.cpuMs)),
+      baseline: median(turns.map(([run]) => run[of])),
+      conclave: median(turns.map(([, run]) => run[of])),
+      ratio: median(turns.map(([baselineRun, run]) => run[of] / baselineRun[of])),
+      cpuRatio: median(turns.map(([baselineRun, run]) => run.cpuMs / baselineRun.cpuMs)),
     });
   }
 }
@@ -153,12 +153,12 @@ async function compare(what, scenes, figures) {
 const latency = (of, goal) => ({ of, goal, isMoreBetter: false, unit: `ms, ${of}`, digits: 2 });
 const deliveries = (goal) => ({ of: "perSecond", goal, isMoreBetter: true, unit: "deliveries/s", digits: 0 });
 
-async function deliver(floor) {
+async function deliver(baseline) {
   const deployment = await Deployment.start({ shards: 1, variables, direct: true });
   try {
     const scenes = async (count) => [
-      await floorScene(floor, `fan-${count}`, count),
-      await backendScene(deployment, [envelopes.groupId()], count),
+      await baselineScene(baseline, `fan-${count}`, count),
+      await conclaveScene(deployment, [envelopes.groupId()], count),
     ];
     await compare("live delivery", await scenes(1), [latency("p50", 2.4)]);
     await compare("fan-out to 1,000 streams", await scenes(FAN_OUT), [deliveries(0.23), latency("p99", null)]);
@@ -204,10 +204,10 @@ async function idle() {
   }
 }
 
-const floor = await startFloor();
+const baseline = await startBaseline();
 try {
-  await deliver(floor);
+  await deliver(baseline);
 } finally {
-  await floor.stop();
+  await baseline.stop();
 }
 await idle();

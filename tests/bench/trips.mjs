@@ -105,8 +105,8 @@ function reportTrips(what, goal, runs, msOf = (ms) => ms) {
   }
   report({
     what,
-    floor: TRIP_MS,
-    backend: msOf(result),
+    baseline: TRIP_MS,
+    conclave: msOf(result),
     ratio: msOf(result) / TRIP_MS,
     goal,
     isMoreBetter: false,

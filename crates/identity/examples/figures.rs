@@ -59,21 +59,21 @@ fn signatures(updates: &[IdentityUpdate]) -> Vec<(String, Vec<Signature>)> {
 }
 
 /// Returns the median times of two operations. Alternates them, so that noise affects both equally.
-fn medians(mut floor: impl FnMut(), mut act: impl FnMut()) -> (Duration, Duration) {
+fn medians(mut baseline: impl FnMut(), mut act: impl FnMut()) -> (Duration, Duration) {
     fn timed(act: &mut impl FnMut()) -> Duration {
         let start = Instant::now();
         act();
         start.elapsed()
     }
-    let mut floors = Vec::new();
+    let mut baselines = Vec::new();
     let mut acts = Vec::new();
     for _ in 0..ROUNDS {
-        floors.push(timed(&mut floor));
+        baselines.push(timed(&mut baseline));
         acts.push(timed(&mut act));
     }
-    floors.sort();
+    baselines.sort();
     acts.sort();
-    (floors[ROUNDS / 2], acts[ROUNDS / 2])
+    (baselines[ROUNDS / 2], acts[ROUNDS / 2])
 }
 
 fn main() {
@@ -90,20 +90,20 @@ fn main() {
         };
         let all = signatures(&[&stored[..], std::slice::from_ref(&last)].concat());
         let own = signatures(std::slice::from_ref(&last));
-        let (floor_all, cold) = medians(
+        let (baseline_all, cold) = medians(
             || verify(&all),
             || {
                 log.cache = StateCache::new(8 << 20);
                 log.judge(&last).expect("sound");
             },
         );
-        let (floor_own, warm) = medians(|| verify(&own), || drop(log.judge(&last).expect("sound")));
-        let ratio = |time: Duration, floor: Duration| time.as_secs_f64() / floor.as_secs_f64();
+        let (baseline_own, warm) = medians(|| verify(&own), || drop(log.judge(&last).expect("sound")));
+        let ratio = |time: Duration, baseline: Duration| time.as_secs_f64() / baseline.as_secs_f64();
         println!(
             "{predecessors} predecessors: nothing remembered {cold:?}, {:.2} of all signatures; the log remembered {warm:?}, \
              {:.2} of its own signatures",
-            ratio(cold, floor_all),
-            ratio(warm, floor_own)
+            ratio(cold, baseline_all),
+            ratio(warm, baseline_own)
         );
     }
 }

@@ -7,7 +7,7 @@ import { writeLongHistory } from "../../support/long_history.mjs";
 import { isQuick, reportTurns, reportValue } from "../support/figures.mjs";
 import { median } from "../support/load.mjs";
 import { newNames } from "./agents.mjs";
-import { checkMs } from "./floor.mjs";
+import { checkMs } from "./baseline.mjs";
 
 const POSTS = Number(process.env.CONCLAVE_BENCH_POSTS ?? (isQuick ? 500 : 10_000));
 const TURNS = 3;

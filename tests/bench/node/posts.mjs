@@ -2,7 +2,7 @@
 
 import { isQuick, reportTurns } from "../support/figures.mjs";
 import { Conversation, cpuMsOf } from "./agents.mjs";
-import { postMs } from "./floor.mjs";
+import { postMs } from "./baseline.mjs";
 
 const TURNS = isQuick ? 1 : 5;
 

@@ -1,4 +1,4 @@
-// Compares the backend with a baseline ("floor"); start at `compare`. The two run in short alternating turns, so other
+// Compares Conclave with a baseline; start at `compare`. The two run in short alternating turns, so other
 // load on the machine affects both. The medians go to standard output for `cargo xtask bench`, one JSON object per
 // line.
 
@@ -28,15 +28,15 @@ export const MEASURES = {
 };
 
 /**
- * Prints one result. `goal` is the target ratio, or `null` if there is none. `cpuRatio` is the backend's CPU time per
+ * Prints one result. `goal` is the target ratio, or `null` if there is none. `cpuRatio` is Conclave's CPU time per
  * request divided by the baseline's.
  */
-export function report({ what, floor, backend, ratio, cpuRatio, goal, isMoreBetter, unit, digits }) {
+export function report({ what, baseline, conclave, ratio, cpuRatio, goal, isMoreBetter, unit, digits }) {
   const figure = {
     what,
     unit,
-    floor: floor.toFixed(digits),
-    backend: backend.toFixed(digits),
+    baseline: baseline.toFixed(digits),
+    conclave: conclave.toFixed(digits),
     ratio: ratio.toFixed(2),
     cpu_ratio: Number.isFinite(cpuRatio) ? cpuRatio.toFixed(1) : null,
     goal: goal === null ? null : `${isMoreBetter ? "at least" : "at most"} ${goal}`,
@@ -47,27 +47,29 @@ export function report({ what, floor, backend, ratio, cpuRatio, goal, isMoreBett
 
 /** Prints the medians of `turns`, which are pairs of a baseline and a cost. `most` is the goal for their ratio. */
 export function reportTurns(what, turns, unit, most) {
-  const [floor, backend] = [0, 1].map((side) => median(turns.map((turn) => turn[side])));
-  const ratio = median(turns.map(([baseline, cost]) => cost / baseline));
-  report({ what, floor, backend, ratio, goal: most, isMoreBetter: false, unit, digits: 2 });
+  const [baseline, conclave] = [0, 1].map((side) => median(turns.map((turn) => turn[side])));
+  const ratio = median(turns.map(([theirs, ours]) => ours / theirs));
+  report({ what, baseline, conclave, ratio, goal: most, isMoreBetter: false, unit, digits: 2 });
 }
 
 /** Prints a result that has no baseline. `most` is its goal, if it has one. */
 export function reportValue(what, value, unit, most) {
   const goal = most !== undefined && { goal: `at most ${most}`, is_met: value <= most };
-  console.log(JSON.stringify({ what, unit, floor: "", backend: String(Number(value.toFixed(2))), ratio: "", ...goal }));
+  console.log(
+    JSON.stringify({ what, unit, baseline: "", conclave: String(Number(value.toFixed(2))), ratio: "", ...goal }),
+  );
 }
 
-/** Runs `floor` and `backend` (both options for `Side.open`) alternately and reports the medians. */
-export async function compare(what, { measure, goal, floor, backend }) {
-  const sides = [await Side.open(floor), await Side.open(backend)];
+/** Runs `baseline` and `conclave` (both options for `Side.open`) alternately and reports the medians. */
+export async function compare(what, { measure, goal, baseline, conclave }) {
+  const sides = [await Side.open(baseline), await Side.open(conclave)];
   const turns = [];
   try {
     for (const side of sides) await side.run(WARM_UP_MS);
     for (let turn = 0; turn < TURNS; turn += 1) {
       turns.push([await sides[0].run(TURN_MS), await sides[1].run(TURN_MS)]);
     }
-    await profile(what, backend.pid, (ms) => sides[1].run(ms));
+    await profile(what, conclave.pid, (ms) => sides[1].run(ms));
   } finally {
     for (const side of sides) side.close();
   }
@@ -76,10 +78,10 @@ export async function compare(what, { measure, goal, floor, backend }) {
     what,
     ...shown,
     goal,
-    floor: median(turns.map(([run]) => of(run))),
-    backend: median(turns.map(([, run]) => of(run))),
+    baseline: median(turns.map(([run]) => of(run))),
+    conclave: median(turns.map(([, run]) => of(run))),
     // Compare adjacent turns, because outside load that lasts longer than a turn affects both.
-    ratio: median(turns.map(([floorRun, run]) => of(run) / of(floorRun))),
-    cpuRatio: median(turns.map(([floorRun, run]) => run.cpuMs / floorRun.cpuMs)),
+    ratio: median(turns.map(([baselineRun, run]) => of(run) / of(baselineRun))),
+    cpuRatio: median(turns.map(([baselineRun, run]) => run.cpuMs / baselineRun.cpuMs)),
   });
 }

@@ -74,7 +74,7 @@ export function expectSuccess(answer) {
   throw new Error(`the backend answered ${answer.head}\n${end.subarray(-256).toString("latin1")}`);
 }
 
-/** Throws unless the floor answered with success. */
+/** Throws unless the baseline answered with success. */
 export function expectStatusOk(answer) {
-  if (answer.status !== 200) throw new Error(`the floor answered ${answer.status}`);
+  if (answer.status !== 200) throw new Error(`the baseline answered ${answer.status}`);
 }

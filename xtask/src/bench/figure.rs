@@ -9,13 +9,13 @@ use serde::Deserialize;
 pub(super) struct Figure {
     /// What was measured.
     pub(super) what: String,
-    /// The unit of `floor` and `backend`.
+    /// The unit of `baseline` and `conclave`.
     pub(super) unit: String,
     /// The baseline's value.
-    pub(super) floor: String,
+    pub(super) baseline: String,
     /// Conclave's value.
-    pub(super) backend: String,
-    /// `backend` divided by `floor`.
+    pub(super) conclave: String,
+    /// `conclave` divided by `baseline`.
     pub(super) ratio: String,
     /// Conclave's CPU time per request divided by the baseline's, if measured.
     pub(super) cpu_ratio: Option<String>,
@@ -42,8 +42,8 @@ impl fmt::Display for Figure {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(
             formatter,
-            "{}: floor {}, backend {} {}, ratio {}",
-            self.what, self.floor, self.backend, self.unit, self.ratio
+            "{}: baseline {}, Conclave {} {}, ratio {}",
+            self.what, self.baseline, self.conclave, self.unit, self.ratio
         )?;
         match (&self.goal, self.is_met) {
             (Some(goal), Some(true)) => write!(formatter, ", the goal is {goal}"),
@@ -57,7 +57,7 @@ impl fmt::Display for Figure {
 mod tests {
     use super::*;
 
-    const LINE: &str = r#"{"what":"w","unit":"u","floor":"1","backend":"2","ratio":"2.00","cpu_ratio":null,"goal":"at least 3","is_met":false}"#;
+    const LINE: &str = r#"{"what":"w","unit":"u","baseline":"1","conclave":"2","ratio":"2.00","cpu_ratio":null,"goal":"at least 3","is_met":false}"#;
 
     #[test]
     fn a_line_is_read_and_a_missed_goal_is_seen() -> anyhow::Result<()> {

@@ -1,4 +1,4 @@
-//! `cargo xtask bench`: compares Conclave with baselines ("floors") and updates docs/benchmarks.md.
+//! `cargo xtask bench`: compares Conclave with baselines and updates docs/benchmarks.md.
 //!
 //! - [`figure`]: one result;
 //! - [`machine`]: describes the machine;

@@ -9,7 +9,7 @@ use super::figure::Figure;
 /// The figures as a Markdown table.
 pub(super) fn table(figures: &[Figure]) -> String {
     let mut text = String::from(
-        "| what | floor | backend | | ratio | goal | | CPU ratio |\n|---|---|---|---|---|---|---|---|\n",
+        "| what | baseline | Conclave | | ratio | goal | | CPU ratio |\n|---|---|---|---|---|---|---|---|\n",
     );
     for figure in figures {
         let verdict = match figure.is_met {
@@ -21,8 +21,8 @@ pub(super) fn table(figures: &[Figure]) -> String {
             text,
             "| {} | {} | {} | {} | {} | {} | {verdict} | {} |",
             figure.what,
-            figure.floor,
-            figure.backend,
+            figure.baseline,
+            figure.conclave,
             figure.unit,
             figure.ratio,
             figure.goal.as_deref().unwrap_or_default(),

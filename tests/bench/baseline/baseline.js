@@ -1,4 +1,4 @@
-// The baseline ("floor") for the backend benchmarks: a minimal Durable Object in plain JavaScript. It hashes the
+// The baseline for the backend benchmarks: a minimal Durable Object in plain JavaScript. It hashes the
 // request body with SHA-256, inserts one row with one unique index, responds, and optionally sends the body to every
 // open WebSocket. It does no framing, decoding or ordering across objects.
 
@@ -21,7 +21,7 @@ function piecesOf(body) {
 
 const digest = (bytes) => crypto.subtle.digest("SHA-256", bytes);
 
-export class Floor extends DurableObject {
+export class Baseline extends DurableObject {
   #sql = this.ctx.storage.sql;
 
   constructor(ctx, env) {
@@ -95,11 +95,13 @@ export class Floor extends DurableObject {
 export default {
   async fetch(request, env) {
     const [, name, method] = new URL(request.url).pathname.split("/");
-    if (method !== "pair") return env.FLOOR.getByName(name).fetch(request);
+    if (method !== "pair") return env.BASELINE.getByName(name).fetch(request);
     // Call two objects, one after the other.
     const body = await request.arrayBuffer();
     for (const half of ["a", "b"]) {
-      await (await env.FLOOR.getByName(name + half).fetch("http://floor/x/store", { method: "POST", body })).text();
+      await (
+        await env.BASELINE.getByName(name + half).fetch("http://baseline/x/store", { method: "POST", body })
+      ).text();
     }
     return new Response("done");
   },

@@ -1,4 +1,4 @@
-// Runs the baseline ("floor") object on the same runtime and disk as the deployment it is compared with.
+// Runs the baseline object on the same runtime and disk as the deployment it is compared with.
 
 import { spawn } from "node:child_process";
 import path from "node:path";
@@ -9,10 +9,10 @@ import { post } from "./http.mjs";
 
 const root = fileURLToPath(new URL("../../../", import.meta.url));
 const workerd = path.join(root, "node_modules/workerd/bin/workerd");
-const config = path.join(root, "tests/bench/floor/floor.capnp");
+const config = path.join(root, "tests/bench/baseline/baseline.capnp");
 
-/** Starts workerd with the baselines and waits until it listens. `socket` chooses one: "http" is floor.js, "relay" is relay.js. */
-export async function startFloor(socket = "http") {
+/** Starts workerd with the baselines and waits until it listens. `socket` chooses one: "http" is baseline.js, "relay" is relay.js. */
+export async function startBaseline(socket = "http") {
   const state = temporaryFolder();
   const flags = [
     "serve",
@@ -29,7 +29,7 @@ export async function startFloor(socket = "http") {
       const event = JSON.parse(line);
       if (event.event === "listen" && event.socket === socket) resolve(event.port);
     });
-    ended.then(() => reject(new Error("the floor ended before it was ready")));
+    ended.then(() => reject(new Error("the baseline ended before it was ready")));
   });
   return {
     port,

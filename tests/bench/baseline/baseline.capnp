@@ -2,20 +2,20 @@ using Workerd = import "/workerd/workerd.capnp";
 
 const config :Workerd.Config = (
   services = [
-    (name = "floor", worker = .floor),
+    (name = "baseline", worker = .baseline),
     (name = "relay", worker = .relay),
     (name = "state", disk = (writable = true)),
   ],
-  sockets = [(name = "http", http = (), service = "floor"), (name = "relay", http = (), service = "relay")],
+  sockets = [(name = "http", http = (), service = "baseline"), (name = "relay", http = (), service = "relay")],
 );
 
-const floor :Workerd.Worker = (
-  modules = [(name = "floor.js", esModule = embed "floor.js")],
+const baseline :Workerd.Worker = (
+  modules = [(name = "baseline.js", esModule = embed "baseline.js")],
   compatibilityDate = "2026-11-17",
   compatibilityFlags = ["no_web_socket_compression"],
   durableObjectStorage = (localDisk = "state"),
-  durableObjectNamespaces = [(className = "Floor", uniqueKey = "floor", enableSql = true)],
-  bindings = [(name = "FLOOR", durableObjectNamespace = "Floor")],
+  durableObjectNamespaces = [(className = "Baseline", uniqueKey = "baseline", enableSql = true)],
+  bindings = [(name = "BASELINE", durableObjectNamespace = "Baseline")],
 );
 
 const relay :Workerd.Worker = (
