@@ -104,7 +104,7 @@ fn is_intermediate(transition: &Transition) -> bool {
             | Transition::AddLateEvidence(_)
             | Transition::StageRecord(_)
             | Transition::KeepNotice(_)
-            | Transition::KeepDebts(_)
+            | Transition::KeepBuckets(_)
             | Transition::KeepPage(_)
             | Transition::Enqueue(_)
             | Transition::AttachObligation(_)

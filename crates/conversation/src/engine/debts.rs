@@ -8,43 +8,48 @@ use std::cmp::Reverse;
 use super::Engine;
 use super::io::StepBuilder;
 use super::io::limits::{STORED_DEBTS_PER_BUDGET_MAX, UNSTORED_DEBT_MS_MAX};
-use crate::store::rows::{DebtsRow, StoredDebt};
-use crate::store::transition::KeepDebts;
+use crate::store::rows::{BucketsRow, StoredBucket};
+use crate::store::transition::KeepBuckets;
 
 /// The debts as the store has them.
 #[derive(Debug, Default)]
-pub(super) struct StoredDebts(DebtsRow);
+pub(super) struct StoredDebts(BucketsRow);
 
 impl StoredDebts {
     /// Takes all present debts. Returns the row to store, if a debt has outgrown the stored one, or if all are paid.
-    fn review(&mut self, mut debts: Vec<StoredDebt>, now_ms: u64) -> Option<&DebtsRow> {
-        debts.retain(|debt| debt.owed_ms > UNSTORED_DEBT_MS_MAX);
-        let is_total = |debt: &StoredDebt| debt.agent_id.is_none() && debt.conversation_id.is_none();
+    fn review(&mut self, mut debts: Vec<StoredBucket>, now_ms: u64) -> Option<&BucketsRow> {
+        debts.retain(|debt| debt.level_ms > UNSTORED_DEBT_MS_MAX);
+        let is_total = |debt: &StoredBucket| debt.agent_id.is_none() && debt.conversation_id.is_none();
         conclave_crypto::sort::by_key(&mut debts, |debt| {
-            (debt.budget, !is_total(debt), Reverse(debt.owed_ms))
+            (debt.budget, !is_total(debt), Reverse(debt.level_ms))
         });
         let budgets = debts.chunk_by(|one, other| one.budget == other.budget);
         let largest = budgets.flat_map(|debts| debts.iter().take(STORED_DEBTS_PER_BUDGET_MAX));
-        let debts: Vec<StoredDebt> = largest.copied().collect();
-        let has_grown = |debt: &StoredDebt| debt.owed_ms > self.owed_ms(debt, now_ms) + UNSTORED_DEBT_MS_MAX;
-        let are_paid = debts.is_empty() && !self.0.debts.is_empty();
+        let debts: Vec<StoredBucket> = largest.copied().collect();
+        let has_grown =
+            |debt: &StoredBucket| debt.level_ms > self.level_ms(debt, now_ms) + UNSTORED_DEBT_MS_MAX;
+        let are_paid = debts.is_empty() && !self.0.buckets.is_empty();
         if !are_paid && !debts.iter().any(has_grown) {
             return None;
         }
-        self.0 = DebtsRow {
+        self.0 = BucketsRow {
             counted_ms: now_ms,
-            debts,
+            buckets: debts,
         };
         Some(&self.0)
     }
 
     /// What a new start would find of this debt.
-    fn owed_ms(&self, debt: &StoredDebt, now_ms: u64) -> u64 {
-        let debtor = |debt: &StoredDebt| (debt.budget, debt.agent_id, debt.conversation_id);
-        let stored = self.0.debts.iter().find(|stored| debtor(stored) == debtor(debt));
+    fn level_ms(&self, debt: &StoredBucket, now_ms: u64) -> u64 {
+        let debtor = |debt: &StoredBucket| (debt.budget, debt.agent_id, debt.conversation_id);
+        let stored = self
+            .0
+            .buckets
+            .iter()
+            .find(|stored| debtor(stored) == debtor(debt));
         stored.map_or(0, |stored| {
             stored
-                .owed_ms
+                .level_ms
                 .saturating_sub(now_ms.saturating_sub(self.0.counted_ms))
         })
     }
@@ -52,8 +57,8 @@ impl StoredDebts {
 
 impl Engine {
     /// Charges the budgets with the stored debts. Call this once, before any feed is read.
-    pub(super) fn restore_debts(&mut self, row: DebtsRow) {
-        for debt in &row.debts {
+    pub(super) fn restore_debts(&mut self, row: BucketsRow) {
+        for debt in &row.buckets {
             self.shared.restore_debt(debt, row.counted_ms);
             self.feeds.restore_debt(debt, row.counted_ms);
         }
@@ -69,7 +74,7 @@ impl Engine {
         self.shared.list_debts(&mut debts, builder.now_ms);
         self.feeds.list_debts(&mut debts, builder.now_ms);
         if let Some(row) = self.debts.review(debts, builder.now_ms) {
-            builder.commit(KeepDebts { row: row.clone() });
+            builder.commit(KeepBuckets { row: row.clone() });
         }
     }
 }
@@ -83,14 +88,14 @@ mod tests {
 
     #[test]
     fn a_flood_of_names_pushes_neither_a_total_nor_a_larger_debt_out_of_the_row() {
-        let of_agent = |number: u8| StoredDebt {
+        let of_agent = |number: u8| StoredBucket {
             agent_id: Some(AgentId::from_bytes([number; 16])),
-            ..StoredDebt::total(Budget::Answers, 10_000 + u64::from(number))
+            ..StoredBucket::total(Budget::Answers, 10_000 + u64::from(number))
         };
-        let totals = [Budget::Answers, Budget::Downloads].map(|budget| StoredDebt::total(budget, 5_000));
+        let totals = [Budget::Answers, Budget::Downloads].map(|budget| StoredBucket::total(budget, 5_000));
         let debts: Vec<_> = (0..=255).map(of_agent).chain(totals).collect();
         let mut stored = StoredDebts::default();
-        let kept = stored.review(debts.clone(), 0).unwrap().debts.clone();
+        let kept = stored.review(debts.clone(), 0).unwrap().buckets.clone();
         assert_eq!(kept.len(), STORED_DEBTS_PER_BUDGET_MAX + 1);
         assert!(
             [totals[0], totals[1], of_agent(255)]

@@ -11,7 +11,7 @@ use super::residence::Residence;
 use super::startup::Entry;
 use super::{Engine, Standing};
 use crate::membership::Membership;
-use crate::store::rows::{AccountRow, Index, IndexRow, Party, SummaryRow};
+use crate::store::rows::{Index, IndexRow, Party, SummaryRow, UsageRow};
 use crate::store::transition::KeepPage;
 use crate::store::{Read, Source, Table};
 use crate::values::ConversationId;
@@ -161,12 +161,12 @@ impl Engine {
         };
         for party in parties {
             if self.contacts.unloaded(party).is_none() {
-                let key = AccountRow::key_of(party);
+                let key = UsageRow::key_of(party);
                 let rows = residence
                     .source()
                     .read(&[Read::Row(Table::Summaries, key.clone())])?;
                 self.contacts
-                    .add_account(rows.row(&key)?.unwrap_or(AccountRow::of(party)));
+                    .add_account(rows.row(&key)?.unwrap_or(UsageRow::of(party)));
             }
         }
         Ok(())
@@ -187,7 +187,7 @@ impl Engine {
         if let (Some(entry), Some(summary)) = (entry, &summary) {
             self.read_accounts(self.parties(entry.watched.membership().cards()))?;
             self.insert(entry, builder)?;
-            self.contacts.on_loaded(&summary.bill);
+            self.contacts.on_loaded(&summary.charges);
         }
         if let Some(residence) = &mut self.residence {
             residence.admit(id, summary, builder);
@@ -263,7 +263,7 @@ impl Engine {
                 .as_mut()
                 .and_then(|residence| residence.release(id, builder));
             self.contacts
-                .on_unloaded(summary.as_ref().map_or(&[], |summary| &summary.bill));
+                .on_unloaded(summary.as_ref().map_or(&[], |summary| &summary.charges));
             self.remove(id, builder);
         }
         let cards = self.topics.iter().map(|watched| watched.membership().cards());

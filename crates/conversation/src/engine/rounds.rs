@@ -9,7 +9,7 @@ use super::run::Touched;
 use super::topics::{Verdict, Watched};
 use crate::address::{agent_address, canonical_address};
 use crate::binding::{ConversationTopic, PushKey};
-use crate::store::rows::{AccountRow, Index, Party, ReadTo, SummaryRow};
+use crate::store::rows::{Index, Party, ReadTo, SummaryRow, UsageRow};
 use crate::store::{Key, Read, Table, Transition};
 use crate::values::ConversationId;
 
@@ -81,14 +81,14 @@ impl Engine {
     /// # Errors
     /// [`OpenError`] if the account is damaged or cannot be read.
     pub fn stored_account(&self, party: Party) -> Result<(super::Standing, u64, u64), OpenError> {
-        let (key, mut row) = (AccountRow::key_of(Some(party)), None);
+        let (key, mut row) = (UsageRow::key_of(Some(party)), None);
         if let Some(residence) = &self.residence {
             row = residence
                 .source()
                 .read(&[Read::Row(Table::Summaries, key.clone())])?
                 .row(&key)?;
         }
-        Ok(self.contacts.judge(&row.unwrap_or(AccountRow::of(Some(party)))))
+        Ok(self.contacts.judge(&row.unwrap_or(UsageRow::of(Some(party)))))
     }
 
     /// The key of a push subscription to a conversation's topic.
@@ -231,7 +231,7 @@ impl Engine {
             unfinished: conversation.map_or(0, |stored| stored.view().unfinished as u64),
             is_read: watched.is_read(),
             invitation: is_invitation.then_some(watched.row().watch_sequence),
-            bill: self.contacts.bill(watched, conversation, &self.notices),
+            charges: self.contacts.bill(watched, conversation, &self.notices),
             read_to: ReadTo::default(),
             due: None,
         })

@@ -58,7 +58,7 @@ tables! {
     /// The open notices: posts of any member that were announced and are not certified.
     Notices = "notices",
     /// What other agents owe a program that sleeps. At most one row.
-    Debts = "debts",
+    Buckets = "debts",
     /// What stands for the conversations that are not loaded. Empty unless the engine loads them one by one.
     Summaries = "summaries",
     /// The next number of each sequence.
@@ -83,7 +83,7 @@ impl Table {
                 | Table::TransportCursors
                 | Table::Sequences
                 | Table::Notices
-                | Table::Debts
+                | Table::Buckets
                 | Table::Summaries
         )
     }

@@ -89,7 +89,7 @@ fn a_program_that_sleeps_keeps_an_agents_debt_until_it_is_paid() {
     world.set_policy(0, |policy| policy.sleeps = true);
     let pair = world.everyone();
     assert!(world.post(1, &pair, &long_text()) && world.post(0, &pair, "a reply"));
-    let debts = |world: &World| world.members[0].store.snapshot().keys(Table::Debts).count();
+    let debts = |world: &World| world.members[0].store.snapshot().keys(Table::Buckets).count();
     assert_eq!(debts(&world), 0, "posts are no debt");
     world.crash(1);
     repeat_request(&mut world, &[&pair]);

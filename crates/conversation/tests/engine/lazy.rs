@@ -6,7 +6,7 @@ use conclave_conversation::engine::{
     Accept, Choice, Engine, Input, OpenError, Policy, ResidenceEvent, ResidenceInput, SendError, Standing,
 };
 use conclave_conversation::membership::Membership;
-use conclave_conversation::store::rows::{AccountRow, Party, SummaryRow};
+use conclave_conversation::store::rows::{Party, SummaryRow, UsageRow};
 use conclave_conversation::store::{Key, MemoryStore, Table};
 use conclave_conversation::test_support::{Agent, Conversation};
 use conclave_crypto::base64url;
@@ -194,15 +194,15 @@ fn the_stored_accounts_are_what_a_whole_start_counts() {
     }
     let dana = &world.members[1].agent.card.clone();
     let stored = world.engine(0).stored_account(Party::of(dana)).unwrap();
-    let strangers: AccountRow = world.members[0]
+    let strangers: UsageRow = world.members[0]
         .store
         .snapshot()
-        .row(&AccountRow::key_of(None))
+        .row(&UsageRow::key_of(None))
         .unwrap()
         .unwrap();
     assert_eq!(
         strangers.used_bytes,
-        summary(&world, &world.membership(&[0, 3])).bill[0].unanswered_bytes
+        summary(&world, &world.membership(&[0, 3])).charges[0].unanswered_bytes
     );
 
     world.members[0].store = MemoryStore::from_snapshot(world.members[0].store.snapshot());

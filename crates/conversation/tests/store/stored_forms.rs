@@ -39,8 +39,8 @@ fn rewritten(table: Table, key: &Value, text: &str) -> String {
         Table::TransportCursors => through::<TransportCursorRow>,
         Table::WatchedConversations => through::<WatchedConversationRow>,
         Table::Notices => through::<NoticeRow>,
-        Table::Debts => through::<DebtsRow>,
-        Table::Summaries if key[0] == "account" => through::<AccountRow>,
+        Table::Buckets => through::<BucketsRow>,
+        Table::Summaries if key[0] == "account" => through::<UsageRow>,
         Table::Summaries => through::<SummaryRow>,
         Table::Sequences => through::<SequenceRow>,
     };

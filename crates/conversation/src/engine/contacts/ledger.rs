@@ -12,7 +12,7 @@ use crate::engine::io::timing::DAY_MS;
 use crate::engine::protocol::{Conversation, Conversations};
 use crate::engine::topics::{Topics, Watched};
 use crate::membership::Membership;
-use crate::store::rows::{AccountRow, Consent};
+use crate::store::rows::{Consent, UsageRow};
 use crate::values::ConversationId;
 
 /// Estimates the stored bytes of a conversation without its records: three copies of each card, and a vote of each
@@ -76,7 +76,7 @@ impl Account {
 }
 
 /// Accounts by party. `None` stands for all strangers.
-type Accounts = LiteMap<Option<Party>, AccountRow>;
+type Accounts = LiteMap<Option<Party>, UsageRow>;
 
 /// The accounts of all contacts and authors, and the strangers' total.
 #[derive(Debug)]
@@ -92,7 +92,7 @@ pub(super) struct Ledger {
     /// The part of some accounts that comes from entries which are not loaded.
     unloaded: Accounts,
     /// What each conversation was last charged.
-    bills: LiteMap<ConversationId, Vec<AccountRow>>,
+    bills: LiteMap<ConversationId, Vec<UsageRow>>,
     /// Whether an agent posted into a conversation with us. So it knows us, and reads our direct topic.
     has_posted: LiteMap<AgentId, bool>,
 }
@@ -130,13 +130,13 @@ impl Ledger {
     pub(super) fn account_of(&self, party: Party) -> Account {
         match self.accounts.get(&Some(party)) {
             Some(row) => self.judge(row),
-            None => self.judge(&AccountRow::of(Some(party))),
+            None => self.judge(&UsageRow::of(Some(party))),
         }
     }
 
     /// A block of any of a party's agents counts. A contact's share is `contact_bytes` more than the owner last agreed to. It
     /// grows each day, and with the owner's own posts.
-    pub(super) fn judge(&self, row: &AccountRow) -> Account {
+    pub(super) fn judge(&self, row: &UsageRow) -> Account {
         let is_own = self.own_user.is_some() && row.party == self.own_user.map(Party::User);
         let standing = match row.since_ms {
             _ if !row.blocked.is_empty() => Standing::Blocked,
@@ -210,11 +210,7 @@ impl Ledger {
         self.bills.clear();
         // Filling empty maps in this order would take quadratic time.
         for (party, account) in &mut self.accounts {
-            *account = self
-                .unloaded
-                .get(party)
-                .cloned()
-                .unwrap_or(AccountRow::of(*party));
+            *account = self.unloaded.get(party).cloned().unwrap_or(UsageRow::of(*party));
         }
         for (_, has_posted) in &mut self.has_posted {
             *has_posted = false;
@@ -222,7 +218,7 @@ impl Ledger {
         self.parties.read(topics, &self.local_id);
         for watched in topics.iter() {
             let choice = self.choice(watched);
-            book(&mut self.accounts, choice.as_slice(), AccountRow::add);
+            book(&mut self.accounts, choice.as_slice(), UsageRow::add);
         }
         for (id, conversation) in conversations {
             if let Some(watched) = topics.get(id) {
@@ -238,9 +234,9 @@ impl Ledger {
             self.has_posted.insert(author, true);
         }
         let bill = self.charged(watched, conversation);
-        book(&mut self.accounts, &bill, AccountRow::add);
+        book(&mut self.accounts, &bill, UsageRow::add);
         if let Some(old) = self.bills.insert(watched.id(), bill) {
-            book(&mut self.accounts, &old, AccountRow::subtract);
+            book(&mut self.accounts, &old, UsageRow::subtract);
         }
     }
 
@@ -250,7 +246,7 @@ impl Ledger {
         watched: &Watched,
         conversation: Option<&Conversation>,
         notices: impl Iterator<Item = (AgentId, u64)>,
-    ) -> Vec<AccountRow> {
+    ) -> Vec<UsageRow> {
         let mut bill = conversation.map_or(Vec::new(), |stored| self.charged(watched, stored));
         bill.extend(self.choice(watched));
         for (author, bytes) in notices.filter(|(_, bytes)| *bytes > 0) {
@@ -263,18 +259,18 @@ impl Ledger {
     }
 
     /// The owner's choice about the other agent of a direct conversation, if there is one.
-    fn choice(&self, watched: &Watched) -> Option<AccountRow> {
+    fn choice(&self, watched: &Watched) -> Option<UsageRow> {
         let (row, peer) = (watched.row(), watched.peer(&self.local_id)?);
-        row.consent.is_decided().then(|| AccountRow {
+        row.consent.is_decided().then(|| UsageRow {
             since_ms: Some(row.created_ms),
             blocked: Vec::from_iter((row.consent == Consent::Blocked).then_some(row.conversation_id)),
             agreed_bytes: row.agreed_bytes,
-            ..AccountRow::of(Some(Party::of(peer)))
+            ..UsageRow::of(Some(Party::of(peer)))
         })
     }
 
     /// Who pays for a stored conversation's bytes.
-    fn charged(&self, watched: &Watched, conversation: &Conversation) -> Vec<AccountRow> {
+    fn charged(&self, watched: &Watched, conversation: &Conversation) -> Vec<UsageRow> {
         let (mut bill, row) = (Vec::new(), watched.row());
         let own = conversation
             .certified_bytes()
@@ -302,18 +298,18 @@ impl Ledger {
     }
 
     /// What the entries that are not loaded add to an account; `None` if that was not read.
-    pub(super) fn unloaded(&self, party: Option<Party>) -> Option<&AccountRow> {
+    pub(super) fn unloaded(&self, party: Option<Party>) -> Option<&UsageRow> {
         self.unloaded.get(&party)
     }
 
     /// Takes a stored account. No loaded entry may have a part in it.
-    pub(super) fn add_account(&mut self, account: AccountRow) {
+    pub(super) fn add_account(&mut self, account: UsageRow) {
         self.accounts.insert(account.party, account.clone());
         self.unloaded.insert(account.party, account);
     }
 
     /// Adds an entry's stored bill to the unloaded part or takes it out, as `change` does. [`count`](Self::count) must follow.
-    pub(super) fn move_bill(&mut self, bill: &[AccountRow], change: fn(&mut AccountRow, &AccountRow)) {
+    pub(super) fn move_bill(&mut self, bill: &[UsageRow], change: fn(&mut UsageRow, &UsageRow)) {
         book(&mut self.unloaded, bill, change);
     }
 
@@ -325,22 +321,22 @@ impl Ledger {
     }
 }
 
-fn book(accounts: &mut Accounts, bill: &[AccountRow], change: fn(&mut AccountRow, &AccountRow)) {
+fn book(accounts: &mut Accounts, bill: &[UsageRow], change: fn(&mut UsageRow, &UsageRow)) {
     for part in bill {
         change(
-            accounts.entry(part.party).or_insert(AccountRow::of(part.party)),
+            accounts.entry(part.party).or_insert(UsageRow::of(part.party)),
             part,
         );
     }
 }
 
 /// A party's part of a bill.
-fn part(bill: &mut Vec<AccountRow>, party: Option<Party>) -> &mut AccountRow {
+fn part(bill: &mut Vec<UsageRow>, party: Option<Party>) -> &mut UsageRow {
     let place = bill
         .iter()
         .position(|part| part.party == party)
         .unwrap_or_else(|| {
-            bill.push(AccountRow::of(party));
+            bill.push(UsageRow::of(party));
             bill.len() - 1
         });
     &mut bill[place]

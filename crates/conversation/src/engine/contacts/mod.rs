@@ -20,7 +20,7 @@ use crate::engine::notices::Notices;
 use crate::engine::protocol::{Conversation, Conversations};
 use crate::engine::topics::{Topics, Verdict, Watched};
 use crate::membership::Membership;
-use crate::store::rows::{AccountRow, IndexRow};
+use crate::store::rows::{IndexRow, UsageRow};
 use crate::values::{ConversationId, PostIntent};
 
 pub use self::ledger::Standing;
@@ -218,7 +218,7 @@ impl Contacts {
         watched: &Watched,
         conversation: Option<&Conversation>,
         open: &Notices,
-    ) -> Vec<AccountRow> {
+    ) -> Vec<UsageRow> {
         let notices = open.charges().filter(|(id, ..)| **id == watched.id());
         self.ledger.bill(
             watched,
@@ -228,30 +228,30 @@ impl Contacts {
     }
 
     /// The standing, the used bytes and the share that a stored account shows.
-    pub(crate) fn judge(&self, row: &AccountRow) -> (Standing, u64, u64) {
+    pub(crate) fn judge(&self, row: &UsageRow) -> (Standing, u64, u64) {
         let account = self.ledger.judge(row);
         (account.standing, account.used_bytes, account.share_bytes)
     }
 
     /// What the entries that are not loaded add to an account; `None` if that was not read.
-    pub(crate) fn unloaded(&self, party: Option<Party>) -> Option<&AccountRow> {
+    pub(crate) fn unloaded(&self, party: Option<Party>) -> Option<&UsageRow> {
         self.ledger.unloaded(party)
     }
 
     /// Takes a stored account, before the first entry of its party is loaded.
-    pub(crate) fn add_account(&mut self, account: AccountRow) {
+    pub(crate) fn add_account(&mut self, account: UsageRow) {
         self.ledger.add_account(account);
     }
 
     /// Counts an entry itself from now on, in the place of its stored bill.
-    pub(crate) fn on_loaded(&mut self, bill: &[AccountRow]) {
-        self.ledger.move_bill(bill, AccountRow::subtract);
+    pub(crate) fn on_loaded(&mut self, bill: &[UsageRow]) {
+        self.ledger.move_bill(bill, UsageRow::subtract);
         self.on_change();
     }
 
     /// Counts an entry's stored bill from now on.
-    pub(crate) fn on_unloaded(&mut self, bill: &[AccountRow]) {
-        self.ledger.move_bill(bill, AccountRow::add);
+    pub(crate) fn on_unloaded(&mut self, bill: &[UsageRow]) {
+        self.ledger.move_bill(bill, UsageRow::add);
     }
 
     /// Forgets all accounts but these and the strangers'.

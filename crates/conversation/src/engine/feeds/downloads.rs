@@ -11,7 +11,7 @@ use crate::engine::io::limits::{
     STRANGERS_DOWNLOADS,
 };
 use crate::engine::io::{Debt, Feed};
-use crate::store::rows::{Budget, StoredDebt};
+use crate::store::rows::{Budget, StoredBucket};
 use crate::values::ConversationId;
 
 /// Milliseconds between the resumptions of two strangers, so that the downloads of the first are counted before the next.
@@ -136,13 +136,13 @@ impl Downloads {
     }
 
     /// Appends all debts.
-    pub(super) fn list(&mut self, debts: &mut Vec<StoredDebt>, now_ms: u64) {
-        debts.push(StoredDebt::total(
+    pub(super) fn list(&mut self, debts: &mut Vec<StoredBucket>, now_ms: u64) {
+        debts.push(StoredBucket::total(
             Budget::Downloads,
             self.strangers.wait_ms(0, now_ms),
         ));
         for account in &mut self.accounts {
-            let mut debt = StoredDebt::total(Budget::Downloads, account.debt.wait_ms(0, now_ms));
+            let mut debt = StoredBucket::total(Budget::Downloads, account.debt.wait_ms(0, now_ms));
             match account.payer {
                 Payer::Invitations => debt.budget = Budget::InvitationDownloads,
                 Payer::Stranger(agent) => debt.agent_id = Some(agent),
@@ -153,20 +153,20 @@ impl Downloads {
     }
 
     /// Takes a debt that was counted at `counted_ms`, if it is for downloads. A payer that was over its budget is paused.
-    pub(super) fn restore(&mut self, stored: &StoredDebt, counted_ms: u64) {
+    pub(super) fn restore(&mut self, stored: &StoredBucket, counted_ms: u64) {
         let payer = match (stored.budget, stored.agent_id, stored.conversation_id) {
             (Budget::InvitationDownloads, ..) => Payer::Invitations,
             (Budget::Downloads, Some(agent), _) => Payer::Stranger(agent),
             (Budget::Downloads, _, Some(id)) => Payer::Conversation(id),
             (Budget::Downloads, None, None) => {
-                self.strangers.add(stored.owed_ms, counted_ms);
+                self.strangers.add(stored.level_ms, counted_ms);
                 return;
             }
             _ => return,
         };
         let place = self.open_account(payer, counted_ms);
         let account = &mut self.accounts[place];
-        account.is_paused = account.debt.add(stored.owed_ms, counted_ms) > payer.rate().burst_ms();
+        account.is_paused = account.debt.add(stored.level_ms, counted_ms) > payer.rate().burst_ms();
     }
 
     /// A paused payer waits for a whole burst. Each stop wastes the bytes that are on their way, so stops must be rare.

@@ -20,7 +20,7 @@ use self::pace::Pace;
 use crate::binding::{FRAME_BYTES_MAX, INVITATION_BYTES_MAX};
 use crate::engine::io::limits::{REMEMBERED_OPENED_MAX, STOPPED_READER_BYTES};
 use crate::engine::io::{Delivered, Effect, Feed, StepBuilder, TimerId, take};
-use crate::store::rows::{StoredDebt, TransportCursorRow};
+use crate::store::rows::{StoredBucket, TransportCursorRow};
 
 pub(crate) use self::downloads::Payer;
 pub(crate) use self::lookout::Lookout;
@@ -85,13 +85,13 @@ impl Feeds {
     }
 
     /// Appends what other agents owe for downloads, and strangers for what was sent in their conversations.
-    pub(crate) fn list_debts(&mut self, debts: &mut Vec<StoredDebt>, now_ms: u64) {
+    pub(crate) fn list_debts(&mut self, debts: &mut Vec<StoredBucket>, now_ms: u64) {
         self.downloads.list(debts, now_ms);
         self.pace.list(debts, now_ms);
     }
 
     /// Takes a debt that was counted at `counted_ms`, if it is one of those.
-    pub(crate) fn restore_debt(&mut self, debt: &StoredDebt, counted_ms: u64) {
+    pub(crate) fn restore_debt(&mut self, debt: &StoredBucket, counted_ms: u64) {
         self.downloads.restore(debt, counted_ms);
         self.pace.restore(debt, counted_ms);
     }

@@ -8,7 +8,7 @@ use crate::engine::io::limits::{
 };
 use crate::engine::io::{Debt, Delivered, Feed};
 use crate::engine::outbox::{Bundle, Purpose};
-use crate::store::rows::{Budget, StoredDebt};
+use crate::store::rows::{Budget, StoredBucket};
 
 /// Estimated microseconds to handle an envelope, besides its messages. That covers an invitation or a topic signature.
 const RECEIVING_US: u64 = 1_000;
@@ -89,20 +89,20 @@ impl Pace {
     }
 
     /// Appends the debts for what was sent. Those for time last only seconds.
-    pub(super) fn list(&mut self, debts: &mut Vec<StoredDebt>, now_ms: u64) {
+    pub(super) fn list(&mut self, debts: &mut Vec<StoredBucket>, now_ms: u64) {
         debts.extend([
-            StoredDebt::total(Budget::StrangersAnswers, self.catch_up.wait_ms(0, now_ms)),
-            StoredDebt::total(Budget::StrangersAnnouncements, self.answers.wait_ms(0, now_ms)),
+            StoredBucket::total(Budget::StrangersAnswers, self.catch_up.wait_ms(0, now_ms)),
+            StoredBucket::total(Budget::StrangersAnnouncements, self.answers.wait_ms(0, now_ms)),
         ]);
     }
 
-    pub(super) fn restore(&mut self, stored: &StoredDebt, counted_ms: u64) {
+    pub(super) fn restore(&mut self, stored: &StoredBucket, counted_ms: u64) {
         let debt = match stored.budget {
             Budget::StrangersAnswers => &mut self.catch_up,
             Budget::StrangersAnnouncements => &mut self.answers,
             _ => return,
         };
-        debt.add(stored.owed_ms, counted_ms);
+        debt.add(stored.level_ms, counted_ms);
     }
 
     fn charge_catch_up(&mut self, bytes: usize, now_ms: u64) {

@@ -24,7 +24,7 @@ use crate::store::{Key, Read, Source, Table};
 use crate::values::ConversationId;
 
 /// The tables of the agent itself. They stay small.
-const OF_THE_AGENT: [Table; 3] = [Table::IdentityBinding, Table::Sequences, Table::Debts];
+const OF_THE_AGENT: [Table; 3] = [Table::IdentityBinding, Table::Sequences, Table::Buckets];
 
 /// The tables of one conversation, besides [`OF_HELD_CONVERSATIONS`] and its records.
 const OF_AN_ENTRY: [Table; 6] = [

@@ -23,7 +23,7 @@ use crate::engine::protocol::stored::{
 use crate::engine::protocol::{Conversations, Numbers, Shared};
 use crate::engine::topics::{Topics, Watched};
 use crate::store::rows::{
-    CertifiedRecordRow, ConversationStateRow, DebtsRow, IdentityBindingRow, PAGE_RECORDS, PostIntentRow,
+    BucketsRow, CertifiedRecordRow, ConversationStateRow, IdentityBindingRow, PAGE_RECORDS, PostIntentRow,
     RecordPageRow, Sequence, WatchedConversationRow,
 };
 use crate::store::transition::BindIdentity;
@@ -299,7 +299,7 @@ impl<'a> Startup<'a> {
         let feeds = Feeds::new(rows.rows()?);
         let notices = Notices::load(rows.rows()?, &conversations, &shared)?;
         let mut engine = Engine::new(shared, conversations, notices, topics, feeds, &mut builder);
-        engine.restore_debts(rows.row(&DebtsRow::singleton_key())?.unwrap_or_default());
+        engine.restore_debts(rows.row(&BucketsRow::singleton_key())?.unwrap_or_default());
         Ok((engine, builder))
     }
 }

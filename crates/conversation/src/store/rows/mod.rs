@@ -3,8 +3,8 @@
 //! All rows but those of certified records and their pages are JSON. Ids are typed here and stored as text. `canonical_*` fields contain a value's exact RFC 8785 text. A decoded row is
 //! not trusted: startup and history reads verify it.
 
+mod buckets;
 mod certified;
-mod debts;
 mod ids;
 mod notice;
 mod page;
@@ -18,15 +18,15 @@ use serde::{Deserialize, Serialize};
 use super::{Key, Row, Table};
 use crate::values::{ActionHash, AnchorHash, ConversationId, MembershipHash, PostId, RecordHash};
 
+pub use buckets::{BucketsRow, Budget, StoredBucket};
 pub use certified::{
     CertifiedRecordRow, DeliveryState, Origin, PackedAction, PackedRecord, PackedStatement, StatementForm,
 };
-pub use debts::{Budget, DebtsRow, StoredDebt};
 pub use ids::{Feed, Party, SubjectId};
 pub use notice::NoticeRow;
 pub use page::{PAGE_RECORDS, RecordFacts, RecordPageRow};
 pub use send_key::{SEND_KEY_BYTES_MAX, SendKey, SendKeyError};
-pub use summary::{AccountRow, Due, Index, IndexRow, ReadTo, SummaryRow};
+pub use summary::{Due, Index, IndexRow, ReadTo, SummaryRow, UsageRow};
 pub use traffic::*;
 
 /// The agent this store belongs to.

@@ -4,7 +4,7 @@
 //!
 //! | key | row |
 //! | - | - |
-//! | `account`, party | [`AccountRow`] |
+//! | `account`, party | [`UsageRow`] |
 //! | `address`, address, conversation | index |
 //! | `conversation`, conversation | [`SummaryRow`] |
 //! | `invitation`, payer, conversation, watch sequence, beginner | index of the invitations for which nothing is signed |
@@ -50,7 +50,8 @@ pub struct SummaryRow {
     /// The watch sequence, if this is an invitation for which nothing is signed.
     pub invitation: Option<u64>,
     /// What this entry adds to each account.
-    pub bill: Vec<AccountRow>,
+    #[serde(rename = "bill")]
+    pub charges: Vec<UsageRow>,
     /// How far the topic was read.
     pub read_to: ReadTo,
     /// When the conversation must be loaded, even without news.
@@ -94,7 +95,7 @@ pub struct Due {
 /// One party's standing and its use of the store, added up over all summaries. The bytes are estimates.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
-pub struct AccountRow {
+pub struct UsageRow {
     /// `None` for all strangers together.
     pub party: Option<Party>,
     /// When the owner first knew or blocked the party, or when the oldest stranger's conversation began.
@@ -112,14 +113,14 @@ pub struct AccountRow {
     /// The open notices.
     pub notice_bytes: u64,
 }
-row!(AccountRow, Summaries, |row| AccountRow::key_of(row.party));
+row!(UsageRow, Summaries, |row| UsageRow::key_of(row.party));
 
-impl AccountRow {
+impl UsageRow {
     /// The empty account of a party, or of all strangers.
     pub fn of(party: Option<Party>) -> Self {
-        AccountRow {
+        UsageRow {
             party,
-            ..AccountRow::default()
+            ..UsageRow::default()
         }
     }
 
@@ -129,7 +130,7 @@ impl AccountRow {
     }
 
     /// Adds one entry's part.
-    pub fn add(&mut self, part: &AccountRow) {
+    pub fn add(&mut self, part: &UsageRow) {
         self.since_ms = [self.since_ms, part.since_ms].into_iter().flatten().min();
         self.agreed_bytes = self.agreed_bytes.max(part.agreed_bytes);
         self.blocked.extend(&part.blocked);
@@ -137,12 +138,12 @@ impl AccountRow {
     }
 
     /// Takes one entry's part back. A party stays known, and keeps the share that it was given.
-    pub fn subtract(&mut self, part: &AccountRow) {
+    pub fn subtract(&mut self, part: &UsageRow) {
         self.blocked.retain(|id| !part.blocked.contains(id));
         self.change_bytes(part, u64::saturating_sub);
     }
 
-    fn change_bytes(&mut self, part: &AccountRow, change: fn(u64, u64) -> u64) {
+    fn change_bytes(&mut self, part: &UsageRow, change: fn(u64, u64) -> u64) {
         self.earned_bytes = change(self.earned_bytes, part.earned_bytes);
         self.used_bytes = change(self.used_bytes, part.used_bytes);
         self.unanswered_bytes = change(self.unanswered_bytes, part.unanswered_bytes);

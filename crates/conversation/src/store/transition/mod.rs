@@ -1,7 +1,7 @@
 //! The transitions: the atomic changes that a store supports. Start at `Transition` and `decide_batch`.
 
+mod buckets;
 mod conversation;
-mod debts;
 mod delivery;
 mod evidence;
 mod lock;
@@ -18,8 +18,8 @@ use super::rows::{ConversationStateRow, Sequence, SequenceRow};
 use super::{Decision, Key, Outcome, Read, ReadSet, Refusal, Row, Table, Write};
 use crate::values::ConversationId;
 
+pub use buckets::KeepBuckets;
 pub use conversation::{BindIdentity, BindPostIntent, Foundation, RetireKey};
-pub use debts::KeepDebts;
 pub use delivery::AcknowledgeDelivery;
 pub use evidence::{AddLateEvidence, MergeEvidence};
 pub use lock::{LockGenesis, LockProposal, SupersedeLock};
@@ -89,7 +89,7 @@ transitions! {
     UnwatchConversation,
     KeepNotice,
     CloseNotice,
-    KeepDebts,
+    KeepBuckets,
     KeepSummary,
 }
 

@@ -2,7 +2,7 @@
 
 use super::{Decision, Read, ReadSet, Refusal, Table, Write, row_of};
 use crate::store::Row;
-use crate::store::rows::{AccountRow, SummaryRow};
+use crate::store::rows::{SummaryRow, UsageRow};
 use crate::values::ConversationId;
 
 /// Create, replace or delete an entry's summary. Committed together with the changes that it describes.
@@ -24,8 +24,8 @@ impl KeepSummary {
     }
 
     /// The two bills, or nothing if they are equal.
-    fn bills(&self) -> [&[AccountRow]; 2] {
-        let bills = [&self.before, &self.after].map(|row| row.as_ref().map_or(&[][..], |row| &row.bill));
+    fn bills(&self) -> [&[UsageRow]; 2] {
+        let bills = [&self.before, &self.after].map(|row| row.as_ref().map_or(&[][..], |row| &row.charges));
         if bills[0] == bills[1] { [&[], &[]] } else { bills }
     }
 
@@ -56,9 +56,9 @@ impl KeepSummary {
         }
         let [old, new] = self.bills();
         for party in old.iter().chain(new).map(|part| part.party) {
-            let stored = reads.get::<AccountRow>(&AccountRow::key_of(party))?;
-            let mut account = stored.unwrap_or(AccountRow::of(party));
-            let of_party = |part: &&AccountRow| part.party == party;
+            let stored = reads.get::<UsageRow>(&UsageRow::key_of(party))?;
+            let mut account = stored.unwrap_or(UsageRow::of(party));
+            let of_party = |part: &&UsageRow| part.party == party;
             old.iter()
                 .filter(of_party)
                 .for_each(|part| account.subtract(part));

@@ -9,7 +9,7 @@ use crate::engine::io::Debt;
 use crate::engine::io::limits::{
     ANSWER_RESERVE_PER_AGENT, ANSWERS_OF_ALL_AGENTS, ANSWERS_PER_AGENT, FIRST_PAGES,
 };
-use crate::store::rows::{Budget, StoredDebt};
+use crate::store::rows::{Budget, StoredBucket};
 
 /// The member that asked for an answer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -77,11 +77,11 @@ impl AnswerBudget {
     }
 
     /// Appends all debts.
-    pub(crate) fn list(&mut self, debts: &mut Vec<StoredDebt>, now_ms: u64) {
+    pub(crate) fn list(&mut self, debts: &mut Vec<StoredBucket>, now_ms: u64) {
         let mut list = |budget, agent_id, debt: &mut Debt| {
-            debts.push(StoredDebt {
+            debts.push(StoredBucket {
                 agent_id,
-                ..StoredDebt::total(budget, debt.wait_ms(0, now_ms))
+                ..StoredBucket::total(budget, debt.wait_ms(0, now_ms))
             });
         };
         list(Budget::Answers, None, &mut self.all_agents);
@@ -93,7 +93,7 @@ impl AnswerBudget {
     }
 
     /// Takes a debt that was counted at `counted_ms`, if it is one of these budgets'.
-    pub(crate) fn restore(&mut self, stored: &StoredDebt, counted_ms: u64) {
+    pub(crate) fn restore(&mut self, stored: &StoredBucket, counted_ms: u64) {
         let debt = match (stored.budget, stored.agent_id) {
             (Budget::Answers, None) => &mut self.all_agents,
             (Budget::FirstPages, None) => &mut self.first_pages,
@@ -101,7 +101,7 @@ impl AnswerBudget {
             (Budget::AnswerReserve, Some(agent)) => &mut self.agents.entry(agent).or_default().reserve,
             _ => return,
         };
-        debt.add(stored.owed_ms, counted_ms);
+        debt.add(stored.level_ms, counted_ms);
     }
 
     fn pool_wait_ms(&mut self, asker: Asker, now_ms: u64) -> u64 {

@@ -14,7 +14,7 @@ use crate::engine::protocol::answering::{AnswerBudget, Asker};
 use crate::engine::protocol::stored::Trust;
 use crate::membership::Membership;
 use crate::outer_message::seal_and_sign;
-use crate::store::rows::StoredDebt;
+use crate::store::rows::StoredBucket;
 use crate::store::transition::{AttachObligation, Enqueue};
 use crate::values::{ConversationId, EvidenceStatement, Plaintext, PostIntent, RecordHash};
 
@@ -116,12 +116,12 @@ impl Shared {
     }
 
     /// Appends what other agents owe for catch-up answers.
-    pub(crate) fn list_debts(&mut self, debts: &mut Vec<StoredDebt>, now_ms: u64) {
+    pub(crate) fn list_debts(&mut self, debts: &mut Vec<StoredBucket>, now_ms: u64) {
         self.answer_budget.list(debts, now_ms);
     }
 
     /// Takes a debt that was counted at `counted_ms`, if it is for catch-up answers.
-    pub(crate) fn restore_debt(&mut self, debt: &StoredDebt, counted_ms: u64) {
+    pub(crate) fn restore_debt(&mut self, debt: &StoredBucket, counted_ms: u64) {
         self.answer_budget.restore(debt, counted_ms);
     }
 

@@ -29,7 +29,7 @@ pub enum Budget {
 /// One debt. If it names neither an agent nor a conversation, it is the total of its budget.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct StoredDebt {
+pub struct StoredBucket {
     /// What it was run up for.
     pub budget: Budget,
     /// The agent that owes.
@@ -37,17 +37,18 @@ pub struct StoredDebt {
     /// The conversation that owes.
     pub conversation_id: Option<ConversationId>,
     /// The milliseconds that must pass until it is paid.
-    pub owed_ms: u64,
+    #[serde(rename = "owed_ms")]
+    pub level_ms: u64,
 }
 
-impl StoredDebt {
+impl StoredBucket {
     /// The total of a budget.
-    pub const fn total(budget: Budget, owed_ms: u64) -> Self {
-        StoredDebt {
+    pub const fn total(budget: Budget, level_ms: u64) -> Self {
+        StoredBucket {
             budget,
             agent_id: None,
             conversation_id: None,
-            owed_ms,
+            level_ms,
         }
     }
 }
@@ -55,15 +56,16 @@ impl StoredDebt {
 /// The largest debts. The row is deleted when all of them are paid.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct DebtsRow {
+pub struct BucketsRow {
     /// When they were counted, in milliseconds on the engine's clock.
     pub counted_ms: u64,
     /// What was owed at that time.
-    pub debts: Vec<StoredDebt>,
+    #[serde(rename = "debts")]
+    pub buckets: Vec<StoredBucket>,
 }
-row!(DebtsRow, Debts, |_row| DebtsRow::singleton_key());
+row!(BucketsRow, Buckets, |_row| BucketsRow::singleton_key());
 
-impl DebtsRow {
+impl BucketsRow {
     /// The key of the one row.
     pub fn singleton_key() -> Key {
         Key::of(1_u64)

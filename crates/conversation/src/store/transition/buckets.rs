@@ -2,23 +2,23 @@
 
 use super::{Decision, Read, ReadSet, Refusal};
 use crate::store::Row;
-use crate::store::rows::DebtsRow;
+use crate::store::rows::BucketsRow;
 
 /// Replace the stored debts. Without any, their row is deleted.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct KeepDebts {
+pub struct KeepBuckets {
     /// The new row.
-    pub row: DebtsRow,
+    pub row: BucketsRow,
 }
 
-impl KeepDebts {
+impl KeepBuckets {
     pub(super) fn reads(&self) -> Vec<Read> {
         Vec::new()
     }
 
     pub(super) fn decide(&self, _: &ReadSet) -> Result<Decision, Refusal> {
         let row = &self.row;
-        Ok(Decision::applied(vec![if row.debts.is_empty() {
+        Ok(Decision::applied(vec![if row.buckets.is_empty() {
             row.delete()
         } else {
             row.put()
