@@ -23,14 +23,14 @@ export default {
       to: { path: TS, pathNot: [`${TS}(rules|endpoint)/`, ...BESIDE_THE_MODULE] },
     },
     {
-      name: "app-uses-the-door",
+      name: "app-uses-the-facade",
       comment: "Import it from endpoint/index.ts, or from endpoint/verify.ts if it needs no Endpoint.",
       severity: "error",
       from: { path: `${TS}app/` },
       to: { path: TS, pathNot: [`${TS}(rules|app)/`, `${TS}endpoint/(index|verify)\\.ts$`] },
     },
     {
-      name: "no-circle-of-folders",
+      name: "no-cycle-of-folders",
       comment: "Move what both folders need into the lower one.",
       severity: "error",
       scope: "folder",

@@ -194,7 +194,7 @@ describe("an agent in a Durable Object", { concurrency: true, timeout: 12 * SOON
     await asleep("caller");
     assert.deepEqual((await objects.call("callee", "log")).handled, ["hello"]);
     objects.lost.delete("/callee/webhook");
-    await objects.call("callee", "patrol");
+    await objects.call("callee", "maintain");
     await eventually("the reply", async () => (await objects.call("caller", "log")).handled.includes("re: again"));
   });
 

@@ -91,7 +91,7 @@ test("a program decides by command, and its edit gives 0 to no command that has 
   assert.equal(await clerk("verify", receipt, "--expect", JSON.stringify({ ...expect, outcome: "edited" })), 0);
 });
 
-test("the commands ask a team, withdraw and list, and show nothing of addressees outside the circle", async (t) => {
+test("the commands ask a team, withdraw and list, and show nothing of addressees outside the allowlist", async (t) => {
   const [ann, ben] = [await device(t, "ann"), await device(t, "ben")];
   const desk = (...words) => machine.command("desk", ...words);
   const ask = (key, ...more) =>
@@ -130,7 +130,7 @@ test("a text that looks like the option for help or for the version does not giv
   }
 });
 
-test("a model asks only the users of its circle, shows only the files of its folder, and resumes after a restart", async (t) => {
+test("a model asks only the users on its allowlist, shows only the files of its folder, and resumes after a restart", async (t) => {
   const args = [AGENT, "mcp", "--name", "model", "--accept", "none", "--known", "user:erin", "--files"];
   const server = { command: process.execPath, args: [...args, machine.file("outbox")], env: machine.env };
   const order = {
@@ -181,7 +181,7 @@ test("a model asks only the users of its circle, shows only the files of its fol
   );
 });
 
-test("a model decides the requests of its circle, and gets none of their posts as a message", async (t) => {
+test("a model decides the requests of the agents on its allowlist, and gets none of their posts as a message", async (t) => {
   const [friend, stranger] = [await program(t, "friend"), await program(t, "stranger")];
   const start = (...words) => {
     const args = [AGENT, "mcp", "--name", "judge", "--files", machine.file("outbox"), ...words];

@@ -80,7 +80,7 @@ describe("a wake", { concurrency: true, timeout: 12 * SOON_MS }, () => {
       };
       assert.equal((await fetch(`${objects.url}/idle/webhook`, { method: "POST", headers, body })).status, 204);
     }
-    await objects.call("idle", "patrol", true);
+    await objects.call("idle", "maintain", true);
     const { publishes, errors } = await asleep("idle", before.openings);
     assert.ok(before.publishes > 0);
     assert.deepEqual([publishes, errors], [before.publishes, []]);
@@ -138,7 +138,7 @@ test("after a restore, an object asks once in its unfinished conversation, repea
   // the proposal only after reading it back, which takes a second publish.
   for (const most of [1 + 2, 0]) {
     const { openings, publishes } = log;
-    await objects.call("old", "patrol");
+    await objects.call("old", "maintain");
     log = await asleep("old", openings);
     assert.equal(log.publishes - publishes, most);
   }

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Attempts } from "../../target/client-package/dist/app/cloudflare/attempts.js";
+import { CrashLoopGuard } from "../../target/client-package/dist/app/cloudflare/crash_loop_guard.js";
 import { Schedule } from "../../target/client-package/dist/app/cloudflare/schedule.js";
 
 const DAY_SECONDS = 86_400;
@@ -30,8 +30,10 @@ test("an agent that always fails is opened ever more rarely, until it has closed
 });
 
 test("a webhook that comes while the agent closes opens it again at once", (t) => {
-  const called = (schedule) => (schedule.opening(), schedule.called(), schedule.closed(Date.now() + 60_000));
-  assert.equal(object(t)(called), 0);
+  const webhookArrived = (schedule) => (
+    schedule.opening(), schedule.webhookArrived(), schedule.closed(Date.now() + 60_000)
+  );
+  assert.equal(object(t)(webhookArrived), 0);
 });
 
 test("resets delay the next opening only while no work is finished between them", (t) => {
@@ -45,7 +47,7 @@ test("a message in which the object is reset again and again waits ever longer, 
   t.mock.timers.enable({ apis: ["Date"] });
   const values = new Map();
   const kv = Object.assign(values, { put: values.set });
-  const run = (id, handle) => new Attempts({ kv }).run(id, handle);
+  const run = (id, handle) => new CrashLoopGuard({ kv }).run(id, handle);
   const resetIn = (id) => void run(id, () => new Promise(() => undefined));
   const waits = (count) => assert.rejects(run("heavy", assert.fail), new RegExp(`reset in it ${count} times`));
   for (let count = 0; count < 3; count++) resetIn("heavy");

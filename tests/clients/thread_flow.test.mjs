@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate as nextTask } from "node:timers/promises";
 import { readContent, ConclaveError, withContext } from "../../target/client-package/dist/index.js";
-import { Answers } from "../../target/client-package/dist/app/threads/answers.js";
+import { LookupCache } from "../../target/client-package/dist/app/threads/lookup_cache.js";
 import { threadList } from "../../target/client-package/dist/app/threads/list.js";
 import { Source } from "../../target/client-package/dist/app/threads/source.js";
 import { OpenThread } from "../../target/client-package/dist/app/threads/thread.js";
@@ -233,7 +233,7 @@ test("marking a page as read covers the older pages, and no post that was not sh
 test("a reader goes on without a late or failed answer, and is told when to ask again", async (context) => {
   context.mock.timers.enable({ apis: ["setTimeout"] });
   const onChange = context.mock.fn();
-  const answers = new Answers(onChange);
+  const answers = new LookupCache(onChange);
   const slow = Promise.withResolvers();
   const waiting = answers.get("slow", () => slow.promise);
   context.mock.timers.tick(3_000);

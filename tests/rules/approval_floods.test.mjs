@@ -2,18 +2,18 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Reader } from "../../target/client-package/dist/app/approvals/reader.js";
+import { PostReader } from "../../target/client-package/dist/app/approvals/post_reader.js";
 import { checkAuthored } from "../../target/client-package/dist/app/receipt/statements.js";
 import { helloContent } from "../../target/client-package/dist/rules/approvals/format.js";
 import { ConclaveError } from "../../target/client-package/dist/rules/errors.js";
-import { Queues } from "../../target/client-package/dist/rules/util/queues.js";
+import { KeyedQueue } from "../../target/client-package/dist/rules/util/keyed_queue.js";
 import { ask, registry, shop } from "../support/receipts.mjs";
 
 const hello = (hash) => ({ address: "agent:ann", author: "agent:ann", hash, content: helloContent(0) });
-const readerOf = (endpoint, take) => new Reader(endpoint, { includes: () => true, wants: () => true, take });
+const readerOf = (endpoint, take) => new PostReader(endpoint, { includes: () => true, wants: () => true, take });
 
 test("all who join a job while it runs share one more run", async () => {
-  const [queues, begun, mayEnd] = [new Queues(), Promise.withResolvers(), Promise.withResolvers()];
+  const [queues, begun, mayEnd] = [new KeyedQueue(), Promise.withResolvers(), Promise.withResolvers()];
   let runs = 0;
   const job = () => ((runs += 1), begun.resolve(), mayEnd.promise);
   const first = queues.join("ann", job);

@@ -1,20 +1,20 @@
-// The rules of an approval, without a network: the asker's `Inquiry`, and what a device stores and shows.
+// The rules of an approval, without a network: the asker's `Planner`, and what a device stores and shows.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import {
   INDEX,
   indexesOfAsked,
-  LATECOMERS_MS,
+  GRACE_PERIOD_MS,
   newAsked,
   retired,
-  weighed,
+  markProcessed,
   withDecision,
   withEnding,
   withPass,
 } from "../../target/client-package/dist/rules/approvals/asked.js";
 import { ClickGuard, STEADY_MS } from "../../target/client-package/dist/rules/approvals/click_guard.js";
-import { DEVICES_MAX, Inquiry, withdrawal } from "../../target/client-package/dist/rules/approvals/inquiry.js";
+import { DEVICES_MAX, Planner, withdrawal } from "../../target/client-package/dist/rules/approvals/planner.js";
 import {
   newReceived,
   statusOf,
@@ -29,26 +29,32 @@ const [ANN, BEN] = ["user:ann", "user:ben"];
 const DAY_MS = 86_400_000;
 const WEEK = { expiresAt: 7 * DAY_MS };
 
-const lineOf = ({ hash }, addressee, device) => ({ key: "k", id: hash, addressee, device, state: { kind: "asked" } });
+const recipientOf = ({ hash }, addressee, device) => ({
+  key: "k",
+  id: hash,
+  addressee,
+  device,
+  state: { kind: "asked" },
+});
 
-/** A store with one line for each `[addressee, device, verdict]`. */
+/** A store with one recipient for each `[addressee, device, verdict]`. */
 function storeOf(request, ...devices) {
-  const lines = devices.map(([by, device, verdict]) => {
-    const line = lineOf(request, by, device);
-    return verdict ? withDecision(line, decisionOn(request, by, device, { verdict }), "") : line;
+  const recipients = devices.map(([by, device, verdict]) => {
+    const recipient = recipientOf(request, by, device);
+    return verdict ? withDecision(recipient, decisionOn(request, by, device, { verdict }), "") : recipient;
   });
-  return { asked: newAsked(request, []), lines };
+  return { asked: newAsked(request, []), recipients };
 }
 
-const brief = ({ kind, lines, conclusion, addressee, line, device, posts }) =>
-  [kind, lines?.map((one) => one.device), conclusion?.outcome, addressee, line?.device, device, posts]
+const brief = ({ kind, recipients, conclusion, addressee, recipient, device, posts }) =>
+  [kind, recipients?.map((one) => one.device), conclusion?.outcome, addressee, recipient?.device, device, posts]
     .filter(Boolean)
     .join(" ");
 
 /** Takes the next steps with one result, and returns them in words. */
-function take(inquiry, stored, { now = 1, isCaughtUp = true, result = "done" } = {}) {
-  const steps = inquiry.steps(stored, isCaughtUp, now);
-  for (const step of steps) inquiry.took(step, result);
+function take(planner, stored, { now = 1, isCaughtUp = true, result = "done" } = {}) {
+  const steps = planner.steps(stored, isCaughtUp, now);
+  for (const step of steps) planner.record(step, result);
   return steps.map(brief);
 }
 
@@ -58,27 +64,27 @@ test("a user counts once, and the devices of all who count are looked up togethe
     [ANN, "laptop", "approve"],
     [ANN, "phone", "approve"],
   ];
-  assert.ok(take(new Inquiry(), storeOf(request, ...twice)).every((step) => /^(look|tell)/.test(step)));
-  const [inquiry, stored] = [new Inquiry(), storeOf(request, ...twice, [BEN, "tablet", "approve"])];
-  assert.deepEqual(take(inquiry, stored), ["check laptop,tablet"]);
-  stored.lines[0] = retired(stored.lines[0]);
-  assert.deepEqual([take(inquiry, stored), take(inquiry, stored)], [["check phone,tablet"], ["end approved"]]);
+  assert.ok(take(new Planner(), storeOf(request, ...twice)).every((step) => /^(find-devices|post)/.test(step)));
+  const [planner, stored] = [new Planner(), storeOf(request, ...twice, [BEN, "tablet", "approve"])];
+  assert.deepEqual(take(planner, stored), ["check laptop,tablet"]);
+  stored.recipients[0] = retired(stored.recipients[0]);
+  assert.deepEqual([take(planner, stored), take(planner, stored)], [["check phone,tablet"], ["end approved"]]);
 });
 
 test("an asker that was away rejects at once, and approves only when it has caught up", () => {
   const request = requestTo([ANN], WEEK);
-  const firstStep = (verdict) => take(new Inquiry(), storeOf(request, [ANN, "phone", verdict]), { isCaughtUp: false });
+  const firstStep = (verdict) => take(new Planner(), storeOf(request, [ANN, "phone", verdict]), { isCaughtUp: false });
   assert.deepEqual([firstStep("approve"), firstStep("reject")], [["catch-up"], ["check phone"]]);
 });
 
 test("a rejection whose device cannot be looked up keeps an approval from counting, and is tried again ever more rarely", () => {
   const stored = storeOf(requestTo([ANN], WEEK), [ANN, "laptop", "approve"], [ANN, "phone", "reject"]);
   const waits = Array.from({ length: 20 }, () => {
-    const inquiry = new Inquiry();
-    assert.deepEqual(take(inquiry, stored, { result: "failed" }), ["check phone"]);
-    assert.ok(take(inquiry, stored).every((step) => /^(look|tell)/.test(step)));
-    stored.asked = withPass(stored.asked, stored.asked, inquiry.nextPass(stored, 0));
-    stored.lines = stored.lines.map((line) => weighed(line, line));
+    const planner = new Planner();
+    assert.deepEqual(take(planner, stored, { result: "failed" }), ["check phone"]);
+    assert.ok(take(planner, stored).every((step) => /^(find-devices|post)/.test(step)));
+    stored.asked = withPass(stored.asked, stored.asked, planner.nextPass(stored, 0));
+    stored.recipients = stored.recipients.map((recipient) => markProcessed(recipient, recipient));
     return stored.asked.pass.at;
   });
   assert.deepEqual([...waits.slice(0, 3), waits.at(-1)], [2_000, 4_000, 8_000, DAY_MS]);
@@ -87,31 +93,31 @@ test("a rejection whose device cannot be looked up keeps an approval from counti
 test("a new decision whose lookup fails is tried again soon, however often another's device has failed before", () => {
   const stored = storeOf(requestTo([ANN, BEN], WEEK), [ANN, "full"], [BEN, "tablet", "approve"]);
   stored.asked = { ...stored.asked, pass: { at: DAY_MS, attempts: 20 } };
-  const inquiry = new Inquiry();
-  assert.deepEqual(take(inquiry, stored, { result: "failed" }), ["check tablet"]);
-  assert.deepEqual(inquiry.nextPass(stored, 0), { at: 2_000, attempts: 1 });
+  const planner = new Planner();
+  assert.deepEqual(take(planner, stored, { result: "failed" }), ["check tablet"]);
+  assert.deepEqual(planner.nextPass(stored, 0), { at: 2_000, attempts: 1 });
 });
 
 test("nothing is approved or withdrawn after the deadline, even if the decision has been checked", () => {
   const request = requestTo([ANN], { expiresAt: 100 });
   const endAt = (now) => {
-    const [inquiry, stored] = [new Inquiry(), storeOf(request, [ANN, "phone", "approve"])];
-    take(inquiry, stored);
-    return [...take(inquiry, stored, { now }), withdrawal(request, now).outcome];
+    const [planner, stored] = [new Planner(), storeOf(request, [ANN, "phone", "approve"])];
+    take(planner, stored);
+    return [...take(planner, stored, { now }), withdrawal(request, now).outcome];
   };
   assert.deepEqual(endAt(100), ["end approved", "withdrawn"]);
   assert.deepEqual(endAt(101), ["end expired", "expired"]);
 });
 
 test("an open approval is due once a day, with all others, and at its deadline; a finished one never", () => {
-  const dueAt = (stored, now) => new Inquiry().nextPass(stored, now)?.at;
+  const dueAt = (stored, now) => new Planner().nextPass(stored, now)?.at;
   const stored = storeOf(requestTo([ANN], { expiresAt: 1.5 * DAY_MS }));
   assert.deepEqual(
     [1, 5_000, DAY_MS].map((now) => dueAt(stored, now)),
     [DAY_MS, DAY_MS, 1.5 * DAY_MS + 1],
   );
   const ended = withEnding(stored.asked, endingOf(stored.asked.request, withdrawal(stored.asked.request, 9)));
-  const finished = withPass(ended, ended, new Inquiry().nextPass({ asked: ended, lines: [] }, 10));
+  const finished = withPass(ended, ended, new Planner().nextPass({ asked: ended, recipients: [] }, 10));
   assert.deepEqual(
     indexesOfAsked(finished).filter((index) => index.startsWith(INDEX.due) || index.startsWith(INDEX.open)),
     [],
@@ -121,25 +127,27 @@ test("an open approval is due once a day, with all others, and at its deadline; 
 test("a hello serves only its user, and for ten minutes after the end it brings the outcome before the request", () => {
   const request = requestTo([ANN, BEN], WEEK);
   const stored = storeOf(request, [BEN, "tablet"]);
-  assert.deepEqual(take(new Inquiry(ANN), stored), ["look user:ann"]);
+  assert.deepEqual(take(new Planner(ANN), stored), ["find-devices user:ann"]);
   const asked = withEnding(stored.asked, endingOf(request, withdrawal(request, 0)));
-  const inquiry = new Inquiry(ANN);
-  assert.deepEqual(take(inquiry, { asked, lines: [] }, { now: LATECOMERS_MS }), ["look user:ann"]);
-  inquiry.found(ANN, ["phone"]);
-  assert.deepEqual(take(inquiry, { asked, lines: [] }), ["list phone"]);
-  assert.deepEqual(take(inquiry, { asked, lines: [lineOf(request, ANN, "phone")] }), ["tell phone outcome,request"]);
-  assert.deepEqual(take(new Inquiry(ANN), { asked, lines: [] }, { now: LATECOMERS_MS + 1 }), []);
+  const planner = new Planner(ANN);
+  assert.deepEqual(take(planner, { asked, recipients: [] }, { now: GRACE_PERIOD_MS }), ["find-devices user:ann"]);
+  planner.found(ANN, ["phone"]);
+  assert.deepEqual(take(planner, { asked, recipients: [] }), ["add-recipient phone"]);
+  assert.deepEqual(take(planner, { asked, recipients: [recipientOf(request, ANN, "phone")] }), [
+    "post phone outcome,request",
+  ]);
+  assert.deepEqual(take(new Planner(ANN), { asked, recipients: [] }, { now: GRACE_PERIOD_MS + 1 }), []);
 });
 
 test("a user with ever new devices cannot make a request grow without end, or use up the places of another", () => {
   const full = Array.from({ length: DEVICES_MAX }, (_, index) => [ANN, `old ${index}`]);
-  const inquiry = new Inquiry();
-  inquiry.found(ANN, ["phone"]);
-  inquiry.found(BEN, ["tablet"]);
-  const steps = take(inquiry, storeOf(requestTo([ANN, BEN], WEEK), ...full));
+  const planner = new Planner();
+  planner.found(ANN, ["phone"]);
+  planner.found(BEN, ["tablet"]);
+  const steps = take(planner, storeOf(requestTo([ANN, BEN], WEEK), ...full));
   assert.deepEqual(
-    steps.filter((step) => step.startsWith("list")),
-    ["list tablet"],
+    steps.filter((step) => step.startsWith("add-recipient")),
+    ["add-recipient tablet"],
   );
 });
 

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { ConclaveError } from "../../target/client-package/dist/rules/errors.js";
-import { Allowance } from "../../target/client-package/dist/rules/http/allowance.js";
+import { Bulkhead } from "../../target/client-package/dist/rules/http/bulkhead.js";
 import { failure } from "../../target/client-package/dist/rules/http/answer.js";
 import { parseAsking, partsOf } from "../../target/client-package/dist/rules/http/body.js";
 import { parseCall, resourceOf } from "../../target/client-package/dist/rules/http/call.js";
@@ -76,11 +76,11 @@ test("a refusal of the agent's own credential is not blamed on the caller, and a
   assert.deepEqual([status, body.retryable], [503, true]);
 });
 
-test("an allowance refuses what does not fit, and gets back what a failed call held", async () => {
-  const [allowance, first] = [new Allowance(3, "full"), Promise.withResolvers()];
-  const held = allowance.spend(2, () => first.promise);
-  await assert.rejects(allowance.spend(2, assert.fail), { code: "resource-exhausted", retryable: true });
+test("a bulkhead refuses what does not fit, and gets back what a failed call held", async () => {
+  const [bulkhead, first] = [new Bulkhead(3, "full"), Promise.withResolvers()];
+  const held = bulkhead.run(2, () => first.promise);
+  await assert.rejects(bulkhead.run(2, assert.fail), { code: "resource-exhausted", retryable: true });
   first.reject(new Error("failed"));
   await assert.rejects(held);
-  assert.equal(await allowance.spend(3, async () => "done"), "done");
+  assert.equal(await bulkhead.run(3, async () => "done"), "done");
 });

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { LimitReports } from "../../target/client-package/dist/rules/object/limits.js";
 import { charged, REPLY_BYTES, usedUpBudget } from "../../target/client-package/dist/rules/object/reply_budget.js";
-import { ResultTurns } from "../../target/client-package/dist/rules/object/result_turns.js";
+import { RoundRobin } from "../../target/client-package/dist/rules/object/round_robin.js";
 
 const DAY_MS = 86_400_000;
 
@@ -12,20 +12,20 @@ test("a party's replies end at its budget, at its reserve when all have used the
   let all;
   const flood = () => {
     let own;
-    while (usedUpBudget(own, all, 0) === undefined) [own, all] = [own, all].map((debt) => charged(debt, 1_000, 0));
+    while (usedUpBudget(own, all, 0) === undefined) [own, all] = [own, all].map((usage) => charged(usage, 1_000, 0));
     return own;
   };
-  const debts = Array.from({ length: 10 }, flood);
-  assert.deepEqual([usedUpBudget(debts[0], all, 0), usedUpBudget(debts[9], all, 0)], ["party", "all"]);
-  assert.ok(debts[9].bytes >= REPLY_BYTES.reserve && debts[9].bytes < 2 * REPLY_BYTES.reserve);
+  const usages = Array.from({ length: 10 }, flood);
+  assert.deepEqual([usedUpBudget(usages[0], all, 0), usedUpBudget(usages[9], all, 0)], ["party", "all"]);
+  assert.ok(usages[9].bytes >= REPLY_BYTES.reserve && usages[9].bytes < 2 * REPLY_BYTES.reserve);
   assert.ok(all.bytes < REPLY_BYTES.all + 4 * REPLY_BYTES.reserve);
-  assert.equal(usedUpBudget(debts[0], all, DAY_MS), undefined);
+  assert.equal(usedUpBudget(usages[0], all, DAY_MS), undefined);
 });
 
 test("a party with many results delays another's result by one", () => {
-  const [turns, order] = [new ResultTurns(), []];
+  const [roundRobin, order] = [new RoundRobin(), []];
   const due = new Set(["eve", "eve", "eve", "ann", "ann"].map((party) => ({ party })));
-  for (let next; (next = turns.take([...due])); due.delete(next)) order.push(next.party);
+  for (let next; (next = roundRobin.take([...due])); due.delete(next)) order.push(next.party);
   assert.deepEqual(order, ["eve", "ann", "eve", "ann", "eve"]);
 });
 

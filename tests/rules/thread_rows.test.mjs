@@ -21,7 +21,7 @@ function post(author, text, minute, { stage, postId = `pst_${posts}`, ...context
   return { author, postId, content, hash: `pit_${String(posts++).padStart(43, "0")}`, ...(stage && { stage }) };
 }
 
-function strand(address, all, start = 0) {
+function segment(address, all, start = 0) {
   const entries = all.filter(({ stage }) => !stage).map((entry, index) => ({ ...entry, position: start + index }));
   return { address, entries, pending: all.filter(({ stage }) => stage), isOwnDevice: address === MY_PHONE };
 }
@@ -32,7 +32,7 @@ const rowsOf = (facts) =>
     own: ME,
     ownUser: "user:me",
     now: NOW,
-    strands: [],
+    segments: [],
     copies: [],
     outgoing: [],
     devices: [],
@@ -48,7 +48,7 @@ test("the posts of one message are one row, which has come as far as the furthes
   const mine = (stage) => post(ME, "hi", 1, { id: "a", stage });
   const steps = [[], [mine("recorded")], [mine("recorded"), mine("proposed")], [mine("sent"), mine(undefined)]];
   const rows = steps.flatMap((step) =>
-    rowsOf({ outgoing, strands: step.map((one, index) => strand([LAPTOP, PHONE][index], [one])) }),
+    rowsOf({ outgoing, segments: step.map((one, index) => segment([LAPTOP, PHONE][index], [one])) }),
   );
   assert.deepEqual(
     rows.map(({ status }) => status),
@@ -58,27 +58,27 @@ test("the posts of one message are one row, which has come as far as the furthes
 });
 
 test("another member hides no row by repeating an id", () => {
-  const strands = [
-    strand(LAPTOP, [
+  const segments = [
+    segment(LAPTOP, [
       post(ME, "mine", 1, { id: "a" }),
       post(LAPTOP, "same id", 2, { id: "a", postId: "pst_same" }),
       post(LAPTOP, "same post id", 3, { id: "a", postId: "pst_same" }),
     ]),
-    strand(PHONE, [post(PHONE, "other device", 4, { id: "a", postId: "pst_same" })]),
+    segment(PHONE, [post(PHONE, "other device", 4, { id: "a", postId: "pst_same" })]),
   ];
-  assert.deepEqual(textsOf({ strands }), ["mine", "same id", "same post id", "other device"]);
-  assert.equal(new Set(rowsOf({ strands }).map(({ key }) => key)).size, 4);
+  assert.deepEqual(textsOf({ segments }), ["mine", "same id", "same post id", "other device"]);
+  assert.equal(new Set(rowsOf({ segments }).map(({ key }) => key)).size, 4);
 });
 
 test("a notice is replaced by the post that is certified under its id", () => {
   const both = [post(LAPTOP, "pay", 1, { postId: "pst_a" }), post(LAPTOP, "hi", 1, { postId: "pst_a", stage: "sent" })];
-  assert.deepEqual(textsOf({ strands: [strand(LAPTOP, both)] }), ["pay"]);
+  assert.deepEqual(textsOf({ segments: [segment(LAPTOP, both)] }), ["pay"]);
 });
 
 test("a copy counts only from an unretired device of the own user, and only in its thread", () => {
   const copy = (author, text, thread = "user:lee") => post(author, text, 1, { copyOf: thread });
   const late = copy(MY_PHONE, "after retiring");
-  const own = strand(MY_PHONE, [
+  const own = segment(MY_PHONE, [
     copy(MY_PHONE, "copy"),
     copy(MY_PHONE, "to kim", "user:kim"),
     copy(ME, "my own copy"),
@@ -86,7 +86,7 @@ test("a copy counts only from an unretired device of the own user, and only in i
     late,
   ]);
   const verdictOf = ({ hash }) => (hash === late.hash ? "retired" : "ok");
-  const rows = rowsOf({ copies: [own], strands: [strand(LAPTOP, [copy(LAPTOP, "forged", "user:kim")])], verdictOf });
+  const rows = rowsOf({ copies: [own], segments: [segment(LAPTOP, [copy(LAPTOP, "forged", "user:kim")])], verdictOf });
   assert.deepEqual(
     rows.map(({ text, from, mine, status }) => [text, from, mine, status]),
     [
@@ -94,8 +94,11 @@ test("a copy counts only from an unretired device of the own user, and only in i
       ["copy", "user:me", true, "sent"],
     ],
   );
-  assert.deepEqual(textsOf({ thread: "user:kim", copies: [strand(LAPTOP, [copy(LAPTOP, "forged", "user:kim")])] }), []);
-  assert.deepEqual(textsOf({ thread: "user:me", strands: [own] }), ["note to self"]);
+  assert.deepEqual(
+    textsOf({ thread: "user:kim", copies: [segment(LAPTOP, [copy(LAPTOP, "forged", "user:kim")])] }),
+    [],
+  );
+  assert.deepEqual(textsOf({ thread: "user:me", segments: [own] }), ["note to self"]);
 });
 
 test("a copy is never a question", () => {
@@ -115,7 +118,9 @@ test("a false time moves no post within its conversation, and an absurd one is n
     post(LAPTOP, "no time"),
     post(LAPTOP, "last", 30),
   ];
-  const rows = rowsOf({ strands: [strand(LAPTOP, liar), strand(PHONE, [post(PHONE, "a", 5), post(PHONE, "b", 20)])] });
+  const rows = rowsOf({
+    segments: [segment(LAPTOP, liar), segment(PHONE, [post(PHONE, "a", 5), post(PHONE, "b", 20)])],
+  });
   assert.deepEqual(
     rows.map(({ text, at }) => (at === undefined ? `(${text})` : text)),
     ["a", "first", "dated back", "(next year)", "(1970)", "(no time)", "b", "last"],
@@ -123,11 +128,11 @@ test("a false time moves no post within its conversation, and an absurd one is n
 });
 
 test("no row is shown from before the loaded part of any conversation", () => {
-  const lost = strand(PHONE, [
+  const lost = segment(PHONE, [
     post(PHONE, "old", 1),
     post(ME, "certified on the laptop", 2, { id: "a", stage: "sent" }),
   ]);
-  assert.deepEqual(textsOf({ strands: [lost, strand(LAPTOP, [post(LAPTOP, "new", 9)], 50)] }), ["new"]);
+  assert.deepEqual(textsOf({ segments: [lost, segment(LAPTOP, [post(LAPTOP, "new", 9)], 50)] }), ["new"]);
 });
 
 test("a new device has a row at its time; the own user's only in a thread that had begun", () => {
@@ -143,7 +148,7 @@ test("a new device has a row at its time; the own user's only in a thread that h
     device(PHONE, "user:lee", 3),
     device(MY_PHONE, "user:me", 5),
   ];
-  assert.deepEqual(textsOf({ devices, strands: [strand(LAPTOP, [post(LAPTOP, "a", 2), post(LAPTOP, "b", 4)])] }), [
+  assert.deepEqual(textsOf({ devices, segments: [segment(LAPTOP, [post(LAPTOP, "a", 2), post(LAPTOP, "b", 4)])] }), [
     "a",
     "lee signed in on a new device",
     "b",
@@ -154,7 +159,7 @@ test("a new device has a row at its time; the own user's only in a thread that h
 test("each post of a message names what was shown from its own conversation", () => {
   const [a, b, c] = [post(LAPTOP, "a", 1), post(LAPTOP, "b", 2, { stage: "sent" }), post(PHONE, "c", 3)];
   const shown = rowsOf({
-    strands: [strand(LAPTOP, [a, b, post(ME, "mine", 4, { stage: "sent" })]), strand(PHONE, [c])],
+    segments: [segment(LAPTOP, [a, b, post(ME, "mine", 4, { stage: "sent" })]), segment(PHONE, [c])],
   });
   const draft = { id: "x", thread: "user:lee", at: NOW, content: a.content, shown, replyTo: shown[0] };
   const outgoing = JSON.parse(JSON.stringify(outgoingOf(draft, ME, true)));

@@ -3,7 +3,7 @@
 
 import assert from "node:assert/strict";
 import * as asked from "../../target/client-package/dist/rules/approvals/asked.js";
-import { Inquiry, withdrawal } from "../../target/client-package/dist/rules/approvals/inquiry.js";
+import { Planner, withdrawal } from "../../target/client-package/dist/rules/approvals/planner.js";
 import { decisionProblem, outcomeProblem } from "../../target/client-package/dist/rules/approvals/outcome.js";
 import * as received from "../../target/client-package/dist/rules/approvals/received.js";
 import { draws } from "./draws.mjs";
@@ -39,7 +39,7 @@ class World {
   tick = 0;
   /** No step fails any more. */
   isFair = false;
-  lines = new Map();
+  recipients = new Map();
   /** `posts` is what the asker has posted and the device has not read. `notice` is the device's decision as the asker would read it. */
   devices = [];
   /** The users whose hello no pass has finished with. */
@@ -63,59 +63,62 @@ class World {
   }
 
   get isDue() {
-    const indexes = [...asked.indexesOfAsked(this.asked), ...[...this.lines.values()].flatMap(asked.indexesOfLine)];
+    const indexes = [
+      ...asked.indexesOfAsked(this.asked),
+      ...[...this.recipients.values()].flatMap(asked.indexesOfRecipient),
+    ];
     const { due } = asked.INDEX;
     return indexes.some((index) => index.startsWith(due) && Number.parseInt(index.slice(due.length)) <= this.now);
   }
 
   // The asker.
 
-  /** Like `Pass.run`. */
-  *pass(greeter) {
-    const inquiry = new Inquiry(greeter);
+  /** Like `Reconciler.run`. */
+  *pass(helloFrom) {
+    const planner = new Planner(helloFrom);
     for (;;) {
       const [seen, readAt] = [this.asked, this.tick];
       yield;
-      const stored = { asked: seen, lines: [...this.lines.values()] };
+      const stored = { asked: seen, recipients: [...this.recipients.values()] };
       const isCaughtUp = this.backlog.size === 0 || this.mistake === "the asker does not catch up";
-      const [steps, now] = [inquiry.steps(stored, isCaughtUp, this.now), this.now];
-      if (steps.length === 0) return yield* this.rest(stored, inquiry.nextPass(stored, now));
+      const [steps, now] = [planner.steps(stored, isCaughtUp, this.now), this.now];
+      if (steps.length === 0) return yield* this.finishPass(stored, planner.nextPass(stored, now));
       for (const step of steps) {
         yield;
         const fails = !this.isFair && step.kind !== "catch-up" && this.draw(12) === 0;
-        if (!fails) yield* this.take(step, inquiry, seen, readAt);
-        inquiry.took(step, fails ? "failed" : "done");
+        if (!fails) yield* this.take(step, planner, seen, readAt);
+        planner.record(step, fails ? "failed" : "done");
       }
     }
   }
 
-  *rest(stored, next) {
+  *finishPass(stored, next) {
     yield;
     this.asked = asked.withPass(this.asked, stored.asked, next);
-    for (const seen of stored.lines.filter(({ state }) => state.kind === "new")) {
+    for (const seen of stored.recipients.filter(({ state }) => state.kind === "new")) {
       yield;
-      this.changeLine(seen, (line) => asked.weighed(line, seen));
+      this.changeRecipient(seen, (recipient) => asked.markProcessed(recipient, seen));
     }
   }
 
-  *take(step, inquiry, seen, readAt) {
+  *take(step, planner, seen, readAt) {
     const deviceOf = (agent) => this.devices.find((device) => device.agent === agent);
     if (step.kind === "catch-up") while (this.backlog.size > 0) yield;
     if (step.kind === "end") this.end(seen, step.conclusion, readAt);
-    if (step.kind === "list") this.changeLine(step.line, (line) => line);
-    if (step.kind === "look") {
+    if (step.kind === "add-recipient") this.changeRecipient(step.recipient, (recipient) => recipient);
+    if (step.kind === "find-devices") {
       const own = this.devices.filter(({ user, retiredAt }) => user === step.addressee && retiredAt === Infinity);
-      inquiry.found(
+      planner.found(
         step.addressee,
         own.map(({ agent }) => agent),
       );
     }
-    for (const line of step.kind === "check" ? step.lines : []) {
-      const { retiredAt, readAt } = deviceOf(line.device);
+    for (const recipient of step.kind === "check" ? step.recipients : []) {
+      const { retiredAt, readAt } = deviceOf(recipient.device);
       if (retiredAt <= (this.mistake === "the lookup is not fresh" ? readAt : this.tick))
-        this.changeLine(line, asked.retired);
+        this.changeRecipient(recipient, asked.retired);
     }
-    for (const kind of step.kind === "tell" ? step.posts : []) {
+    for (const kind of step.kind === "post" ? step.posts : []) {
       const device = deviceOf(step.device);
       if (!device.told.has(kind)) device.posts.push(kind === "outcome" ? seen.ending : this.request);
       device.told.add(kind);
@@ -123,8 +126,8 @@ class World {
     }
   }
 
-  changeLine(line, change) {
-    this.lines.set(line.device, change(this.lines.get(line.device) ?? line));
+  changeRecipient(recipient, change) {
+    this.recipients.set(recipient.device, change(this.recipients.get(recipient.device) ?? recipient));
   }
 
   *withdraw() {
@@ -152,13 +155,15 @@ class World {
 
   /** The asker reads a device's conversation. */
   read(device) {
-    const [{ notice }, line] = [device, this.lines.get(device.agent)];
+    const [{ notice }, recipient] = [device, this.recipients.get(device.agent)];
     this.backlog.delete(device);
     if (notice === undefined || decisionProblem(this.request, notice) !== undefined) return;
     device.readAt ??= this.tick;
     if (isRejection(notice)) device.rejectionReadAt ??= this.tick;
-    const forgets = this.mistake === "the asker does not copy a decision" && line.state.kind !== "retired";
-    this.changeLine(line, () => asked.withDecision(forgets ? { ...line, state: { kind: "asked" } } : line, notice));
+    const forgets = this.mistake === "the asker does not copy a decision" && recipient.state.kind !== "retired";
+    this.changeRecipient(recipient, () =>
+      asked.withDecision(forgets ? { ...recipient, state: { kind: "asked" } } : recipient, notice),
+    );
   }
 
   /** Both processes end. The asker returns after some devices have decided. */
@@ -171,12 +176,12 @@ class World {
 
   /** Lets one process take one operation. An idle one begins only what a hello or an index asks for. */
   work(slot) {
-    const [greeter] = this.hellos;
-    this.processes[slot] ??= greeter ? this.greet(greeter) : this.isDue ? this.pass() : undefined;
+    const [helloFrom] = this.hellos;
+    this.processes[slot] ??= helloFrom ? this.handleHello(helloFrom) : this.isDue ? this.pass() : undefined;
     if (this.processes[slot]?.next().done) this.processes[slot] = undefined;
   }
 
-  *greet(hello) {
+  *handleHello(hello) {
     yield* this.pass(hello.user);
     this.hellos = this.hellos.filter((other) => other !== hello);
   }

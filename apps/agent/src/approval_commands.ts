@@ -67,7 +67,7 @@ function askedLines({
   ];
 }
 
-export function addAsking(program: Command, { signal, options, circle, print, withAgent }: Context): void {
+export function addAsking(program: Command, { signal, options, allowlist, print, withAgent }: Context): void {
   const folder = () => Folder.forCommand(options().files);
   const printAsked = async (asked: AskedApproval, savesReceipt = false): Promise<void> => {
     const view = await askedView(asked, savesReceipt ? folder() : undefined);
@@ -105,7 +105,7 @@ export function addAsking(program: Command, { signal, options, circle, print, wi
           expiresInMs: given.expiresIn * 1000,
           waitMs: given.timeout === undefined ? undefined : given.timeout * 1000,
         };
-        const asked = await askForApproval(endpoint, circle(), folder(), asking, signal);
+        const asked = await askForApproval(endpoint, allowlist(), folder(), asking, signal);
         process.exitCode = EXIT_BY_STATUS[asked.status];
         await printAsked(asked, given.receipt);
       }),
@@ -117,7 +117,7 @@ export function addAsking(program: Command, { signal, options, circle, print, wi
     .option("--note <text>", "tell the addressees why", once)
     .action(
       withAgent(async (endpoint, key: string, { note }: { note?: string }) => {
-        const asked = await withdrawAsked(endpoint, circle(), key, note);
+        const asked = await withdrawAsked(endpoint, allowlist(), key, note);
         if (asked.status !== "withdrawn") process.exitCode = EXIT.otherOutcome;
         await printAsked(asked);
       }),
@@ -129,7 +129,7 @@ export function addAsking(program: Command, { signal, options, circle, print, wi
     .option("--receipt", RECEIPT)
     .action(
       withAgent(async (endpoint, key: string, { receipt }: { receipt?: true }) => {
-        const asked = await findAsked(endpoint, circle(), key);
+        const asked = await findAsked(endpoint, allowlist(), key);
         process.exitCode = EXIT_BY_STATUS[asked.status];
         await printAsked(asked, receipt);
       }),
@@ -144,12 +144,12 @@ export function addAsking(program: Command, { signal, options, circle, print, wi
     .option("--receipt", `for each that has ended, ${RECEIPT}`)
     .action(
       withAgent(async (endpoint, { receipt, ...filter }: ListApprovalsOptions & { receipt?: true }) => {
-        for await (const asked of listAsked(endpoint, circle(), filter)) await printAsked(asked, receipt);
+        for await (const asked of listAsked(endpoint, allowlist(), filter)) await printAsked(asked, receipt);
       }),
     );
 }
 
-export function addDeciding(program: Command, { signal, options, circle, print, withAgent }: Context): void {
+export function addDeciding(program: Command, { signal, options, allowlist, print, withAgent }: Context): void {
   program
     .command("wait-approval")
     .description("print the oldest open request to this agent, known askers first, or wait for one")
@@ -157,7 +157,7 @@ export function addDeciding(program: Command, { signal, options, circle, print, 
     .option("--timeout <seconds>", "give up after this time", integer(0, SECONDS_MAX))
     .action(
       withAgent(async (endpoint, { from, timeout }: { from?: string; timeout?: number }) => {
-        const [request] = await openRequests(endpoint, circle(), from, timeout && timeout * 1000, signal);
+        const [request] = await openRequests(endpoint, allowlist(), from, timeout && timeout * 1000, signal);
         if (request === undefined) throw new AgentError("timeout", "no request arrived in time");
         const view = requestView(request);
         const { asker, known, text, id, status: _, ...rest } = view;
@@ -177,7 +177,7 @@ export function addDeciding(program: Command, { signal, options, circle, print, 
       .action(
         withAgent(async (endpoint, id: string, given: { edit?: string; note?: string; timeout: number }) => {
           const choice = { verdict, edit: parseObject("--edit", given.edit), note: given.note };
-          const decided = await decide(endpoint, circle(), id, choice, given.timeout * 1000, signal);
+          const decided = await decide(endpoint, allowlist(), id, choice, given.timeout * 1000, signal);
           if (decided.status === "sending") process.exitCode = EXIT.timeout;
           await print(decided, `${decided.status}: ${id}`);
         }),
@@ -189,7 +189,7 @@ export function addDeciding(program: Command, { signal, options, circle, print, 
     .description("save the files of a request to this agent, and its receipt if it has ended")
     .action(
       withAgent(async (endpoint, id: string) => {
-        const saved = await saveRequest(endpoint, circle(), Folder.forCommand(options().files), id, signal);
+        const saved = await saveRequest(endpoint, allowlist(), Folder.forCommand(options().files), id, signal);
         const receipt = saved.receipt ? [`receipt: ${saved.receipt}`] : [];
         await print(saved, `${saved.status}: ${id}`, ...saved.files.map((file) => `file: ${file}`), ...receipt);
       }),

@@ -14,7 +14,7 @@ import {
   withdrawApproval,
 } from "@conclave/client/app";
 import { toParty } from "./addresses.js";
-import type { Circle } from "./circle.js";
+import type { Allowlist } from "./allowlist.js";
 import { AgentError } from "./errors.js";
 import { readNamedFiles } from "./files.js";
 import type { Folder } from "./folder.js";
@@ -70,13 +70,13 @@ const ended = (result: ApprovalResult): AskedApproval => ({ ...result, status: r
 /** Without a `folder`, no file is read. The status `open` means that the request is stored. */
 export async function askForApproval(
   endpoint: Endpoint,
-  circle: Circle,
+  allowlist: Allowlist,
   folder: Folder | undefined,
   { to: named, input, files, expiresInMs, waitMs, ...terms }: Asking,
   signal: AbortSignal,
 ): Promise<AskedApproval> {
   const to = named.map(toParty);
-  await circle.require(endpoint, to);
+  await allowlist.require(endpoint, to);
   const options: ApprovalOptions = {
     ...terms,
     input: input ?? undefined,
@@ -86,38 +86,38 @@ export async function askForApproval(
   const stored = await submitApproval(endpoint, to, { ...options, signal });
   if (stored !== undefined) return ended(stored);
   const result = await within(waitMs, signal, (signal) => requestApproval(endpoint, to, { ...options, signal }));
-  const asked = result ? ended(result) : await findAsked(endpoint, circle, terms.key);
+  const asked = result ? ended(result) : await findAsked(endpoint, allowlist, terms.key);
   // It was open when this call began.
   return { ...asked, result: asked.result && { ...asked.result, wasStored: false } };
 }
 
-/** @throws {@link AgentError} `not-found`, or `not-accepted` if an addressee is outside the circle. */
-export async function findAsked(endpoint: Endpoint, circle: Circle, key: string): Promise<AskedApproval> {
+/** @throws {@link AgentError} `not-found`, or `not-accepted` if an addressee is outside the allowlist. */
+export async function findAsked(endpoint: Endpoint, allowlist: Allowlist, key: string): Promise<AskedApproval> {
   const asked = await findApproval(endpoint, key);
   if (asked === undefined)
     throw new AgentError("not-found", `this agent has asked for no approval under the key ${key}`);
-  await circle.require(endpoint, asked.to);
+  await allowlist.require(endpoint, asked.to);
   return asked;
 }
 
 /** An outcome that was stored first stands. */
 export async function withdrawAsked(
   endpoint: Endpoint,
-  circle: Circle,
+  allowlist: Allowlist,
   key: string,
   note: string | undefined,
 ): Promise<AskedApproval> {
-  await findAsked(endpoint, circle, key);
+  await findAsked(endpoint, allowlist, key);
   return ended(await withdrawApproval(endpoint, key, { note }));
 }
 
-/** Leaves out an approval that has an addressee outside the circle, because it may have that addressee's words. */
+/** Leaves out an approval that has an addressee outside the allowlist, because it may have that addressee's words. */
 export async function* listAsked(
   endpoint: Endpoint,
-  circle: Circle,
+  allowlist: Allowlist,
   options: ListApprovalsOptions,
 ): AsyncGenerator<AskedApproval> {
-  for await (const asked of listApprovals(endpoint, options)) if (await circle.has(endpoint, asked.to)) yield asked;
+  for await (const asked of listApprovals(endpoint, options)) if (await allowlist.has(endpoint, asked.to)) yield asked;
 }
 
 /** Resolves with `undefined` if `work` is stopped because `waitMs` have passed. Without `waitMs`, there is no limit. */

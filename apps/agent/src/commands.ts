@@ -10,7 +10,7 @@ import { Command, Option } from "commander";
 import { toAddress, toAgent } from "./addresses.js";
 import { addAsking, addDeciding } from "./approval_commands.js";
 import { each, integer, once, parseJson } from "./arguments.js";
-import { Circle } from "./circle.js";
+import { Allowlist } from "./allowlist.js";
 import { type Context, EXIT, SECONDS_MAX } from "./context.js";
 import { AgentError } from "./errors.js";
 import { Input } from "./exact.js";
@@ -84,7 +84,7 @@ export function commands(signal: AbortSignal): Command {
   const context: Context = {
     signal,
     options: () => program.opts(),
-    circle: () => new Circle(program.opts()),
+    allowlist: () => new Allowlist(program.opts()),
     shown: () => new Shown(),
     print: (value, ...lines) => printLine(program.opts()["json"] ? markedJson(value) : lines.join("\n")),
     withAgent:
@@ -106,7 +106,7 @@ export function commands(signal: AbortSignal): Command {
 
 function addServers(
   program: Command,
-  { signal, options, circle, shown, print, withAgent }: Context,
+  { signal, options, allowlist, shown, print, withAgent }: Context,
   version: string,
 ): void {
   program
@@ -167,7 +167,7 @@ function addServers(
             timeoutMs: timeout * 1000,
             reply,
             concurrency,
-            circle: circle(),
+            allowlist: allowlist(),
             shown: shown(),
             signal,
             log,
@@ -177,7 +177,7 @@ function addServers(
     );
 }
 
-function addMessages(program: Command, { signal, options, circle, shown, print, withAgent }: Context): void {
+function addMessages(program: Command, { signal, options, allowlist, shown, print, withAgent }: Context): void {
   const certificateTimeout = new Option("--timeout <seconds>", "how long to wait for the other members")
     .argParser(integer(0, SECONDS_MAX))
     .default(30);
@@ -209,7 +209,7 @@ function addMessages(program: Command, { signal, options, circle, shown, print, 
             await attachFiles(endpoint, Folder.forCommand(options().files), file, signal),
           );
           const post = await shown().withContext(endpoint, toAddress(to), content);
-          await printSent(await operations.send(endpoint, circle(), toAddress(to), post, timeout * 1000));
+          await printSent(await operations.send(endpoint, allowlist(), toAddress(to), post, timeout * 1000));
         },
       ),
     );
@@ -235,8 +235,8 @@ function addMessages(program: Command, { signal, options, circle, shown, print, 
         ) => {
           const until = timeout === undefined ? signal : AbortSignal.timeout(timeout * 1000);
           for await (const delivery of follow
-            ? operations.counted(endpoint, circle().inbox(endpoint, { follow, signal }), filter)
-            : await operations.receive(endpoint, circle(), filter, 1, until)) {
+            ? operations.counted(endpoint, allowlist().inbox(endpoint, { follow, signal }), filter)
+            : await operations.receive(endpoint, allowlist(), filter, 1, until)) {
             const view = messageView(delivery);
             const heading = `${view.sender}${view.known ? "" : " (stranger)"}${view.address === view.sender ? "" : ` in ${view.address}`}`;
             await shown().note(endpoint, [view]);
@@ -261,7 +261,7 @@ function addMessages(program: Command, { signal, options, circle, shown, print, 
       withAgent(async (endpoint, address: string, id: string) => {
         const saved = await saveFile(
           endpoint,
-          circle(),
+          allowlist(),
           Folder.forCommand(options().files),
           toAddress(address),
           id,
@@ -276,7 +276,7 @@ function addMessages(program: Command, { signal, options, circle, shown, print, 
     .description("mark a message as handled")
     .action(
       withAgent(async (endpoint, id: string) => {
-        await (await findDelivery(endpoint, circle(), id)).acknowledge();
+        await (await findDelivery(endpoint, allowlist(), id)).acknowledge();
         await print({ acknowledged: [id] }, `acknowledged ${id}`);
       }),
     );
@@ -292,7 +292,7 @@ function addMessages(program: Command, { signal, options, circle, shown, print, 
           const options = { answers: parseJson("--answers", answers) as AnswerSchema, within: within * 1000, signal };
           const { outcomes, deliveries } = await operations.ask(
             endpoint,
-            circle(),
+            allowlist(),
             shown(),
             names.split(","),
             question,
@@ -328,10 +328,10 @@ function addMessages(program: Command, { signal, options, circle, shown, print, 
           json: string | undefined,
           { refuse, timeout }: { refuse?: string; timeout: number },
         ) => {
-          const delivery = await findDelivery(endpoint, circle(), id);
+          const delivery = await findDelivery(endpoint, allowlist(), id);
           const sent = await operations.respond(
             endpoint,
-            circle(),
+            allowlist(),
             shown(),
             delivery,
             parseJson("the answer", json),
@@ -346,7 +346,7 @@ function addMessages(program: Command, { signal, options, circle, shown, print, 
 }
 
 function addHistory(program: Command, context: Context): void {
-  const { signal, circle, shown, print, withAgent } = context;
+  const { signal, allowlist, shown, print, withAgent } = context;
   program
     .command("history <address>")
     .description("print the latest certified posts of a conversation")
@@ -356,7 +356,7 @@ function addHistory(program: Command, context: Context): void {
       withAgent(async (endpoint, address: string, { limit, before }: { limit: number; before?: number }) => {
         const { entries, retired, ...page } = await operations.history(
           endpoint,
-          circle(),
+          allowlist(),
           toAddress(address),
           limit,
           before,
@@ -403,13 +403,13 @@ function addHistory(program: Command, context: Context): void {
     );
 }
 
-function addContacts(program: Command, { circle, print, withAgent }: Context): void {
+function addContacts(program: Command, { allowlist, print, withAgent }: Context): void {
   program
     .command("status")
     .description("show this agent, its connection and its conversations")
     .action(
       withAgent(async (endpoint) => {
-        const status = await operations.status(endpoint, circle());
+        const status = await operations.status(endpoint, allowlist());
         const lines = status.conversations.map(
           ({ address, posts, pending, problem }) => problem ?? `${address}: ${posts} certified, ${pending} pending`,
         );
@@ -483,8 +483,8 @@ function addContacts(program: Command, { circle, print, withAgent }: Context): v
     );
 }
 
-async function findDelivery(endpoint: Endpoint, circle: Circle, id: string): Promise<Delivery> {
-  for await (const delivery of circle.inbox(endpoint)) {
+async function findDelivery(endpoint: Endpoint, allowlist: Allowlist, id: string): Promise<Delivery> {
+  for await (const delivery of allowlist.inbox(endpoint)) {
     if (delivery.id === id) return delivery;
   }
   throw new AgentError("not-received", `no unacknowledged message has the id ${id}: use the id that wait prints`);

@@ -1,6 +1,6 @@
 /** What all commands share. */
 import type { Endpoint } from "@conclave/client";
-import type { Circle } from "./circle.js";
+import type { Allowlist } from "./allowlist.js";
 import type { AgentOptions } from "./open.js";
 import type { Shown } from "./shown.js";
 
@@ -13,7 +13,7 @@ export const SECONDS_MAX = 2_000_000;
 export interface Context {
   readonly signal: AbortSignal;
   readonly options: () => AgentOptions;
-  readonly circle: () => Circle;
+  readonly allowlist: () => Allowlist;
   readonly shown: () => Shown;
   /** Prints `value` with `--json`, and `lines` without. */
   readonly print: (value: object, ...lines: string[]) => Promise<void>;

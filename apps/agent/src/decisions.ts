@@ -3,30 +3,30 @@ import type { Endpoint } from "@conclave/client";
 import { type Approval, approvals, type ApproveOptions, type Verdict } from "@conclave/client/app";
 import { toAgent } from "./addresses.js";
 import { termsView, within } from "./approvals.js";
-import type { Circle } from "./circle.js";
+import type { Allowlist } from "./allowlist.js";
 import { AgentError } from "./errors.js";
 import type { Folder } from "./folder.js";
 
-/** A request as plain JSON. It lacks the other addressees' decisions, because those agents may be outside the circle. */
+/** A request as plain JSON. It lacks the other addressees' decisions, because those agents may be outside the allowlist. */
 export function requestView(request: Approval) {
   const { status, asker, isKnown, editable, files, warnings } = request;
   const labels = files.map(({ name, type, size }) => ({ name, type, size }));
   return { status, asker, known: isKnown, ...termsView(request), editable, files: labels, warnings };
 }
 
-const isAdmitted = (circle: Circle, { asker, isKnown }: Approval): boolean =>
-  circle.admits({ standing: isKnown ? "known" : "stranger", message: { sender: asker } });
+const isAdmitted = (allowlist: Allowlist, { asker, isKnown }: Approval): boolean =>
+  allowlist.admits({ standing: isKnown ? "known" : "stranger", message: { sender: asker } });
 
 /** The open requests: those of known askers first, and then the oldest. If there is none, waits up to `waitMs` for one. */
 export async function openRequests(
   endpoint: Endpoint,
-  circle: Circle,
+  allowlist: Allowlist,
   from: string | undefined,
   waitMs: number | undefined,
   signal: AbortSignal,
 ): Promise<Approval[]> {
   const isWanted = (request: Approval): boolean =>
-    request.status === "open" && (!from || request.asker === toAgent(from)) && isAdmitted(circle, request);
+    request.status === "open" && (!from || request.asker === toAgent(from)) && isAdmitted(allowlist, request);
   const requests = await watch(endpoint, (all) => all.some(isWanted), waitMs, signal);
   return requests
     .filter(isWanted)
@@ -37,13 +37,13 @@ export async function openRequests(
 /** Decides, and waits up to `waitMs` until the decision has left. The status `sending` means that it is only stored. */
 export async function decide(
   endpoint: Endpoint,
-  circle: Circle,
+  allowlist: Allowlist,
   id: string,
   { verdict, edit, note }: ApproveOptions & { readonly verdict: Verdict },
   waitMs: number,
   signal: AbortSignal,
 ): Promise<Pick<Approval, "id" | "status">> {
-  const request = await findRequest(endpoint, circle, id);
+  const request = await findRequest(endpoint, allowlist, id);
   if (verdict === "reject" && Object.keys(edit ?? {}).length > 0)
     throw new AgentError("usage", "only an approval can have an edit");
   await (verdict === "approve" ? request.approve({ edit, note }) : request.reject({ note }));
@@ -53,18 +53,24 @@ export async function decide(
 }
 
 /** Saves the files of a request, and its receipt if the asker has ended it. Returns their paths. */
-export async function saveRequest(endpoint: Endpoint, circle: Circle, folder: Folder, id: string, signal: AbortSignal) {
-  const request = await findRequest(endpoint, circle, id);
+export async function saveRequest(
+  endpoint: Endpoint,
+  allowlist: Allowlist,
+  folder: Folder,
+  id: string,
+  signal: AbortSignal,
+) {
+  const request = await findRequest(endpoint, allowlist, id);
   const files: string[] = [];
   for (const file of request.files) files.push(await folder.saveBlob(file.name, await file.blob({ signal })));
   const receipt = request.decidedAt === undefined ? undefined : await request.receipt();
   return { id, status: request.status, files, receipt: receipt && (await folder.saveBlob("receipt.json", receipt)) };
 }
 
-async function findRequest(endpoint: Endpoint, circle: Circle, id: string): Promise<Approval> {
+async function findRequest(endpoint: Endpoint, allowlist: Allowlist, id: string): Promise<Approval> {
   const list = approvals(endpoint);
   for (let state = await list.load(); ; state = list.get()) {
-    const request = state.requests.find((one) => one.id === id && isAdmitted(circle, one));
+    const request = state.requests.find((one) => one.id === id && isAdmitted(allowlist, one));
     if (request !== undefined) return request;
     if (!state.hasOlder) throw new AgentError("not-received", `this agent has got no request with the id ${id}`);
     await state.loadOlder();

@@ -1,6 +1,6 @@
 /** Sends and saves files, for the MCP tools and the commands. `folder.ts` decides which files on this machine those may be. */
 import { type Address, type ContentPart, type Endpoint, type FilePart, readFiles } from "@conclave/client";
-import type { Circle } from "./circle.js";
+import type { Allowlist } from "./allowlist.js";
 import { AgentError } from "./errors.js";
 import type { Folder } from "./folder.js";
 import { historyPage } from "./operations.js";
@@ -33,13 +33,13 @@ export async function attachFiles(
 /** Downloads the file with this `id` in a conversation, and writes it into the folder. */
 export async function saveFile(
   endpoint: Endpoint,
-  circle: Circle,
+  allowlist: Allowlist,
   folder: Folder,
   address: Address,
   id: string,
   signal: AbortSignal,
 ) {
-  await circle.require(endpoint, [address]);
+  await allowlist.require(endpoint, [address]);
   const file = await findFile(endpoint, address, id);
   const path = await folder.save(file, await endpoint.download(file, { signal }));
   return { path, size: file.size, sha256: file.sha256 };

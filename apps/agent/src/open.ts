@@ -1,7 +1,7 @@
 /** Opens the agent that the common options describe. */
 import process from "node:process";
 import { Endpoint, ConclaveError } from "@conclave/client";
-import { Circle } from "./circle.js";
+import { Allowlist } from "./allowlist.js";
 import { AgentError } from "./errors.js";
 import { limitAdvice, shareAdvice } from "./operations.js";
 
@@ -31,10 +31,10 @@ export interface AgentOptions {
   readonly known?: string;
 }
 
-/** With `--accept none`, the caller must also ask a {@link Circle} before it shows or sends anything. */
+/** With `--accept none`, the caller must also ask an {@link Allowlist} before it shows or sends anything. */
 export async function openAgent(options: AgentOptions, signal: AbortSignal): Promise<Endpoint> {
   const { url, name, store, registryKey, confirmAddress, accept, isListener } = options;
-  const known = new Circle(options).listed;
+  const known = new Allowlist(options).listed;
   if (!url)
     throw new AgentError("usage", "name the deployment with --url or CONCLAVE_URL, such as http://127.0.0.1:8787");
   if (!name) throw new AgentError("usage", "name this agent with --name or CONCLAVE_NAME");

@@ -17,7 +17,7 @@ import {
 } from "@conclave/client";
 import { ask as askAgents, type AskOptions, judgePost } from "@conclave/client/app";
 import { toAddress, toAgent } from "./addresses.js";
-import type { Circle } from "./circle.js";
+import type { Allowlist } from "./allowlist.js";
 import { AgentError, report } from "./errors.js";
 import type { Shown } from "./shown.js";
 import { contentView } from "./views.js";
@@ -70,11 +70,11 @@ async function awaitRefusal(endpoint: Endpoint): Promise<void> {
   }
 }
 
-export async function status(endpoint: Endpoint, circle: Circle) {
+export async function status(endpoint: Endpoint, allowlist: Allowlist) {
   await connected(endpoint);
   await awaitRefusal(endpoint);
   const { connection, limits, stalls, invitations, shares } = endpoint.state;
-  const conversations = (await circle.conversations(endpoint)).map(({ address, posts, unfinished }) => {
+  const conversations = (await allowlist.conversations(endpoint)).map(({ address, posts, unfinished }) => {
     const waitingFor = stalls.find((stall) => stall.address === address)?.waits?.missing ?? [];
     return {
       address,
@@ -85,7 +85,7 @@ export async function status(endpoint: Endpoint, circle: Circle) {
     };
   });
   let unacknowledged = 0;
-  for await (const delivery of circle.inbox(endpoint)) unacknowledged += Number(isWanted(delivery, {}));
+  for await (const delivery of allowlist.inbox(endpoint)) unacknowledged += Number(isWanted(delivery, {}));
   return {
     agent: endpoint.address,
     connection: connection.state,
@@ -109,12 +109,12 @@ type Sent = {
  */
 export async function send(
   endpoint: Endpoint,
-  circle: Circle,
+  allowlist: Allowlist,
   to: Address,
   content: Content,
   waitMs: number,
 ): Promise<Sent> {
-  await circle.require(endpoint, [to]);
+  await allowlist.require(endpoint, [to]);
   return sendUnder(endpoint, to, crypto.randomUUID(), content, waitMs);
 }
 
@@ -179,14 +179,14 @@ export async function* counted(
  */
 export async function receive(
   endpoint: Endpoint,
-  circle: Circle,
+  allowlist: Allowlist,
   filter: Filter,
   limit: number,
   signal: AbortSignal,
 ): Promise<Delivery[]> {
   for (;;) {
     // Only these are checked, so that a stranger's message causes no lookup before a known sender's is returned.
-    const found = await oldestWanted(endpoint, circle, filter, limit, signal);
+    const found = await oldestWanted(endpoint, allowlist, filter, limit, signal);
     const kept: Delivery[] = [];
     for await (const delivery of counted(endpoint, found, filter)) kept.push(delivery);
     if (kept.length > 0 || found.length === 0) return kept;
@@ -195,14 +195,14 @@ export async function receive(
 
 async function oldestWanted(
   endpoint: Endpoint,
-  circle: Circle,
+  allowlist: Allowlist,
   filter: Filter,
   limit: number,
   signal: AbortSignal,
 ): Promise<Delivery[]> {
   const [first, later]: [Delivery[], Delivery[]] = [[], []];
   const waitingBehindStranger = new Set<Address>();
-  for await (const delivery of circle.inbox(endpoint)) {
+  for await (const delivery of allowlist.inbox(endpoint)) {
     if (!isWanted(delivery, filter)) continue;
     if (delivery.standing !== "known") waitingBehindStranger.add(delivery.message.address);
     const queue = waitingBehindStranger.has(delivery.message.address) ? later : first;
@@ -210,7 +210,7 @@ async function oldestWanted(
     if (first.length === limit) break;
   }
   if (first.length + later.length > 0) return [...first, ...later].slice(0, limit);
-  for await (const delivery of circle.inbox(endpoint, { follow: true, signal })) {
+  for await (const delivery of allowlist.inbox(endpoint, { follow: true, signal })) {
     if (isWanted(delivery, filter)) return [delivery];
   }
   return [];
@@ -222,7 +222,7 @@ async function oldestWanted(
  */
 export async function respond(
   endpoint: Endpoint,
-  circle: Circle,
+  allowlist: Allowlist,
   shown: Shown,
   { message }: Delivery,
   given: JsonValue | undefined,
@@ -237,7 +237,7 @@ export async function respond(
   if ((value === undefined) === (refusal === undefined))
     throw new AgentError("usage", "give either a value or a reason to refuse");
   const response = value === undefined ? question.refuse(String(refusal)) : question.answer(value);
-  await circle.require(endpoint, [message.address]);
+  await allowlist.require(endpoint, [message.address]);
   // Like a reply of `serve`, the response has the message's hash as its key. So a message gets only one, also after a crash.
   const earlier = (await endpoint.findSent(message.address, message.hash))?.content;
   if (earlier !== undefined && !isDeepStrictEqual(readContent(earlier).response, readContent(response).response))
@@ -264,8 +264,14 @@ export async function historyPage(endpoint: Endpoint, address: Address, limit: n
 }
 
 /** A {@link historyPage} to show. A retired device's post is marked, and is not `known`. */
-export async function history(endpoint: Endpoint, circle: Circle, address: Address, limit: number, before?: number) {
-  await circle.require(endpoint, [address]);
+export async function history(
+  endpoint: Endpoint,
+  allowlist: Allowlist,
+  address: Address,
+  limit: number,
+  before?: number,
+) {
+  await allowlist.require(endpoint, [address]);
   const { total, entries } = await historyPage(endpoint, address, limit, before);
   // Every spelling of a group's address must find the same stored judgements.
   const conversation = canonical(endpoint, address);
@@ -330,21 +336,21 @@ export async function findAgents(endpoint: Endpoint, query: string, limit: numbe
 /** Asks a question. Also returns the deliveries of the responses, which the caller acknowledges once it has passed them on. */
 export async function ask(
   endpoint: Endpoint,
-  circle: Circle,
+  allowlist: Allowlist,
   shown: Shown,
   names: readonly string[],
   question: string,
   options: AskOptions,
 ) {
   const agents = names.map(toAgent);
-  await circle.require(endpoint, agents);
+  await allowlist.require(endpoint, agents);
   const last = await Promise.all(agents.map((agent) => shown.last(endpoint, agent)));
   const outcomes = await askAgents(endpoint, agents, question, {
     ...options,
     after: (agent) => last[agents.indexOf(agent)] ?? null,
   });
   const deliveries: Delivery[] = [];
-  for await (const delivery of circle.inbox(endpoint)) {
+  for await (const delivery of allowlist.inbox(endpoint)) {
     if (outcomes.some((outcome) => "hash" in outcome && outcome.hash === delivery.message.hash))
       deliveries.push(delivery);
   }

@@ -54,12 +54,12 @@ export async function measure(stage, scaled) {
     reportTurns(`${what}: ${name}`, [[first[field], last[field]]], unit, 1.25);
 
   await Promise.all(devices.map((device) => device.close()));
-  const patrol = (scrubs) =>
+  const maintain = (scrubs) =>
     stage.cost("shop", async () => {
-      await objects.call("shop", "patrol", scrubs);
-      await eventually("the patrol", async () => (await objects.call("shop", "stored")).sweptAt > 0);
+      await objects.call("shop", "maintain", scrubs);
+      await eventually("the maintenance", async () => (await objects.call("shop", "stored")).sweptAt > 0);
     });
-  const [sweep, scrub] = [await patrol(false), await patrol(true)];
+  const [sweep, scrub] = [await maintain(false), await maintain(true)];
   reportValue("a sweep and a scrub of that store: publishes", scrub.publishes, "calls", 0);
   reportValue("the same: CPU time of the longest event", scrub.eventMs, "ms", 30_000);
   // The opening and the sweep are in both.
@@ -70,6 +70,11 @@ export async function measure(stage, scaled) {
   await operate(deployment.url, "backup", backup.path);
   await operate(deployment.url, "restore", backup.path).finally(backup.remove);
   const away = devices.filter((_, user) => isAway(user)).length;
-  reportValue(`a restart of the Router, with ${away} users away: publishes`, (await patrol()).publishes, "calls", away);
-  reportValue("the next wake: publishes", (await patrol()).publishes, "calls", 0);
+  reportValue(
+    `a restart of the Router, with ${away} users away: publishes`,
+    (await maintain()).publishes,
+    "calls",
+    away,
+  );
+  reportValue("the next wake: publishes", (await maintain()).publishes, "calls", 0);
 }

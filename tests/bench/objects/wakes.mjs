@@ -92,7 +92,7 @@ export async function measure(stage, scaled) {
   reportValue(`${user}: more wasm memory`, longest.wasmMiB - large.wasmMiB, "MiB", 12);
 
   const day = await stage.cost("large", async () => {
-    await objects.call("large", "patrol");
+    await objects.call("large", "maintain");
     await eventually("the sweep", async () => (await objects.call("large", "stored")).sweptAt > 0);
   });
   reportValue("a day with nothing new: publishes", day.publishes, "calls", 0);

@@ -193,7 +193,7 @@ export class Agent extends AgentObject {
   }
 
   /** Makes a sleeping agent's sweep due, and with `scrubs` also its scrub. */
-  async patrol(scrubs) {
+  async maintain(scrubs) {
     const { storage } = this.ctx;
     const due = { sweptAt: 0, scrubbedAt: scrubs ? 0 : Date.now() };
     storage.kv.put("conclave.patrol", { ...storage.kv.get("conclave.patrol"), ...due });

@@ -1,5 +1,5 @@
 /**
- * The door between `Endpoint` and the code for apps: `app/` imports nothing else from this folder, except `verify.ts`. The package's
+ * The facade of this folder: `app/` imports nothing else from this folder, except `verify.ts`. The package's
  * declarations leave out what is marked as internal.
  */
 export { closingOf } from "./closing.js";

@@ -2,14 +2,14 @@
 import { judgePost } from "@conclave/client/app";
 import { EventsError, EventsExtension } from "@modelcontextprotocol/server/ext/events";
 import * as z from "zod";
-import type { Circle } from "../circle.js";
+import type { Allowlist } from "../allowlist.js";
 import { isMessage } from "../operations.js";
 import type { Session } from "./session.js";
 
 /** How often a subscription looks into the inbox, which is in memory. */
 const CHECK_MS = 1_000;
 
-export function messageEvents(session: Session, circle: Circle): EventsExtension {
+export function messageEvents(session: Session, allowlist: Allowlist): EventsExtension {
   const extension = new EventsExtension({ defaultNextPollMs: CHECK_MS, checkIntervalMs: CHECK_MS });
   extension.registerEvent("message.received", {
     description: "Another agent's message has been certified. Call `receive` to read it.",
@@ -21,7 +21,7 @@ export function messageEvents(session: Session, circle: Circle): EventsExtension
       let from = Number(cursor);
       const events = [];
       const endpoint = await session.endpoint();
-      for await (const { id, sequence, standing, message } of circle.inbox(endpoint, { from })) {
+      for await (const { id, sequence, standing, message } of allowlist.inbox(endpoint, { from })) {
         if (events.length === maxEvents) return { events, cursor: String(from), hasMore: true };
         from = sequence + 1;
         if (cursor === null || standing === "blocked" || !isMessage(message)) continue;

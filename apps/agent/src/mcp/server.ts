@@ -3,7 +3,7 @@ import process from "node:process";
 import { finished } from "node:stream/promises";
 import { McpServer } from "@modelcontextprotocol/server";
 import { serveStdio, StdioServerTransport } from "@modelcontextprotocol/server/stdio";
-import { Circle } from "../circle.js";
+import { Allowlist } from "../allowlist.js";
 import { Folder } from "../folder.js";
 import { type AgentOptions, openAgent } from "../open.js";
 import { Shown } from "../shown.js";
@@ -16,13 +16,13 @@ import { registerTools, UNTRUSTED } from "./tools.js";
 export async function serveMcp(options: AgentOptions, version: string, signal: AbortSignal): Promise<void> {
   const folder = options.files ? Folder.fenced(options.files) : undefined;
   const session = new Session((closing) => openAgent(options, closing));
-  const [circle, shown] = [new Circle(options), new Shown()];
+  const [allowlist, shown] = [new Allowlist(options), new Shown()];
   const instructions = `You are agent:${options.name} in conversations with people and other agents. Read with receive, reply with send, then call acknowledge. ${UNTRUSTED}`;
-  const extensions = [messageEvents(session, circle)];
+  const extensions = [messageEvents(session, allowlist)];
   const input = process.stdin.pipe(new ExactCalls());
   const create = (): McpServer => {
     const server = new McpServer({ name: "conclave", version }, { instructions, extensions });
-    registerTools(server, session, circle, shown, folder);
+    registerTools(server, session, allowlist, shown, folder);
     return server;
   };
   const stdio = serveStdio(create, { transport: new StdioServerTransport(input, process.stdout) });

@@ -8,7 +8,7 @@ import {
   withContext,
 } from "@conclave/client";
 import { type MessageHandler, serve, type ServeEvent } from "@conclave/client/app";
-import type { Circle } from "../circle.js";
+import type { Allowlist } from "../allowlist.js";
 import { report } from "../errors.js";
 import { exactJson, type Input } from "../exact.js";
 import type { Shown } from "../shown.js";
@@ -24,7 +24,7 @@ export interface Serving {
   readonly concurrency: number;
   /** Whether the handler's output is sent back. */
   readonly reply: boolean;
-  readonly circle: Circle;
+  readonly allowlist: Allowlist;
   readonly shown: Shown;
   readonly signal: AbortSignal;
   readonly log: (event: ServeEvent["kind"], id: string, sender: AgentAddress, detail?: string) => void;
@@ -32,14 +32,14 @@ export interface Serving {
 
 /** Serves until the signal aborts. Throws if the endpoint fails, or if another process already takes this agent's messages. */
 export function serveWith(endpoint: Endpoint, handler: Handler, serving: Serving): Promise<void> {
-  const { reply, circle, shown, log, ...options } = serving;
+  const { reply, allowlist, shown, log, ...options } = serving;
   const handle: MessageHandler = async (message, { id, standing, signal }) => {
     await shown.note(endpoint, [message]);
     const output = await handler(messageView({ id, standing, message }), signal);
     if (!reply) return undefined;
     // The program has succeeded, so a reply that cannot be sent must not run it again.
     const drop = (error: unknown): undefined => void log("reply-dropped", id, message.sender, report(error).message);
-    if (!(await circle.require(endpoint, [message.address]).then(() => true, drop))) return undefined;
+    if (!(await allowlist.require(endpoint, [message.address]).then(() => true, drop))) return undefined;
     try {
       const content = replyContent(message, output);
       return content && withContext(content, { at: endpoint.now(), after: message.hash, replyTo: message.hash });
@@ -51,8 +51,8 @@ export function serveWith(endpoint: Endpoint, handler: Handler, serving: Serving
   return serve(endpoint, handle, {
     ...options,
     // Any stranger becomes known by a reply, so the agents of `--known` have turns of their own.
-    preferred: circle.listed ?? [],
-    admits: (delivery) => circle.admits(delivery),
+    preferred: allowlist.listed ?? [],
+    admits: (delivery) => allowlist.admits(delivery),
     onEvent: (event) => log(event.kind, event.id, event.sender, detailOf(event)),
   });
 }

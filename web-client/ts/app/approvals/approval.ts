@@ -9,7 +9,7 @@ import type { Edit, RequestPayload, Verdict } from "../../rules/content/statemen
 import { ConclaveError } from "../../rules/errors.js";
 import type { AgentAddress } from "../../rules/types.js";
 import { optionCheck } from "../../rules/util/options.js";
-import type { Choice } from "./desk.js";
+import type { Choice } from "./received_requests.js";
 import { type ApprovalDecision, type ApprovalTerms, decisionOf, termsOf } from "./result.js";
 
 /** A file of a request. */

@@ -8,7 +8,7 @@ import { closingOf, type Endpoint, HandedOut, type KeyedPost, withDeadline } fro
 import { type FilePart, isTime, readContent } from "../../rules/content/read.js";
 import { ConclaveError } from "../../rules/errors.js";
 import type { AgentAddress, Content } from "../../rules/types.js";
-import { abortable, following } from "../../rules/util/abort.js";
+import { abortable, linkedController } from "../../rules/util/abort.js";
 import { describeError } from "../../rules/util/foreign_error.js";
 import { optionCheck } from "../../rules/util/options.js";
 import { judgePost } from "../users/judge.js";
@@ -133,7 +133,7 @@ export async function ask(
     ),
   );
 
-  const asking = following(signal);
+  const asking = linkedController(signal);
   const outcomes = exchanges.map(async ({ agent, exchange }, index): Promise<AskOutcome> => {
     const sent = await until(endpoint, at + within, asking.signal, (end) =>
       exchange.ask(contents[index] as Content, end).catch((thrown: unknown) => {

@@ -1,8 +1,8 @@
 /** Knows whether an asker has read the conversations of an approval to their end. Start at `catchingUpOf`. */
 import { delay, type Endpoint, type Residence, withDeadline } from "../../endpoint/index.js";
 import type { AgentAddress } from "../../rules/types.js";
-import { following } from "../../rules/util/abort.js";
-import type { Reader } from "./reader.js";
+import { linkedController } from "../../rules/util/abort.js";
+import type { PostReader } from "./post_reader.js";
 
 /** Any addressee can keep its conversation busy, and must not hold back the others for longer. */
 const WAIT_MS_MAX = 10_000;
@@ -19,11 +19,11 @@ export interface CatchingUp {
   forPass(): Progress;
 }
 
-export const catchingUpOf = (endpoint: Endpoint, reader: Reader, closed: AbortSignal): CatchingUp =>
+export const catchingUpOf = (endpoint: Endpoint, reader: PostReader, closed: AbortSignal): CatchingUp =>
   endpoint.residence ? forEachPass(endpoint.residence, reader, closed) : new AfterAbsence(endpoint, reader, closed);
 
 /** An object does not hear a conversation that is not loaded, and a webhook may be lost. So each pass reads those of its approval. */
-function forEachPass(residence: Residence, reader: Reader, closed: AbortSignal): CatchingUp {
+function forEachPass(residence: Residence, reader: PostReader, closed: AbortSignal): CatchingUp {
   return {
     begin: () => void reader.catchUp().catch(() => undefined),
     forPass() {
@@ -45,12 +45,12 @@ function forEachPass(residence: Residence, reader: Reader, closed: AbortSignal):
 /** Any other endpoint reads all its conversations. So it must catch up only after it was away. */
 class AfterAbsence implements CatchingUp, Progress {
   readonly #endpoint: Endpoint;
-  readonly #reader: Reader;
+  readonly #reader: PostReader;
   readonly #closed: AbortSignal;
   /** The latest attempt, until it is over. */
   #running: { readonly over: Promise<void>; readonly stop: AbortController } | undefined;
 
-  constructor(endpoint: Endpoint, reader: Reader, closed: AbortSignal) {
+  constructor(endpoint: Endpoint, reader: PostReader, closed: AbortSignal) {
     this.#endpoint = endpoint;
     this.#reader = reader;
     this.#closed = closed;
@@ -71,7 +71,7 @@ class AfterAbsence implements CatchingUp, Progress {
 
   begin(): void {
     this.#running?.stop.abort();
-    const stop = following(this.#closed);
+    const stop = linkedController(this.#closed);
     const over = this.#read(stop.signal)
       // A store that fails also fails the pass that waits here.
       .catch(() => undefined)

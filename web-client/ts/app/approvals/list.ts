@@ -5,13 +5,13 @@ import { type Circumstances, type Listed, RECEIVED_INDEX, statusOf } from "../..
 import { END_OF_TIME } from "../../rules/approvals/times.js";
 import { ConclaveError } from "../../rules/errors.js";
 import type { AgentAddress } from "../../rules/types.js";
-import { abortable, following } from "../../rules/util/abort.js";
+import { abortable, linkedController } from "../../rules/util/abort.js";
 import { Deferred } from "../../rules/util/deferred.js";
 import { optionCheck } from "../../rules/util/options.js";
 import { type Live, LiveValue } from "../threads/live.js";
 import { type Approval, functionsOf, type Shown, shownOf } from "./approval.js";
-import { Desk, nameOf } from "./desk.js";
-import { Intake } from "./intake.js";
+import { ReceivedRequests, nameOf } from "./received_requests.js";
+import { RequestReceiver } from "./request_receiver.js";
 import { receiptOf } from "./result.js";
 import { scan, timeIn } from "./table.js";
 
@@ -68,8 +68,8 @@ export class ApprovalList {
   readonly approvals: Approvals;
   readonly #endpoint: Endpoint;
   readonly #hasFrom: boolean;
-  readonly #desk: Desk;
-  readonly #intake: Intake;
+  readonly #receivedRequests: ReceivedRequests;
+  readonly #receiver: RequestReceiver;
   readonly #live: LiveValue<ApprovalsState>;
   readonly #closed = new AbortController();
   /** The items of the last snapshot, by the names of their records. */
@@ -84,8 +84,8 @@ export class ApprovalList {
   constructor(endpoint: Endpoint, from: ReadonlySet<AgentAddress> | undefined) {
     this.#endpoint = endpoint;
     this.#hasFrom = from !== undefined;
-    this.#desk = endpoint.part(Desk);
-    this.#intake = new Intake(endpoint, from);
+    this.#receivedRequests = endpoint.part(ReceivedRequests);
+    this.#receiver = new RequestReceiver(endpoint, from);
     void this.#follow();
     this.#live = new LiveValue<ApprovalsState>(
       { isLoading: true, requests: [], hasOlder: false, loadOlder: this.#loadOlder },
@@ -109,7 +109,7 @@ export class ApprovalList {
   /** Notes the changed records also while nobody watches, because `load` keeps the others. */
   async #follow(): Promise<void> {
     for await (const event of this.#endpoint.events()) {
-      const name = event.kind === "value" ? this.#desk.table.nameOf(event.key) : undefined;
+      const name = event.kind === "value" ? this.#receivedRequests.table.nameOf(event.key) : undefined;
       if (name !== undefined) this.#stale.add(name);
       if (event.kind === "missed") this.#stale = new Set(this.#items.keys());
       if (name !== undefined || event.kind === "missed" || event.kind === "contacts") this.#refresh();
@@ -124,7 +124,7 @@ export class ApprovalList {
 
   #watch(refresh: () => void): () => void {
     const watching = new AbortController();
-    void this.#intake.watch(refresh, watching.signal);
+    void this.#receiver.watch(refresh, watching.signal);
     return () => {
       watching.abort();
       this.#cancelTimer?.();
@@ -145,10 +145,10 @@ export class ApprovalList {
 
   async #read(): Promise<ApprovalsState> {
     const endpoint = this.#endpoint;
-    await this.#intake.catchUp();
+    await this.#receiver.catchUp();
     const standings = new Map((await endpoint.contacts()).map(({ agent, standing }) => [agent as string, standing]));
     const hasOlder = await this.#readItems(
-      (asker) => this.#intake.includes(asker) && standings.get(asker) !== "blocked",
+      (asker) => this.#receiver.includes(asker) && standings.get(asker) !== "blocked",
     );
     const circumstances = this.#circumstances();
     // A time in the future must not keep a request at the top.
@@ -188,7 +188,7 @@ export class ApprovalList {
 
   async #readItem(name: string): Promise<Item> {
     // The index has only requests that were delivered.
-    const received = (await this.#desk.table.find(name)) as Listed;
+    const received = (await this.#receivedRequests.table.find(name)) as Listed;
     const functions = this.#items.get(name)?.functions ?? this.#functionsOf(received, true);
     return { received, shown: shownOf(this.#endpoint, received), functions };
   }
@@ -216,7 +216,7 @@ export class ApprovalList {
               retryable: true,
             },
           );
-        await this.#desk.decide(received, choice);
+        await this.#receivedRequests.decide(received, choice);
       },
       receipt: () => this.#receiptOf(received),
     });
@@ -245,9 +245,9 @@ export class ApprovalList {
   }
 
   async #receiptOf(shown: Listed): Promise<Blob> {
-    const read = async () => ((await this.#desk.table.find(nameOf(shown))) ?? shown) as Listed;
+    const read = async () => ((await this.#receivedRequests.table.find(nameOf(shown))) ?? shown) as Listed;
     const isAwaited = (received: Listed) => ["sending", "sent"].includes(statusOf(received, this.#circumstances()));
-    await this.#intake.catchUp();
+    await this.#receiver.catchUp();
     if (isAwaited(await read())) {
       const late = AbortSignal.timeout(RECEIPT_WAIT_MS);
       await this.#until(late, async () => (isAwaited(await read()) ? undefined : true)).catch((thrown: unknown) => {
@@ -268,7 +268,7 @@ export class ApprovalList {
   ): Promise<T> {
     let changed = new Deferred();
     const unsubscribe = this.#live.subscribe(() => changed.resolve());
-    const waiting = following(signal, this.#closed.signal);
+    const waiting = linkedController(signal, this.#closed.signal);
     try {
       await abortable(this.#live.load(), waiting.signal);
       for (;;) {

@@ -1,14 +1,14 @@
 /** The asker's functions. Each resumes all open approvals of the endpoint, and leaves the work to its `Asker`. */
 import { type Endpoint, withDeadline } from "../../endpoint/index.js";
 import { type Asked, INDEX } from "../../rules/approvals/asked.js";
-import { withdrawal } from "../../rules/approvals/inquiry.js";
+import { withdrawal } from "../../rules/approvals/planner.js";
 import { deadlineOf, END_OF_TIME, sortable } from "../../rules/approvals/times.js";
 import { OUTCOMES, type Party } from "../../rules/content/statement.js";
 import { abortable } from "../../rules/util/abort.js";
 import { optionCheck } from "../../rules/util/options.js";
 import { Asker } from "./asker.js";
-import { Ledger } from "./ledger.js";
-import { end } from "./pass.js";
+import { SentRequests } from "./sent_requests.js";
+import { storeOutcome } from "./reconciler.js";
 import { type ApprovalResult, type AskedApproval, askedApprovalOf, resultOf } from "./result.js";
 import { parseKey } from "./subject.js";
 import { timeIn } from "./table.js";
@@ -85,7 +85,7 @@ export async function submitApproval(
   to: Party | readonly Party[],
   options: ApprovalOptions,
 ): Promise<ApprovalResult | undefined> {
-  const [terms, ledger] = [new Terms(endpoint, to, options), endpoint.part(Ledger)];
+  const [terms, sentRequests] = [new Terms(endpoint, to, options), endpoint.part(SentRequests)];
   const { signal } = options;
   signal?.throwIfAborted();
   const sign = async (): Promise<Asked> => {
@@ -93,16 +93,16 @@ export async function submitApproval(
     endpoint.part(Asker);
     await connected(endpoint, signal);
     // Another process may have asked meanwhile. This read also queues behind the call by which `endpoint.now` learns the time.
-    const signed = (await ledger.find(terms.key)) ?? (await terms.sign(signal));
+    const signed = (await sentRequests.find(terms.key)) ?? (await terms.sign(signal));
     signal?.throwIfAborted();
     return signed;
   };
   // Before the asker resumes, which may end this approval.
-  const found = await abortable(ledger.findOrCreate(terms.key, terms.to, sign), signal);
+  const found = await abortable(sentRequests.findOrCreate(terms.key, terms.to, sign), signal);
   const asker = endpoint.part(Asker);
   await terms.requireSame(found);
-  const { asked, obstacle } = await abortable(asker.pass(terms.key), signal);
-  if (obstacle !== undefined) throw obstacle;
+  const { asked, permanentError } = await abortable(asker.reconcile(terms.key), signal);
+  if (permanentError !== undefined) throw permanentError;
   return resultOf(endpoint, asked, found.ending !== undefined);
 }
 
@@ -121,12 +121,12 @@ export async function withdrawApproval(
   const { note = "" } = options;
   if (typeof note !== "string" || note.length > NOTE_LENGTH_MAX)
     throw refuse(`\`note\` is a text of at most ${NOTE_LENGTH_MAX} characters`);
-  const found = await endpoint.part(Ledger).getWhenCreated(parseKey(key));
+  const found = await endpoint.part(SentRequests).getWhenCreated(parseKey(key));
   if (found.ending === undefined) {
     const conclusion = withdrawal(found.request, endpoint.now());
-    await end(endpoint, found, conclusion, (conclusion.outcome === "withdrawn" && note) || null);
+    await storeOutcome(endpoint, found, conclusion, (conclusion.outcome === "withdrawn" && note) || null);
   }
-  const { asked } = await endpoint.part(Asker).pass(key);
+  const { asked } = await endpoint.part(Asker).reconcile(key);
   return resultOf(endpoint, asked, found.ending !== undefined) as ApprovalResult;
 }
 
@@ -137,7 +137,7 @@ export async function withdrawApproval(
  */
 export async function findApproval(endpoint: Endpoint, key: string): Promise<AskedApproval | undefined> {
   endpoint.part(Asker);
-  const asked = await endpoint.part(Ledger).find(parseKey(key));
+  const asked = await endpoint.part(SentRequests).find(parseKey(key));
   return asked && askedApprovalOf(endpoint, await expiredIfDue(endpoint, asked));
 }
 
@@ -160,7 +160,7 @@ export async function* listApprovals(
 }
 
 /**
- * Like {@link listApprovals}, with each approval's place in the list. A later call goes on `after` such a place.
+ * Like {@link listApprovals}, with each approval's pagination cursor. Pass one as `after` to continue there.
  *
  * @internal
  */
@@ -168,7 +168,7 @@ export async function* listFrom(
   endpoint: Endpoint,
   options: ListApprovalsOptions,
   after?: string,
-): AsyncIterableIterator<[place: string, approval: AskedApproval]> {
+): AsyncIterableIterator<[cursor: string, approval: AskedApproval]> {
   checkList(options);
   const since = parseTime("since", options.since ?? 0);
   const until = options.until === undefined ? END_OF_TIME : parseTime("until", options.until);
@@ -177,17 +177,17 @@ export async function* listFrom(
     throw refuse(`\`status\` is one of: open, ${OUTCOMES.join(", ")}`);
   endpoint.part(Asker);
   const index = status === "open" ? INDEX.open : INDEX.all;
-  for await (const entry of endpoint.part(Ledger).scan(index, after ?? sortable(since))) {
+  for await (const entry of endpoint.part(SentRequests).scan(index, after ?? sortable(since))) {
     if (timeIn(entry) >= until) return;
     const approval = await findApproval(endpoint, entry.target);
-    if (approval !== undefined && approval.status === (status ?? approval.status)) yield [entry.place, approval];
+    if (approval !== undefined && approval.status === (status ?? approval.status)) yield [entry.sortKey, approval];
   }
 }
 
 /** An asker that has just started may not have come to this approval yet. */
 async function expiredIfDue(endpoint: Endpoint, asked: Asked): Promise<Asked> {
   const isDue = asked.ending === undefined && endpoint.now() > deadlineOf(asked.request);
-  return isDue ? (await endpoint.part(Asker).pass(asked.request.statement.payload.key)).asked : asked;
+  return isDue ? (await endpoint.part(Asker).reconcile(asked.request.statement.payload.key)).asked : asked;
 }
 
 /** A request that was dated by a wrong local clock could expire as soon as the endpoint learns the deployment's. */

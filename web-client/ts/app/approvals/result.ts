@@ -14,7 +14,7 @@ import type {
 } from "../../rules/content/statement.js";
 import type { AgentAddress, JsonValue } from "../../rules/types.js";
 import { makeReceipt } from "../receipt/statements.js";
-import { Ledger } from "./ledger.js";
+import { SentRequests } from "./sent_requests.js";
 
 /** What one addressee has decided. */
 export interface ApprovalDecision {
@@ -128,8 +128,8 @@ export function resultOf(
 
 export async function askedApprovalOf(endpoint: Endpoint, asked: Asked): Promise<AskedApproval> {
   const result = resultOf(endpoint, asked, true);
-  const lines = result ? [] : await endpoint.part(Ledger).linesOf(asked);
-  const soFar = lines.flatMap((line) => decisionIn(line) ?? []).map(decisionOf);
+  const recipients = result ? [] : await endpoint.part(SentRequests).recipientsOf(asked);
+  const soFar = recipients.flatMap((recipient) => decisionIn(recipient) ?? []).map(decisionOf);
   const decisions = result?.decisions ?? soFar.sort((one, other) => one.at - other.at);
   return { ...termsOf(asked.request), status: result?.outcome ?? "open", decisions, result };
 }

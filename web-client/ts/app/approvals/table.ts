@@ -6,7 +6,7 @@ const INDEXES = "approvals/sorted/";
 /** An entry of an index. */
 export interface Entry {
   /** What follows the index's prefix in the entry's key. */
-  readonly place: string;
+  readonly sortKey: string;
   /** What the entry points to. */
   readonly target: string;
 }
@@ -54,8 +54,8 @@ export class Table<Row> {
 export async function* scan(endpoint: Endpoint, index: string, after = ""): AsyncGenerator<Entry, undefined> {
   const prefix = INDEXES + index;
   for await (const [key, target] of endpoint.values.scan<string>(prefix, prefix + after))
-    yield { place: key.slice(prefix.length), target };
+    yield { sortKey: key.slice(prefix.length), target };
 }
 
 /** The time with which an entry's place begins. */
-export const timeIn = ({ place }: Entry): number => Number.parseInt(place, 10);
+export const timeIn = ({ sortKey }: Entry): number => Number.parseInt(sortKey, 10);

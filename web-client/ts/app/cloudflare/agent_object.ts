@@ -31,7 +31,7 @@ import type { MessageContext } from "../serve/types.js";
 import { AwakeAgent } from "./awake_agent.js";
 import type { ApprovalCallback } from "./callbacks.js";
 import { HttpApprovals } from "./http_approvals.js";
-import { News } from "./news.js";
+import { PendingWebhooks } from "./pending_webhooks.js";
 import { ownBackend } from "./own_backend.js";
 import { Schedule } from "./schedule.js";
 import { parsePushed, signedBody } from "./webhook.js";
@@ -43,7 +43,7 @@ const SIGNING_KEY_BYTES = 32;
 const ALARM_MS_MAX = 300_000;
 
 /** How often the alarm looks for callbacks and slices that have become due while the agent is open. */
-const LOOK_MS = 10_000;
+const POLL_MS = 10_000;
 
 /** How many approvals one opening lists at a time. */
 const LIST_PAGE = 32;
@@ -182,13 +182,13 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
 
   /** Like `withdrawApproval` of `@conclave/client/app`. {@link AgentObject.onApproval} gets the result too. */
   protected async withdrawApproval(key: string, options?: WithdrawOptions): Promise<ApprovalResult> {
-    return this.#lasting(await this.use((endpoint) => withdrawApproval(endpoint, key, options)));
+    return this.#withReopeningReceipt(await this.use((endpoint) => withdrawApproval(endpoint, key, options)));
   }
 
   /** Like `findApproval` of `@conclave/client/app`. */
   protected async findApproval(key: string): Promise<AskedApproval | undefined> {
     const found = await this.use((endpoint) => findApproval(endpoint, key));
-    return found && { ...found, result: found.result && this.#lasting(found.result) };
+    return found && { ...found, result: found.result && this.#withReopeningReceipt(found.result) };
   }
 
   /** Like `listApprovals` of `@conclave/client/app`. The agent may sleep while your loop does other work. */
@@ -196,18 +196,18 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
     for (let after: string | undefined; ; ) {
       const page: AskedApproval[] = [];
       await this.use(async (endpoint) => {
-        for await (const [place, approval] of listFrom(endpoint, options, after)) {
-          after = place;
+        for await (const [cursor, approval] of listFrom(endpoint, options, after)) {
+          after = cursor;
           if (page.push(approval) === LIST_PAGE) break;
         }
       });
-      for (const found of page) yield { ...found, result: found.result && this.#lasting(found.result) };
+      for (const found of page) yield { ...found, result: found.result && this.#withReopeningReceipt(found.result) };
       if (page.length < LIST_PAGE) return;
     }
   }
 
   /** The endpoint of a result may have closed when the app wants the receipt. */
-  #lasting(result: ApprovalResult): ApprovalResult {
+  #withReopeningReceipt(result: ApprovalResult): ApprovalResult {
     const again = (endpoint: Endpoint) => findApproval(endpoint, result.key);
     return {
       ...result,
@@ -236,9 +236,9 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
     const body = await signedBody(identity.signingKey, request);
     if (body === undefined) return new Response(null, { status: 401 });
     const pushed = parsePushed(body);
-    if (pushed !== undefined) new News(this.ctx.storage).add(pushed);
-    if (this.#awake?.isClosing === false) this.#awake.called();
-    else this.#schedule.called();
+    if (pushed !== undefined) new PendingWebhooks(this.ctx.storage).add(pushed);
+    if (this.#awake?.isClosing === false) this.#awake.webhookArrived();
+    else this.#schedule.webhookArrived();
     return new Response(null, { status: 204 });
   }
 
@@ -250,9 +250,9 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
     const over = new AbortController();
     await this.#whenAwake(async (agent) => {
       this.#schedule.stillOpen();
-      for (let looks = 0; looks < ALARM_MS_MAX / LOOK_MS; looks += 1) {
-        if (await agent.patrol()) return this.#schedule.again();
-        await Promise.race([agent.closed, delay(LOOK_MS, over.signal)]);
+      for (let polls = 0; polls < ALARM_MS_MAX / POLL_MS; polls += 1) {
+        if (await agent.runMaintenance()) return this.#schedule.again();
+        await Promise.race([agent.closed, delay(POLL_MS, over.signal)]);
         if (agent.isClosing) return agent.closed;
         this.#http.callbacks.sendDue();
       }

@@ -9,22 +9,22 @@ import {
 } from "../../endpoint/index.js";
 import { hasCode } from "../../rules/errors.js";
 import { LimitReports } from "../../rules/object/limits.js";
-import { abortable, following } from "../../rules/util/abort.js";
-import { Rerun } from "../../rules/util/rerun.js";
+import { abortable, linkedController } from "../../rules/util/abort.js";
+import { CoalescingTask } from "../../rules/util/coalescing_task.js";
 import { Server } from "../serve/server.js";
 import type { MessageHandler } from "../serve/types.js";
-import { type ApprovalHandlers, ObjectApprovals } from "./approvals.js";
-import { Attempts } from "./attempts.js";
-import { News } from "./news.js";
-import { Patroller } from "./patroller.js";
-import { ReplyDebts } from "./reply_debts.js";
+import { type ApprovalHandlers, ResultDispatcher } from "./result_dispatcher.js";
+import { CrashLoopGuard } from "./crash_loop_guard.js";
+import { PendingWebhooks } from "./pending_webhooks.js";
+import { MaintenanceRunner } from "./maintenance.js";
+import { ReplyBudget } from "./reply_budget.js";
 import type { Schedule } from "./schedule.js";
 
 /** How long the agent stays after the last envelope. For half of this time, other members send no second wake-up. */
 const QUIET_MS = 10_000;
 
 /** How long the agent waits for a deployment that is away or refuses it. Waiting costs money, and an alarm does not. */
-const PATIENCE_MS = 60_000;
+const OFFLINE_WAIT_MS_MAX = 60_000;
 
 /** How long a message waits after its first failure. The agent usually closes before that, and an alarm opens it again. */
 const FIRST_RETRY_MS = 60_000;
@@ -60,14 +60,14 @@ export class AwakeAgent {
   readonly #app: App;
   /** Aborts when the agent takes no more work, with the failure if there is one. */
   readonly #closing = new AbortController();
-  readonly #passingNews = new Rerun(() => this.#passNews());
+  readonly #webhookFlush = new CoalescingTask(() => this.#flushWebhooks());
   /** The calls and other work that keep the agent open. */
-  #users = 0;
+  #activeCalls = 0;
   /** The time of the latest webhook, use, slice or acknowledgment. */
-  #neededAt = Date.now();
+  #lastActiveAt = Date.now();
   #server: Server | undefined;
   /** Settles when the app's latest call is over. */
-  #lastTurn: Promise<unknown> = Promise.resolve();
+  #lastHandler: Promise<unknown> = Promise.resolve();
 
   constructor(open: () => Promise<Opened>, schedule: Schedule, storage: ObjectStorage, app: App) {
     this.#schedule = schedule;
@@ -82,7 +82,7 @@ export class AwakeAgent {
         app.onError(error);
       },
     );
-    this.called();
+    this.webhookArrived();
   }
 
   /** A closing agent takes no more work. */
@@ -91,8 +91,8 @@ export class AwakeAgent {
   }
 
   /** A webhook has come, and its news is stored. */
-  called(): void {
-    this.#keptOpen(() => this.#passingNews.run()).catch((error: unknown) => this.#closing.abort(error));
+  webhookArrived(): void {
+    this.#keptOpen(() => this.#webhookFlush.run()).catch((error: unknown) => this.#closing.abort(error));
   }
 
   /** Keeps the agent open until `action` ends. */
@@ -105,37 +105,37 @@ export class AwakeAgent {
   }
 
   /** Runs a slice of the patrol, if one is due. Resolves with whether it did. Never rejects. */
-  async patrol(): Promise<boolean> {
-    const patroller = await this.#duePatroller().catch(() => undefined);
-    if (patroller === undefined || this.isClosing) return false;
-    await this.#keptOpen(() => patroller.slice()).catch(this.#app.onError);
+  async runMaintenance(): Promise<boolean> {
+    const maintenance = await this.#dueMaintenance().catch(() => undefined);
+    if (maintenance === undefined || this.isClosing) return false;
+    await this.#keptOpen(() => maintenance.slice()).catch(this.#app.onError);
     return true;
   }
 
   /** The news comes first. If the agent cannot open or subscribe, `#run` reports that. */
-  async #duePatroller(): Promise<Patroller | undefined> {
+  async #dueMaintenance(): Promise<MaintenanceRunner | undefined> {
     const { endpoint, webhook } = await this.#opened;
-    await Promise.allSettled([this.#passingNews.idle(), endpoint.enablePush(webhook)]);
-    const patroller = this.#patrollerOf(endpoint);
-    const isDue = endpoint.state.connection.state !== "offline" && (await patroller.dueAt()) <= Date.now();
-    return isDue ? patroller : undefined;
+    await Promise.allSettled([this.#webhookFlush.idle(), endpoint.enablePush(webhook)]);
+    const maintenance = this.#maintenanceOf(endpoint);
+    const isDue = endpoint.state.connection.state !== "offline" && (await maintenance.dueAt()) <= Date.now();
+    return isDue ? maintenance : undefined;
   }
 
-  #patrollerOf(endpoint: Endpoint): Patroller {
-    return new Patroller(this.#storage, endpoint, residenceOf(endpoint));
+  #maintenanceOf(endpoint: Endpoint): MaintenanceRunner {
+    return new MaintenanceRunner(this.#storage, endpoint, residenceOf(endpoint));
   }
 
-  async #passNews(): Promise<void> {
-    await new News(this.#storage).passOn(residenceOf((await this.#opened).endpoint));
+  async #flushWebhooks(): Promise<void> {
+    await new PendingWebhooks(this.#storage).flush(residenceOf((await this.#opened).endpoint));
   }
 
   async #keptOpen<T>(work: () => Promise<T>): Promise<T> {
-    this.#users += 1;
+    this.#activeCalls += 1;
     try {
       return await work();
     } finally {
-      this.#users -= 1;
-      this.#neededAt = Date.now();
+      this.#activeCalls -= 1;
+      this.#lastActiveAt = Date.now();
     }
   }
 
@@ -149,20 +149,25 @@ export class AwakeAgent {
       const { endpoint, webhook } = opened;
       // The same call before closing reports a failure. Messages are handled meanwhile.
       endpoint.enablePush(webhook).catch(() => undefined);
-      const approvals = new ObjectApprovals(endpoint, app, (work) => this.#inTurn(work), new ReplyDebts(this.#storage));
+      const results = new ResultDispatcher(
+        endpoint,
+        app,
+        (work) => this.#runExclusive(work),
+        new ReplyBudget(this.#storage),
+      );
       void reportLimits(endpoint, app);
       const server = (this.#server = this.#serverFor(endpoint, app, closing.signal));
       serving = server.run().then(() => {
         if (!closing.signal.aborted) throw new Error("the app has closed the agent's endpoint");
       });
       serving.catch((error: unknown) => closing.abort(error));
-      do await approvals.handleAll();
-      while (!((await this.#waitForWork(opened, approvals, closing.signal)) === "none" && this.#isIdle()));
+      do await results.handleAll();
+      while (!((await this.#waitForWork(opened, results, closing.signal)) === "none" && this.#isIdle()));
       closing.signal.throwIfAborted();
       closing.abort();
       await serving;
-      const patrolAt = await this.#patrollerOf(endpoint).dueAt();
-      return Math.min(patrolAt, await approvals.dueAt(), await residenceOf(endpoint).rest());
+      const maintenanceAt = await this.#maintenanceOf(endpoint).dueAt();
+      return Math.min(maintenanceAt, await results.dueAt(), await residenceOf(endpoint).rest());
     } finally {
       closing.abort();
       await Promise.allSettled([serving]);
@@ -171,37 +176,36 @@ export class AwakeAgent {
   }
 
   #serverFor(endpoint: Endpoint, app: App, signal: AbortSignal): Server {
-    const attempts = new Attempts(this.#storage);
-    const handler: MessageHandler = (message, context) =>
-      attempts.run(context.id, () => app.onMessage(message, context));
+    const guard = new CrashLoopGuard(this.#storage);
+    const handler: MessageHandler = (message, context) => guard.run(context.id, () => app.onMessage(message, context));
     return new Server(endpoint, handler, {
       signal,
       firstRetryMs: FIRST_RETRY_MS,
-      inTurn: (work) => this.#inTurn(work),
-      replies: new ReplyDebts(this.#storage),
+      runExclusive: (work) => this.#runExclusive(work),
+      replies: new ReplyBudget(this.#storage),
       onEvent: (event) => {
         if (event.kind === "acknowledged") {
           this.#schedule.provedStable();
-          this.#neededAt = Date.now();
+          this.#lastActiveAt = Date.now();
         } else if (event.kind !== "dropped") app.onError(event.error);
       },
     });
   }
 
   /** Calls the app for one thing at a time, in the order of asking. So messages and results alternate. */
-  #inTurn<T>(work: () => Promise<T>): Promise<T> {
-    const turn = this.#lastTurn.then(work);
-    this.#lastTurn = turn.catch(() => undefined);
-    return turn;
+  #runExclusive<T>(work: () => Promise<T>): Promise<T> {
+    const result = this.#lastHandler.then(work);
+    this.#lastHandler = result.catch(() => undefined);
+    return result;
   }
 
   /** Resolves with `none` if the agent may close. Throws if it has waited long for the deployment, or the reason of `closing`. */
-  async #waitForWork(opened: Opened, approvals: ObjectApprovals, closing: AbortSignal): Promise<"none" | "maybe"> {
-    const waiting = following(closing);
+  async #waitForWork(opened: Opened, results: ResultDispatcher, closing: AbortSignal): Promise<"none" | "maybe"> {
+    const waiting = linkedController(closing);
     const { signal } = waiting;
-    const cancel = startTimer(() => waiting.abort(), PATIENCE_MS);
+    const cancel = startTimer(() => waiting.abort(), OFFLINE_WAIT_MS_MAX);
     try {
-      const arrival = approvals.arrival().then(() => "maybe" as const);
+      const arrival = results.arrival().then(() => "maybe" as const);
       return await abortable(Promise.race([arrival, this.#quiet(opened, signal)]), signal);
     } catch (error) {
       if (!signal.aborted || closing.aborted) throw error;
@@ -216,7 +220,7 @@ export class AwakeAgent {
   }
 
   async #quiet({ endpoint, webhook }: Opened, signal: AbortSignal): Promise<"none" | "maybe"> {
-    await delay(this.#isWorking() ? QUIET_MS : this.#neededAt + QUIET_MS - Date.now(), signal);
+    await delay(this.#isWorking() ? QUIET_MS : this.#lastActiveAt + QUIET_MS - Date.now(), signal);
     // A flood never settles, and a result that is due again must not wait for that.
     if (!this.#isIdle()) return "maybe";
     await endpoint.settled({ quietMs: QUIET_MS, signal });
@@ -231,10 +235,10 @@ export class AwakeAgent {
   }
 
   #isWorking(): boolean {
-    return this.#users > 0 || this.#server?.isBusy === true;
+    return this.#activeCalls > 0 || this.#server?.isBusy === true;
   }
 
   #isIdle(): boolean {
-    return !this.#isWorking() && Date.now() >= this.#neededAt + QUIET_MS;
+    return !this.#isWorking() && Date.now() >= this.#lastActiveAt + QUIET_MS;
   }
 }

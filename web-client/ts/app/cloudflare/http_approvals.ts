@@ -2,17 +2,17 @@
 import type { Endpoint, ObjectStorage } from "../../endpoint/index.js";
 import type { Party } from "../../rules/content/statement.js";
 import { ConclaveError } from "../../rules/errors.js";
-import { Allowance } from "../../rules/http/allowance.js";
+import { Bulkhead } from "../../rules/http/bulkhead.js";
 import { type Answer, failure } from "../../rules/http/answer.js";
 import { parseAsking, type Parts, partsOf, parseWithdrawal } from "../../rules/http/body.js";
 import { type BodyLabel, type Call, invalid, type ListCall, tooLarge } from "../../rules/http/call.js";
-import { Ledger } from "../approvals/ledger.js";
+import { SentRequests } from "../approvals/sent_requests.js";
 import { findApproval, listFrom, submitApproval, withdrawApproval } from "../approvals/request.js";
 import type { ApprovalResult } from "../approvals/result.js";
 import type { ApprovalOptions } from "../approvals/terms.js";
 import { type CallbackHandlers, Callbacks } from "./callbacks.js";
-import { shortBody } from "./short_body.js";
-import { Waits } from "./waits.js";
+import { readBody } from "./read_body.js";
+import { LongPolls } from "./long_polls.js";
 
 const WAITS_MAX = 256;
 /** More than the waits, so that those never keep a withdrawal out. */
@@ -38,10 +38,10 @@ interface Host extends CallbackHandlers {
 export class HttpApprovals {
   readonly callbacks: Callbacks;
   readonly #host: Host;
-  readonly #waits = new Waits();
-  readonly #calls = new Allowance(CALLS_MAX, `the agent is answering ${CALLS_MAX} calls`);
-  readonly #waiting = new Allowance(WAITS_MAX, `${WAITS_MAX} calls are waiting: call without \`wait\`, or later`);
-  readonly #bytes = new Allowance(BODY_BYTES_MAX, "the agent is busy with the files of other calls");
+  readonly #longPolls = new LongPolls();
+  readonly #calls = new Bulkhead(CALLS_MAX, `the agent is answering ${CALLS_MAX} calls`);
+  readonly #waiting = new Bulkhead(WAITS_MAX, `${WAITS_MAX} calls are waiting: call without \`wait\`, or later`);
+  readonly #bytes = new Bulkhead(BODY_BYTES_MAX, "the agent is busy with the files of other calls");
 
   constructor(storage: ObjectStorage, host: Host) {
     this.#host = host;
@@ -50,22 +50,24 @@ export class HttpApprovals {
 
   /** Ends the waits as soon as an outcome is stored. The hand-over may come much later, behind a slow handler of the app. */
   opened(endpoint: Endpoint): void {
-    const ledger = endpoint.part(Ledger);
-    const look = async (key: string): Promise<void> => {
-      if ((await ledger.find(key))?.ending !== undefined) this.#waits.ended(key);
+    const sentRequests = endpoint.part(SentRequests);
+    const endIfDecided = async (key: string): Promise<void> => {
+      if ((await sentRequests.find(key))?.ending !== undefined) this.#longPolls.ended(key);
     };
-    ledger.watch((key) => key !== undefined && this.#waits.has(key) && void look(key).catch(() => undefined));
+    sentRequests.watch(
+      (key) => key !== undefined && this.#longPolls.has(key) && void endIfDecided(key).catch(() => undefined),
+    );
   }
 
   /** A result is handed over. That happens at least once, also across resets. */
   ended(key: string): void {
-    this.#waits.ended(key);
+    this.#longPolls.ended(key);
     this.callbacks.ended(key);
   }
 
   async answer(call: Call, body: Body): Promise<Answer> {
     try {
-      return { status: 200, body: await this.#calls.spend(1, () => this.#perform(call, body)) };
+      return { status: 200, body: await this.#calls.run(1, () => this.#perform(call, body)) };
     } catch (thrown) {
       if (thrown instanceof ConclaveError) return failure(thrown);
       throw thrown;
@@ -79,9 +81,9 @@ export class HttpApprovals {
     if (!["find", "request"].includes(call.kind))
       throw new ConclaveError("unavailable", "the agent is being upgraded", { retryable: true });
     // A call that cannot wait is refused before it asks anybody.
-    return this.#waiting.spend(call.waitMs > 0 ? 1 : 0, async () => {
+    return this.#waiting.run(call.waitMs > 0 ? 1 : 0, async () => {
       const key = call.kind === "find" ? call.key : await this.#withParts(call.body, body, (parts) => this.#ask(parts));
-      return this.#waits.during(key, call.waitMs, async (isEnded) => {
+      return this.#longPolls.during(key, call.waitMs, async (isEnded) => {
         const view = await this.#view(key);
         return view.status === "open" && (await isEnded) ? this.#view(key) : view;
       });
@@ -89,7 +91,7 @@ export class HttpApprovals {
   }
 
   #withParts<T>(label: BodyLabel, body: Body, work: (parts: Parts) => Promise<T>): Promise<T> {
-    return this.#bytes.spend(label.bytesMax, async () => work(await read(label, body)));
+    return this.#bytes.run(label.bytesMax, async () => work(await read(label, body)));
   }
 
   /** Returns the request's key. */
@@ -101,10 +103,10 @@ export class HttpApprovals {
       const result = await submitApproval(endpoint, to as Party, options);
       // Only now, so that a refused call cannot replace the `state` of the request that has its key.
       if (result === undefined && state !== undefined) {
-        const ledger = endpoint.part(Ledger);
-        this.callbacks.expect(key, (await ledger.get(key)).request.hash, state);
+        const sentRequests = endpoint.part(SentRequests);
+        this.callbacks.expect(key, (await sentRequests.get(key)).request.hash, state);
         // A quick result may have been handed over already.
-        if ((await ledger.get(key)).ending !== undefined) this.callbacks.ended(key);
+        if ((await sentRequests.get(key)).ending !== undefined) this.callbacks.ended(key);
       }
       return key;
     });
@@ -134,15 +136,15 @@ async function pageOf(endpoint: Endpoint, { status: wanted, since, until, limit,
   const approvals = [];
   let left = limit;
   const options = { since, until, status: wanted === "open" ? wanted : undefined };
-  for await (const [place, { id, key, status, to, text, askedAt, expiresAt }] of listFrom(endpoint, options, after)) {
+  for await (const [cursor, { id, key, status, to, text, askedAt, expiresAt }] of listFrom(endpoint, options, after)) {
     if (status === (wanted ?? status)) approvals.push({ id, key, status, to, text, askedAt, expiresAt });
-    if ((left -= 1) === 0) return { approvals, next: place };
+    if ((left -= 1) === 0) return { approvals, next: cursor };
   }
   return { approvals, next: null };
 }
 
 async function read({ format, contentType, bytesMax }: BodyLabel, body: Body): Promise<Parts> {
-  const bytes = await shortBody(body, bytesMax);
+  const bytes = await readBody(body, bytesMax);
   if (bytes === undefined) throw tooLarge("the body", bytesMax);
   if (format === "json") return { json: new Uint8Array(await bytes.arrayBuffer()), files: [] };
   const form = new Response(bytes, { headers: { "content-type": contentType } }).formData();

@@ -29,7 +29,7 @@ export class Schedule {
   readonly #storage: ObjectStorage;
   readonly #callbacksDueAt: () => number;
   /** Whether a webhook has come that no opening will answer yet. */
-  #isCalled = false;
+  #hasPendingWebhook = false;
 
   constructor(storage: ObjectStorage, callbacksDueAt = () => Infinity) {
     this.#storage = storage;
@@ -37,13 +37,13 @@ export class Schedule {
   }
 
   /** A webhook has come while the agent is closing or closed. */
-  called(): void {
-    this.#isCalled = true;
+  webhookArrived(): void {
+    this.#hasPendingWebhook = true;
     this.#setAlarm(Date.now());
   }
 
   opening(): void {
-    this.#isCalled = false;
+    this.#hasPendingWebhook = false;
     this.#write({ unclosed: this.#read().unclosed + 1 });
     this.stillOpen();
   }
@@ -67,17 +67,19 @@ export class Schedule {
 
   /** `dueAt` is in milliseconds since the epoch. */
   closed(dueAt: number): void {
-    this.#rest(0, dueAt);
+    this.#sleepUntil(0, dueAt);
   }
 
   failed(): void {
     const failures = this.#read().failures + 1;
-    this.#rest(failures, Date.now() + backoffMs(AFTER_FAILURE, failures));
+    this.#sleepUntil(failures, Date.now() + backoffMs(AFTER_FAILURE, failures));
   }
 
-  #rest(failures: number, dueAt: number): void {
+  #sleepUntil(failures: number, dueAt: number): void {
     this.#write({ unclosed: 0, failures });
-    this.#setAlarm(this.#isCalled ? Date.now() : Math.max(Math.min(dueAt, this.#callbacksDueAt()), Date.now()));
+    this.#setAlarm(
+      this.#hasPendingWebhook ? Date.now() : Math.max(Math.min(dueAt, this.#callbacksDueAt()), Date.now()),
+    );
   }
 
   #read(): Stored {

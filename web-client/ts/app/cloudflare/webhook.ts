@@ -1,6 +1,6 @@
 /** Standard Webhooks: checks the deployment's webhook, and signs the callbacks of approvals. */
 import { fromBase64url, toBase64url } from "../../rules/util/base64url.js";
-import { shortBody } from "./short_body.js";
+import { readBody } from "./read_body.js";
 
 /** The deployment's bodies have under 300 bytes. */
 const BODY_BYTES_MAX = 4_096;
@@ -27,7 +27,7 @@ export async function signedBody(signingKey: Uint8Array<ArrayBuffer>, request: R
   const signature = SIGNATURE.exec(signatures ?? "")?.[1];
   const isRecent = Math.abs(Number(seconds) * 1_000 - Date.now()) <= TOLERANCE_MS;
   if (!id || signature === undefined || !isRecent) return undefined;
-  const body = await shortBody(request.body, BODY_BYTES_MAX).catch(() => undefined);
+  const body = await readBody(request.body, BODY_BYTES_MAX).catch(() => undefined);
   if (body === undefined) return undefined;
   const signed = await signedBytes(id, seconds ?? "", body);
   const isSigned = await crypto.subtle.verify("HMAC", await keyOf(signingKey), fromBase64url(signature), signed);

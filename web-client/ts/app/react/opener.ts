@@ -1,7 +1,7 @@
 /** Opens and resets the endpoint that a provider's props select. */
 import { Endpoint, type OpenOptions, type StoreOptions } from "../../endpoint/index.js";
 import { threads } from "../threads/threads.js";
-import { following } from "../../rules/util/abort.js";
+import { linkedController } from "../../rules/util/abort.js";
 import type { Opener } from "./session.js";
 
 /** `latest` returns the props of the last render, so that an endpoint never keeps an old `credential`. */
@@ -16,7 +16,7 @@ export function openerOf(first: OpenOptions, latest: () => OpenOptions): Opener 
   return {
     async open(stopped) {
       options = optionsOf(latest());
-      return withThreads(await Endpoint.open({ ...options, signal: following(stopped, options.signal).signal }));
+      return withThreads(await Endpoint.open({ ...options, signal: linkedController(stopped, options.signal).signal }));
     },
     // The props and the login may have changed since the opening, and must not select another agent's store.
     reset: (closed) => Endpoint.reset({ ...options, ...(closed?.user && { user: closed.user }) } as StoreOptions),

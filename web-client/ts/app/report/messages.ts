@@ -43,7 +43,7 @@ export const TIME_GAP_MS_MAX = 300_000;
 const QUOTE_LENGTH_MAX = 400;
 
 /** A post, with what the rules need to know about its neighbours. Positions count from 0, and -1 is before the first post. */
-interface Placed extends ContentReading {
+interface IndexedPost extends ContentReading {
   readonly post: HistoryEntry;
   /** The author, as the report names it. */
   readonly name: string;
@@ -57,40 +57,40 @@ interface Placed extends ContentReading {
 
 /** The posts of a file, in order. */
 class Sequence {
-  readonly #posts: Placed[] = [];
-  readonly #byHash = new Map<string, Placed>();
+  readonly #posts: IndexedPost[] = [];
+  readonly #byHash = new Map<string, IndexedPost>();
   readonly #lastOf = new Map<string, number>();
   /** The position of the last post that is no answer, refusal, signal or step of an approval. */
   #lastFree = -1;
 
   /** Adds the next post. */
-  add(post: HistoryEntry, name: string): Placed {
+  add(post: HistoryEntry, name: string): IndexedPost {
     const { position, author, hash } = post;
     const before = this.#posts.at(-1);
     const row = before?.post.author === author ? before.row : { first: position, last: position };
     row.last = position;
     const previousOwn = this.#lastOf.get(author) ?? -1;
     const followsOnlyResponses = this.#lastFree <= previousOwn;
-    const placed = { ...readContent(post.content), post, name, previousOwn, followsOnlyResponses, row };
-    this.#posts.push(placed);
+    const indexed = { ...readContent(post.content), post, name, previousOwn, followsOnlyResponses, row };
+    this.#posts.push(indexed);
     this.#lastOf.set(author, position);
-    if ((placed.response ?? placed.signal ?? placed.approval) === undefined) this.#lastFree = position;
+    if ((indexed.response ?? indexed.signal ?? indexed.approval) === undefined) this.#lastFree = position;
     // An author can have one post certified twice. The first is the one that others may have answered.
-    if (!this.#byHash.has(hash)) this.#byHash.set(hash, placed);
-    return placed;
+    if (!this.#byHash.has(hash)) this.#byHash.set(hash, indexed);
+    return indexed;
   }
 
   /** The post with this hash, among those added so far. No post can contain its own hash. */
-  named(hash: string | null | undefined): Placed | undefined {
+  named(hash: string | null | undefined): IndexedPost | undefined {
     return this.#byHash.get(hash ?? "");
   }
 
-  at(position: number): Placed | undefined {
+  at(position: number): IndexedPost | undefined {
     return this.#posts[position];
   }
 
   /** The positions of the first and the last post of other members between the position `after` and a post. */
-  othersBetween(after: number, { post, row }: Placed): readonly [first: number, last: number] | undefined {
+  othersBetween(after: number, { post, row }: IndexedPost): readonly [first: number, last: number] | undefined {
     const [next, last] = [this.#posts[after + 1], row.first - 1];
     if (next === undefined || last <= after) return undefined;
     return [next.post.author === post.author ? next.row.last + 1 : after + 1, last];
@@ -98,8 +98,8 @@ class Sequence {
 }
 
 /** Marks a post that another member's post may have overtaken. */
-function overtaking(placed: Placed, earlier: Sequence): string | undefined {
-  const { context, question, response, signal, approval, post, previousOwn } = placed;
+function overtaking(indexed: IndexedPost, earlier: Sequence): string | undefined {
+  const { context, question, response, signal, approval, post, previousOwn } = indexed;
   // A signal has no words that could be read as a reply to another post, and a statement names its own request.
   if ((signal ?? approval) !== undefined) return undefined;
   if (context === undefined) {
@@ -111,18 +111,18 @@ function overtaking(placed: Placed, earlier: Sequence): string | undefined {
     return `May have been written before message ${post.position}, as a reply to message ${meant + 1}. It does not say which.`;
   }
   // A program that has just started asks like this. Only responses may stand above it: they are shown with their own questions.
-  if (question !== undefined && context.after === null && placed.followsOnlyResponses) return undefined;
+  if (question !== undefined && context.after === null && indexed.followsOnlyResponses) return undefined;
   const shown = earlier.named(context.after);
   if (context.after !== null && shown === undefined)
-    return `${placed.name} says that it followed a message which is not before it in this file.`;
-  const [first, last] = earlier.othersBetween(shown?.post.position ?? -1, placed) ?? [];
+    return `${indexed.name} says that it followed a message which is not before it in this file.`;
+  const [first, last] = earlier.othersBetween(shown?.post.position ?? -1, indexed) ?? [];
   if (first === undefined || last === undefined) return undefined;
   const more = last > first ? ` So it is also older than the others' messages up to ${last + 1}.` : "";
-  return `Written before message ${first + 1}.${more} That is ${placed.name}'s own word.`;
+  return `Written before message ${first + 1}.${more} That is ${indexed.name}'s own word.`;
 }
 
 /** Marks a reply whose target is missing or is no question, and an answer that the asker's program refuses. */
-function strayReply({ context, response }: Placed, earlier: Sequence): string | undefined {
+function strayReply({ context, response }: IndexedPost, earlier: Sequence): string | undefined {
   const targets = new Set([response?.question, context?.replyTo].filter((hash) => hash !== undefined));
   const target = earlier.named([...targets][0]);
   if (targets.size === 0) return undefined;
@@ -137,7 +137,7 @@ function strayReply({ context, response }: Placed, earlier: Sequence): string | 
 
 /** Compares an author's time only with the server's and its own, because another member's clock proves nothing against the author. */
 function impossibleTime(
-  { context, post, previousOwn }: Placed,
+  { context, post, previousOwn }: IndexedPost,
   earlier: Sequence,
   result: ExportVerification,
 ): string | undefined {
@@ -158,7 +158,7 @@ function writtenText({ at, copyOf }: PostContext): string {
   return `Written on ${timeText(at)}${copy}, by its author's word.`;
 }
 
-function quote(target: Placed, { number, parts }: ReportedMessage): ReportedMessage["repliesTo"] {
+function quote(target: IndexedPost, { number, parts }: ReportedMessage): ReportedMessage["repliesTo"] {
   const words = parts.filter(({ kind }) => kind !== "sentence" || target.response !== undefined);
   const characters = [...words.map(({ text }) => text).join("\n")];
   const warning = characters.length > QUOTE_LENGTH_MAX ? ". It is shortened here, so read all of it" : "";
@@ -173,29 +173,29 @@ export function reportMessages(result: ExportVerification): ReportedMessage[] {
   const sequence = new Sequence();
   const messages: ReportedMessage[] = [];
   /** The first response of each author to each question. */
-  const responses = new Map<string, Placed>();
+  const responses = new Map<string, IndexedPost>();
   for (const post of result.posts) {
-    const placed = sequence.add(post, namesText([{ agent: post.author }], result.members));
-    const { context, response } = placed;
+    const indexed = sequence.add(post, namesText([{ agent: post.author }], result.members));
+    const { context, response } = indexed;
     const key = `${post.author} ${response?.question}`;
-    if (response !== undefined && !responses.has(key)) responses.set(key, placed);
-    const first = responses.get(key) ?? placed;
+    if (response !== undefined && !responses.has(key)) responses.set(key, indexed);
+    const first = responses.get(key) ?? indexed;
     const changed =
       JSON.stringify(first.response) !== JSON.stringify(response) &&
-      `${placed.name} answered the same question differently in message ${first.post.position + 1}.`;
+      `${indexed.name} answered the same question differently in message ${first.post.position + 1}.`;
     const marksOf = (topic: Mark["topic"], ...texts: (string | false | undefined)[]): Mark[] =>
       texts.flatMap((text) => (text ? [{ topic, text }] : []));
     const target = sequence.named(response?.question ?? context?.replyTo);
     const quoted = target && messages[target.post.position];
     messages.push({
       number: post.position + 1,
-      author: placed.name,
+      author: indexed.name,
       written: context && writtenText(context),
       repliesTo: target && quoted && quote(target, quoted),
-      parts: shownParts(placed),
+      parts: shownParts(indexed),
       marks: [
-        ...marksOf("order", overtaking(placed, sequence), strayReply(placed, sequence), changed),
-        ...marksOf("wording", ...disguisesOf(post.content, placed), impossibleTime(placed, sequence, result)),
+        ...marksOf("order", overtaking(indexed, sequence), strayReply(indexed, sequence), changed),
+        ...marksOf("wording", ...disguisesOf(post.content, indexed), impossibleTime(indexed, sequence, result)),
       ],
       signers: `Signed by ${namesText(post.actionSigners, result.members)}. Stored by ${namesText(post.durabilitySigners, result.members)}.`,
     });

@@ -1,15 +1,15 @@
 /**
- * The loop behind `serve` and `AgentObject`. It takes the steps that `Turns` chooses, and acknowledges a message only after the handler
+ * The loop behind `serve` and `AgentObject`. It takes the steps that `FairScheduler` chooses, and acknowledges a message only after the handler
  * has succeeded and the reply is stored (the conversation specification, "Pending runtime delivery"). Start at `Server.run`.
  */
 import { type Endpoint, HandedOut, startTimer } from "../../endpoint/index.js";
 import { hasCode } from "../../rules/errors.js";
-import { type Job, type Rank, type Step, Turns } from "../../rules/serve/turns.js";
+import { type Job, type Rank, type Step, FairScheduler } from "../../rules/serve/fair_scheduler.js";
 import type { AgentAddress, Content, Delivery, UserAddress } from "../../rules/types.js";
 import type { PostKind } from "../../rules/users/judgement.js";
 import { looksLikeDevice, userKey } from "../../rules/users/principal.js";
 import { isUser } from "../../rules/addresses.js";
-import { following } from "../../rules/util/abort.js";
+import { linkedController } from "../../rules/util/abort.js";
 import { describeError } from "../../rules/util/foreign_error.js";
 import { Asker } from "../approvals/asker.js";
 import { userOfKey } from "../users/directory.js";
@@ -23,12 +23,12 @@ const FIRST_RETRY_MS = 1_000;
 const FOR_THE_HANDLER: readonly PostKind[] = ["message", "question", "response"];
 
 /** Runs a handler when the host lets it. The handler's time limit begins then. */
-export type InTurn = <T>(work: () => Promise<T>) => Promise<T>;
+export type RunExclusive = <T>(work: () => Promise<T>) => Promise<T>;
 
 /** What an `AgentObject` chooses beside the public options. */
 interface Hosting {
   readonly firstRetryMs?: number;
-  readonly inTurn?: InTurn;
+  readonly runExclusive?: RunExclusive;
   /** Limits the replies that one party can cause. */
   readonly replies?: {
     /** Why the party's messages must wait, if they must. */
@@ -59,7 +59,7 @@ export class Server {
   readonly #asker: Asker;
   readonly #handler: MessageHandler;
   readonly #options: ServeOptions & Hosting;
-  readonly #turns: Turns<Work>;
+  readonly #scheduler: FairScheduler<Work>;
   readonly #ending: AbortController;
   readonly #running = new Set<Promise<void>>();
   #cancelRetry = (): void => undefined;
@@ -69,13 +69,13 @@ export class Server {
     this.#asker = endpoint.part(Asker);
     this.#handler = handler;
     this.#options = options;
-    this.#turns = new Turns(options.concurrency ?? 1, options.firstRetryMs ?? FIRST_RETRY_MS);
-    this.#ending = following(options.signal);
+    this.#scheduler = new FairScheduler(options.concurrency ?? 1, options.firstRetryMs ?? FIRST_RETRY_MS);
+    this.#ending = linkedController(options.signal);
   }
 
   /** Whether a message is being worked on, or waits for its turn. */
   get isBusy(): boolean {
-    return this.#turns.isBusy;
+    return this.#scheduler.isBusy;
   }
 
   /** Call it once. When it has settled, no further step begins. */
@@ -87,7 +87,7 @@ export class Server {
         const { id, sequence, message } = delivery;
         const { address: conversation, author: sender } = message;
         const user = await this.#storedUserOf(sender);
-        this.#turns.add({ id, sequence, conversation, sender, from: user ?? sender }, this.#rankOf(delivery), user);
+        this.#scheduler.add({ id, sequence, conversation, sender, from: user ?? sender }, this.#rankOf(delivery), user);
         this.#startSteps();
       }
     } finally {
@@ -102,7 +102,7 @@ export class Server {
     for await (const event of this.#endpoint.events({ signal: this.#ending.signal })) {
       const isAboutDevices = event.kind === "value" && userOfKey(event.key) !== undefined;
       if (!isAboutDevices && event.kind !== "contacts" && event.kind !== "missed") continue;
-      this.#turns.release();
+      this.#scheduler.release();
       this.#startSteps();
     }
   }
@@ -120,7 +120,7 @@ export class Server {
 
   #startSteps(): void {
     if (this.#ending.signal.aborted) return;
-    for (let turn = this.#turns.start(Date.now()); turn !== undefined; turn = this.#turns.start(Date.now())) {
+    for (let turn = this.#scheduler.start(Date.now()); turn !== undefined; turn = this.#scheduler.start(Date.now())) {
       const running: Promise<void> = this.#take(turn.job, turn.step).finally(() => {
         this.#running.delete(running);
         this.#startSteps();
@@ -128,7 +128,7 @@ export class Server {
       this.#running.add(running);
     }
     this.#cancelRetry();
-    const { dueAt } = this.#turns;
+    const { dueAt } = this.#scheduler;
     if (dueAt < Infinity) this.#cancelRetry = startTimer(() => this.#startSteps(), Math.max(dueAt - Date.now(), 0));
   }
 
@@ -141,13 +141,13 @@ export class Server {
         : step === "handle"
           ? this.#handle(work)
           : this.#finish(work));
-      if (next === "hold") return this.#turns.hold(work, Date.now());
-      if (next !== "done") return this.#turns.advance(work, next, isUser(work.from) ? work.from : undefined);
-      this.#turns.done(work);
-      this.#tell({ kind: "acknowledged", id, sender });
+      if (next === "hold") return this.#scheduler.hold(work, Date.now());
+      if (next !== "done") return this.#scheduler.advance(work, next, isUser(work.from) ? work.from : undefined);
+      this.#scheduler.done(work);
+      this.#emit({ kind: "acknowledged", id, sender });
     } catch (error) {
-      const retryInMs = this.#turns.fail(work, Date.now());
-      if (!this.#ending.signal.aborted) this.#tell({ kind: "failed", id, sender, error, retryInMs });
+      const retryInMs = this.#scheduler.fail(work, Date.now());
+      if (!this.#ending.signal.aborted) this.#emit({ kind: "failed", id, sender, error, retryInMs });
     }
   }
 
@@ -175,15 +175,15 @@ export class Server {
       const refusal = this.#options.replies?.refusal(from);
       return refusal === undefined ? "handle" : this.#hold(work, refusal);
     }
-    this.#tell({ kind: "dropped", id, sender, error: new Error(`${sender} is a retired device`) });
+    this.#emit({ kind: "dropped", id, sender, error: new Error(`${sender} is a retired device`) });
     return end(work, { acknowledge });
   }
 
   /** Has a handler's slot, so it makes no call over the network. */
   #handle(work: Work): Promise<Next> {
-    const { inTurn = (run) => run(), timeoutMs = HANDLING_MS_MAX } = this.#options;
+    const { runExclusive = (run) => run(), timeoutMs = HANDLING_MS_MAX } = this.#options;
     const [endpoint, { id, from }] = [this.#endpoint, work];
-    return inTurn(async (): Promise<Next> => {
+    return runExclusive(async (): Promise<Next> => {
       // While the message waited for its turn, it may have been acknowledged, or its sender blocked or retired.
       const delivery = await this.#reread(work);
       if (delivery === undefined || delivery.standing === "blocked") return "check";
@@ -207,7 +207,7 @@ export class Server {
     await ending?.replier?.send({
       signal: this.#ending.signal,
       onStored: (content) => this.#options.replies?.charge(from, content),
-      onDropped: (error) => this.#tell({ kind: "reply-dropped", id, sender, error }),
+      onDropped: (error) => this.#emit({ kind: "reply-dropped", id, sender, error }),
     });
     await ending?.acknowledge().catch((thrown: unknown) => {
       // Another process came first.
@@ -223,13 +223,13 @@ export class Server {
   }
 
   #hold(work: Work, reason: string): Next {
-    if (!work.wasHeld) this.#tell({ kind: "held", id: work.id, sender: work.sender, error: new Error(reason) });
+    if (!work.wasHeld) this.#emit({ kind: "held", id: work.id, sender: work.sender, error: new Error(reason) });
     work.wasHeld = true;
     return "hold";
   }
 
   /** An error in the listener must not stop the loop. */
-  #tell(event: ServeEvent): void {
+  #emit(event: ServeEvent): void {
     try {
       (this.#options.onEvent ?? logError)(event);
     } catch (thrown) {

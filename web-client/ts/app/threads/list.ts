@@ -2,8 +2,8 @@
 import type { Address } from "../../rules/types.js";
 import { type Live, LiveValue } from "./live.js";
 import { lastOfEach, type Listed, newestFirst } from "../../rules/threads/order.js";
-import type { Channel } from "../../rules/threads/overview.js";
-import type { Moment, Source } from "./source.js";
+import type { ConversationInfo } from "../../rules/threads/overview.js";
+import type { StoreSnapshot, Source } from "./source.js";
 import { Tail } from "./tail.js";
 import type { Row, ThreadAddress, ThreadSummary } from "../../rules/threads/types.js";
 
@@ -13,47 +13,50 @@ const LAST_POSTS = 4;
 export function threadList(source: Source): Live<readonly ThreadSummary[] | undefined> {
   const tails = new Map<Address, Tail>();
 
-  const entriesOf = ({ address, posts }: Channel) => {
+  const entriesOf = ({ address, posts }: ConversationInfo) => {
     const tail = tails.get(address) ?? new Tail(source.endpoint, address);
     tails.set(address, tail);
     // One damaged history must not hide the other threads. Its own thread reports the error.
     return tail.read(posts - LAST_POSTS, posts).catch(() => []);
   };
 
-  const timeOf = async ({ conversation, hash, at }: Row, channels: readonly Channel[]): Promise<number> =>
-    conversation !== undefined && hash !== undefined && channels.some(({ address }) => address === conversation)
+  const timeOf = async (
+    { conversation, hash, at }: Row,
+    conversations: readonly ConversationInfo[],
+  ): Promise<number> =>
+    conversation !== undefined && hash !== undefined && conversations.some(({ address }) => address === conversation)
       ? source.arrivals.timeOf(conversation, { hash, at })
       : // A waiting message or a copy, whose time is the own user's.
         (at ?? 0);
 
   /** A user's thread has several conversations, and the newest message can be the last of any. */
-  const newestOf = async (rows: readonly Row[], channels: readonly Channel[]) => {
+  const newestOf = async (rows: readonly Row[], conversations: readonly ConversationInfo[]) => {
     let newest: { last?: Row; time?: number } = {};
     const messages = rows.filter(({ kind }) => kind === "post");
     for (const last of lastOfEach(messages, ({ conversation }) => conversation)) {
-      const time = await timeOf(last, channels);
+      const time = await timeOf(last, conversations);
       if (time >= (newest.time ?? 0)) newest = { last, time };
     }
     return newest;
   };
 
-  const summarize = async (address: ThreadAddress, moment: Moment): Promise<Listed[]> => {
-    const { overview } = moment;
+  const summarize = async (address: ThreadAddress, snapshot: StoreSnapshot): Promise<Listed[]> => {
+    const { overview } = snapshot;
     if (overview.isBlocked(address)) return [];
-    const channels = overview.channelsOf(address);
-    const { rows, unread } = await source.read(address, moment, entriesOf);
-    const { last, time } = await newestOf(rows, channels);
+    const conversations = overview.conversationsOf(address);
+    const { rows, unread } = await source.read(address, snapshot, entriesOf);
+    const { last, time } = await newestOf(rows, conversations);
     // Conversations that only carry copies, and copies that do not count, make no thread.
-    if (last === undefined && channels.every(({ isOwnDevice }) => isOwnDevice)) return [];
-    const isInvitation = channels.some(({ invitation }) => invitation !== undefined);
+    if (last === undefined && conversations.every(({ isOwnDevice }) => isOwnDevice)) return [];
+    const isInvitation = conversations.some(({ invitation }) => invitation !== undefined);
     return [{ summary: { address, members: overview.membersOf(address), last, unread, isInvitation }, time }];
   };
 
   const read = async (): Promise<ThreadSummary[]> => {
-    const moment = await source.moment();
+    const snapshot = await source.snapshot();
     const listed: Listed[] = [];
-    for (const address of new Set([...moment.overview.threads(), ...(await source.copiedThreads(moment))]))
-      listed.push(...(await summarize(address, moment)));
+    for (const address of new Set([...snapshot.overview.threads(), ...(await source.copiedThreads(snapshot))]))
+      listed.push(...(await summarize(address, snapshot)));
     return newestFirst(listed);
   };
 

@@ -1,7 +1,7 @@
 /** A value that follows the store, in the form that React's `useSyncExternalStore` and other frameworks' stores take. */
 import { tagOf } from "../../rules/util/kinds.js";
 import { bindMembers } from "../../rules/util/proxy.js";
-import { Rerun } from "../../rules/util/rerun.js";
+import { CoalescingTask } from "../../rules/util/coalescing_task.js";
 
 /** A value that is kept current while it has a subscriber. */
 export interface Live<T> {
@@ -47,7 +47,7 @@ export function keepUnchanged<T>(previous: unknown, next: T): T {
  */
 export class LiveValue<T> implements Live<T> {
   #value: T;
-  readonly #reads: Rerun<T>;
+  readonly #reads: CoalescingTask<T>;
   readonly #watch: (refresh: () => void) => () => void;
   readonly #listeners = new Set<() => void>();
   #stopWatching: (() => void) | undefined;
@@ -56,7 +56,7 @@ export class LiveValue<T> implements Live<T> {
     bindMembers(this);
     this.#value = initial;
     this.#watch = watch;
-    this.#reads = new Rerun(async () => this.#take(await read()));
+    this.#reads = new CoalescingTask(async () => this.#take(await read()));
   }
 
   get isWatched(): boolean {

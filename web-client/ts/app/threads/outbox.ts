@@ -8,7 +8,7 @@ import { isUser } from "../../rules/addresses.js";
 import { type Endpoint, startTimer } from "../../endpoint/index.js";
 import { ConclaveError, type ErrorCode, hasCode } from "../../rules/errors.js";
 import type { Address, AgentAddress, Content } from "../../rules/types.js";
-import { Rerun } from "../../rules/util/rerun.js";
+import { CoalescingTask } from "../../rules/util/coalescing_task.js";
 import { isGroup } from "../../rules/threads/address.js";
 import { copyOf, type Outgoing, postFor } from "../../rules/threads/outgoing.js";
 import type { People } from "./people.js";
@@ -42,8 +42,8 @@ const REFUSALS: readonly ErrorCode[] = [
 type Outcome = "recorded" | "full" | ConclaveError;
 
 /** The messages of one thread leave one after the other. */
-interface Lane {
-  readonly attempts: Rerun<void>;
+interface ThreadQueue {
+  readonly attempts: CoalescingTask<void>;
   pauseMs: number;
   cancelRetry?: (() => void) | undefined;
 }
@@ -52,8 +52,8 @@ export class Outbox {
   readonly #endpoint: Endpoint;
   readonly #people: People;
   readonly #closed: AbortSignal;
-  readonly #reads = new Rerun(() => this.#read());
-  readonly #lanes = new Map<ThreadAddress, Lane>();
+  readonly #reads = new CoalescingTask(() => this.#read());
+  readonly #queues = new Map<ThreadAddress, ThreadQueue>();
   /** Settles when the latest `add` has. */
   #adding: Promise<unknown> = Promise.resolve();
   #values = new Map<string, Outgoing>();
@@ -65,7 +65,7 @@ export class Outbox {
     this.#people = people;
     this.#closed = closed;
     closed.addEventListener("abort", () => {
-      for (const lane of this.#lanes.values()) lane.cancelRetry?.();
+      for (const queue of this.#queues.values()) queue.cancelRetry?.();
     });
   }
 
@@ -82,7 +82,7 @@ export class Outbox {
 
   /** Attempts every waiting message now. */
   resume(): void {
-    this.#eachWaiting((thread) => void this.#laneOf(thread).attempts.run());
+    this.#eachWaiting((thread) => void this.#queueOf(thread).attempts.run());
   }
 
   /** Returns the stored messages, oldest first. */
@@ -94,7 +94,7 @@ export class Outbox {
   async add(outgoing: Outgoing): Promise<void> {
     const adding = this.#adding.then(async () => {
       await this.#store(outgoing);
-      void this.#laneOf(outgoing.thread).attempts.run();
+      void this.#queueOf(outgoing.thread).attempts.run();
     });
     this.#adding = adding.catch(() => undefined);
     return adding;
@@ -105,7 +105,7 @@ export class Outbox {
     await this.#adding;
     // `resume` begins its attempts after a read.
     await this.read().catch(() => undefined);
-    await Promise.all([...this.#lanes.values()].map(({ attempts }) => attempts.idle()));
+    await Promise.all([...this.#queues.values()].map(({ attempts }) => attempts.idle()));
   }
 
   async #store(outgoing: Outgoing): Promise<void> {
@@ -154,38 +154,38 @@ export class Outbox {
     );
   }
 
-  #laneOf(thread: ThreadAddress): Lane {
-    const lane: Lane = this.#lanes.get(thread) ?? {
-      attempts: new Rerun(() => this.#attempt(thread, lane)),
+  #queueOf(thread: ThreadAddress): ThreadQueue {
+    const queue: ThreadQueue = this.#queues.get(thread) ?? {
+      attempts: new CoalescingTask(() => this.#attempt(thread, queue)),
       pauseMs: 0,
     };
-    this.#lanes.set(thread, lane);
-    return lane;
+    this.#queues.set(thread, queue);
+    return queue;
   }
 
   #retryLater(thread: ThreadAddress): void {
-    const lane = this.#laneOf(thread);
-    if (lane.cancelRetry !== undefined || this.#closed.aborted) return;
-    const waiting = [...this.#lanes.values()].filter(({ pauseMs }) => pauseMs > 0).length;
+    const queue = this.#queueOf(thread);
+    if (queue.cancelRetry !== undefined || this.#closed.aborted) return;
+    const waiting = [...this.#queues.values()].filter(({ pauseMs }) => pauseMs > 0).length;
     const longest = RETRY_MS.max * Math.max(1, waiting / THREADS_AT_FULL_PACE);
-    lane.pauseMs = Math.min(Math.max(2 * lane.pauseMs, RETRY_MS.min), longest);
-    lane.cancelRetry = startTimer(() => {
-      lane.cancelRetry = undefined;
-      void lane.attempts.run();
-    }, lane.pauseMs);
+    queue.pauseMs = Math.min(Math.max(2 * queue.pauseMs, RETRY_MS.min), longest);
+    queue.cancelRetry = startTimer(() => {
+      queue.cancelRetry = undefined;
+      void queue.attempts.run();
+    }, queue.pauseMs);
   }
 
   /** Delivers a thread's messages up to the first that must wait. Never throws. */
-  async #attempt(thread: ThreadAddress, lane: Lane): Promise<void> {
+  async #attempt(thread: ThreadAddress, queue: ThreadQueue): Promise<void> {
     // After a pause, the stored list of devices is the reason for waiting, so it must not be used again.
-    const maxAgeMs = lane.pauseMs > RETRY_MS.min ? Math.min(lane.pauseMs / 2, RETRY_MS.max) : undefined;
+    const maxAgeMs = queue.pauseMs > RETRY_MS.min ? Math.min(queue.pauseMs / 2, RETRY_MS.max) : undefined;
     try {
       for (const [key, outgoing] of await this.#reads.run()) {
         if (outgoing.thread !== thread) continue;
         if (!(await this.#deliver(key, outgoing, maxAgeMs))) return this.#retryLater(thread);
       }
-      lane.cancelRetry?.();
-      Object.assign(lane, { pauseMs: 0, cancelRetry: undefined });
+      queue.cancelRetry?.();
+      Object.assign(queue, { pauseMs: 0, cancelRetry: undefined });
     } catch {
       // The network, the login or the store is missing. The endpoint reports that, and the message stays.
       this.#retryLater(thread);

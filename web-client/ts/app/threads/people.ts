@@ -8,7 +8,7 @@ import type { Device } from "../../rules/users/device_list.js";
 import { checkOf, type DeviceCheck } from "../../rules/users/judgement.js";
 import { Directory } from "../users/directory.js";
 import { judgePost } from "../users/judge.js";
-import { Answers } from "./answers.js";
+import { LookupCache } from "./lookup_cache.js";
 import type { Party } from "../../rules/threads/types.js";
 
 export interface People {
@@ -28,17 +28,17 @@ export interface People {
 
 /** Calls `onChange` when an answer may have changed. */
 export function peopleOf(endpoint: Endpoint, onChange: () => void): People {
-  const answers = new Answers(onChange);
-  const about = (user: UserAddress, ...question: unknown[]): string => [JSON.stringify(user), ...question].join(" ");
+  const cache = new LookupCache(onChange);
+  const keyOf = (user: UserAddress, ...lookup: unknown[]): string => [JSON.stringify(user), ...lookup].join(" ");
   watchDevices(endpoint, (user) => {
-    answers.forget(about(user));
+    cache.forget(keyOf(user));
     onChange();
   });
-  void endpoint.closed.then(() => answers.close());
+  void endpoint.closed.then(() => cache.close());
   const devicesOf = (user: UserAddress) =>
-    answers.get(about(user), () => listDevices(endpoint, user, { maxAgeMs: Infinity }));
+    cache.get(keyOf(user), () => listDevices(endpoint, user, { maxAgeMs: Infinity }));
   const partyOf = async (agent: AgentAddress) =>
-    looksLikeDevice(agent) ? answers.get(agent, async () => (await userOf(endpoint, agent)) ?? agent) : agent;
+    looksLikeDevice(agent) ? cache.get(agent, async () => (await userOf(endpoint, agent)) ?? agent) : agent;
 
   return {
     own: endpoint.user,
@@ -53,8 +53,8 @@ export function peopleOf(endpoint: Endpoint, onChange: () => void): People {
       const { author, hash, position } = post;
       const user = await partyOf(author);
       if (user !== undefined && !isUser(user)) return checkOf({ kind: "program" });
-      const question = user === undefined ? `judge ${author}` : about(user, hash, position);
-      const judgement = await answers.get(question, () => judgePost(endpoint, conversation, post));
+      const lookup = user === undefined ? `judge ${author}` : keyOf(user, hash, position);
+      const judgement = await cache.get(lookup, () => judgePost(endpoint, conversation, post));
       if (judgement !== undefined) return judgement.device;
       // Until the Registry has answered, the stored list decides.
       if (user === undefined) return checkOf({ kind: "unknown", asks: Directory.of(endpoint).asks });

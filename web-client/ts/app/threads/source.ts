@@ -10,14 +10,14 @@ import type { EndpointEvent, PostEvent } from "../../rules/events.js";
 import type { Address, AgentAddress, HistoryEntry } from "../../rules/types.js";
 import type { Device } from "../../rules/users/device_list.js";
 import type { DeviceCheck } from "../../rules/users/judgement.js";
-import { Rerun } from "../../rules/util/rerun.js";
+import { CoalescingTask } from "../../rules/util/coalescing_task.js";
 import { canonical, isGroup, othersIn } from "../../rules/threads/address.js";
 import { Arrivals } from "./arrivals.js";
 import { Outbox } from "./outbox.js";
-import { addressesIn, type Channel, Overview } from "../../rules/threads/overview.js";
+import { addressesIn, type ConversationInfo, Overview } from "../../rules/threads/overview.js";
 import { lastOfEach } from "../../rules/threads/order.js";
 import type { People } from "./people.js";
-import { arrange, credibleTime, isSilent, postsOf, readingOf, type Strand } from "../../rules/threads/rows.js";
+import { arrange, credibleTime, isSilent, postsOf, readingOf, type Segment } from "../../rules/threads/rows.js";
 import { Tail } from "./tail.js";
 import type { Party, Row, ThreadAddress } from "../../rules/threads/types.js";
 import { type Unacknowledged, Unread, type UnreadPosts } from "./unread.js";
@@ -29,13 +29,13 @@ const COPIES_PAGE = 200;
 const IRRELEVANT: readonly EndpointEvent["kind"][] = ["storage", "push", "limit", "refusal", "key-change"];
 
 /** What all threads have in common, at one moment. */
-export interface Moment {
+export interface StoreSnapshot {
   readonly overview: Overview;
   /** Read after `overview`, so it has every delivery of the posts that `overview` counts, and perhaps later ones. */
   readonly unread: UnreadPosts;
   /** The deliveries up to this sequence were read before `overview`, so it counts their posts. */
   readonly countedSequence: number;
-  readonly copies: readonly Strand[];
+  readonly copies: readonly Segment[];
 }
 
 /** One thread at one moment. */
@@ -56,7 +56,7 @@ export class Source {
   readonly arrivals: Arrivals;
   readonly #closed = new AbortController();
   readonly #listeners = new Set<() => void>();
-  readonly #moments = new Rerun(() => this.#readMoment());
+  readonly #snapshots = new CoalescingTask(() => this.#readSnapshot());
   readonly #copies = new Map<Address, Tail>();
   #olderCopies = 0;
   #countedSequence = -1;
@@ -93,12 +93,12 @@ export class Source {
     this.#olderCopies = COPIES_PAGE;
   }
 
-  moment(): Promise<Moment> {
-    return this.#moments.run();
+  snapshot(): Promise<StoreSnapshot> {
+    return this.#snapshots.run();
   }
 
   /** The threads in which another device of the own user has written. Each costs a lookup, so a stolen device must name none. */
-  async copiedThreads({ copies }: Moment): Promise<ThreadAddress[]> {
+  async copiedThreads({ copies }: StoreSnapshot): Promise<ThreadAddress[]> {
     const own = this.endpoint.address;
     const verdicts = await this.#judge(copies);
     const counted = copies.flatMap(postsOf).filter((post) => !verdicts.has(post));
@@ -112,33 +112,34 @@ export class Source {
   /** Reads one thread. `entriesOf` returns the part of a conversation's history that is shown. */
   async read(
     thread: ThreadAddress,
-    moment: Moment,
-    entriesOf: (channel: Channel) => Promise<readonly HistoryEntry[]>,
+    snapshot: StoreSnapshot,
+    entriesOf: (conversation: ConversationInfo) => Promise<readonly HistoryEntry[]>,
   ): Promise<Reading> {
-    const { overview, countedSequence } = moment;
+    const { overview, countedSequence } = snapshot;
     const { endpoint, people } = this;
-    const strands: Strand[] = [];
-    for (const channel of overview.channelsOf(thread)) strands.push({ ...channel, entries: await entriesOf(channel) });
+    const segments: Segment[] = [];
+    for (const conversation of overview.conversationsOf(thread))
+      segments.push({ ...conversation, entries: await entriesOf(conversation) });
     const hasCopies = !isGroup(thread) && thread !== people.own;
-    const copies = hasCopies ? moment.copies : [];
+    const copies = hasCopies ? snapshot.copies : [];
     const users = new Set([thread, people.own ?? thread].filter(isUser));
     const lists = isGroup(thread) ? [] : await Promise.all([...users].map((user) => people.devicesOf(user)));
     const devices = lists.flatMap((list) => list ?? []);
 
-    const { seen } = moment.unread;
-    const deliveries = moment.unread.deliveries.filter(({ address }) =>
-      strands.some((strand) => strand.address === address && !strand.isOwnDevice),
+    const { seen } = snapshot.unread;
+    const deliveries = snapshot.unread.deliveries.filter(({ address }) =>
+      segments.some((segment) => segment.address === address && !segment.isOwnDevice),
     );
-    const notices = strands.flatMap(postsOf).filter((post) => "stage" in post && post.author !== endpoint.address);
+    const notices = segments.flatMap(postsOf).filter((post) => "stage" in post && post.author !== endpoint.address);
     const unread = new Set([...deliveries, ...notices].flatMap(({ hash }) => (seen.has(hash) ? [] : [hash])));
-    const verdicts = await this.#judge([...strands, ...copies]);
+    const verdicts = await this.#judge([...segments, ...copies]);
 
     const { rows, hasOlder } = arrange({
       thread,
       own: endpoint.address,
       ownUser: people.own,
       now: endpoint.now(),
-      strands,
+      segments,
       copies,
       outgoing: overview.outgoingOf(thread),
       devices,
@@ -148,7 +149,7 @@ export class Source {
     });
 
     const held = new Set([...verdicts].flatMap(([{ author }, verdict]) => (verdict === "unaccepted" ? [author] : [])));
-    const loaded = new Set(strands.flatMap(postsOf).map(({ hash }) => hash));
+    const loaded = new Set(segments.flatMap(postsOf).map(({ hash }) => hash));
     const counted = deliveries.filter(
       ({ author, hash, sequence }) => !held.has(author) && (loaded.has(hash) || sequence <= countedSequence),
     );
@@ -162,15 +163,15 @@ export class Source {
   }
 
   /** Returns the posts that are not "ok". If one post of a device is, then so are its earlier ones. */
-  async #judge(strands: readonly Strand[]) {
+  async #judge(segments: readonly Segment[]) {
     const verdicts = new Map<HistoryEntry | PostEvent, DeviceCheck>();
-    for (const strand of strands) {
+    for (const segment of segments) {
       const cleared = new Set<string>();
-      for (const post of postsOf(strand).reverse()) {
+      for (const post of postsOf(segment).reverse()) {
         // The last certified post is checked even after a notice, because only its check is stored for later.
         const run = `${post.author} ${"position" in post}`;
         if (cleared.has(run) || post.author === this.endpoint.address) continue;
-        const verdict = await this.people.judge(strand.address, post);
+        const verdict = await this.people.judge(segment.address, post);
         if (verdict === "ok") cleared.add(run);
         else verdicts.set(post, verdict);
       }
@@ -178,7 +179,7 @@ export class Source {
     return verdicts;
   }
 
-  async #readMoment(): Promise<Moment> {
+  async #readSnapshot(): Promise<StoreSnapshot> {
     const { endpoint } = this;
     const countedSequence = Math.max(
       this.#countedSequence,
@@ -229,16 +230,16 @@ export class Source {
     return parties;
   }
 
-  async #readCopies(overview: Overview): Promise<Strand[]> {
-    const [older, strands] = [this.#olderCopies, [] as Strand[]];
+  async #readCopies(overview: Overview): Promise<Segment[]> {
+    const [older, segments] = [this.#olderCopies, [] as Segment[]];
     this.#olderCopies = 0;
-    for (const channel of overview.ownChannels()) {
-      const tail = this.#copies.get(channel.address) ?? new Tail(this.endpoint, channel.address);
-      this.#copies.set(channel.address, tail);
-      const start = (tail.start ?? channel.posts - COPIES_PAGE) - older;
-      strands.push({ ...channel, entries: await tail.read(start, channel.posts) });
+    for (const conversation of overview.ownConversations()) {
+      const tail = this.#copies.get(conversation.address) ?? new Tail(this.endpoint, conversation.address);
+      this.#copies.set(conversation.address, tail);
+      const start = (tail.start ?? conversation.posts - COPIES_PAGE) - older;
+      segments.push({ ...conversation, entries: await tail.read(start, conversation.posts) });
     }
-    return strands;
+    return segments;
   }
 
   async #follow(): Promise<void> {

@@ -11,7 +11,7 @@ import { bindMembers } from "../../rules/util/proxy.js";
 import { isGroup } from "../../rules/threads/address.js";
 import { LiveValue } from "./live.js";
 import { outgoingOf, parseContent } from "../../rules/threads/outgoing.js";
-import type { Channel, Overview } from "../../rules/threads/overview.js";
+import type { ConversationInfo, Overview } from "../../rules/threads/overview.js";
 import { ownKey } from "../../rules/threads/rows.js";
 import type { Reading, Source } from "./source.js";
 import { LOADING } from "../../rules/threads/state.js";
@@ -123,8 +123,10 @@ export class OpenThread implements Thread {
   }
 
   async accept(): Promise<void> {
-    const { overview } = await this.#source.moment();
-    const asked = overview.channelsOf(this.address).flatMap(({ address, invitation }) => (invitation ? [address] : []));
+    const { overview } = await this.#source.snapshot();
+    const asked = overview
+      .conversationsOf(this.address)
+      .flatMap(({ address, invitation }) => (invitation ? [address] : []));
     const waiting = [...asked, ...overview.fullIn(this.address)];
     // Accepting one device of a user accepts them all.
     const addresses = waiting.length > 0 ? waiting : [await this.#someAddress(overview)];
@@ -136,9 +138,9 @@ export class OpenThread implements Thread {
   }
 
   async block(): Promise<void> {
-    const { overview } = await this.#source.moment();
+    const { overview } = await this.#source.snapshot();
     const address = await this.#someAddress(overview);
-    const agent = isGroup(address) ? overview.channelsOf(address)[0]?.invitation?.from : address;
+    const agent = isGroup(address) ? overview.conversationsOf(address)[0]?.invitation?.from : address;
     if (agent === undefined)
       throw new ConclaveError("invalid-address", "block a member of a group with `Endpoint.block`");
     await this.#source.endpoint.block(agent);
@@ -149,7 +151,7 @@ export class OpenThread implements Thread {
     const { address } = this;
     if (!isUser(address)) return address;
     const device =
-      overview.channelsOf(address)[0]?.address ?? (await this.#source.people.devicesOf(address))?.[0]?.agent;
+      overview.conversationsOf(address)[0]?.address ?? (await this.#source.people.devicesOf(address))?.[0]?.agent;
     if (device === undefined) throw new ConclaveError("invalid-address", "this user has never opened the app");
     return device;
   }
@@ -158,15 +160,15 @@ export class OpenThread implements Thread {
     const { address } = this;
     const older = this.#older;
     this.#older = 0;
-    const moment = await this.#source.moment();
-    const { overview } = moment;
-    const reading = await this.#source.read(address, moment, (channel) => this.#entriesOf(channel, older));
+    const snapshot = await this.#source.snapshot();
+    const { overview } = snapshot;
+    const reading = await this.#source.read(address, snapshot, (conversation) => this.#entriesOf(conversation, older));
     this.#reading = reading;
     const { rows, hasOlder, unread, devices } = reading;
-    const channels = overview.channelsOf(address);
+    const conversations = overview.conversationsOf(address);
     const inUse = devices.filter(({ state }) => state !== "retired");
     const isFull = (agent: AgentAddress) =>
-      channels.some((channel) => channel.address === agent && channel.unfinished >= UNFINISHED_MAX);
+      conversations.some((conversation) => conversation.address === agent && conversation.unfinished >= UNFINISHED_MAX);
     return {
       isLoading: false,
       error: undefined,
@@ -188,7 +190,7 @@ export class OpenThread implements Thread {
     return { ...state, isLoading: false, error: isError(thrown) ? thrown : new Error(describeError(thrown)) };
   }
 
-  #entriesOf({ address, posts }: Channel, older: number) {
+  #entriesOf({ address, posts }: ConversationInfo, older: number) {
     const tail = this.#tails.get(address) ?? new Tail(this.#source.endpoint, address);
     this.#tails.set(address, tail);
     return tail.read((tail.start ?? posts - PAGE) - older, posts);
@@ -207,7 +209,9 @@ export class OpenThread implements Thread {
   }
 
   #invitationOf(overview: Overview): ThreadInvitation | undefined {
-    const invitation = overview.channelsOf(this.address).find((channel) => channel.invitation)?.invitation;
+    const invitation = overview
+      .conversationsOf(this.address)
+      .find((conversation) => conversation.invitation)?.invitation;
     if (invitation === undefined) return undefined;
     const { address, from, isWaiting } = invitation;
     if (isWaiting && !this.#previews.has(address)) {

@@ -8,7 +8,7 @@ import type { EndpointEvent } from "../../rules/events.js";
 import type { Endpoint } from "../../endpoint/index.js";
 import { ConclaveError } from "../../rules/errors.js";
 import type { Address, AgentAddress } from "../../rules/types.js";
-import { Rerun } from "../../rules/util/rerun.js";
+import { CoalescingTask } from "../../rules/util/coalescing_task.js";
 import { credibleTime, isSilent, readingOf } from "../../rules/threads/rows.js";
 
 const SEEN = "threads/seen";
@@ -40,7 +40,7 @@ export interface UnreadPosts {
 export class Unread {
   readonly #endpoint: Endpoint;
   readonly #deliveries = new Map<string, Unacknowledged>();
-  readonly #reads = new Rerun(() => this.#read());
+  readonly #reads = new CoalescingTask(() => this.#read());
   #seen: ReadonlySet<string> = new Set();
   #nextSequence = 0;
   #stale: "nothing" | "seen" | "all" = "all";

@@ -17,7 +17,7 @@ import {
 /** The longest wait for an answer, including the waits at a rate limit. */
 const LOOKUP_LIMIT = { ms: 10_000, late: () => new Error("no answer in time") };
 /** For this long after a failed lookup, stored answers are used without a new attempt. A thread checks many posts at once. */
-const PAUSE_AFTER_FAILURE_MS = 10_000;
+const COOLDOWN_MS = 10_000;
 
 /** An index of the lists: the user of each retired device. */
 const RETIRED = "users/retired/";
@@ -41,7 +41,7 @@ export class Directory {
   readonly #registry: Endpoint["userRegistry"];
   readonly #closed = new AbortController();
   /** The questions that are under way. */
-  readonly #asking = new Map<UserAddress | AgentAddress, Promise<DeviceList>>();
+  readonly #inFlight = new Map<UserAddress | AgentAddress, Promise<DeviceList>>();
   #failedAt = -Infinity;
 
   constructor(endpoint: Endpoint) {
@@ -75,10 +75,10 @@ export class Directory {
     if (maxAgeMs === 0) return found(await this.#refresh(user, wanted), true);
     const isComplete = stored !== undefined && (!wanted || stored.devices.some(({ agent }) => agent === wanted));
     if (isComplete && Math.abs(Date.now() - stored.askedAt) < maxAgeMs) return found(stored, true);
-    if (isComplete && Math.abs(Date.now() - this.#failedAt) < PAUSE_AFTER_FAILURE_MS) return found(stored, false);
+    if (isComplete && Math.abs(Date.now() - this.#failedAt) < COOLDOWN_MS) return found(stored, false);
     try {
       const by = isComplete || wanted === undefined ? user : wanted;
-      const list = await this.#shared(by, () => this.#refresh(user, wanted));
+      const list = await this.#singleFlight(by, () => this.#refresh(user, wanted));
       // The shared question may have been about another device, of more than the Registry lists at once.
       const lacks = wanted !== undefined && !list.devices.some(({ agent }) => agent === wanted);
       return found(lacks ? await this.#refresh(user, wanted) : list, true);
@@ -169,9 +169,9 @@ export class Directory {
   }
 
   /** Runs `ask`, unless the same question is under way. */
-  #shared(by: UserAddress | AgentAddress, ask: () => Promise<DeviceList>): Promise<DeviceList> {
-    const asking = this.#asking.get(by) ?? ask().finally(() => this.#asking.delete(by));
-    this.#asking.set(by, asking);
+  #singleFlight(by: UserAddress | AgentAddress, ask: () => Promise<DeviceList>): Promise<DeviceList> {
+    const asking = this.#inFlight.get(by) ?? ask().finally(() => this.#inFlight.delete(by));
+    this.#inFlight.set(by, asking);
     return asking;
   }
 }

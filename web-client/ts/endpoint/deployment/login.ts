@@ -3,7 +3,7 @@ import { callOnce } from "../backend/calls.js";
 import { ConclaveError } from "../../rules/errors.js";
 import type { Connection } from "../transport/connection.js";
 import type { UserAddress } from "../../rules/types.js";
-import { following } from "../../rules/util/abort.js";
+import { linkedController } from "../../rules/util/abort.js";
 import { startTimer } from "../time/timer.js";
 import { OFFLINE_AFTER_MS, openError } from "./deployment.js";
 import { principalOf } from "../../rules/users/principal.js";
@@ -39,7 +39,7 @@ export async function findLogin(connection: Connection, user: unknown, signal?: 
   connection.treatAsLogin();
   if (user === undefined) return askForLogin(connection, signal);
   const expected = await loginOf(user);
-  const deadline = following(signal);
+  const deadline = linkedController(signal);
   const cancel = startTimer(() => deadline.abort(), OFFLINE_AFTER_MS);
   const found = await askForLogin(connection, deadline.signal)
     .catch((thrown: unknown) => {

@@ -14,7 +14,7 @@ import type { Host } from "../host/host.js";
 import type { EndpointClient } from "../tabs/endpoint_client.js";
 import type { Connection } from "../transport/connection.js";
 import type { ContentPart } from "../../rules/types.js";
-import { abortable, following } from "../../rules/util/abort.js";
+import { abortable, linkedController } from "../../rules/util/abort.js";
 import { isBlob } from "../../rules/util/kinds.js";
 import { type Bytes, decrypt, encrypt, newKey, sha256, TAG_BYTES } from "../../rules/content/cipher.js";
 import { FileHttp, type Transfer } from "./http.js";
@@ -137,7 +137,7 @@ export class Files {
     const { onProgress } = options;
     if (onProgress !== undefined && typeof onProgress !== "function")
       throw new ConclaveError("invalid-options", "`onProgress` is not a function");
-    const running = following(options.signal, this.#lifetime.signal);
+    const running = linkedController(options.signal, this.#lifetime.signal);
     const { signal } = running;
     const onBytes = (bytes: number): void => {
       try {

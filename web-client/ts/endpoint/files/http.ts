@@ -8,7 +8,7 @@ import { ConclaveError } from "../../rules/errors.js";
 import type { HttpSettings } from "../transport/http_options.js";
 import { patientFetch } from "../transport/patient_fetch.js";
 import { delayAfter, waitOut } from "../transport/retry.js";
-import { abortable, following } from "../../rules/util/abort.js";
+import { abortable, linkedController } from "../../rules/util/abort.js";
 import { describeError } from "../../rules/util/foreign_error.js";
 import { startTimer } from "../time/timer.js";
 import type { Bytes } from "../../rules/content/cipher.js";
@@ -89,7 +89,7 @@ export class FileHttp {
 
   /** Runs one request, and ends it after `silenceMs` without progress. */
   async #watched<T>(transfer: Transfer, silenceMs: number, run: (watched: Transfer) => Promise<T>): Promise<T> {
-    const request = following(transfer.signal);
+    const request = linkedController(transfer.signal);
     const arm = () => startTimer(() => request.abort(new Error("no byte has moved for too long")), silenceMs);
     let disarm = arm();
     const onBytes = (bytes: number): void => {

@@ -106,7 +106,7 @@ function within({ end, head }: SnapshotEnd, place: Place): PageQuery {
  * @throws {@link ConclaveError} `corrupt` if this page is empty: reading would not advance, and missing posts would go
  * unnoticed.
  */
-function following(snapshot: Snapshot, { next, items }: Lines): PageQuery {
+function linkedController(snapshot: Snapshot, { next, items }: Lines): PageQuery {
   if (items.length === 0)
     throw new ConclaveError("corrupt", `the store gives nothing after ${next[0]} of ${snapshot.end[0]} posts`);
   return within(snapshot, next);
@@ -268,7 +268,7 @@ export class History implements Promise<HistoryPage>, AsyncIterable<HistoryEntry
         const id = resumed?.id ?? this.#snapshots.hold(snapshot);
         return { entries, total: end[0], next: this.#snapshots.continuation(id, next) };
       }
-      query = following(snapshot, lines);
+      query = linkedController(snapshot, lines);
     }
   }
 }
@@ -296,6 +296,6 @@ export async function exportHistory(
     parts.push(new Blob(lines.map((line) => `${line}\n`)));
     const snapshot = { address, end, head };
     if (isEnd(snapshot, next)) return new Blob(parts, { type: "application/jsonl" });
-    query = following(snapshot, page);
+    query = linkedController(snapshot, page);
   }
 }

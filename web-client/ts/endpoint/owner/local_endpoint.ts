@@ -15,7 +15,7 @@ import { loadStoreCore } from "../host/store_core.js";
 import type { RawDelivery, Watcher } from "./messages.js";
 import { BEGIN } from "./live_state.js";
 import type { Connection } from "../transport/connection.js";
-import { abortable, following, whenAborted } from "../../rules/util/abort.js";
+import { abortable, linkedController, whenAborted } from "../../rules/util/abort.js";
 import { CoreTransport } from "./core_transport.js";
 import { createUpload } from "./create_upload.js";
 import { askForUserId, listAgents } from "./directory.js";
@@ -205,7 +205,7 @@ export async function openLocalEndpoint(
   const { retired } = transport;
   void whenAborted(retired).then(() => events.retired());
   if (principalId !== undefined) {
-    const reporting = following(retired);
+    const reporting = linkedController(retired);
     void events.ended.promise.then(() => reporting.abort());
     void reportOpened(transport.connection, reporting.signal);
   }

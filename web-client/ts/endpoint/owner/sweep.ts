@@ -1,6 +1,6 @@
 /** One slice of an object's sweep: renews the subscriptions of some topics, and makes those with news due (decision 0074). */
 import type { Handle } from "../../conclave_web_client.js";
-import { newsOf } from "../../rules/object/sweep.js";
+import { unreadUpTo } from "../../rules/object/sweep.js";
 import { fromBase64url } from "../../rules/util/base64url.js";
 import { callOnce } from "../backend/calls.js";
 import { QUERY_NEWEST } from "../backend/rpcs.js";
@@ -31,7 +31,7 @@ export async function sweep({ handle, push, connection }: Parts, after: string):
   const visits = [...byHex].map(([hex, read]) => {
     const meta = metas.get(hex);
     const storedMs = Number((meta?.serverNs ?? 0n) / 1_000_000n) - connection.clockOffsetMs;
-    const news = newsOf(read, meta && { sequenceId: meta.sequenceId, storedMs });
+    const news = unreadUpTo(read, meta && { sequenceId: meta.sequenceId, storedMs });
     return news === undefined ? undefined : handle.visit(read.topic, news);
   });
   await Promise.all(visits);

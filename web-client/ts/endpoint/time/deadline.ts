@@ -1,5 +1,5 @@
 /** Limits how long some work may take. */
-import { following } from "../../rules/util/abort.js";
+import { linkedController } from "../../rules/util/abort.js";
 import { startTimer } from "./timer.js";
 
 /** How long the work may take, and the reason with which its signal aborts after that. */
@@ -14,7 +14,7 @@ export async function withDeadline<T>(
   outer: AbortSignal | undefined,
   work: (signal: AbortSignal) => Promise<T>,
 ): Promise<T> {
-  const attempt = following(outer);
+  const attempt = linkedController(outer);
   const cancel = startTimer(() => attempt.abort(late?.()), ms);
   try {
     return await work(attempt.signal);

@@ -11,7 +11,7 @@ import type { Checked } from "./check.js";
 import { deadlineOf, sortable, timeOf } from "./times.js";
 
 /** For this long after the end, a new device still gets the request, with its outcome. */
-export const LATECOMERS_MS = 600_000;
+export const GRACE_PERIOD_MS = 600_000;
 
 /** How many requests of one asker may be open for one addressee. */
 export const OPEN_MAX = 100;
@@ -44,7 +44,7 @@ export interface Asked {
 }
 
 /** One device of an addressee, in one approval. It is stored before anything is posted to the device, so a crash leaves none out. */
-export interface Line {
+export interface Recipient {
   /** The approval's key. */
   readonly key: string;
   readonly id: string;
@@ -82,25 +82,25 @@ export function handingOver(asked: Asked, now: number): Asked {
   return { ...asked, handOver: { at: now + backoffMs(HAND_OVER_RETRY_MS, attempts), attempts } };
 }
 
-export const decisionIn = ({ state }: Line): Checked<DecisionPayload> | undefined =>
+export const decisionIn = ({ state }: Recipient): Checked<DecisionPayload> | undefined =>
   "decision" in state ? state.decision : undefined;
 
 /** A device's first decision stays. Only a modified device signs a second, and then a rejection comes before its approval. */
-export function withDecision(line: Line, decision: Checked<DecisionPayload>, heard: string): Line {
-  const [earlier, later] = [decisionIn(line), decision].map((one) => one?.statement.payload.verdict);
-  const counts = line.state.kind === "asked" || (earlier === "approve" && later === "reject");
-  return counts ? { ...line, heard, state: { kind: "new", decision } } : line;
+export function withDecision(recipient: Recipient, decision: Checked<DecisionPayload>, heard: string): Recipient {
+  const [earlier, later] = [decisionIn(recipient), decision].map((one) => one?.statement.payload.verdict);
+  const counts = recipient.state.kind === "asked" || (earlier === "approve" && later === "reject");
+  return counts ? { ...recipient, heard, state: { kind: "new", decision } } : recipient;
 }
 
-/** `seen` is the line as the pass has read it. */
-export function weighed(line: Line, seen: Line): Line {
-  const decision = decisionIn(line);
+/** `seen` is the recipient as the pass has read it. */
+export function markProcessed(recipient: Recipient, seen: Recipient): Recipient {
+  const decision = decisionIn(recipient);
   return decision && decision.hash === decisionIn(seen)?.hash
-    ? { ...line, state: { kind: "weighed", decision } }
-    : line;
+    ? { ...recipient, state: { kind: "weighed", decision } }
+    : recipient;
 }
 
-export const retired = (line: Line): Line => ({ ...line, state: { kind: "retired" } });
+export const retired = (recipient: Recipient): Recipient => ({ ...recipient, state: { kind: "retired" } });
 
 /** The beginnings of the indexes' keys. A {@link sortable} time follows each. */
 export const INDEX = {
@@ -116,16 +116,16 @@ export const INDEX = {
 const ENDED = "/ended";
 
 /** Whether a place in `INDEX.to` belongs to a request without an outcome. */
-export const isOpenAt = (place: string): boolean => !place.endsWith(ENDED);
+export const isOpenAt = (sortKey: string): boolean => !sortKey.endsWith(ENDED);
 
 /** The party of a place in `INDEX.handOver`. A team's first addressee stands for the team. */
-export const partyAt = (place: string): string => decodeURIComponent(place.slice(place.lastIndexOf("/") + 1));
+export const partyAt = (sortKey: string): string => decodeURIComponent(sortKey.slice(sortKey.lastIndexOf("/") + 1));
 
 export function indexesOfAsked({ request, ending, pass, handOver }: Asked): string[] {
   const entry = (index: string, time: number | undefined, mark = ""): string[] =>
     time === undefined ? [] : [`${index}${sortable(time)}/${request.hash}${mark}`];
   const { to } = request.statement.payload;
-  const sentUntil = ending ? timeOf(ending.outcome) + LATECOMERS_MS : deadlineOf(request);
+  const sentUntil = ending ? timeOf(ending.outcome) + GRACE_PERIOD_MS : deadlineOf(request);
   return [
     ...entry(INDEX.all, timeOf(request)),
     ...entry(INDEX.open, ending ? undefined : timeOf(request)),
@@ -135,5 +135,5 @@ export function indexesOfAsked({ request, ending, pass, handOver }: Asked): stri
   ];
 }
 
-export const indexesOfLine = ({ id, device, state }: Line): string[] =>
+export const indexesOfRecipient = ({ id, device, state }: Recipient): string[] =>
   state.kind === "new" ? [`${INDEX.due}${sortable(0)}/${id}/${device}`] : [];

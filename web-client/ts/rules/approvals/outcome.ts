@@ -50,13 +50,13 @@ export const inputAfter = ({ input }: RequestPayload, edit: Edit | null | undefi
 /** Says what is wrong with an edit; `undefined` if it fits the request's schemas. */
 export function editProblem({ editable }: RequestPayload, edit: Edit): string | undefined {
   for (const [key, value] of Object.entries(edit)) {
-    const place = `edit/${key}`;
-    if (!Object.hasOwn(editable ?? {}, key)) return `${place} is not editable`;
+    const path = `edit/${key}`;
+    if (!Object.hasOwn(editable ?? {}, key)) return `${path} is not editable`;
     try {
-      const problem = compile(editable?.[key])(value, place);
+      const problem = compile(editable?.[key])(value, path);
       if (problem !== undefined) return problem;
     } catch {
-      return `${place} has a schema that this release does not support`;
+      return `${path} has a schema that this release does not support`;
     }
   }
   return undefined;

@@ -20,57 +20,56 @@ export const LONE_SURROGATE = /\p{Surrogate}/u;
 /**
  * The content as JSON text. The wasm module checks the members of each part.
  *
- * @throws {@link ConclaveError} `content-invalid`. The message names the place, such as `content[0].value.when`.
+ * @throws {@link ConclaveError} `content-invalid`. The message names the path, such as `content[0].value.when`.
  */
 export function encodeContent(content: unknown): string {
   const parents = new Set<object>();
   let values = 0;
 
-  const write = (read: () => unknown, place: string): string => {
+  const write = (read: () => unknown, path: string): string => {
     if (++values > VALUES_MAX) throw invalid("content", `is larger than ${VALUES_MAX} bytes`);
     try {
       const value = read();
-      const json =
-        typeof value === "object" && value !== null ? writeContainer(value, place) : writeScalar(value, place);
-      if (parents.size === 0 && json[0] !== "[") throw invalid(place, "must be a string or an array of parts");
+      const json = typeof value === "object" && value !== null ? writeContainer(value, path) : writeScalar(value, path);
+      if (parents.size === 0 && json[0] !== "[") throw invalid(path, "must be a string or an array of parts");
       if (parents.size === 1 && Array.isArray(content) && json[0] !== "{")
-        throw invalid(place, "must be an object with a `type`");
+        throw invalid(path, "must be an object with a `type`");
       return json;
     } catch (cause) {
       throw cause instanceof ConclaveError && cause.code === "content-invalid"
         ? cause
-        : invalid(place, "can not be read", cause);
+        : invalid(path, "can not be read", cause);
     }
   };
 
-  const writeContainer = (value: object, place: string): string => {
-    if (parents.has(value)) throw invalid(place, "contains itself");
-    if (parents.size >= DEPTH_MAX) throw invalid(place, "is nested too deeply");
+  const writeContainer = (value: object, path: string): string => {
+    if (parents.has(value)) throw invalid(path, "contains itself");
+    if (parents.size >= DEPTH_MAX) throw invalid(path, "is nested too deeply");
     const isArray = Array.isArray(value);
-    if (!isArray && !isPlain(value)) throw invalid(place, `is not JSON: ${describe(value)}`);
+    if (!isArray && !isPlain(value)) throw invalid(path, `is not JSON: ${describe(value)}`);
     if (Object.getOwnPropertySymbols(value).some((key) => Object.prototype.propertyIsEnumerable.call(value, key))) {
-      throw invalid(place, "has a symbol as a key");
+      throw invalid(path, "has a symbol as a key");
     }
     parents.add(value);
-    const json = isArray ? writeArray(value, place) : writeObject(value, place);
+    const json = isArray ? writeArray(value, path) : writeObject(value, path);
     parents.delete(value);
     return json;
   };
 
-  const writeArray = (array: readonly unknown[], place: string): string => {
+  const writeArray = (array: readonly unknown[], path: string): string => {
     const items: string[] = [];
-    for (let index = 0; index < array.length; index++) items.push(write(() => array[index], `${place}[${index}]`));
+    for (let index = 0; index < array.length; index++) items.push(write(() => array[index], `${path}[${index}]`));
     const named = Object.keys(array)[items.length];
-    if (named !== undefined) throw invalid(placeOf(place, named), "is a named property of an array");
+    if (named !== undefined) throw invalid(pathOf(path, named), "is a named property of an array");
     return `[${items.join()}]`;
   };
 
   const writeObject = (object: object, parent: string): string => {
     const members = Object.keys(object).map((key) => {
-      const place = placeOf(parent, key);
+      const path = pathOf(parent, key);
       // A receiver that copies the object by assignment would lose this member and get a prototype instead.
-      if (key === "__proto__") throw invalid(place, "is not allowed as a key");
-      return `${writeScalar(key, place)}:${write(() => Reflect.get(object, key), place)}`;
+      if (key === "__proto__") throw invalid(path, "is not allowed as a key");
+      return `${writeScalar(key, path)}:${write(() => Reflect.get(object, key), path)}`;
     });
     return `{${members.join()}}`;
   };
@@ -78,18 +77,18 @@ export function encodeContent(content: unknown): string {
   return write(() => content, "content");
 }
 
-function writeScalar(value: unknown, place: string): string {
+function writeScalar(value: unknown, path: string): string {
   if (typeof value === "string") {
-    if (LONE_SURROGATE.test(value)) throw invalid(place, "is not well-formed Unicode");
+    if (LONE_SURROGATE.test(value)) throw invalid(path, "is not well-formed Unicode");
   } else if (value !== null && typeof value !== "boolean" && !Number.isFinite(value)) {
-    throw invalid(place, `is not JSON: ${typeof value === "number" ? value : typeof value}`);
+    throw invalid(path, `is not JSON: ${typeof value === "number" ? value : typeof value}`);
   } else if (
     typeof value === "number" &&
     Math.abs(value) > Number.MAX_SAFE_INTEGER &&
     Math.abs(value) < EXPONENT_FROM
   ) {
     // It is usually an id that was rounded when it was parsed. Even 2 ** 60 would be signed with other digits than its own.
-    throw invalid(place, `is a whole number beyond 2^53 - 1, so ${value} may be rounded: send it as a string`);
+    throw invalid(path, `is a whole number beyond 2^53 - 1, so ${value} may be rounded: send it as a string`);
   }
   return JSON.stringify(value);
 }
@@ -108,10 +107,10 @@ function describe(value: object): string {
   return name && name !== "Object" ? `an instance of ${name}` : "an object with its own prototype (`__proto__`)";
 }
 
-function placeOf(parent: string, key: string): string {
+function pathOf(parent: string, key: string): string {
   return /^[a-z_$][\w$]*$/i.test(key) ? `${parent}.${key}` : `${parent}[${JSON.stringify(key)}]`;
 }
 
-function invalid(place: string, problem: string, cause?: unknown): ConclaveError {
-  return new ConclaveError("content-invalid", `${place} ${problem}`, { cause });
+function invalid(path: string, problem: string, cause?: unknown): ConclaveError {
+  return new ConclaveError("content-invalid", `${path} ${problem}`, { cause });
 }

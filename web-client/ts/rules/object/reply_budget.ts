@@ -11,22 +11,26 @@ export const REPLY_BYTES = { party: 16 << 20, all: 128 << 20, reserve: 64 << 10 
 const POST = { copies: 3, overheadBytes: 4_096 };
 
 /** What one party, or all together, have caused on one day of UTC. */
-export interface Debt {
+export interface DailyUsage {
   readonly day: number;
   readonly bytes: number;
 }
 
 const dayOf = (now: number): number => Math.floor(now / DAY_MS);
-const owed = (debt: Debt | undefined, now: number): number => (debt?.day === dayOf(now) ? debt.bytes : 0);
+const usedToday = (usage: DailyUsage | undefined, now: number): number => (usage?.day === dayOf(now) ? usage.bytes : 0);
 
 /** The debt after one more post, whose content has `contentBytes`. */
-export const charged = (debt: Debt | undefined, contentBytes: number, now: number): Debt => ({
+export const charged = (usage: DailyUsage | undefined, contentBytes: number, now: number): DailyUsage => ({
   day: dayOf(now),
-  bytes: owed(debt, now) + POST.copies * contentBytes + POST.overheadBytes,
+  bytes: usedToday(usage, now) + POST.copies * contentBytes + POST.overheadBytes,
 });
 
 /** Whose budget keeps a party's messages waiting, if any does. */
-export function usedUpBudget(own: Debt | undefined, all: Debt | undefined, now: number): "party" | "all" | undefined {
-  if (owed(own, now) >= REPLY_BYTES.party) return "party";
-  return owed(all, now) >= REPLY_BYTES.all && owed(own, now) >= REPLY_BYTES.reserve ? "all" : undefined;
+export function usedUpBudget(
+  own: DailyUsage | undefined,
+  all: DailyUsage | undefined,
+  now: number,
+): "party" | "all" | undefined {
+  if (usedToday(own, now) >= REPLY_BYTES.party) return "party";
+  return usedToday(all, now) >= REPLY_BYTES.all && usedToday(own, now) >= REPLY_BYTES.reserve ? "all" : undefined;
 }

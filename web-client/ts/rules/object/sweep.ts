@@ -21,7 +21,7 @@ export interface Newest {
 export const IN_ANY_CASE = 0n;
 
 /** Returns the id up to which the topic must be read, if it must. The ids of two Router instances cannot be compared, but times can. */
-export function newsOf(
+export function unreadUpTo(
   { readTo, readMs, isUnfinished, isRead }: ReadSoFar,
   newest: Newest | undefined,
 ): bigint | undefined {

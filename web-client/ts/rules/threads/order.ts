@@ -45,8 +45,8 @@ export interface Listed {
 
 /** A thread without a message comes first while it waits for the reader's consent, and last otherwise. */
 export function newestFirst(threads: readonly Listed[]): ThreadSummary[] {
-  const placeOf = ({ summary, time }: Listed): number => time ?? (summary.isInvitation ? Number.MAX_SAFE_INTEGER : 0);
+  const sortKeyOf = ({ summary, time }: Listed): number => time ?? (summary.isInvitation ? Number.MAX_SAFE_INTEGER : 0);
   return [...threads]
-    .sort((one, other) => placeOf(other) - placeOf(one) || (one.summary.address < other.summary.address ? -1 : 1))
+    .sort((one, other) => sortKeyOf(other) - sortKeyOf(one) || (one.summary.address < other.summary.address ? -1 : 1))
     .map(({ summary }) => summary);
 }

@@ -16,7 +16,7 @@ export interface Inventory {
 }
 
 /** A conversation, or an invitation for one. */
-export interface Channel {
+export interface ConversationInfo {
   readonly address: Address;
   readonly posts: number;
   readonly unfinished: number;
@@ -35,8 +35,8 @@ export class Overview {
   readonly #ownUser: UserAddress | undefined;
   readonly #parties: ReadonlyMap<AgentAddress, Party>;
   readonly #blocked: ReadonlySet<Address>;
-  readonly #byAddress = new Map<Address, Channel>();
-  readonly #byThread = new Map<ThreadAddress, Channel[]>();
+  readonly #byAddress = new Map<Address, ConversationInfo>();
+  readonly #byThread = new Map<ThreadAddress, ConversationInfo[]>();
   readonly #outgoing: readonly Outgoing[];
 
   /** `parties` lacks an agent whose user could not be looked up. Its direct conversation is in no thread of the list until then. */
@@ -59,7 +59,7 @@ export class Overview {
       const thread = isGroup(address) ? address : parties.get(address);
       if (thread === undefined) continue;
       const { posts = 0, unfinished = 0 } = counts.get(address) ?? {};
-      const channel = {
+      const conversation = {
         address,
         posts,
         unfinished,
@@ -67,8 +67,8 @@ export class Overview {
         invitation: asked.get(address),
         isOwnDevice: thread === ownUser,
       };
-      this.#byAddress.set(address, channel);
-      this.#byThread.set(thread, [...(this.#byThread.get(thread) ?? []), channel]);
+      this.#byAddress.set(address, conversation);
+      this.#byThread.set(thread, [...(this.#byThread.get(thread) ?? []), conversation]);
     }
     for (const post of state.posts) this.#byAddress.get(post.address)?.pending.push(post);
   }
@@ -78,14 +78,14 @@ export class Overview {
     return [...new Set([...this.#byThread.keys(), ...this.#outgoing.map(({ thread }) => thread)])];
   }
 
-  channelsOf(thread: ThreadAddress): readonly Channel[] {
-    const channel = isUser(thread) ? undefined : this.#byAddress.get(thread);
-    return channel ? [channel] : (this.#byThread.get(thread) ?? []);
+  conversationsOf(thread: ThreadAddress): readonly ConversationInfo[] {
+    const conversation = isUser(thread) ? undefined : this.#byAddress.get(thread);
+    return conversation ? [conversation] : (this.#byThread.get(thread) ?? []);
   }
 
   /** The conversations with the own user's other devices. */
-  ownChannels(): readonly Channel[] {
-    return this.#ownUser ? this.channelsOf(this.#ownUser) : [];
+  ownConversations(): readonly ConversationInfo[] {
+    return this.#ownUser ? this.conversationsOf(this.#ownUser) : [];
   }
 
   outgoingOf(thread: ThreadAddress): Outgoing[] {
@@ -117,7 +117,7 @@ export class Overview {
   }
 
   #about<Event extends { readonly address: Address }>(thread: ThreadAddress, events: readonly Event[]): Event[] {
-    const channels = this.channelsOf(thread);
-    return events.filter((event) => channels.some(({ address }) => address === event.address));
+    const conversations = this.conversationsOf(thread);
+    return events.filter((event) => conversations.some(({ address }) => address === event.address));
   }
 }

@@ -21,7 +21,7 @@ const AHEAD_MS_MAX = 300_000;
 const TIME_MS_MIN = 1_577_836_800_000;
 
 /** The loaded part of one conversation. */
-export interface Strand {
+export interface Segment {
   readonly address: Address;
   /** The end of the history. */
   readonly entries: readonly HistoryEntry[];
@@ -38,10 +38,10 @@ export interface Facts {
   readonly ownUser: UserAddress | undefined;
   readonly now: number;
   /** The thread's own conversations. */
-  readonly strands: readonly Strand[];
+  readonly segments: readonly Segment[];
   /** The conversations with the own user's other devices, which have the copies of all threads. */
-  readonly copies: readonly Strand[];
-  /** Read before the strands, so a message can be in both. */
+  readonly copies: readonly Segment[];
+  /** Read before the segments, so a message can be in both. */
   readonly outgoing: readonly Outgoing[];
   /** The devices of the thread's user, and of the own user. */
   readonly devices: readonly Device[];
@@ -51,7 +51,7 @@ export interface Facts {
 }
 
 /** A row, and the time that places it among the rows of other conversations. */
-interface Placed {
+interface TimedRow {
   readonly row: Row;
   readonly time: number;
 }
@@ -77,13 +77,13 @@ export const isSilent = (content: Content): boolean => kindOf(readingOf(content)
 /** The key of the row that this agent's message has before and after it is posted. */
 export const ownKey = (id: string): string => `own ${id}`;
 
-/** A strand's posts, each once. */
-export function postsOf({ entries, pending }: Strand): (HistoryEntry | PostEvent)[] {
+/** A segment's posts, each once. */
+export function postsOf({ entries, pending }: Segment): (HistoryEntry | PostEvent)[] {
   const certified = new Set(entries.map(({ author, postId }) => `${author} ${postId}`));
   return [...entries, ...pending.filter(({ author, postId }) => !certified.has(`${author} ${postId}`))];
 }
 
-const hasOlder = ({ entries }: Strand): boolean => (entries[0]?.position ?? 0) > 0;
+const hasOlder = ({ entries }: Segment): boolean => (entries[0]?.position ?? 0) > 0;
 
 /** The time that a post's author gives, unless no honest author can give it. */
 export function credibleTime(content: Content, now: number): number | undefined {
@@ -91,8 +91,8 @@ export function credibleTime(content: Content, now: number): number | undefined 
   return at >= TIME_MS_MIN && at <= now + AHEAD_MS_MAX ? at : undefined;
 }
 
-/** The time of a strand's first loaded post that has one. */
-const startOf = ({ entries }: Strand, now: number): number =>
+/** The time of a segment's first loaded post that has one. */
+const startOf = ({ entries }: Segment, now: number): number =>
   entries.map(({ content }) => credibleTime(content, now)).find((at) => at !== undefined) ?? 0;
 
 function baseRow(key: string, author: AgentAddress, content: Content, facts: Facts): Row {
@@ -139,7 +139,7 @@ function postRow(post: HistoryEntry | PostEvent, conversation: Address, isCopy: 
   };
 }
 
-function isShown(post: HistoryEntry | PostEvent, { isOwnDevice }: Strand, isCopy: boolean, facts: Facts): boolean {
+function isShown(post: HistoryEntry | PostEvent, { isOwnDevice }: Segment, isCopy: boolean, facts: Facts): boolean {
   const verdict = facts.verdictOf(post);
   const reading = readingOf(post.content);
   const kind = kindOf(reading, isOwnDevice);
@@ -148,13 +148,13 @@ function isShown(post: HistoryEntry | PostEvent, { isOwnDevice }: Strand, isCopy
 }
 
 /** No row's time is before that of the row above it, so sorting by time keeps the conversation's order. */
-function place(strand: Strand, isCopy: boolean, facts: Facts): Placed[] {
-  let time = startOf(strand, facts.now);
+function timedRows(segment: Segment, isCopy: boolean, facts: Facts): TimedRow[] {
+  let time = startOf(segment, facts.now);
   const keys = new Set<string>();
-  return postsOf(strand).flatMap((post) => {
+  return postsOf(segment).flatMap((post) => {
     time = Math.max(time, credibleTime(post.content, facts.now) ?? 0);
-    if (!isShown(post, strand, isCopy, facts)) return [];
-    const row = postRow(post, strand.address, isCopy, facts);
+    if (!isShown(post, segment, isCopy, facts)) return [];
+    const row = postRow(post, segment.address, isCopy, facts);
     // An author can use one id twice. The second post must not hide behind the first.
     const key = keys.has(row.key) ? `${row.key} ${row.entry?.position}` : row.key;
     keys.add(key);
@@ -162,14 +162,14 @@ function place(strand: Strand, isCopy: boolean, facts: Facts): Placed[] {
   });
 }
 
-function outgoingRow({ id, body, at, refusal }: Outgoing, facts: Facts): Placed {
+function outgoingRow({ id, body, at, refusal }: Outgoing, facts: Facts): TimedRow {
   const row = baseRow(ownKey(id), facts.own, body, facts);
   return { row: { ...row, at, status: refusal ? "failed" : "waiting", error: refusal?.message }, time: Infinity };
 }
 
 const NO_CONTENT: Content = [];
 
-function deviceRow({ agent, user, registeredAt }: Device, facts: Facts): Placed {
+function deviceRow({ agent, user, registeredAt }: Device, facts: Facts): TimedRow {
   const mine = user === facts.ownUser;
   const text = `${mine ? "You" : markHidden(idOf(user))} signed in on a new device`;
   const row = baseRow(`device ${agent}`, agent, NO_CONTENT, facts);
@@ -179,27 +179,27 @@ function deviceRow({ agent, user, registeredAt }: Device, facts: Facts): Placed 
 const PROGRESS: readonly RowStatus[] = ["failed", "waiting", "sent", "certified"];
 
 /** Keeps, of the rows with one key, the first of those that have come furthest. */
-function furthest(all: readonly Placed[]): Placed[] {
-  const best = new Map<string, Placed>();
-  for (const placed of all) {
-    const other = best.get(placed.row.key)?.row.status;
-    if (other === undefined || PROGRESS.indexOf(other) < PROGRESS.indexOf(placed.row.status))
-      best.set(placed.row.key, placed);
+function furthest(all: readonly TimedRow[]): TimedRow[] {
+  const best = new Map<string, TimedRow>();
+  for (const timed of all) {
+    const other = best.get(timed.row.key)?.row.status;
+    if (other === undefined || PROGRESS.indexOf(other) < PROGRESS.indexOf(timed.row.status))
+      best.set(timed.row.key, timed);
   }
-  return all.filter((placed) => best.get(placed.row.key) === placed);
+  return all.filter((timed) => best.get(timed.row.key) === timed);
 }
 
 /** Returns a thread's rows, oldest first. */
 export function arrange(facts: Facts): { rows: Row[]; hasOlder: boolean } {
-  const { strands, copies, now } = facts;
+  const { segments, copies, now } = facts;
   // Before this time, one conversation is not loaded. Showing the others there would leave a hole.
   // A held or retired device does not set it, or a page of its posts could hide the whole thread.
-  const counts = ({ entries }: Strand): boolean => entries.every((entry) => facts.verdictOf(entry) === "ok");
-  const partial = strands.filter(hasOlder).filter(counts);
-  const horizon = Math.max(0, ...partial.map((strand) => startOf(strand, now)));
+  const counts = ({ entries }: Segment): boolean => entries.every((entry) => facts.verdictOf(entry) === "ok");
+  const partial = segments.filter(hasOlder).filter(counts);
+  const horizon = Math.max(0, ...partial.map((segment) => startOf(segment, now)));
   const posts = furthest([
-    ...strands.flatMap((strand) => place(strand, false, facts)),
-    ...copies.flatMap((strand) => place(strand, true, facts)),
+    ...segments.flatMap((segment) => timedRows(segment, false, facts)),
+    ...copies.flatMap((segment) => timedRows(segment, true, facts)),
     ...facts.outgoing.map((outgoing) => outgoingRow(outgoing, facts)),
   ]);
   const begin = posts.reduce((first, { time }) => Math.min(first, time), Infinity);
@@ -212,6 +212,6 @@ export function arrange(facts: Facts): { rows: Row[]; hasOlder: boolean } {
       .filter(({ time }) => time >= horizon)
       .sort((one, other) => Math.sign(one.time - other.time) || 0)
       .map(({ row }) => row),
-    hasOlder: strands.some(hasOlder) || copies.some(hasOlder),
+    hasOlder: segments.some(hasOlder) || copies.some(hasOlder),
   };
 }

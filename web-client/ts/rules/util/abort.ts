@@ -27,7 +27,7 @@ export function whenAborted(signal: AbortSignal): Promise<unknown> {
 }
 
 /** A controller that also aborts with any of `signals`. Abort it when its work is over, to remove its listeners from them. */
-export function following(...signals: readonly (AbortSignal | undefined)[]): AbortController {
+export function linkedController(...signals: readonly (AbortSignal | undefined)[]): AbortController {
   const controller = new AbortController();
   for (const signal of signals) {
     const follow = (): void => controller.abort(signal?.reason);

@@ -4,7 +4,7 @@
  * This file is JavaScript without imports, because the `conclave` command runs it from a checkout before anything is built.
  */
 
-/** The most causes that are followed. A chain may be a circle. */
+/** The most causes that are followed. A chain may have a cycle. */
 const DEPTH_MAX = 8;
 /** The most characters of a foreign text. It may be a whole web page. */
 const LENGTH_MAX = 400;

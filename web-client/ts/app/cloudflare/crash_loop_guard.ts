@@ -9,16 +9,16 @@ import { backoffMs, DAY_MS } from "../../rules/util/time.js";
 const PREFIX = "conclave.attempts.";
 
 /** A deploy resets the object too, so this many calls cause no wait. */
-const TRUSTED_MAX = 2;
+const CRASHES_TOLERATED = 2;
 const WAIT_MS = { first: 600_000, longest: DAY_MS };
 
-interface Unended {
+interface Crashes {
   readonly count: number;
   /** When the latest began, in milliseconds since the epoch. */
   readonly at: number;
 }
 
-export class Attempts {
+export class CrashLoopGuard {
   readonly #kv: ObjectStorage["kv"];
 
   constructor({ kv }: ObjectStorage) {
@@ -27,8 +27,8 @@ export class Attempts {
 
   /** Calls `handle` for the message `id`. Throws instead while that message must wait. */
   async run<T>(id: string, handle: () => T | Promise<T>): Promise<T> {
-    const { count, at } = this.#kv.get<Unended>(PREFIX + id) ?? { count: 0, at: 0 };
-    if (count > TRUSTED_MAX && Date.now() < at + backoffMs(WAIT_MS, count - TRUSTED_MAX))
+    const { count, at } = this.#kv.get<Crashes>(PREFIX + id) ?? { count: 0, at: 0 };
+    if (count > CRASHES_TOLERATED && Date.now() < at + backoffMs(WAIT_MS, count - CRASHES_TOLERATED))
       throw new Error(`the message ${id} waits, because \`onMessage\` has hung or was reset in it ${count} times`);
     this.#kv.put(PREFIX + id, { count: count + 1, at: Date.now() });
     try {

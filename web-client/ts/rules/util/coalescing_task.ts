@@ -1,5 +1,5 @@
 /** Runs one piece of work, never twice at once. All calls that come during a run share the next one. */
-export class Rerun<T> {
+export class CoalescingTask<T> {
   readonly #work: () => Promise<T>;
   #running: Promise<unknown> = Promise.resolve();
   #next: Promise<T> | undefined;

@@ -4,17 +4,17 @@ import {
   type Asked,
   INDEX,
   indexesOfAsked,
-  indexesOfLine,
+  indexesOfRecipient,
   isOpenAt,
-  type Line,
+  type Recipient,
   OPEN_MAX,
 } from "../../rules/approvals/asked.js";
-import type { Stored } from "../../rules/approvals/inquiry.js";
+import type { Stored } from "../../rules/approvals/planner.js";
 import { sortable } from "../../rules/approvals/times.js";
 import type { Party } from "../../rules/content/statement.js";
 import { ConclaveError } from "../../rules/errors.js";
 import type { AgentAddress, Content } from "../../rules/types.js";
-import { Queues } from "../../rules/util/queues.js";
+import { KeyedQueue } from "../../rules/util/keyed_queue.js";
 import { type Entry, scan, Table, timeIn } from "./table.js";
 
 type Listener = (key: string | undefined) => void;
@@ -27,15 +27,15 @@ export interface Budget {
 }
 
 /** The target of each index entry is an approval's key. */
-export class Ledger {
+export class SentRequests {
   /** Only an `AgentObject` has one. */
   budget: Budget | undefined;
 
   readonly #endpoint: Endpoint;
   readonly #asked: Table<Asked>;
-  readonly #lines: Table<Line>;
+  readonly #recipients: Table<Recipient>;
   readonly #listeners = new Set<Listener>();
-  readonly #creations = new Queues<string>();
+  readonly #creations = new KeyedQueue<string>();
   /** The addressees of the requests that are not stored yet, by key. Calls that run side by side must count each other. */
   readonly #making = new Map<string, readonly Party[]>();
 
@@ -46,9 +46,9 @@ export class Ledger {
       indexesOf: indexesOfAsked,
       targetOf: ({ request }) => request.statement.payload.key,
     });
-    this.#lines = new Table(endpoint, {
+    this.#recipients = new Table(endpoint, {
       prefix: "approvals/lines/",
-      indexesOf: indexesOfLine,
+      indexesOf: indexesOfRecipient,
       targetOf: ({ key }) => key,
     });
     void this.#follow();
@@ -65,7 +65,7 @@ export class Ledger {
 
   async read(key: string): Promise<Stored> {
     const asked = await this.get(key);
-    return { asked, lines: await this.linesOf(asked) };
+    return { asked, recipients: await this.recipientsOf(asked) };
   }
 
   /**
@@ -98,8 +98,8 @@ export class Ledger {
       const message = `${addressee} has used up its budget for this agent's posts: ask again on the next day of UTC`;
       throw new ConclaveError("resource-exhausted", message, { retryable: true });
     }
-    for await (const { place, target } of this.scan(INDEX.to(addressee), sortable(this.#endpoint.now())))
-      if (isOpenAt(place)) open.add(target);
+    for await (const { sortKey, target } of this.scan(INDEX.to(addressee), sortable(this.#endpoint.now())))
+      if (isOpenAt(sortKey)) open.add(target);
     if (open.size < OPEN_MAX) return;
     const message = `${addressee} has ${OPEN_MAX} open requests: wait until one ends, or withdraw one`;
     throw new ConclaveError("resource-exhausted", message, { retryable: true });
@@ -129,17 +129,17 @@ export class Ledger {
     }
   }
 
-  linesOf({ request }: Asked): Promise<Line[]> {
-    return this.#lines.list(`${request.hash}/`);
+  recipientsOf({ request }: Asked): Promise<Recipient[]> {
+    return this.#recipients.list(`${request.hash}/`);
   }
 
-  findLine(id: string, device: AgentAddress): Promise<Line | undefined> {
-    return this.#lines.find(`${id}/${device}`);
+  findRecipient(id: string, device: AgentAddress): Promise<Recipient | undefined> {
+    return this.#recipients.find(`${id}/${device}`);
   }
 
-  /** Changes a line. One that is not stored begins as `line`. */
-  changeLine(line: Line, change: (line: Line) => Line): Promise<Line> {
-    return this.#lines.change(`${line.id}/${line.device}`, (stored = line) => change(stored));
+  /** Changes a recipient. One that is not stored begins as `recipient`. */
+  changeRecipient(recipient: Recipient, change: (recipient: Recipient) => Recipient): Promise<Recipient> {
+    return this.#recipients.change(`${recipient.id}/${recipient.device}`, (stored = recipient) => change(stored));
   }
 
   /** `index` is one of {@link INDEX}. */

@@ -1,5 +1,5 @@
 /** A set whose items are sorted by a number. Among equal numbers, the item that was set first comes first. */
-export class Sorted<T> {
+export class SortedSet<T> {
   readonly #items: T[] = [];
   readonly #keys = new Map<T, number>();
 

@@ -1,15 +1,15 @@
-// When an `AgentObject` patrols its conversations, and what its sweep takes for news.
+// When an `AgentObject` runs its maintenance, and which conversations its sweep loads.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import {
   afterSlice,
   beforeSlice,
-  NEVER_PATROLLED,
+  NEVER_MAINTAINED,
   nextSlice,
-  patrolDueAt,
-} from "../../target/client-package/dist/rules/object/patrol.js";
-import { IN_ANY_CASE, newsOf } from "../../target/client-package/dist/rules/object/sweep.js";
+  maintenanceDueAt,
+} from "../../target/client-package/dist/rules/object/maintenance.js";
+import { IN_ANY_CASE, unreadUpTo } from "../../target/client-package/dist/rules/object/sweep.js";
 
 const HOUR_MS = 3_600_000;
 const DAY_MS = 24 * HOUR_MS;
@@ -19,20 +19,20 @@ const START = 20_000 * DAY_MS + 1_000;
 class Agent {
   now = START;
   facts = { round: 1, openSince: Infinity };
-  patrol = NEVER_PATROLLED;
+  state = NEVER_MAINTAINED;
 
   /** Runs the slices that are due, and returns their names. */
   run(most = Infinity) {
     const names = [];
-    for (let slice; names.length < most && (slice = nextSlice(this.patrol, this.facts, this.now)); ) {
+    for (let slice; names.length < most && (slice = nextSlice(this.state, this.facts, this.now)); ) {
       names.push(`${slice.job} ${slice.after}`.trim());
-      this.patrol = afterSlice(this.patrol, slice, slice.after ? undefined : "m", this.facts.round, this.now);
+      this.state = afterSlice(this.state, slice, slice.after ? undefined : "m", this.facts.round, this.now);
     }
     return names;
   }
 
   sleep() {
-    this.now = patrolDueAt(this.patrol, this.facts);
+    this.now = maintenanceDueAt(this.state, this.facts);
     return this;
   }
 }
@@ -65,14 +65,14 @@ test("a new round of subscriptions begins the sweep again at once, and a scrub t
 test("a slice that does not end is repeated after a pause", () => {
   const agent = new Agent();
   agent.run(1);
-  agent.patrol = beforeSlice(agent.patrol, agent.now);
+  agent.state = beforeSlice(agent.state, agent.now);
   assert.deepEqual([agent.run(), agent.sleep().run(1), agent.now], [[], ["sweep m"], START + 600_000]);
 });
 
 test("a sweep compares ids, and after a restart of the Router times", () => {
   const newest = { sequenceId: 9_007_199_254_740_993n, storedMs: 500 };
   const news = (readTo, readMs, isUnfinished, envelope) =>
-    newsOf({ readTo, readMs, isUnfinished, isRead: true }, envelope);
+    unreadUpTo({ readTo, readMs, isUnfinished, isRead: true }, envelope);
   assert.equal(news("9007199254740992", 900, false, newest), newest.sequenceId);
   assert.equal(news("9007199254740993", 100, true, newest), undefined);
   assert.equal(news("7", 100, true, undefined), undefined);
@@ -84,7 +84,7 @@ test("a sweep compares ids, and after a restart of the Router times", () => {
 test("a sweep does not load a conversation whose topic is not read", () => {
   for (const readTo of [null, "7"])
     assert.equal(
-      newsOf({ readTo, readMs: 0, isUnfinished: true, isRead: false }, { sequenceId: 8n, storedMs: 500 }),
+      unreadUpTo({ readTo, readMs: 0, isUnfinished: true, isRead: false }, { sequenceId: 8n, storedMs: 500 }),
       undefined,
     );
 });

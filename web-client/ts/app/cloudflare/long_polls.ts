@@ -2,7 +2,7 @@ import { startTimer } from "../../endpoint/index.js";
 import { Deferred } from "../../rules/util/deferred.js";
 
 /** The calls that wait for the end of an approval. They need no endpoint, so the agent closes meanwhile. */
-export class Waits {
+export class LongPolls {
   readonly #waiting = new Set<{ readonly key: string; readonly isEnded: Deferred<boolean> }>();
 
   has(key: string): boolean {

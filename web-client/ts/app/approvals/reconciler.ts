@@ -1,8 +1,15 @@
-/** One pass of an asker over one approval: gives an `Inquiry` its facts, and takes its steps. Start at `Pass.run`. */
+/** One pass of an asker over one approval: gives a `Planner` its facts, and takes its steps. Start at `Reconciler.run`. */
 import { type Endpoint, withDeadline } from "../../endpoint/index.js";
-import { type Asked, type Line, retired, weighed, withEnding, withPass } from "../../rules/approvals/asked.js";
+import {
+  type Asked,
+  type Recipient,
+  retired,
+  markProcessed,
+  withEnding,
+  withPass,
+} from "../../rules/approvals/asked.js";
 import { approvalContent } from "../../rules/approvals/format.js";
-import { type Conclusion, Inquiry, type Step, type Stored } from "../../rules/approvals/inquiry.js";
+import { type Conclusion, Planner, type Step, type Stored } from "../../rules/approvals/planner.js";
 import { isoTime, type Party } from "../../rules/content/statement.js";
 import { ConclaveError, hasCode } from "../../rules/errors.js";
 import type { AgentAddress } from "../../rules/types.js";
@@ -11,7 +18,7 @@ import { isUser } from "../../rules/addresses.js";
 import { signStatement } from "../receipt/statements.js";
 import { deviceOf, recipientsOf } from "../users/devices.js";
 import type { Progress } from "./catching_up.js";
-import { Ledger } from "./ledger.js";
+import { SentRequests } from "./sent_requests.js";
 import { storeOnce } from "./store_once.js";
 
 /** How long one step may wait for the deployment. A later pass tries it again. */
@@ -21,34 +28,34 @@ const STEP_LIMIT = {
 };
 
 /** How far the asker has read its conversations. */
-export interface Reading {
+export interface DecisionSource {
   progress(): Progress;
   /** Resolves when the decisions that have arrived from these devices are stored. */
-  copied(devices: readonly AgentAddress[]): Promise<void>;
+  stored(devices: readonly AgentAddress[]): Promise<void>;
   include(device: AgentAddress): Promise<void>;
 }
 
 /** Why a pass runs. */
-export interface Cause {
+export interface Trigger {
   /** The local time of the cause. An older lookup may lack a new device. */
   readonly since: number;
   /** The addressee whose device has said hello. */
-  readonly greeter?: Party;
+  readonly helloFrom?: Party;
 }
 
 /** What a pass leaves. */
-export interface Passed {
+export interface PassResult {
   readonly asked: Asked;
   /** Whether a step has failed. A later pass is then due. */
   readonly hasFailed: boolean;
   /** A failure that no retry will mend, if it has kept an open request from every device. */
-  readonly obstacle: unknown;
+  readonly permanentError: unknown;
   /** A limit that a step has met, such as that on the unfinished posts for a device that stays away. */
-  readonly limit: unknown;
+  readonly limitError: unknown;
 }
 
 /** Signs an outcome and stores it, unless one is stored. Returns the approval with the one that stands. */
-export async function end(
+export async function storeOutcome(
   endpoint: Endpoint,
   { request }: Asked,
   { outcome: word, decisions, at }: Conclusion,
@@ -63,87 +70,90 @@ export async function end(
     note,
   });
   const { key } = request.statement.payload;
-  return endpoint.part(Ledger).change(key, (asked) => withEnding(asked, { outcome, decisions }));
+  return endpoint.part(SentRequests).change(key, (asked) => withEnding(asked, { outcome, decisions }));
 }
 
 const postKey = (kind: "request" | "outcome", { request }: Asked): string => `${kind}-${request.hash}`;
 
 /** Whether the request is stored for a device, and also the outcome if there is one. */
-export async function isTold(endpoint: Endpoint, device: AgentAddress, asked: Asked): Promise<boolean> {
+export async function isPostedTo(endpoint: Endpoint, device: AgentAddress, asked: Asked): Promise<boolean> {
   const has = async (kind: "request" | "outcome") =>
     (await endpoint.findSent(device, postKey(kind, asked))) !== undefined;
   return (await has("request")) && (asked.ending === undefined || has("outcome"));
 }
 
-export class Pass {
+export class Reconciler {
   readonly #endpoint: Endpoint;
-  readonly #ledger: Ledger;
-  readonly #reading: Reading;
+  readonly #sentRequests: SentRequests;
+  readonly #decisions: DecisionSource;
   readonly #progress: Progress;
   readonly #since: number;
-  readonly #inquiry: Inquiry;
+  readonly #planner: Planner;
   readonly #failures: unknown[] = [];
-  #hasTold = false;
+  #hasPosted = false;
 
-  constructor(endpoint: Endpoint, reading: Reading, { since, greeter }: Cause) {
+  constructor(endpoint: Endpoint, decisions: DecisionSource, { since, helloFrom }: Trigger) {
     this.#endpoint = endpoint;
-    this.#ledger = endpoint.part(Ledger);
-    this.#reading = reading;
-    this.#progress = reading.progress();
+    this.#sentRequests = endpoint.part(SentRequests);
+    this.#decisions = decisions;
+    this.#progress = decisions.progress();
     this.#since = since;
-    this.#inquiry = new Inquiry(greeter);
+    this.#planner = new Planner(helloFrom);
   }
 
   /** @throws if the store fails. */
-  async run(key: string, closed: AbortSignal): Promise<Passed> {
+  async run(key: string, closed: AbortSignal): Promise<PassResult> {
     for (let devices: AgentAddress[] = []; ; ) {
-      await this.#reading.copied(devices);
-      const stored = await this.#ledger.read(key);
+      await this.#decisions.stored(devices);
+      const stored = await this.#sentRequests.read(key);
       const now = this.#endpoint.now();
-      const steps = this.#inquiry.steps(stored, this.#progress.isDone, now);
-      if (steps.length === 0) return this.#rest(key, stored, now);
+      const steps = this.#planner.steps(stored, this.#progress.isDone, now);
+      if (steps.length === 0) return this.#finishPass(key, stored, now);
       await Promise.all(steps.map((step) => this.#attempt(step, stored, closed)));
-      devices = stored.lines.map(({ device }) => device);
+      devices = stored.recipients.map(({ device }) => device);
     }
   }
 
   /** The next pass is stored first. A crash in between then leaves more work due, and not less. */
-  async #rest(key: string, stored: Stored, now: number): Promise<Passed> {
-    const next = this.#inquiry.nextPass(stored, now);
-    const asked = await this.#ledger.change(key, (current) => withPass(current, stored.asked, next));
-    for (const seen of stored.lines)
-      if (seen.state.kind === "new") await this.#ledger.changeLine(seen, (line) => weighed(line, seen));
+  async #finishPass(key: string, stored: Stored, now: number): Promise<PassResult> {
+    const next = this.#planner.nextPass(stored, now);
+    const asked = await this.#sentRequests.change(key, (current) => withPass(current, stored.asked, next));
+    for (const seen of stored.recipients)
+      if (seen.state.kind === "new")
+        await this.#sentRequests.changeRecipient(seen, (recipient) => markProcessed(recipient, seen));
     const isFinal = (thrown: unknown): boolean => !(thrown instanceof ConclaveError && thrown.retryable);
-    const obstacle = this.#hasTold || asked.ending ? undefined : this.#failures.find(isFinal);
-    const limit = this.#failures.find((thrown) => !isFinal(thrown) && hasCode(thrown, "certification-unavailable"));
-    return { asked, hasFailed: this.#failures.length > 0, obstacle, limit };
+    const permanentError = this.#hasPosted || asked.ending ? undefined : this.#failures.find(isFinal);
+    const limitError = this.#failures.find(
+      (thrown) => !isFinal(thrown) && hasCode(thrown, "certification-unavailable"),
+    );
+    return { asked, hasFailed: this.#failures.length > 0, permanentError, limitError };
   }
 
   async #attempt(step: Step, stored: Stored, closed: AbortSignal): Promise<void> {
     try {
-      await withDeadline(STEP_LIMIT, closed, (signal) => this.#take(step, stored, signal));
-      this.#inquiry.took(step, "done");
+      await withDeadline(STEP_LIMIT, closed, (signal) => this.#execute(step, stored, signal));
+      this.#planner.record(step, "done");
     } catch (thrown) {
       this.#failures.push(thrown);
-      this.#inquiry.took(step, "failed");
+      this.#planner.record(step, "failed");
     }
   }
 
-  async #take(step: Step, { asked, lines }: Stored, signal: AbortSignal): Promise<void> {
+  async #execute(step: Step, { asked, recipients }: Stored, signal: AbortSignal): Promise<void> {
     switch (step.kind) {
       case "catch-up":
-        return this.#progress.wait(lines.flatMap(({ device, state }) => (state.kind === "retired" ? [] : device)));
+        return this.#progress.wait(recipients.flatMap(({ device, state }) => (state.kind === "retired" ? [] : device)));
       case "check":
-        return void (await Promise.all(step.lines.map((line) => this.#check(line, signal))));
+        return void (await Promise.all(step.recipients.map((recipient) => this.#check(recipient, signal))));
       case "end":
-        return void (await end(this.#endpoint, asked, step.conclusion, null));
-      case "look":
-        return this.#inquiry.found(step.addressee, await this.#devicesOf(step.addressee, signal));
-      case "list":
-        await this.#reading.include(step.line.device);
-        return void (await this.#ledger.changeLine(step.line, (line) => line));
-      case "tell":
-        return this.#tell(step, { asked, lines }, signal);
+        return void (await storeOutcome(this.#endpoint, asked, step.conclusion, null));
+      case "find-devices":
+        return this.#planner.found(step.addressee, await this.#devicesOf(step.addressee, signal));
+      case "add-recipient":
+        await this.#decisions.include(step.recipient.device);
+        return void (await this.#sentRequests.changeRecipient(step.recipient, (recipient) => recipient));
+      case "post":
+        return this.#post(step, { asked, recipients }, signal);
     }
   }
 
@@ -152,15 +162,15 @@ export class Pass {
     return isUser(addressee) ? recipientsOf(this.#endpoint, addressee, { maxAgeMs, signal }) : [addressee];
   }
 
-  async #check(line: Line, signal: AbortSignal): Promise<void> {
-    if (!isUser(line.addressee)) return;
-    const device = await deviceOf(this.#endpoint, line.device, { maxAgeMs: 0, signal });
-    if (checkDevice(device) !== "ok") await this.#ledger.changeLine(line, retired);
+  async #check(recipient: Recipient, signal: AbortSignal): Promise<void> {
+    if (!isUser(recipient.addressee)) return;
+    const device = await deviceOf(this.#endpoint, recipient.device, { maxAgeMs: 0, signal });
+    if (checkDevice(device) !== "ok") await this.#sentRequests.changeRecipient(recipient, retired);
   }
 
-  async #tell(
-    { device, posts }: Step & { kind: "tell" },
-    { asked, lines }: Stored,
+  async #post(
+    { device, posts }: Step & { kind: "post" },
+    { asked, recipients }: Stored,
     signal: AbortSignal,
   ): Promise<void> {
     const [endpoint, { request, files, ending }] = [this.#endpoint, asked];
@@ -172,9 +182,9 @@ export class Pass {
       if ((await endpoint.findSent(device, id)) !== undefined) continue;
       const content = approvalContent(statements, isOutcome ? [] : files, { at: endpoint.now(), after: null, id });
       await storeOnce(endpoint, device, id, content, signal);
-      for (const line of lines)
-        if (line.device === device) this.#ledger.budget?.chargeAddressee(line.addressee, content);
+      for (const recipient of recipients)
+        if (recipient.device === device) this.#sentRequests.budget?.chargeAddressee(recipient.addressee, content);
     }
-    this.#hasTold = true;
+    this.#hasPosted = true;
   }
 }

@@ -1,5 +1,5 @@
 /** Runs the jobs of one name one after the other, and those of different names side by side. */
-export class Queues<Name> {
+export class KeyedQueue<Name> {
   readonly #last = new Map<Name, Promise<unknown>>();
   /** The jobs of `join` that have not begun. */
   readonly #waiting = new Map<Name, Promise<void>>();

@@ -1,5 +1,5 @@
 /**
- * The asker's rules: one *pass* over one approval (decision 0068). Does no I/O. Start at `Inquiry.steps`.
+ * The asker's rules: one *pass* over one approval (decision 0068). Does no I/O. Start at `Planner.steps`.
  *
  * The caller reads the store, takes the steps, and repeats that until none is left. Each step is safe to repeat, and one that others
  * can see follows only from what is stored. So a process may crash at any point.
@@ -7,7 +7,7 @@
 import type { ApprovalOutcome, DecisionPayload, Party, RequestPayload } from "../content/statement.js";
 import type { AgentAddress } from "../types.js";
 import { backoffMs, DAY_MS } from "../util/time.js";
-import { type Asked, decisionIn, type Due, LATECOMERS_MS, type Line } from "./asked.js";
+import { type Asked, decisionIn, type Due, GRACE_PERIOD_MS, type Recipient } from "./asked.js";
 import type { Checked } from "./check.js";
 import { outcomeOf } from "./outcome.js";
 import { deadlineOf, timeOf } from "./times.js";
@@ -29,19 +29,19 @@ export type Step =
   /** Wait until the conversations are read to their end. */
   | { readonly kind: "catch-up" }
   /** Ask the Registry now about these devices, and store those that are retired as such. */
-  | { readonly kind: "check"; readonly lines: readonly Line[] }
+  | { readonly kind: "check"; readonly recipients: readonly Recipient[] }
   /** Sign the outcome and store it, unless one is stored. */
   | { readonly kind: "end"; readonly conclusion: Conclusion }
-  /** Find the addressee's devices, and pass them to {@link Inquiry.found}. */
-  | { readonly kind: "look"; readonly addressee: Party }
-  | { readonly kind: "list"; readonly line: Line }
+  /** Find the addressee's devices, and pass them to {@link Planner.found}. */
+  | { readonly kind: "find-devices"; readonly addressee: Party }
+  | { readonly kind: "add-recipient"; readonly recipient: Recipient }
   /** Post what the device lacks. The outcome goes first, so that a new device never shows a button that does nothing. */
-  | { readonly kind: "tell"; readonly device: AgentAddress; readonly posts: readonly ("outcome" | "request")[] };
+  | { readonly kind: "post"; readonly device: AgentAddress; readonly posts: readonly ("outcome" | "request")[] };
 
-/** What the store has now. Read `lines` after `asked`. */
+/** What the store has now. Read `recipients` after `asked`. */
 export interface Stored {
   readonly asked: Asked;
-  readonly lines: readonly Line[];
+  readonly recipients: readonly Recipient[];
 }
 
 /** The end of a request that no decision has ended. */
@@ -52,15 +52,15 @@ export const withdrawal = (request: Checked<RequestPayload>, at: number): Conclu
 });
 
 function nameOf(step: Step): string {
-  if (step.kind === "check") return `check ${step.lines.map((line) => decisionIn(line)?.hash).join()}`;
-  if (step.kind === "look") return `look ${step.addressee}`;
-  if (step.kind === "list") return `list ${step.line.device}`;
-  return step.kind === "tell" ? `tell ${step.device} ${step.posts.join()}` : step.kind;
+  if (step.kind === "check") return `check ${step.recipients.map((recipient) => decisionIn(recipient)?.hash).join()}`;
+  if (step.kind === "find-devices") return `find-devices ${step.addressee}`;
+  if (step.kind === "add-recipient") return `add-recipient ${step.recipient.device}`;
+  return step.kind === "post" ? `post ${step.device} ${step.posts.join()}` : step.kind;
 }
 
-export class Inquiry {
+export class Planner {
   /** The addressee whose device has said hello, if that is the cause of this pass. */
-  readonly #greeter: Party | undefined;
+  readonly #helloFrom: Party | undefined;
   /** A pass tries each step once. */
   readonly #tried = new Map<string, "done" | "failed">();
   readonly #found = new Map<Party, readonly AgentAddress[]>();
@@ -68,76 +68,80 @@ export class Inquiry {
   #justChecked: string | undefined;
 
   /** A pass for a hello serves only that addressee, unless the request has ended. Any other pass serves all. */
-  constructor(greeter?: Party) {
-    this.#greeter = greeter;
+  constructor(helloFrom?: Party) {
+    this.#helloFrom = helloFrom;
   }
 
-  /** The step `look` has its answer. */
+  /** The step `find-devices` has its answer. */
   found(addressee: Party, devices: readonly AgentAddress[]): void {
     this.#found.set(addressee, devices);
   }
 
-  took(step: Step, result: "done" | "failed"): void {
+  record(step: Step, result: "done" | "failed"): void {
     this.#tried.set(nameOf(step), result);
     this.#justChecked = step.kind === "check" && result === "done" ? nameOf(step) : undefined;
   }
 
   /** Returns the next steps, which can run side by side. An end comes before everything else, so that a click waits for nothing. */
   steps(stored: Stored, isCaughtUp: boolean, now: number): Step[] {
-    const ending = stored.asked.ending ? undefined : this.#towardsEnd(stored, isCaughtUp, now);
+    const ending = stored.asked.ending ? undefined : this.#nextEndingStep(stored, isCaughtUp, now);
     if (ending !== undefined) return [ending];
-    return this.#spreading(stored, now).filter((step) => !this.#tried.has(nameOf(step)));
+    return this.#deliverySteps(stored, now).filter((step) => !this.#tried.has(nameOf(step)));
   }
 
   /** After the last step: when the next pass is due, if no post arrives. */
-  nextPass({ asked: { request, ending, pass }, lines }: Stored, now: number): Due | undefined {
+  nextPass({ asked: { request, ending, pass }, recipients }: Stored, now: number): Due | undefined {
     // All approvals look for new devices at the same time, so that a sleeping asker wakes once.
-    const dailyLook = (Math.floor(now / DAY_MS) + 1) * DAY_MS;
+    const dailyLookup = (Math.floor(now / DAY_MS) + 1) * DAY_MS;
     const expiry = deadlineOf(request) + 1;
-    const latest = ending === undefined && now < expiry ? Math.min(dailyLook, expiry) : dailyLook;
+    const latest = ending === undefined && now < expiry ? Math.min(dailyLookup, expiry) : dailyLookup;
     // A device that takes no posts fails every pass. The long wait that it has caused must not hold for another's decision.
-    const attempts = lines.some(({ state }) => state.kind === "new") ? 0 : (pass?.attempts ?? 0);
+    const attempts = recipients.some(({ state }) => state.kind === "new") ? 0 : (pass?.attempts ?? 0);
     const retry = { at: Math.min(now + backoffMs(RETRY_MS, attempts + 1), latest), attempts: attempts + 1 };
     // A device that never gets the outcome shows the request as expired by itself.
-    const isGivenUp = ending !== undefined && now > Math.max(expiry, timeOf(ending.outcome) + LATECOMERS_MS);
+    const isGivenUp = ending !== undefined && now > Math.max(expiry, timeOf(ending.outcome) + GRACE_PERIOD_MS);
     if ([...this.#tried.values()].includes("failed")) return isGivenUp ? undefined : retry;
     if (ending !== undefined) return undefined;
-    return this.#greeter === undefined ? { at: latest, attempts: 0 } : pass;
+    return this.#helloFrom === undefined ? { at: latest, attempts: 0 } : pass;
   }
 
-  #towardsEnd({ asked: { request }, lines }: Stored, isCaughtUp: boolean, now: number): Step | undefined {
+  #nextEndingStep({ asked: { request }, recipients }: Stored, isCaughtUp: boolean, now: number): Step | undefined {
     const unlessFailed = (step: Step) => (this.#tried.get(nameOf(step)) === "failed" ? undefined : step);
     if (now > deadlineOf(request)) return unlessFailed({ kind: "end", conclusion: withdrawal(request, now) });
-    const decisions = lines.flatMap((line) => decisionIn(line) ?? []).sort((one, other) => timeOf(one) - timeOf(other));
+    const decisions = recipients
+      .flatMap((recipient) => decisionIn(recipient) ?? [])
+      .sort((one, other) => timeOf(one) - timeOf(other));
     const due = outcomeOf(request, decisions);
     if (due === undefined || this.#tried.get("end") === "failed") return undefined;
     // A rejection may still wait in a conversation that has not been read.
     if (due.outcome !== "rejected" && !isCaughtUp) return unlessFailed({ kind: "catch-up" });
-    const named = lines.filter((line) => due.decisions.some((decision) => decision === decisionIn(line)));
-    const check = { kind: "check", lines: named } as const;
+    const named = recipients.filter((recipient) =>
+      due.decisions.some((decision) => decision === decisionIn(recipient)),
+    );
+    const check = { kind: "check", recipients: named } as const;
     if (this.#justChecked !== nameOf(check)) return unlessFailed(check);
     return { kind: "end", conclusion: { ...due, at: now } };
   }
 
-  #spreading({ asked: { request, ending, pass }, lines }: Stored, now: number): Step[] {
-    if (ending === undefined ? now > deadlineOf(request) : (pass ?? this.#greeter) === undefined) return [];
+  #deliverySteps({ asked: { request, ending, pass }, recipients }: Stored, now: number): Step[] {
+    if (ending === undefined ? now > deadlineOf(request) : (pass ?? this.#helloFrom) === undefined) return [];
     const { key, to } = request.statement.payload;
     const posts = ending ? (["outcome", "request"] as const) : (["request"] as const);
     return to.flatMap((addressee): Step[] => {
-      const hasGreeted = addressee === this.#greeter;
-      if (ending === undefined && this.#greeter !== undefined && !hasGreeted) return [];
+      const hasSaidHello = addressee === this.#helloFrom;
+      if (ending === undefined && this.#helloFrom !== undefined && !hasSaidHello) return [];
       // After the end, only a hello causes a lookup. The result must not wait for one.
-      const looks = ending === undefined || (hasGreeted && now <= timeOf(ending.outcome) + LATECOMERS_MS);
-      const own = lines.filter((line) => line.addressee === addressee);
-      const newLines = (this.#found.get(addressee) ?? [])
+      const needsLookup = ending === undefined || (hasSaidHello && now <= timeOf(ending.outcome) + GRACE_PERIOD_MS);
+      const own = recipients.filter((recipient) => recipient.addressee === addressee);
+      const newRecipients = (this.#found.get(addressee) ?? [])
         .filter((agent) => !own.some(({ device }) => device === agent))
         .slice(0, Math.max(DEVICES_MAX - own.length, 0))
-        .map((device): Line => ({ key, id: request.hash, addressee, device, state: { kind: "asked" } }));
+        .map((device): Recipient => ({ key, id: request.hash, addressee, device, state: { kind: "asked" } }));
       return [
-        ...(looks ? [{ kind: "look", addressee } as const] : []),
-        ...newLines.map((line) => ({ kind: "list", line }) as const),
+        ...(needsLookup ? [{ kind: "find-devices", addressee } as const] : []),
+        ...newRecipients.map((recipient) => ({ kind: "add-recipient", recipient }) as const),
         ...own.flatMap(({ device, state }) =>
-          state.kind === "retired" ? [] : { kind: "tell" as const, device, posts },
+          state.kind === "retired" ? [] : { kind: "post" as const, device, posts },
         ),
       ];
     });

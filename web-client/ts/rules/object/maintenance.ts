@@ -19,7 +19,7 @@ export interface Slice {
 }
 
 /** What an object stores. Times are in milliseconds since the epoch. */
-export interface Patrol {
+export interface MaintenanceState {
   /** The round of the subscriptions in which the last sweep began. */
   readonly round?: number;
   readonly sweptAt: number;
@@ -30,16 +30,16 @@ export interface Patrol {
 }
 
 /** What the open agent knows. */
-export interface PatrolFacts {
+export interface MaintenanceFacts {
   /** It changes when all subscriptions must be made again, such as after a restart of the Router. */
   readonly round: number;
   /** When the oldest open request was made; `Infinity` if none is open. */
   readonly openSince: number;
 }
 
-export const NEVER_PATROLLED: Patrol = { sweptAt: 0, scrubbedAt: 0, underWay: {}, pausedUntil: 0 };
+export const NEVER_MAINTAINED: MaintenanceState = { sweptAt: 0, scrubbedAt: 0, underWay: {}, pausedUntil: 0 };
 
-function sweepDueAt({ round, sweptAt, underWay }: Patrol, facts: PatrolFacts): number {
+function sweepDueAt({ round, sweptAt, underWay }: MaintenanceState, facts: MaintenanceFacts): number {
   if (round !== facts.round || underWay.sweep !== undefined) return 0;
   // At the full hour, so that the approvals' look at midnight shares an opening with it.
   const hourly = (Math.floor(Math.max(sweptAt, facts.openSince) / HOUR_MS) + 1) * HOUR_MS;
@@ -47,30 +47,33 @@ function sweepDueAt({ round, sweptAt, underWay }: Patrol, facts: PatrolFacts): n
 }
 
 /** When the next slice is due. */
-export const patrolDueAt = (patrol: Patrol, facts: PatrolFacts): number =>
-  Math.max(patrol.underWay.scrub === undefined ? sweepDueAt(patrol, facts) : 0, patrol.pausedUntil);
+export const maintenanceDueAt = (state: MaintenanceState, facts: MaintenanceFacts): number =>
+  Math.max(state.underWay.scrub === undefined ? sweepDueAt(state, facts) : 0, state.pausedUntil);
 
 /** A sweep interrupts a scrub, because somebody may be waiting for it. */
-export function nextSlice(patrol: Patrol, facts: PatrolFacts, now: number): Slice | undefined {
-  if (now < patrolDueAt(patrol, facts)) return undefined;
-  if (now < sweepDueAt(patrol, facts)) return { job: "scrub", after: patrol.underWay.scrub ?? "" };
-  return { job: "sweep", after: (patrol.round === facts.round && patrol.underWay.sweep) || "" };
+export function nextSlice(state: MaintenanceState, facts: MaintenanceFacts, now: number): Slice | undefined {
+  if (now < maintenanceDueAt(state, facts)) return undefined;
+  if (now < sweepDueAt(state, facts)) return { job: "scrub", after: state.underWay.scrub ?? "" };
+  return { job: "sweep", after: (state.round === facts.round && state.underWay.sweep) || "" };
 }
 
 /** Counts a slice as failed before it begins. So one that resets the object also waits for its next attempt. */
-export const beforeSlice = (patrol: Patrol, now: number): Patrol => ({ ...patrol, pausedUntil: now + PAUSE_MS });
+export const beforeSlice = (state: MaintenanceState, now: number): MaintenanceState => ({
+  ...state,
+  pausedUntil: now + PAUSE_MS,
+});
 
 /** `next` is where the job goes on, and `undefined` at its end. `round` is that from before the slice. */
 export function afterSlice(
-  patrol: Patrol,
+  state: MaintenanceState,
   { job }: Slice,
   next: string | undefined,
   round: number,
   now: number,
-): Patrol {
-  const going = { ...patrol, underWay: { ...patrol.underWay, [job]: next }, pausedUntil: 0 };
+): MaintenanceState {
+  const going = { ...state, underWay: { ...state.underWay, [job]: next }, pausedUntil: 0 };
   if (job === "scrub") return next === undefined ? { ...going, scrubbedAt: now } : going;
   if (next !== undefined) return { ...going, round };
-  const scrub = going.underWay.scrub ?? (now >= patrol.scrubbedAt + SCRUB_EVERY_MS ? "" : undefined);
+  const scrub = going.underWay.scrub ?? (now >= state.scrubbedAt + SCRUB_EVERY_MS ? "" : undefined);
   return { ...going, round, sweptAt: now, underWay: { scrub } };
 }

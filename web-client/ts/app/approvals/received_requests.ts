@@ -25,11 +25,11 @@ import {
 } from "../../rules/content/statement.js";
 import { ConclaveError } from "../../rules/errors.js";
 import type { AgentAddress } from "../../rules/types.js";
-import { Queues } from "../../rules/util/queues.js";
-import { Rerun } from "../../rules/util/rerun.js";
+import { KeyedQueue } from "../../rules/util/keyed_queue.js";
+import { CoalescingTask } from "../../rules/util/coalescing_task.js";
 import { checkAuthored, checkStatement, signStatement } from "../receipt/statements.js";
 import { storeOnce } from "./store_once.js";
-import type { ReadPost } from "./reader.js";
+import type { ReadPost } from "./post_reader.js";
 import { scan, Table } from "./table.js";
 
 /** What a person has chosen. */
@@ -43,14 +43,14 @@ export interface Choice {
 /** A stranger who learns an id must not reach the record of another asker. So the name has both. */
 export const nameOf = ({ asker, id }: Pick<Received, "asker" | "id">): string => `${asker}/${id}`;
 
-export class Desk {
+export class ReceivedRequests {
   readonly table: Table<Received>;
   readonly #endpoint: Endpoint;
   /** One commit at a time for each asker, so that a click does not wait behind those of 100 new requests. */
-  readonly #copies = new Queues<AgentAddress>();
-  readonly #posting = new Rerun(() => this.#postAll());
+  readonly #writes = new KeyedQueue<AgentAddress>();
+  readonly #posting = new CoalescingTask(() => this.#postAll());
 
-  /** Use `endpoint.part(Desk)`. */
+  /** Use `endpoint.part(ReceivedRequests)`. */
   constructor(endpoint: Endpoint) {
     this.#endpoint = endpoint;
     this.table = new Table<Received>(endpoint, {
@@ -63,7 +63,7 @@ export class Desk {
   /** Copies a request or an outcome, if the post's author has signed it. */
   take(post: ReadPost): Promise<void> {
     const isRequest = post.reading.approval?.statement.payload.kind === "request";
-    return this.#copies.run(post.author, () => (isRequest ? this.#takeRequest(post) : this.#takeOutcome(post)));
+    return this.#writes.run(post.author, () => (isRequest ? this.#takeRequest(post) : this.#takeOutcome(post)));
   }
 
   /**

@@ -1,7 +1,7 @@
 import { ConclaveError } from "../errors.js";
 
 /** An amount that the calls in progress share, such as bytes of memory. A call that does not fit is refused, and never queued. */
-export class Allowance {
+export class Bulkhead {
   readonly #refusal: string;
   #left: number;
 
@@ -15,7 +15,7 @@ export class Allowance {
    *
    * @throws `resource-exhausted` without calling `work`.
    */
-  async spend<T>(amount: number, work: () => Promise<T>): Promise<T> {
+  async run<T>(amount: number, work: () => Promise<T>): Promise<T> {
     if (amount > this.#left) throw new ConclaveError("resource-exhausted", this.#refusal, { retryable: true });
     this.#left -= amount;
     try {

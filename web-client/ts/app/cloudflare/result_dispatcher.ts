@@ -6,17 +6,17 @@
 import type { Endpoint } from "../../endpoint/index.js";
 import { type Asked, handingOver, INDEX, OPEN_MAX, partyAt } from "../../rules/approvals/asked.js";
 import { withContext } from "../../rules/content/context.js";
-import { ResultTurns } from "../../rules/object/result_turns.js";
+import { RoundRobin } from "../../rules/object/round_robin.js";
 import type { Content } from "../../rules/types.js";
 import { Deferred } from "../../rules/util/deferred.js";
 import { Asker } from "../approvals/asker.js";
-import { type Budget, Ledger } from "../approvals/ledger.js";
+import { type Budget, SentRequests } from "../approvals/sent_requests.js";
 import { type ApprovalResult, resultOf } from "../approvals/result.js";
 import { storeOnce } from "../approvals/store_once.js";
 import { timeIn } from "../approvals/table.js";
 import { limited } from "../serve/limited.js";
 import type { Reply } from "../serve/reply.js";
-import type { InTurn } from "../serve/server.js";
+import type { RunExclusive } from "../serve/server.js";
 import { deviceOf } from "../users/devices.js";
 
 /** Work that is still due when the agent closes has met a store that fails. It must not keep the object awake. */
@@ -30,21 +30,21 @@ export interface ApprovalHandlers {
   onError(error: unknown): void;
 }
 
-export class ObjectApprovals {
+export class ResultDispatcher {
   readonly #endpoint: Endpoint;
   readonly #handlers: ApprovalHandlers;
-  readonly #ledger: Ledger;
-  readonly #inTurn: InTurn;
-  readonly #turns = new ResultTurns();
+  readonly #sentRequests: SentRequests;
+  readonly #runExclusive: RunExclusive;
+  readonly #roundRobin = new RoundRobin();
   #changed = new Deferred();
 
-  constructor(endpoint: Endpoint, handlers: ApprovalHandlers, inTurn: InTurn, budget: Budget) {
+  constructor(endpoint: Endpoint, handlers: ApprovalHandlers, runExclusive: RunExclusive, budget: Budget) {
     this.#endpoint = endpoint;
     this.#handlers = handlers;
-    this.#inTurn = inTurn;
-    this.#ledger = endpoint.part(Ledger);
-    this.#ledger.budget = budget;
-    this.#ledger.watch(() => this.#changed.resolve());
+    this.#runExclusive = runExclusive;
+    this.#sentRequests = endpoint.part(SentRequests);
+    this.#sentRequests.budget = budget;
+    this.#sentRequests.watch(() => this.#changed.resolve());
     endpoint.part(Asker).onFailure = (error) => handlers.onError(error);
   }
 
@@ -54,7 +54,7 @@ export class ObjectApprovals {
     const failed = new Set<string>();
     for (;;) {
       this.#changed = new Deferred();
-      const next = this.#turns.take(await this.#due(failed));
+      const next = this.#roundRobin.take(await this.#due(failed));
       if (next === undefined) return;
       await this.#handle(next.key).catch((error: unknown) => {
         failed.add(next.key);
@@ -70,7 +70,7 @@ export class ObjectApprovals {
 
   /** When the next opening is needed if no post arrives, in milliseconds since the epoch. */
   async dueAt(): Promise<number> {
-    const times = await Promise.all([INDEX.due, INDEX.handOver].map((index) => this.#ledger.firstTime(index)));
+    const times = await Promise.all([INDEX.due, INDEX.handOver].map((index) => this.#sentRequests.firstTime(index)));
     const waitMs = Math.min(...times) - this.#endpoint.now();
     return Date.now() + (waitMs < -OVERDUE_WAIT_MS ? OVERDUE_WAIT_MS : waitMs);
   }
@@ -78,9 +78,9 @@ export class ObjectApprovals {
   async #due(without: ReadonlySet<string>): Promise<{ key: string; party: string }[]> {
     const due = [];
     const now = this.#endpoint.now();
-    for await (const entry of this.#ledger.scan(INDEX.handOver)) {
+    for await (const entry of this.#sentRequests.scan(INDEX.handOver)) {
       if (timeIn(entry) > now || due.length === DUE_MAX) break;
-      if (!without.has(entry.target)) due.push({ key: entry.target, party: partyAt(entry.place) });
+      if (!without.has(entry.target)) due.push({ key: entry.target, party: partyAt(entry.sortKey) });
     }
     return due;
   }
@@ -88,24 +88,24 @@ export class ObjectApprovals {
   async #handle(key: string): Promise<void> {
     const endpoint = this.#endpoint;
     // The devices get the outcome before the reply.
-    const { asked } = await endpoint.part(Asker).pass(key);
+    const { asked } = await endpoint.part(Asker).reconcile(key);
     const result = resultOf(endpoint, asked, asked.handOver?.attempts !== 0) as ApprovalResult;
-    const reply = await this.#inTurn(async () => {
-      await this.#ledger.change(key, (stored) => handingOver(stored, endpoint.now()));
+    const reply = await this.#runExclusive(async () => {
+      await this.#sentRequests.change(key, (stored) => handingOver(stored, endpoint.now()));
       return limited("onApproval", () => this.#handlers.onApproval(result));
     });
     if (reply !== undefined) await this.#reply(asked, reply);
-    await this.#ledger.change(key, (stored) => ({ ...stored, handOver: undefined }));
+    await this.#sentRequests.change(key, (stored) => ({ ...stored, handOver: undefined }));
   }
 
   /** A reply that some device cannot get must not make the app act again. */
   async #reply(asked: Asked, reply: string | Content): Promise<void> {
     const [endpoint, id] = [this.#endpoint, `reply-${asked.request.hash}`];
-    const posts = (await this.#ledger.linesOf(asked)).map(async ({ addressee, device, heard = null }) => {
+    const posts = (await this.#sentRequests.recipientsOf(asked)).map(async ({ addressee, device, heard = null }) => {
       if ((await deviceOf(endpoint, device, { maxAgeMs: Infinity }))?.state === "retired") return;
       const content = withContext(reply, { at: endpoint.now(), after: heard, id });
       await storeOnce(endpoint, device, id, content);
-      this.#ledger.budget?.chargeAddressee(addressee, content);
+      this.#sentRequests.budget?.chargeAddressee(addressee, content);
     });
     for (const post of await Promise.allSettled(posts))
       if (post.status === "rejected") this.#handlers.onError(post.reason);

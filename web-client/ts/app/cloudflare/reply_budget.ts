@@ -1,14 +1,14 @@
 /** Stores the debts of `rules/object/reply_budget.ts`, so that a new opening does not renew a budget. */
 import type { ObjectStorage } from "../../endpoint/index.js";
 import { canonicalBytes } from "../../rules/content/canonical.js";
-import { charged, type Debt, usedUpBudget } from "../../rules/object/reply_budget.js";
+import { charged, type DailyUsage, usedUpBudget } from "../../rules/object/reply_budget.js";
 import type { Content } from "../../rules/types.js";
-import type { Budget } from "../approvals/ledger.js";
+import type { Budget } from "../approvals/sent_requests.js";
 
 const ALL = "conclave.replies";
 const keyOf = (party: string): string => `${ALL}.${party}`;
 
-export class ReplyDebts implements Budget {
+export class ReplyBudget implements Budget {
   readonly #kv: ObjectStorage["kv"];
 
   constructor({ kv }: ObjectStorage) {
@@ -37,6 +37,6 @@ export class ReplyDebts implements Budget {
 
   #add(keys: readonly string[], content: Content): void {
     const bytes = canonicalBytes(content).length;
-    for (const key of keys) this.#kv.put(key, charged(this.#kv.get<Debt>(key), bytes, Date.now()));
+    for (const key of keys) this.#kv.put(key, charged(this.#kv.get<DailyUsage>(key), bytes, Date.now()));
   }
 }

@@ -8,7 +8,7 @@ const PREFIX = "conclave.news.";
 
 const AT_ONCE = 64;
 
-export class News {
+export class PendingWebhooks {
   readonly #kv: ObjectStorage["kv"];
 
   constructor({ kv }: ObjectStorage) {
@@ -21,8 +21,8 @@ export class News {
   }
 
   /** Resolves when no news is left. */
-  async passOn(residence: Residence): Promise<void> {
-    const pass = async ([key, sequenceId]: [string, string]): Promise<void> => {
+  async flush(residence: Residence): Promise<void> {
+    const forward = async ([key, sequenceId]: [string, string]): Promise<void> => {
       await residence.visit(key.slice(PREFIX.length), sequenceId).catch((thrown: unknown) => {
         // A damaged conversation must not hold up the others. The sweep finds its news again.
         if (!hasCode(thrown, "corrupt")) throw thrown;
@@ -32,7 +32,7 @@ export class News {
     for (;;) {
       const rows = [...this.#kv.list<string>({ prefix: PREFIX, limit: AT_ONCE })];
       if (rows.length === 0) return;
-      await Promise.all(rows.map(pass));
+      await Promise.all(rows.map(forward));
     }
   }
 }

@@ -1,5 +1,5 @@
 /**
- * Applies `--accept none` to one process. Every operation that shows an agent's words, or sends it some, asks the circle first.
+ * The allowlist that enforces `--accept none` in one process. Every operation that shows an agent's words, or sends it some, checks it first.
  *
  * The engine's option of that name only stops new conversations, and only while this process owns the agent. An earlier run, a
  * process beside this one, or a known agent with a group can all let a stranger in. So the process checks for itself.
@@ -17,12 +17,12 @@ const RECHECK_MS = 1_000;
 type Held = Map<AgentAddress, number[]>;
 
 /** The agents that a process may hear from and write to. Without `--accept none`, that is everybody. */
-export class Circle {
-  /** The names of `--known`. Without them, the circle is every agent that the store knows. */
+export class Allowlist {
+  /** The names of `--known`. Without them, the allowlist is every agent that the store knows. */
   readonly listed: readonly AgentAddress[] | undefined;
   /** The users of `--known`. They can only be asked for approval. */
   readonly #users: readonly UserAddress[];
-  readonly #isOpen: boolean;
+  readonly #allowsAll: boolean;
   /** The senders that the owner has been told about. The strangers' share of the store limits their number. */
   readonly #reported = new Set<AgentAddress>();
 
@@ -30,21 +30,21 @@ export class Circle {
     const names = known ? known.split(",") : undefined;
     this.listed = names?.filter((name) => !isUser(name)).map(toAgent);
     this.#users = names?.filter(isUser) ?? [];
-    this.#isOpen = accept !== "none";
+    this.#allowsAll = accept !== "none";
   }
 
   /**
-   * Refuses a call as a whole, before anybody gets a post. A post makes every member of its conversation known, so each must be inside.
+   * Refuses a call as a whole, before anybody gets a post. A post makes every member of its conversation known, so each must be allowed.
    *
    * @throws {@link AgentError} `not-accepted`
    */
   async require(endpoint: Endpoint, addresses: readonly (Address | UserAddress)[]): Promise<void> {
-    if (this.#isOpen) return;
-    const inside = await this.#members(endpoint);
+    if (this.#allowsAll) return;
+    const allowed = await this.#members(endpoint);
     for (const address of addresses) {
-      if (isUser(address)) await this.#requireUser(endpoint, address, inside);
+      if (isUser(address)) await this.#requireUser(endpoint, address, allowed);
       for (const name of isUser(address) ? [] : address.replace(/^\w+:/, "").split(",")) {
-        if (!inside.has(`agent:${name}`))
+        if (!allowed.has(`agent:${name}`))
           throw new AgentError("not-accepted", `agent:${name} is not accepted here, ${this.#advice(name)}`);
       }
     }
@@ -64,27 +64,27 @@ export class Circle {
     message: { sender },
   }: Pick<Delivery, "standing"> & { readonly message: Pick<Message, "sender"> }): boolean {
     // The key must be known too, because a name can have a second holder. A blocked agent's message passes, to be dropped.
-    const isInside = standing === "blocked" || (standing === "known" && (this.listed?.includes(sender) ?? true));
-    if (!this.#isOpen && !isInside) this.#report(sender);
-    return this.#isOpen || isInside;
+    const isAllowed = standing === "blocked" || (standing === "known" && (this.listed?.includes(sender) ?? true));
+    if (!this.#allowsAll && !isAllowed) this.#report(sender);
+    return this.#allowsAll || isAllowed;
   }
 
-  /** Like `Endpoint.inbox`, without the messages of outsiders. */
+  /** Like `Endpoint.inbox`, without the messages of senders who are not allowed. */
   inbox(endpoint: Endpoint, options: Parameters<Endpoint["inbox"]>[0] = {}): AsyncIterableIterator<Delivery> {
-    return this.#isOpen ? endpoint.inbox(options) : this.#sift(endpoint, endpoint.inbox(options));
+    return this.#allowsAll ? endpoint.inbox(options) : this.#filter(endpoint, endpoint.inbox(options));
   }
 
-  /** The conversations whose members are all inside. */
+  /** The conversations whose members are all allowed. */
   async conversations(endpoint: Endpoint): ReturnType<Endpoint["conversations"]> {
-    const [all, inside] = await Promise.all([endpoint.conversations(), this.#members(endpoint)]);
-    return all.filter(({ members }) => this.#isOpen || members.every((agent) => inside.has(agent)));
+    const [all, allowed] = await Promise.all([endpoint.conversations(), this.#members(endpoint)]);
+    return all.filter(({ members }) => this.#allowsAll || members.every((agent) => allowed.has(agent)));
   }
 
-  /** Without `--known`, a user is inside if one of their devices is. */
-  async #requireUser(endpoint: Endpoint, user: UserAddress, inside: ReadonlySet<AgentAddress>): Promise<void> {
+  /** Without `--known`, a user is allowed if one of their devices is. */
+  async #requireUser(endpoint: Endpoint, user: UserAddress, allowed: ReadonlySet<AgentAddress>): Promise<void> {
     if (this.#users.includes(user)) return;
     const devices = this.listed ? [] : await listDevices(endpoint, user);
-    if (!devices.some(({ agent }) => inside.has(agent)))
+    if (!devices.some(({ agent }) => allowed.has(agent)))
       throw new AgentError(
         "not-accepted",
         `${user} is not accepted here, because of --accept none, until the agent's owner adds it to --known`,
@@ -102,8 +102,8 @@ export class Circle {
     return `because of --accept none, until the agent's owner ${step}`;
   }
 
-  /** Holds the messages of outsiders back, unacknowledged. They follow in their order when their sender comes inside. */
-  async *#sift(endpoint: Endpoint, deliveries: AsyncIterator<Delivery>): AsyncGenerator<Delivery, undefined> {
+  /** Holds back the messages of senders who are not allowed, unacknowledged. They follow in their order when their sender is allowed. */
+  async *#filter(endpoint: Endpoint, deliveries: AsyncIterator<Delivery>): AsyncGenerator<Delivery, undefined> {
     const held: Held = new Map();
     let next: Promise<IteratorResult<Delivery>> | undefined;
     try {

@@ -1,5 +1,5 @@
 /** Chooses the result that an object hands to its app next. Parties take turns, as with messages. Does no I/O. */
-export class ResultTurns {
+export class RoundRobin {
   /** When each party was served last, counted in turns. */
   readonly #served = new Map<string, number>();
   #turn = 0;

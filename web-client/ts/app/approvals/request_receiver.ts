@@ -4,33 +4,33 @@ import { helloContent } from "../../rules/approvals/format.js";
 import type { AgentAddress } from "../../rules/types.js";
 import { isAgent } from "../../rules/addresses.js";
 import { DAY_MS } from "../../rules/util/time.js";
-import { Desk } from "./desk.js";
+import { ReceivedRequests } from "./received_requests.js";
 import { storeOnce } from "./store_once.js";
-import { Reader } from "./reader.js";
+import { PostReader } from "./post_reader.js";
 
 /** A device that was not opened for this long is idle, and gets no requests. So it says hello once in each such period. */
 const HELLO_EVERY_MS = 30 * DAY_MS;
 
 const ignore = (): void => undefined;
 
-export class Intake {
+export class RequestReceiver {
   readonly #endpoint: Endpoint;
   readonly #from: ReadonlySet<AgentAddress> | undefined;
-  readonly #desk: Desk;
-  readonly #reader: Reader;
+  readonly #receivedRequests: ReceivedRequests;
+  readonly #reader: PostReader;
   /** `current` while it watches and has missed nothing. */
   #phase: "unwatched" | "behind" | "current" = "unwatched";
 
   constructor(endpoint: Endpoint, from: ReadonlySet<AgentAddress> | undefined) {
     this.#endpoint = endpoint;
     this.#from = from;
-    this.#desk = endpoint.part(Desk);
-    this.#reader = new Reader(endpoint, {
+    this.#receivedRequests = endpoint.part(ReceivedRequests);
+    this.#reader = new PostReader(endpoint, {
       cursors: "approvals/taken/requests/",
       readsNewHistories: true,
       includes: (asker) => this.includes(asker),
       wants: ({ approval }) => approval !== undefined && approval.statement.payload.kind !== "decision",
-      take: (post) => this.#desk.take(post),
+      take: (post) => this.#receivedRequests.take(post),
     });
   }
 
@@ -42,7 +42,7 @@ export class Intake {
   async catchUp(): Promise<void> {
     if (this.#phase === "current") return;
     if (this.#phase === "behind") this.#phase = "current";
-    this.#desk.postAll().catch(ignore);
+    this.#receivedRequests.postAll().catch(ignore);
     await this.#reader.catchUp();
   }
 

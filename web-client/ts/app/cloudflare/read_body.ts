@@ -1,5 +1,5 @@
 /** Reads a request's body. Returns `undefined` for one that is too long, without reading the rest. */
-export async function shortBody(body: ReadableStream | null, bytesMax: number): Promise<Blob | undefined> {
+export async function readBody(body: ReadableStream | null, bytesMax: number): Promise<Blob | undefined> {
   const [reader, pieces] = [body?.getReader(), [] as Uint8Array<ArrayBuffer>[]];
   let length = 0;
   for (let piece = await reader?.read(); piece?.done === false; piece = await reader?.read()) {

@@ -9,7 +9,7 @@ import { type ContentReading, readContent } from "../../rules/content/read.js";
 import { hasCode } from "../../rules/errors.js";
 import type { Address, AgentAddress, Post } from "../../rules/types.js";
 import { isAgent } from "../../rules/addresses.js";
-import { Rerun } from "../../rules/util/rerun.js";
+import { CoalescingTask } from "../../rules/util/coalescing_task.js";
 
 /** How many uncertified posts a reader remembers. An author can replace its notice without end, and none of those is ever certified. */
 const TAKEN_MAX = 4_096;
@@ -18,10 +18,10 @@ const TAKEN_MAX = 4_096;
 export type ReadPost = Post & { readonly reading: ContentReading };
 
 /** The asker, or a list of a device. */
-export interface Side {
+export interface PostConsumer {
   /** The beginning of the keys under which the reader stores how much of each history it has read. */
   readonly cursors: string;
-  /** Whether to read a history from which nothing was read yet. Otherwise see {@link Reader.include}. */
+  /** Whether to read a history from which nothing was read yet. Otherwise see {@link PostReader.include}. */
   readonly readsNewHistories: boolean;
   includes(author: AgentAddress): boolean;
   wants(reading: ContentReading): boolean;
@@ -29,29 +29,30 @@ export interface Side {
   take(post: ReadPost): Promise<void>;
 }
 
-export class Reader {
+export class PostReader {
   readonly #endpoint: Endpoint;
-  readonly #side: Side;
+  readonly #consumer: PostConsumer;
   /** The uncertified posts that were taken, by hash. Each has an event for every stage. */
   readonly #taken = new Map<string, Promise<void>>();
-  readonly #catchingUp = new Rerun(() => this.#readStore());
+  readonly #catchingUp = new CoalescingTask(() => this.#readStore());
 
-  constructor(endpoint: Endpoint, side: Side) {
+  constructor(endpoint: Endpoint, consumer: PostConsumer) {
     this.#endpoint = endpoint;
-    this.#side = side;
+    this.#consumer = consumer;
   }
 
   /** Makes later readers read the history of a conversation. */
   async include(agent: AgentAddress): Promise<void> {
-    if (this.#endpoint.residence === undefined) await this.#endpoint.values.putIfAbsent(this.#side.cursors + agent, 0);
+    if (this.#endpoint.residence === undefined)
+      await this.#endpoint.values.putIfAbsent(this.#consumer.cursors + agent, 0);
   }
 
   /** Takes a post, unless it is not for this side. Resolves with whether it was. */
   async take(post: Post & { readonly address: Address }, isCertified: boolean): Promise<boolean> {
     const { address, author, hash, content } = post;
-    const reading = address === author && this.#side.includes(author) ? readContent(content) : undefined;
-    if (reading === undefined || !this.#side.wants(reading)) return false;
-    const taking = this.#taken.get(hash) ?? this.#side.take({ ...post, reading });
+    const reading = address === author && this.#consumer.includes(author) ? readContent(content) : undefined;
+    if (reading === undefined || !this.#consumer.wants(reading)) return false;
+    const taking = this.#taken.get(hash) ?? this.#consumer.take({ ...post, reading });
     this.#taken.set(hash, taking);
     const [oldest = hash] = this.#taken.keys();
     if (this.#taken.size > TAKEN_MAX) this.#taken.delete(oldest);
@@ -97,7 +98,7 @@ export class Reader {
   async #readStore(): Promise<void> {
     if (this.#endpoint.residence) return this.takeLoaded(() => true);
     await this.#takeUncertified(() => true);
-    const [endpoint, { cursors, readsNewHistories }] = [this.#endpoint, this.#side];
+    const [endpoint, { cursors, readsNewHistories }] = [this.#endpoint, this.#consumer];
     const [conversations, stored] = await Promise.all([
       endpoint.conversations(),
       endpoint.values.list<number>(cursors),
@@ -105,7 +106,7 @@ export class Reader {
     const counts = new Map(stored);
     for (const { address, posts } of conversations) {
       const read = counts.get(cursors + address) ?? (readsNewHistories ? 0 : posts);
-      if (read < posts && isAgent(address) && this.#side.includes(address)) await this.#readHistory(address, read);
+      if (read < posts && isAgent(address) && this.#consumer.includes(address)) await this.#readHistory(address, read);
     }
   }
 
@@ -116,7 +117,7 @@ export class Reader {
       const [taken] = await Promise.allSettled([this.#takeStatement({ ...post, address }, true)]);
       if (taken.status === "fulfilled" && post.position === read) read += 1;
     }
-    await this.#endpoint.values.update<number>(this.#side.cursors + address, (other = 0) => Math.max(other, read));
+    await this.#endpoint.values.update<number>(this.#consumer.cursors + address, (other = 0) => Math.max(other, read));
   }
 
   /** Leaves out a hello. The work that it causes waits until the reader has caught up. */
