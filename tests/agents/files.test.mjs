@@ -5,7 +5,7 @@ import { createHash, randomBytes } from "node:crypto";
 import fs from "node:fs";
 import path from "node:path";
 import { after, afterEach, before, test } from "node:test";
-import { KeptFiles } from "../../target/client-package/dist/endpoint/files/kept.js";
+import { FileCache } from "../../target/client-package/dist/endpoint/files/cache.js";
 import { Endpoint, ConclaveError, readFiles, withContext } from "../../target/client-package/dist/node.js";
 import { memory } from "../../target/client-package/dist/endpoint/node/memory_host.js";
 import { Deployment } from "../support/deployment.mjs";
@@ -169,7 +169,7 @@ test("mistakes, a full budget and a deployment without files are typed errors, a
 
 test("the kept files are bounded, and the least recently used goes first", async (t) => {
   t.after(() => memory.remove("memory:kept files"));
-  const kept = new KeptFiles(memory, "memory:kept", { bytes: 3 * MIB, files: 3 });
+  const kept = new FileCache(memory, "memory:kept", { bytes: 3 * MIB, files: 3 });
   const files = {
     a: randomBytes(MIB + 1),
     b: randomBytes(MIB),

@@ -115,7 +115,7 @@ describe("a wake", { concurrency: true, timeout: 12 * SOON_MS }, () => {
     await cem.send("agent:worn", "unheard", { until: "stored" });
     assert.match(
       await eventually("the report", async () => (await errors())[0]),
-      new RegExp(`${cem.address} is set aside`),
+      new RegExp(`${cem.address} is quarantined`),
     );
     await talk(dana, "worn", "third");
   });

@@ -151,11 +151,11 @@ test("a stranger's invitation can be previewed, accepted and blocked", async () 
   await reader.when("the block", ({ isBlocked }) => isBlocked);
 });
 
-test("a thread says that a stranger's share is used up, and reads on when it is accepted", async () => {
-  const [verbose, thrifty] = [await open("verbose"), await open("thrifty", { shareBytes: { stranger: 60_000 } })];
+test("a thread says that a stranger's quota is used up, and reads on when it is accepted", async () => {
+  const [verbose, thrifty] = [await open("verbose"), await open("thrifty", { quotaBytes: { stranger: 60_000 } })];
   const reader = watched(thread(thrifty, "agent:verbose"));
   for (const letter of "abcd") await thread(verbose, "agent:thrifty").send(letter.repeat(20_000));
-  await reader.when("the used-up share", ({ isFull }) => isFull);
+  await reader.when("the used-up quota", ({ isFull }) => isFull);
   await reader.accept();
   await reader.when("all posts", ({ isFull, rows }) => !isFull && rows.filter(({ entry }) => entry).length === 4);
 });

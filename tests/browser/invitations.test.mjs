@@ -1,4 +1,4 @@
-// Tests invitations, blocks and shares through the package's API, and the end of a store that was copied.
+// Tests invitations, blocks and quotas through the package's API, and the end of a store that was copied.
 
 import assert from "node:assert/strict";
 import { afterEach, before, describe, test } from "node:test";
@@ -115,23 +115,23 @@ describe("invitations and blocks", () => {
     assert.deepEqual(await standings(page, "block-a", 2), ["blocked", "known"]);
   });
 
-  test("both sides are told of a used-up share, and its posts wait until the owner agrees", async () => {
-    await page.join("share-a");
-    await page.joinWith({ shareBytes: { stranger: 60_000 } }, "share-b");
-    for (const letter of "abcd") await page.send("share-a", "agent:share-b", letter.repeat(20_000));
-    await page.event("share-a", "a full member", ({ kind }) => kind === "member-full");
-    assert.deepEqual((await stateOf("share-b")).shares, [
-      { kind: "share", address: "agent:share-a", usedUpBy: "agent:share-a" },
+  test("both sides are told of a used-up quota, and its posts wait until the owner agrees", async () => {
+    await page.join("quota-a");
+    await page.joinWith({ quotaBytes: { stranger: 60_000 } }, "quota-b");
+    for (const letter of "abcd") await page.send("quota-a", "agent:quota-b", letter.repeat(20_000));
+    await page.event("quota-a", "a full member", ({ kind }) => kind === "member-full");
+    assert.deepEqual((await stateOf("quota-b")).quotas, [
+      { kind: "quota", address: "agent:quota-a", usedUpBy: "agent:quota-a" },
     ]);
-    assert.deepEqual((await stateOf("share-a")).shares, [
-      { kind: "member-full", address: "agent:share-b", member: "agent:share-b", isFull: true },
+    assert.deepEqual((await stateOf("quota-a")).quotas, [
+      { kind: "member-full", address: "agent:quota-b", member: "agent:quota-b", isFull: true },
     ]);
-    assert.ok((await page.history("share-b", "agent:share-a")).length < 4);
+    assert.ok((await page.history("quota-b", "agent:quota-a")).length < 4);
 
-    await page.call("share-b", "accept", "agent:share-a");
-    await standings(page, "share-b", 4);
-    for (const name of ["share-a", "share-b"])
-      await until(`${name} to report room`, async () => (await stateOf(name)).shares.length === 0);
+    await page.call("quota-b", "accept", "agent:quota-a");
+    await standings(page, "quota-b", 4);
+    for (const name of ["quota-a", "quota-b"])
+      await until(`${name} to report room`, async () => (await stateOf(name)).quotas.length === 0);
   });
 
   test("wrong options and addresses are refused with their codes", async () => {
@@ -139,7 +139,7 @@ describe("invitations and blocks", () => {
       { accept: "some" },
       { known: "agent:bob" },
       { known: ["bob"] },
-      { shareBytes: { known: -1 } },
+      { quotaBytes: { known: -1 } },
     ]) {
       await assert.rejects(page.joinWith(options, "wrong-a"), new RegExp(`\`${Object.keys(options)[0]}\``));
     }

@@ -33,7 +33,7 @@ describe("the present of an endpoint", () => {
       conversations: [unavailable],
       recoveries: [recovery],
       invitations: [],
-      shares: [],
+      quotas: [],
       stalls: [stall],
       posts: [post("stored")],
     });
@@ -44,20 +44,20 @@ describe("the present of an endpoint", () => {
     assert.deepEqual(live.current(), [online]);
   });
 
-  test("ends the waits for invitations and shares when another tab takes over", () => {
+  test("ends the waits for invitations and quotas when another tab takes over", () => {
     const live = new LiveState();
     const invitation = { kind: "invitation", address: ADDRESS, isWaiting: true };
-    const share = { kind: "share", address: ADDRESS, usedUpBy: ADDRESS };
+    const quota = { kind: "quota", address: ADDRESS, usedUpBy: ADDRESS };
     const full = ["agent:bob", "agent:carol"].map((member) => ({
       kind: "member-full",
       address: ADDRESS,
       member,
       isFull: true,
     }));
-    for (const event of [invitation, share, ...full]) live.take(event);
+    for (const event of [invitation, quota, ...full]) live.take(event);
     const ends = [
       { ...invitation, isWaiting: false },
-      { ...share, usedUpBy: null },
+      { ...quota, usedUpBy: null },
       ...full.map((event) => ({ ...event, isFull: false })),
     ];
     assert.deepEqual(live.take(BEGIN), [...ends, { kind: "missed" }]);

@@ -56,7 +56,7 @@ test("a mistaken option is refused with the name that was meant, and without its
     message: "there is no option `token`; did you mean `credential`?",
   });
   await assert.rejects(open({ storagename: "a" }), { message: /did you mean `storageName`/ });
-  await assert.rejects(open({ shareBytes: { strangers: 1 } }), { message: /`shareBytes`.*`strangers`/ });
+  await assert.rejects(open({ quotaBytes: { strangers: 1 } }), { message: /`quotaBytes`.*`strangers`/ });
   await assert.rejects(open({ signal: new AbortController() }), { message: /`signal`/ });
 });
 

@@ -54,7 +54,7 @@ class Store {
     const endpoint = {
       address: ME,
       now: Date.now,
-      state: { connection: { state: "online" }, posts: [], stalls: [], recoveries: [], shares: [] },
+      state: { connection: { state: "online" }, posts: [], stalls: [], recoveries: [], quotas: [] },
       events: ({ signal } = {}) => events.subscribe([], signal),
       values: {
         update,

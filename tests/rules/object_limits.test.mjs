@@ -35,7 +35,7 @@ test("each limit is reported once, its end and a short wait are not, and strange
   const address = "agent:ann";
   for (const [event, ended] of [
     [{ kind: "limit", category: "storage", retryAt: 60_000 }, { retryAt: 100 }],
-    [{ kind: "share", address, usedUpBy: address }, { usedUpBy: null }],
+    [{ kind: "quota", address, usedUpBy: address }, { usedUpBy: null }],
     [{ kind: "member-full", address, member: address, isFull: true }, { isFull: false }],
     [{ kind: "invitation", address, from: address, isWaiting: true }, { isWaiting: false }],
   ])

@@ -30,7 +30,7 @@ pub(crate) enum Event {
         members: Vec<String>,
         is_waiting: bool,
     },
-    Share {
+    Quota {
         address: String,
         used_up_by: Option<String>,
     },

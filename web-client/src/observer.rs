@@ -42,9 +42,9 @@ extern "C" {
     #[wasm_bindgen(method)]
     pub(crate) fn unloaded(this: &Observer, address: &str);
 
-    /// Reports that a conversation is left alone for a day: for this damage, or because its loads end in resets.
-    #[wasm_bindgen(method, js_name = setAside)]
-    pub(crate) fn set_aside(this: &Observer, address: &str, damage: Option<String>);
+    /// Reports that a conversation is quarantined for a day: for this damage, or because its loads end in resets.
+    #[wasm_bindgen(method)]
+    pub(crate) fn quarantined(this: &Observer, address: &str, damage: Option<String>);
 
     #[wasm_bindgen(method)]
     fn opening(this: &Observer, progress: JsValue);

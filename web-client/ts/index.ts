@@ -59,7 +59,7 @@ export type {
   RefusalEvent,
   InvitationEvent,
   RoleEvent,
-  ShareEvent,
+  QuotaEvent,
   StallEvent,
   StorageUseEvent,
 } from "./rules/events.js";

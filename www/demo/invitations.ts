@@ -9,7 +9,7 @@ import { titleOf } from "./people.js";
 const SHOWN_MAX = 8;
 const PREVIEW_LENGTH_MAX = 140;
 
-/** Lists the invitations, used-up shares and blocked agents, with a button for each choice. Hidden while there are none. */
+/** Lists the invitations, used-up quotas and blocked agents, with a button for each choice. Hidden while there are none. */
 export class InvitationList {
   readonly element = element("section", { class: "invitations", "data-testid": "invitations", hidden: true });
   readonly #endpoint: Endpoint;
@@ -43,18 +43,18 @@ export class InvitationList {
     const blocked = (await endpoint.contacts())
       .filter(({ standing }) => standing === "blocked")
       .map(({ agent }) => agent);
-    const shares = endpoint.state.shares.slice(0, SHOWN_MAX);
-    const shown = JSON.stringify([invitations, blocked, shares]);
+    const quotas = endpoint.state.quotas.slice(0, SHOWN_MAX);
+    const shown = JSON.stringify([invitations, blocked, quotas]);
     if (shown === this.#shown) return;
     this.#shown = shown;
     const items = [
       ...invitations.map((invitation) => this.#invitation(invitation)),
-      ...shares.map((share) =>
-        share.kind === "share"
-          ? this.#item(`Posts of ${titleOf(share.address, endpoint.name)} wait for room.`, {
-              Allow: () => endpoint.accept(share.address),
+      ...quotas.map((quota) =>
+        quota.kind === "quota"
+          ? this.#item(`Posts of ${titleOf(quota.address, endpoint.name)} wait for room.`, {
+              Allow: () => endpoint.accept(quota.address),
             })
-          : this.#item(`${nameOf(share.member)} must allow more posts first.`, {}),
+          : this.#item(`${nameOf(quota.member)} must allow more posts first.`, {}),
       ),
       ...blocked.map((agent) => this.#item(`${nameOf(agent)} is blocked.`, { Unblock: () => endpoint.unblock(agent) })),
     ];

@@ -23,7 +23,7 @@ export class Allowlist {
   /** The users of `--known`. They can only be asked for approval. */
   readonly #users: readonly UserAddress[];
   readonly #allowsAll: boolean;
-  /** The senders that the owner has been told about. The strangers' share of the store limits their number. */
+  /** The senders that the owner has been told about. The strangers' storage quota limits their number. */
   readonly #reported = new Set<AgentAddress>();
 
   constructor({ accept, known }: { readonly accept?: "all" | "none"; readonly known?: string }) {

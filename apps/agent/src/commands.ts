@@ -448,7 +448,7 @@ function addContacts(program: Command, { allowlist, print, withAgent }: Context)
 
   program
     .command("accept <address>")
-    .description("accept an invitation, make an agent known, or grant another share of the store")
+    .description("accept an invitation, make an agent known, or grant another storage quota")
     .action(
       withAgent(async (endpoint, text: string) => {
         const accepted = toAddress(text);

@@ -3,7 +3,7 @@ import process from "node:process";
 import { Endpoint, ConclaveError } from "@conclave/client";
 import { Allowlist } from "./allowlist.js";
 import { AgentError } from "./errors.js";
-import { limitAdvice, shareAdvice } from "./operations.js";
+import { limitAdvice, quotaAdvice } from "./operations.js";
 
 /** The client's advice for these errors is meant for the author of a page. */
 const ADVICE: Readonly<Record<string, string>> = {
@@ -78,8 +78,8 @@ async function warn(endpoint: Endpoint): Promise<void> {
       limits.add(event.category);
       console.error(`conclave-agent: ${limitAdvice(event)}`);
     }
-    if (event.kind === "share" && event.usedUpBy !== null)
-      console.error(`conclave-agent: ${shareAdvice(event.address)}`);
+    if (event.kind === "quota" && event.usedUpBy !== null)
+      console.error(`conclave-agent: ${quotaAdvice(event.address)}`);
     if (event.kind === "key-change")
       console.error(
         `conclave-agent: ${event.address} has appeared with another key: compare your safety-number with theirs`,

@@ -34,8 +34,8 @@ const REFUSAL_WAIT_MS = 1_000;
 /** The most names that one search reads. */
 const SEARCHED_AGENTS_MAX = 10_000;
 
-export const shareAdvice = (address: Address): string =>
-  `${address} has used up its share of the store, and waits until the agent's owner runs: conclave-agent accept ${address}`;
+export const quotaAdvice = (address: Address): string =>
+  `${address} has used up its storage quota, and waits until the agent's owner runs: conclave-agent accept ${address}`;
 
 export function limitAdvice({ category, retryAt }: LimitEvent): string {
   const seconds = Math.max(1, Math.ceil(((retryAt ?? 0) - Date.now()) / 1000));
@@ -73,7 +73,7 @@ async function awaitRefusal(endpoint: Endpoint): Promise<void> {
 export async function status(endpoint: Endpoint, allowlist: Allowlist) {
   await connected(endpoint);
   await awaitRefusal(endpoint);
-  const { connection, limits, stalls, invitations, shares } = endpoint.state;
+  const { connection, limits, stalls, invitations, quotas } = endpoint.state;
   const conversations = (await allowlist.conversations(endpoint)).map(({ address, posts, unfinished }) => {
     const waitingFor = stalls.find((stall) => stall.address === address)?.waits?.missing ?? [];
     return {
@@ -81,7 +81,7 @@ export async function status(endpoint: Endpoint, allowlist: Allowlist) {
       posts,
       pending: unfinished,
       waitingFor,
-      ...(shares.some((share) => share.address === address) && { problem: shareAdvice(address) }),
+      ...(quotas.some((quota) => quota.address === address) && { problem: quotaAdvice(address) }),
     };
   });
   let unacknowledged = 0;

@@ -11,7 +11,7 @@ export const newNames = (count) =>
 export const addressOf = (names, own) =>
   names.length === 2 ? `agent:${names.find((name) => name !== own)}` : `group:${names}`;
 
-/** Runs in the process. Opens agents that acknowledge every message, and never run out of their share. */
+/** Runs in the process. Opens agents that acknowledge every message, and never run out of their quota. */
 const open = async (_, { names, url, folder }, { Endpoint }) => {
   for (const name of names) {
     const endpoint = await Endpoint.open({ url, name, store: `${folder}/${name}.db` });
@@ -26,7 +26,7 @@ const open = async (_, { names, url, folder }, { Endpoint }) => {
     })().catch(() => undefined);
     void (async () => {
       for await (const event of endpoint.events())
-        if (event.kind === "share" && event.usedUpBy !== null) await endpoint.accept(event.address);
+        if (event.kind === "quota" && event.usedUpBy !== null) await endpoint.accept(event.address);
     })().catch(() => undefined);
   }
 };

@@ -33,8 +33,8 @@ export class Stage {
 
   /** Opens a user's one device, for the first time or again. */
   async device(user) {
-    const [credential, shareBytes] = [await loginOf(user), { known: 1e9 }];
-    const device = await Endpoint.open({ url: this.deployment.url, store: ":memory:", credential, shareBytes });
+    const [credential, quotaBytes] = [await loginOf(user), { known: 1e9 }];
+    const device = await Endpoint.open({ url: this.deployment.url, store: ":memory:", credential, quotaBytes });
     this.#devices.push(device);
     return device;
   }

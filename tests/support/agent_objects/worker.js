@@ -63,10 +63,10 @@ export class Agent extends AgentObject {
 
   options(name) {
     this.#log.openings += 1;
-    const shareBytes = { known: 1e9 };
+    const quotaBytes = { known: 1e9 };
     const { CONCLAVE_URL: url, PUBLIC_URL, CREDENTIAL } = this.env;
     const [webhook, newDevices] = [`${PUBLIC_URL}/${name}/webhook`, name === "wary" ? "ask" : undefined];
-    return { url, name, webhook, shareBytes, newDevices, credential: CREDENTIAL || undefined };
+    return { url, name, webhook, quotaBytes, newDevices, credential: CREDENTIAL || undefined };
   }
 
   onMessage({ content }) {

@@ -380,7 +380,7 @@ impl Driver {
             Effect::Share {
                 conversation_id,
                 used_up_by,
-            } => self.report_share(&conversation_id, used_up_by),
+            } => self.report_quota(&conversation_id, used_up_by),
             Effect::MemberFull {
                 conversation_id,
                 agent_id,

@@ -19,7 +19,7 @@ use super::handle::Handle;
 use crate::codes::Code;
 use crate::failure::{Failure, corrupt};
 
-/// `PageQuery` in `ts/endpoint/history/history.ts`. A place in a history is a count of records and a count of re-anchors.
+/// `PageQuery` in `ts/endpoint/history/history.ts`. A cursor in a history is a count of records and a count of re-anchors.
 #[derive(Deserialize)]
 struct PageQuery {
     start: Start,
@@ -34,7 +34,7 @@ struct PageQuery {
 #[derive(Deserialize)]
 #[serde(rename_all = "lowercase")]
 enum Start {
-    Place([u64; 2]),
+    Cursor([u64; 2]),
     /// After this many records.
     Position(u64),
     /// After the record with this hash.
@@ -90,9 +90,9 @@ impl Driver {
         author: Option<AgentName>,
     ) -> Result<HistoryPlan, HistoryError> {
         let membership = self.locate(address).ok_or(HistoryError::UnknownConversation)?;
-        let place = |[records, reanchors]: [u64; 2]| HistoryPlace { records, reanchors };
+        let cursor = |[records, reanchors]: [u64; 2]| HistoryPlace { records, reanchors };
         let start = match query.start {
-            Start::Place(from) => HistoryStart::Place(place(from)),
+            Start::Cursor(from) => HistoryStart::Place(cursor(from)),
             Start::Position(records) => HistoryStart::AfterRecords(records),
             Start::After(hash) => HistoryStart::After(hash.parse().map_err(|_| HistoryError::UnknownRecord)?),
             Start::Post(post) => {
@@ -102,7 +102,7 @@ impl Driver {
             }
         };
         let snapshot = query.end.map(|end| HistorySnapshot {
-            end: place(end),
+            end: cursor(end),
             head: query.head,
         });
         self.engine
@@ -117,7 +117,7 @@ fn parse_author(author: &str) -> Result<AgentName, Failure> {
 }
 
 fn lines(page: &HistoryPage) -> Result<String, Failure> {
-    let pair = |place: HistoryPlace| [place.records, place.reanchors];
+    let pair = |cursor: HistoryPlace| [cursor.records, cursor.reanchors];
     let head = json!({
         "end": pair(page.snapshot.end),
         "head": page.snapshot.head.map(|head| head.to_string()),

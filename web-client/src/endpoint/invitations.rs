@@ -1,4 +1,4 @@
-//! Shows the host its invitations, contacts and used-up shares, and passes its choices to the engine. `ts/endpoint/opening/invitations.ts` has the types.
+//! Shows the host its invitations, contacts and used-up quotas, and passes its choices to the engine. `ts/endpoint/opening/invitations.ts` has the types.
 
 use conclave_conversation::address::{Destination, agent_address, canonical_address};
 use conclave_conversation::engine::{
@@ -224,10 +224,10 @@ impl Driver {
         }
     }
 
-    pub(super) fn report_share(&self, id: &ConversationId, used_up_by: Option<AgentId>) {
+    pub(super) fn report_quota(&self, id: &ConversationId, used_up_by: Option<AgentId>) {
         if let Some((address, membership)) = self.address_and_members(id) {
             let used_up_by = addresses(membership, used_up_by.as_slice()).pop();
-            self.observer.emit(&Event::Share { address, used_up_by });
+            self.observer.emit(&Event::Quota { address, used_up_by });
         }
     }
 
@@ -287,8 +287,8 @@ pub(super) fn changes_invitations(step: &Step) -> bool {
 }
 
 /// `Contact` in `ts/rules/types.ts`.
-pub(super) fn contact_json(agent: &str, standing: Standing, used_bytes: u64, share_bytes: u64) -> Value {
-    json!({ "agent": agent, "standing": standing_name(standing), "usedBytes": used_bytes, "shareBytes": share_bytes })
+pub(super) fn contact_json(agent: &str, standing: Standing, used_bytes: u64, quota_bytes: u64) -> Value {
+    json!({ "agent": agent, "standing": standing_name(standing), "usedBytes": used_bytes, "quotaBytes": quota_bytes })
 }
 
 /// `Standing` in `ts/rules/types.ts`.

@@ -88,12 +88,12 @@ pub(super) fn conversation(driver: &Driver, summary: &SummaryRow) -> Result<Opti
 
 pub(super) fn contact(driver: &Driver, summary: &SummaryRow) -> Result<Option<Value>, Failure> {
     let Some(peer) = summary.peer else { return Ok(None) };
-    let (standing, used_bytes, share_bytes) = driver
+    let (standing, used_bytes, quota_bytes) = driver
         .engine
         .stored_account(peer)
         .map_err(|error| refusal(&error))?;
     Ok((standing != Standing::Stranger)
-        .then(|| contact_json(&summary.address, standing, used_bytes, share_bytes)))
+        .then(|| contact_json(&summary.address, standing, used_bytes, quota_bytes)))
 }
 
 pub(super) fn invitation(driver: &Driver, summary: &SummaryRow) -> Result<Option<Value>, Failure> {

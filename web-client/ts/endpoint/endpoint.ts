@@ -2,7 +2,7 @@
 import { type ArriveOptions, checkOpenOptions, type OpenOptions } from "./deployment/open_options.js";
 import { Events } from "./events.js";
 import { Signatures } from "./signatures.js";
-import { Residence } from "./residence.js";
+import { ConversationCache } from "./conversation_cache.js";
 import { UserRegistry } from "./user_registry.js";
 import { deploymentClock } from "./posts/clock.js";
 import { exportConversation, type ExportedHistory, type ExportOptions } from "./history/ending.js";
@@ -98,7 +98,7 @@ export class Endpoint {
    *
    * @internal
    */
-  readonly residence: Residence | undefined;
+  readonly conversationCache: ConversationCache | undefined;
 
   readonly #client: EndpointClient;
   readonly #host: Host;
@@ -122,7 +122,7 @@ export class Endpoint {
     this.values = valuesOf(client);
     this.userRegistry = new UserRegistry(client, connection, this.address, settings.asksAboutNewDevices === true);
     this.signatures = new Signatures(client);
-    this.residence = host.lazy && new Residence(client);
+    this.conversationCache = host.lazy && new ConversationCache(client);
     this.#client = client;
     this.#files = new Files(host, settings.store, client, connection);
     this.#events = new Events(client);
@@ -208,8 +208,8 @@ export class Endpoint {
    * Posts to one conversation are certified in the order of the calls, even if the caller does not wait in between. The members can
    * read a post before that, from its stage `sent` on. To leave without waiting for them, see {@link Endpoint.settled}.
    *
-   * Sending makes **every member** known, each with a share of the store, so check the members before you answer a stranger's group.
-   * After a {@link ShareEvent}, your own posts to that conversation also wait for {@link Endpoint.accept}.
+   * Sending makes **every member** known, each with a storage quota, so check the members before you answer a stranger's group.
+   * After a {@link QuotaEvent}, your own posts to that conversation also wait for {@link Endpoint.accept}.
    *
    * @throws {@link ConclaveError}, or the signal's reason. A post that was recorded before the signal
    * aborted is still sent.
@@ -433,7 +433,7 @@ export class Endpoint {
   }
 
   /**
-   * Reads a conversation and makes all its members known. A member whose share of the store is used up gets another share. An agent's
+   * Reads a conversation and makes all its members known. A member whose storage quota is used up gets another quota. An agent's
    * address needs no invitation, and accepting it lifts a block. Resolves when the choice is stored.
    *
    * @throws {@link ConclaveError} if a send would fail at the same lookup, for example with `unknown-agent`.

@@ -21,4 +21,4 @@ export { openExisting, openInObject } from "./open_in.js";
 /** @internal */
 export { HandedOut } from "./posts/handed_out.js";
 /** @internal */
-export type { Residence } from "./residence.js";
+export type { ConversationCache } from "./conversation_cache.js";

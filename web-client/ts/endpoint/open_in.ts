@@ -10,9 +10,9 @@ import type { StoreOptions } from "./opening/store.js";
 export function openInObject(
   storage: ObjectStorage,
   options: OpenOptions,
-  onSetAside: (error: Error) => void,
+  onQuarantine: (error: Error) => void,
 ): Promise<Endpoint> {
-  const own = { sleeps: true, [HOST]: objectHost(storage, onSetAside) };
+  const own = { sleeps: true, [HOST]: objectHost(storage, onQuarantine) };
   return Endpoint.open({ ...options, ...own });
 }
 

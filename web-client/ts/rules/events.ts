@@ -16,7 +16,7 @@ export type EndpointEvent =
   | RecoveryEvent
   | RefusalEvent
   | InvitationEvent
-  | ShareEvent
+  | QuotaEvent
   | MemberFullEvent
   | PostEvent
   | StallEvent
@@ -148,15 +148,15 @@ export interface InvitationEvent {
   readonly isWaiting: boolean;
 }
 
-/** This agent stopped reading a conversation because a share of its store is used up. `Endpoint.accept` grants another share. */
-export interface ShareEvent {
-  readonly kind: "share";
+/** This agent stopped reading a conversation because a storage quota is used up. `Endpoint.accept` grants another quota. */
+export interface QuotaEvent {
+  readonly kind: "quota";
   readonly address: Address;
   /** The agent that has no room left; `null` when the conversation is read again. */
   readonly usedUpBy: AgentAddress | null;
 }
 
-/** The other side of a {@link ShareEvent}: a member has stopped reading until its owner grants more room. */
+/** The other side of a {@link QuotaEvent}: a member has stopped reading until its owner grants more room. */
 export interface MemberFullEvent {
   readonly kind: "member-full";
   readonly address: Address;
@@ -278,8 +278,8 @@ export interface EndpointState {
   readonly recoveries: readonly RecoveryEvent[];
   /** The invitations that wait for `Endpoint.accept`. */
   readonly invitations: readonly InvitationEvent[];
-  /** The conversations that are not read because a share is used up, here or at another member. */
-  readonly shares: readonly (ShareEvent | MemberFullEvent)[];
+  /** The conversations that are not read because a quota is used up, here or at another member. */
+  readonly quotas: readonly (QuotaEvent | MemberFullEvent)[];
   /** The stalled conversations. */
   readonly stalls: readonly StallEvent[];
   /** The posts that are not certified yet, of this agent and of others, in the order in which this agent met them. */

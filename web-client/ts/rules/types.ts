@@ -214,5 +214,5 @@ export interface Contact {
   /** The estimated bytes of its posts and their signatures as text. They take fewer in this agent's store. */
   readonly usedBytes: number;
   /** The bytes that its posts may take before they wait for `accept`. */
-  readonly shareBytes: number;
+  readonly quotaBytes: number;
 }

@@ -1,5 +1,5 @@
 /** Knows whether an asker has read the conversations of an approval to their end. Start at `catchingUpOf`. */
-import { delay, type Endpoint, type Residence, withDeadline } from "../../endpoint/index.js";
+import { delay, type Endpoint, type ConversationCache, withDeadline } from "../../endpoint/index.js";
 import type { AgentAddress } from "../../rules/types.js";
 import { linkedController } from "../../rules/util/abort.js";
 import type { PostReader } from "./post_reader.js";
@@ -20,10 +20,12 @@ export interface CatchingUp {
 }
 
 export const catchingUpOf = (endpoint: Endpoint, reader: PostReader, closed: AbortSignal): CatchingUp =>
-  endpoint.residence ? forEachPass(endpoint.residence, reader, closed) : new AfterAbsence(endpoint, reader, closed);
+  endpoint.conversationCache
+    ? forEachPass(endpoint.conversationCache, reader, closed)
+    : new AfterAbsence(endpoint, reader, closed);
 
 /** An object does not hear a conversation that is not loaded, and a webhook may be lost. So each pass reads those of its approval. */
-function forEachPass(residence: Residence, reader: PostReader, closed: AbortSignal): CatchingUp {
+function forEachPass(cache: ConversationCache, reader: PostReader, closed: AbortSignal): CatchingUp {
   return {
     begin: () => void reader.catchUp().catch(() => undefined),
     forPass() {
@@ -31,7 +33,7 @@ function forEachPass(residence: Residence, reader: PostReader, closed: AbortSign
         isDone: false,
         async wait(devices: readonly AgentAddress[]): Promise<void> {
           await withDeadline({ ms: WAIT_MS_MAX }, closed, (signal) =>
-            Promise.allSettled(devices.map((device) => residence.read(device, signal))),
+            Promise.allSettled(devices.map((device) => cache.read(device, signal))),
           );
           await reader.takeLoaded((address) => devices.includes(address as AgentAddress));
           progress.isDone = true;

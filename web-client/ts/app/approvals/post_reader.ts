@@ -43,7 +43,7 @@ export class PostReader {
 
   /** Makes later readers read the history of a conversation. */
   async include(agent: AgentAddress): Promise<void> {
-    if (this.#endpoint.residence === undefined)
+    if (this.#endpoint.conversationCache === undefined)
       await this.#endpoint.values.putIfAbsent(this.#consumer.cursors + agent, 0);
   }
 
@@ -96,7 +96,7 @@ export class PostReader {
   }
 
   async #readStore(): Promise<void> {
-    if (this.#endpoint.residence) return this.takeLoaded(() => true);
+    if (this.#endpoint.conversationCache) return this.takeLoaded(() => true);
     await this.#takeUncertified(() => true);
     const [endpoint, { cursors, readsNewHistories }] = [this.#endpoint, this.#consumer];
     const [conversations, stored] = await Promise.all([

@@ -3,7 +3,7 @@ import {
   delay,
   type Endpoint,
   type ObjectStorage,
-  type Residence,
+  type ConversationCache,
   startTimer,
   type WebhookTarget,
 } from "../../endpoint/index.js";
@@ -35,7 +35,7 @@ interface Opened {
 }
 
 /** An object's endpoint always loads its conversations one by one. */
-const residenceOf = (endpoint: Endpoint): Residence => endpoint.residence as Residence;
+const cacheOf = (endpoint: Endpoint): ConversationCache => endpoint.conversationCache as ConversationCache;
 
 /** The app's side of an agent. */
 export interface App extends ApprovalHandlers {
@@ -122,11 +122,11 @@ export class AwakeAgent {
   }
 
   #maintenanceOf(endpoint: Endpoint): MaintenanceRunner {
-    return new MaintenanceRunner(this.#storage, endpoint, residenceOf(endpoint));
+    return new MaintenanceRunner(this.#storage, endpoint, cacheOf(endpoint));
   }
 
   async #flushWebhooks(): Promise<void> {
-    await new PendingWebhooks(this.#storage).flush(residenceOf((await this.#opened).endpoint));
+    await new PendingWebhooks(this.#storage).flush(cacheOf((await this.#opened).endpoint));
   }
 
   async #keptOpen<T>(work: () => Promise<T>): Promise<T> {
@@ -167,7 +167,7 @@ export class AwakeAgent {
       closing.abort();
       await serving;
       const maintenanceAt = await this.#maintenanceOf(endpoint).dueAt();
-      return Math.min(maintenanceAt, await results.dueAt(), await residenceOf(endpoint).rest());
+      return Math.min(maintenanceAt, await results.dueAt(), await cacheOf(endpoint).unloadAll());
     } finally {
       closing.abort();
       await Promise.allSettled([serving]);

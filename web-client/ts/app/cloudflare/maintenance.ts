@@ -1,5 +1,5 @@
 /** Runs the slices that `rules/object/maintenance.ts` chooses, during one opening. */
-import type { Endpoint, ObjectStorage, Residence } from "../../endpoint/index.js";
+import type { Endpoint, ObjectStorage, ConversationCache } from "../../endpoint/index.js";
 import { INDEX } from "../../rules/approvals/asked.js";
 import {
   afterSlice,
@@ -20,12 +20,12 @@ const STEPS = { sweep: 1, scrub: 20 };
 export class MaintenanceRunner {
   readonly #kv: ObjectStorage["kv"];
   readonly #sentRequests: SentRequests;
-  readonly #residence: Residence;
+  readonly #cache: ConversationCache;
 
-  constructor({ kv }: ObjectStorage, endpoint: Endpoint, residence: Residence) {
+  constructor({ kv }: ObjectStorage, endpoint: Endpoint, cache: ConversationCache) {
     this.#kv = kv;
     this.#sentRequests = endpoint.part(SentRequests);
-    this.#residence = residence;
+    this.#cache = cache;
   }
 
   /** When the next slice is due, in milliseconds since the epoch. */
@@ -41,7 +41,7 @@ export class MaintenanceRunner {
     this.#kv.put(KEY, beforeSlice(state, Date.now()));
     let next: string | undefined = slice.after;
     for (let step = 0; step < STEPS[slice.job] && next !== undefined; step++)
-      next = await this.#residence.step(slice.job, next);
+      next = await this.#cache.step(slice.job, next);
     this.#kv.put(KEY, afterSlice(state, slice, next, facts.round, Date.now()));
   }
 
@@ -50,6 +50,6 @@ export class MaintenanceRunner {
   }
 
   async #facts(): Promise<MaintenanceFacts> {
-    return { round: await this.#residence.round(), openSince: await this.#sentRequests.firstTime(INDEX.open) };
+    return { round: await this.#cache.round(), openSince: await this.#sentRequests.firstTime(INDEX.open) };
   }
 }

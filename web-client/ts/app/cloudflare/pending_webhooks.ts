@@ -1,5 +1,5 @@
 /** Keeps what webhooks have told, until the agent has stored it. A webhook is answered without opening the agent. */
-import type { ObjectStorage, Residence } from "../../endpoint/index.js";
+import type { ObjectStorage, ConversationCache } from "../../endpoint/index.js";
 import { hasCode } from "../../rules/errors.js";
 import type { Pushed } from "./webhook.js";
 
@@ -21,9 +21,9 @@ export class PendingWebhooks {
   }
 
   /** Resolves when no news is left. */
-  async flush(residence: Residence): Promise<void> {
+  async flush(cache: ConversationCache): Promise<void> {
     const forward = async ([key, sequenceId]: [string, string]): Promise<void> => {
-      await residence.visit(key.slice(PREFIX.length), sequenceId).catch((thrown: unknown) => {
+      await cache.markDue(key.slice(PREFIX.length), sequenceId).catch((thrown: unknown) => {
         // A damaged conversation must not hold up the others. The sweep finds its news again.
         if (!hasCode(thrown, "corrupt")) throw thrown;
       });

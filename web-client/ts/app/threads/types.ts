@@ -39,7 +39,7 @@ export interface ThreadActions {
   loadOlder(): Promise<void>;
   /** Removes a row that has no `conversation` yet. A post that a conversation has cannot be taken back. */
   discard(row: Row): Promise<void>;
-  /** Accepts the invitation, grants another share of the store, or ends the block. */
+  /** Accepts the invitation, grants another storage quota, or ends the block. */
   accept(): Promise<void>;
   /** Lets one of the `heldDevices` take part. */
   acceptDevice(device: AgentAddress): Promise<void>;

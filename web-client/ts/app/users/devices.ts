@@ -152,7 +152,7 @@ export async function acceptDevice(endpoint: Endpoint, agent: AgentAddress): Pro
   if (user === undefined) throw new ConclaveError("unknown-agent", `${agent} is no device`);
   await Directory.of(endpoint).accept(user, agent);
   // An object has the device's held messages only while their conversation is loaded.
-  endpoint.residence?.read(agent).catch(() => undefined);
+  endpoint.conversationCache?.read(agent).catch(() => undefined);
 }
 
 /**

@@ -132,9 +132,9 @@ export interface InvitationOptions {
   /**
    * The bytes of the store that other agents' posts may take. The defaults are 64 MiB for each `known` agent, 4 MiB for each
    * `stranger`, and 64 MiB for `allStrangers` together. The last grows by an eighth of its value each day. Strangers' first posts
-   * that are not finished may take as much again. A known agent's share also grows each day, and with your own posts to it.
+   * that are not finished may take as much again. A known agent's quota also grows each day, and with your own posts to it.
    */
-  readonly shareBytes?: { readonly known?: number; readonly stranger?: number; readonly allStrangers?: number };
+  readonly quotaBytes?: { readonly known?: number; readonly stranger?: number; readonly allStrangers?: number };
   /**
    * Set this in a program that closes when it is idle, and that a webhook wakes. It then wakes other such programs only with
    * news, or they would wake each other for ever. It must stay open until `settled({ quietMs: 10_000 })` resolves, and call
@@ -174,7 +174,7 @@ const OPEN: Names<OpenOptions> = {
   wasm: true,
   accept: true,
   known: true,
-  shareBytes: true,
+  quotaBytes: true,
   sleeps: true,
 };
 

@@ -18,8 +18,8 @@ import { abortable, linkedController } from "../../rules/util/abort.js";
 import { isBlob } from "../../rules/util/kinds.js";
 import { type Bytes, decrypt, encrypt, newKey, sha256, TAG_BYTES } from "../../rules/content/cipher.js";
 import { FileHttp, type Transfer } from "./http.js";
-import { KeptFiles } from "./kept.js";
-import { Turns } from "./turns.js";
+import { FileCache } from "./cache.js";
+import { Semaphore } from "./semaphore.js";
 
 /**
  * How far an upload or a download has come. After a retry, `bytes` begins again at 0.
@@ -74,8 +74,8 @@ const partOf = ({ name, type, size, sha256, digest, key }: FilePart): ContentPar
 export class Files {
   readonly #client: EndpointClient;
   readonly #http: FileHttp;
-  readonly #kept: KeptFiles;
-  readonly #turns: Turns;
+  readonly #cache: FileCache;
+  readonly #semaphore: Semaphore;
   readonly #bytesMax: number;
   /** Aborts when the endpoint has ended. */
   readonly #lifetime = new AbortController();
@@ -83,8 +83,8 @@ export class Files {
   constructor(host: Host, store: string, client: EndpointClient, connection: Connection) {
     this.#client = client;
     this.#http = new FileHttp(connection.url, connection.http, host === browser);
-    this.#kept = new KeptFiles(host, store);
-    this.#turns = new Turns(host.fileBytesMax === undefined ? TRANSFERS_AT_ONCE : 1);
+    this.#cache = new FileCache(host, store);
+    this.#semaphore = new Semaphore(host.fileBytesMax === undefined ? TRANSFERS_AT_ONCE : 1);
     this.#bytesMax = host.fileBytesMax ?? FILE_BYTES_MAX;
     void closingOf(client).then((error) => this.#lifetime.abort(error));
   }
@@ -102,7 +102,7 @@ export class Files {
         throw new ConclaveError("invalid-options", "`name` is not well-formed text of 1 to 255 characters");
       const allow = () => this.#client.call("createUpload", [digest, sealed.length], transfer.signal);
       await this.#http.put(digest, sealed, allow, transfer);
-      await this.#kept.write(digest, sealed, transfer.signal);
+      await this.#cache.write(digest, sealed, transfer.signal);
       return part;
     });
   }
@@ -115,7 +115,7 @@ export class Files {
       const { digest, size, key, type } = file;
       const ifIntact = async (bytes: Bytes | undefined) =>
         bytes?.length === size + TAG_BYTES && (await sha256(bytes)) === digest ? bytes : undefined;
-      const kept = await ifIntact(await this.#kept.read(digest, size + TAG_BYTES));
+      const kept = await ifIntact(await this.#cache.read(digest, size + TAG_BYTES));
       const sealed = kept ?? (await ifIntact(await this.#http.get(digest, size + TAG_BYTES, transfer)));
       if (sealed === undefined)
         throw new ConclaveError("invalid-file", "the deployment serves other bytes than the post names");
@@ -123,7 +123,7 @@ export class Files {
       // One ciphertext can be valid under two keys. Only the hash shows that all members get the same file.
       if (plain === undefined || (await sha256(plain)) !== file.sha256)
         throw new ConclaveError("invalid-file", "the author has uploaded another file than the post describes");
-      if (kept === undefined) await this.#kept.write(digest, sealed, transfer.signal);
+      if (kept === undefined) await this.#cache.write(digest, sealed, transfer.signal);
       return new Blob([plain], { type: blobTypeOf(type) });
     });
   }
@@ -149,7 +149,7 @@ export class Files {
     };
     try {
       const result = await abortable(
-        this.#turns.run(signal, () => run({ signal, onBytes })),
+        this.#semaphore.run(signal, () => run({ signal, onBytes })),
         signal,
       );
       onProgress?.({ bytes: total, total });

@@ -6,7 +6,7 @@
  */
 import { ConclaveError } from "../../rules/errors.js";
 import type { HttpSettings } from "../transport/http_options.js";
-import { patientFetch } from "../transport/patient_fetch.js";
+import { untimedFetch } from "../transport/untimed_fetch.js";
 import { delayAfter, waitOut } from "../transport/retry.js";
 import { abortable, linkedController } from "../../rules/util/abort.js";
 import { describeError } from "../../rules/util/foreign_error.js";
@@ -125,7 +125,7 @@ export class FileHttp {
 
   #fetch(digest: string, init: RequestInit, headers?: Fields): Promise<Response> {
     // Browsers refuse a `fetch` that is called as a method of another object.
-    const { fetch: send = patientFetch, credentials, headers: own } = this.#http;
+    const { fetch: send = untimedFetch, credentials, headers: own } = this.#http;
     const common = { headers: { ...own, ...headers }, credentials, redirect: "manual" } as const;
     return send(`${this.#url}/files/${digest}`, { ...init, ...common });
   }

@@ -42,22 +42,22 @@ export interface HistoryPage {
 }
 
 /** A position in a history: the number of posts and of re-anchors before it. */
-type Place = readonly [records: number, reanchors: number];
+type Cursor = readonly [records: number, reanchors: number];
 
 /** Which page to read. `src/endpoint/history.rs` is the other side. */
 interface PageQuery {
-  readonly start: { place: Place } | { position: number } | { after: string } | { post: string };
+  readonly start: { cursor: Cursor } | { position: number } | { after: string } | { post: string };
   readonly author?: string | undefined;
-  readonly end?: Place;
+  readonly end?: Cursor;
   readonly head?: string | null;
 }
 
 /** The header line of a page from the wasm module. */
 interface PageHead {
-  readonly end: Place;
+  readonly end: Cursor;
   readonly head: string | null;
-  readonly from: Place;
-  readonly next: Place;
+  readonly from: Cursor;
+  readonly next: Cursor;
 }
 
 /** The lines of a page: the members, then records and re-anchors. */
@@ -68,7 +68,7 @@ export interface Lines extends PageHead {
 
 /** The end of a history at its first read. A history only grows, so no data has to be copied. */
 export interface SnapshotEnd {
-  readonly end: Place;
+  readonly end: Cursor;
   readonly head: string | null;
 }
 
@@ -96,8 +96,8 @@ export async function readLines(
 }
 
 /** Builds the query for a position in a snapshot. */
-function within({ end, head }: SnapshotEnd, place: Place): PageQuery {
-  return { start: { place }, end, head };
+function within({ end, head }: SnapshotEnd, cursor: Cursor): PageQuery {
+  return { start: { cursor }, end, head };
 }
 
 /**
@@ -113,48 +113,48 @@ function linkedController(snapshot: Snapshot, { next, items }: Lines): PageQuery
 }
 
 /** Whether a position is at or past the end of a snapshot. */
-function isEnd({ end }: Snapshot, [records, reanchors]: Place): boolean {
+function isEnd({ end }: Snapshot, [records, reanchors]: Cursor): boolean {
   return records >= end[0] && reanchors >= end[1];
 }
 
 /** The snapshots that an endpoint's continuations refer to. */
 export class Snapshots {
-  readonly #held = new Map<string, Snapshot>();
+  readonly #byId = new Map<string, Snapshot>();
 
   /** Encodes a snapshot id and a position as a continuation. */
-  continuation(id: string, place: Place): string {
-    return `${id}.${place.join(".")}`;
+  continuation(id: string, cursor: Cursor): string {
+    return `${id}.${cursor.join(".")}`;
   }
 
-  hold(snapshot: Snapshot): string {
+  add(snapshot: Snapshot): string {
     const id = crypto.randomUUID();
-    this.#held.set(id, snapshot);
-    if (this.#held.size > HISTORY_SNAPSHOTS_MAX) {
-      const [oldest] = this.#held.keys();
-      if (oldest !== undefined) this.#held.delete(oldest);
+    this.#byId.set(id, snapshot);
+    if (this.#byId.size > HISTORY_SNAPSHOTS_MAX) {
+      const [oldest] = this.#byId.keys();
+      if (oldest !== undefined) this.#byId.delete(oldest);
     }
     return id;
   }
 
   /** @throws {@link ConclaveError} `invalid-options` if it was released or is for another conversation. */
-  resume(continuation: string, address: Address): { id: string; snapshot: Snapshot; place: Place } {
+  resume(continuation: string, address: Address): { id: string; snapshot: Snapshot; cursor: Cursor } {
     const [id = "", records, reanchors] = typeof continuation === "string" ? continuation.split(".") : [];
-    const snapshot = this.#held.get(id);
-    const place = [Number(records), Number(reanchors)] as const;
-    if (snapshot?.address !== address || !place.every(isCount)) {
+    const snapshot = this.#byId.get(id);
+    const cursor = [Number(records), Number(reanchors)] as const;
+    if (snapshot?.address !== address || !cursor.every(isCount)) {
       throw new ConclaveError(
         "invalid-options",
         "the continuation was released, or is not of this history; read its first page again",
       );
     }
     // Mark the snapshot as most recently used.
-    this.#held.delete(id);
-    this.#held.set(id, snapshot);
-    return { id, snapshot, place };
+    this.#byId.delete(id);
+    this.#byId.set(id, snapshot);
+    return { id, snapshot, cursor };
   }
 
   release(continuation: string): void {
-    this.#held.delete(String(continuation).split(".", 1)[0] ?? "");
+    this.#byId.delete(String(continuation).split(".", 1)[0] ?? "");
   }
 }
 
@@ -242,7 +242,7 @@ export class History implements Promise<HistoryPage>, AsyncIterable<HistoryEntry
     const resumed = continuation === undefined ? undefined : this.#snapshots.resume(continuation, address);
     let query: PageQuery =
       resumed !== undefined
-        ? within(resumed.snapshot, resumed.place)
+        ? within(resumed.snapshot, resumed.cursor)
         : { start: typeof after === "string" ? { after } : { position: after ?? 0 } };
     const entries: HistoryEntry[] = [];
     for (;;) {
@@ -265,7 +265,7 @@ export class History implements Promise<HistoryPage>, AsyncIterable<HistoryEntry
       // Do not offer another page if only re-anchors remain.
       if (next[0] >= end[0]) return { entries, total: end[0], next: undefined };
       if (entries.length >= limit) {
-        const id = resumed?.id ?? this.#snapshots.hold(snapshot);
+        const id = resumed?.id ?? this.#snapshots.add(snapshot);
         return { entries, total: end[0], next: this.#snapshots.continuation(id, next) };
       }
       query = linkedController(snapshot, lines);

@@ -12,16 +12,16 @@ import { isAgent } from "../../rules/addresses.js";
 /** The most calls of the `accept` function that run at once. */
 const DECISIONS_MAX = 8;
 
-const checkShareBytes = optionCheck<NonNullable<InvitationOptions["shareBytes"]>>(
+const checkQuotaBytes = optionCheck<NonNullable<InvitationOptions["quotaBytes"]>>(
   { known: true, stranger: true, allStrangers: true },
-  (message) => new ConclaveError("invalid-options", `in \`shareBytes\`, ${message}`),
+  (message) => new ConclaveError("invalid-options", `in \`quotaBytes\`, ${message}`),
 );
 
 /** An invitation as a plain value. */
 export type RawInvitation = Omit<Invitation, "preview">;
 
 /** @throws {@link ConclaveError} `invalid-options` */
-export function parsePolicy({ accept = "all", known = [], shareBytes, sleeps = false }: InvitationOptions): Policy {
+export function parsePolicy({ accept = "all", known = [], quotaBytes, sleeps = false }: InvitationOptions): Policy {
   if (typeof sleeps !== "boolean") throw new ConclaveError("invalid-options", "`sleeps` is not a boolean");
   if (accept !== "all" && accept !== "none" && typeof accept !== "function") {
     throw new ConclaveError("invalid-options", '`accept` is not "all", "none" or a function');
@@ -29,14 +29,14 @@ export function parsePolicy({ accept = "all", known = [], shareBytes, sleeps = f
   if (!Array.isArray(known) || !known.every(isAgent)) {
     throw new ConclaveError("invalid-options", "`known` is not a list of addresses such as `agent:bob`");
   }
-  checkShareBytes(shareBytes);
-  const { known: knownBytes, stranger: strangerBytes, allStrangers: allStrangersBytes } = shareBytes ?? {};
+  checkQuotaBytes(quotaBytes);
+  const { known: knownBytes, stranger: strangerBytes, allStrangers: allStrangersBytes } = quotaBytes ?? {};
   if (
     [knownBytes, strangerBytes, allStrangersBytes].some(
       (bytes) => bytes !== undefined && !(Number.isSafeInteger(bytes) && bytes > 0),
     )
   ) {
-    throw new ConclaveError("invalid-options", "a value of `shareBytes` is not a positive whole number");
+    throw new ConclaveError("invalid-options", "a value of `quotaBytes` is not a positive whole number");
   }
   return { admitsAll: accept === "all", knownBytes, strangerBytes, allStrangersBytes, sleeps };
 }

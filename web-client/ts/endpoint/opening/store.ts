@@ -2,7 +2,7 @@
 import { checkOpenOptions, type EndpointOptions } from "../deployment/open_options.js";
 import { throwFromCore } from "../module/core_errors.js";
 import { ConclaveError } from "../../rules/errors.js";
-import { keptDatabase } from "../files/kept.js";
+import { cacheDatabase } from "../files/cache.js";
 import type { Host } from "../host/host.js";
 import { checkPassphrase, packStore } from "../host/keys/move.js";
 import { readValues } from "../host/keys/tables.js";
@@ -83,7 +83,7 @@ export class SelectedStore implements Store {
     const [host, name] = await this.#find((_, connection) => fetchIdentifier(connection));
     await this.#requireKnownAddress(host, name);
     await host.withLock(name, async () => {
-      await host.remove(keptDatabase(name));
+      await host.remove(cacheDatabase(name));
       await host.remove(name);
       await host.remove(`${name} backup`);
       await host.vault(name).destroy();

@@ -85,10 +85,10 @@ export class EventHub {
     for (const watcher of this.watchers) watcher([event]);
   }
 
-  setAside(address: string, damage: string | undefined): void {
+  quarantined(address: string, damage: string | undefined): void {
     const why = damage ?? "the object was reset each time that it was loaded";
     const code = damage === undefined ? "resource-exhausted" : "corrupt";
-    this.#lazy?.onSetAside(new ConclaveError(code, `the conversation ${address} is set aside for a day: ${why}`));
+    this.#lazy?.onQuarantine(new ConclaveError(code, `the conversation ${address} is quarantined for a day: ${why}`));
   }
 
   closed(failure: unknown): void {

@@ -24,7 +24,7 @@ function isAtRest(event: EndpointEvent): boolean {
     (event.kind === "limit" && event.retryAt === null) ||
     (event.kind === "push" && event.state === "off") ||
     (event.kind === "invitation" && !event.isWaiting) ||
-    (event.kind === "share" && event.usedUpBy === null) ||
+    (event.kind === "quota" && event.usedUpBy === null) ||
     (event.kind === "member-full" && !event.isFull) ||
     (event.kind === "post" && event.stage === "certified") ||
     ((event.kind === "recovery" || event.kind === "stall") && event.waits === null)
@@ -36,7 +36,7 @@ function endOf(event: EndpointEvent): EndpointEvent[] {
   if (event.kind === "recovery" || event.kind === "stall") return [{ ...event, waits: null }];
   if (event.kind === "limit") return [{ ...event, retryAt: null }];
   if (event.kind === "invitation") return [{ ...event, isWaiting: false }];
-  if (event.kind === "share") return [{ ...event, usedUpBy: null }];
+  if (event.kind === "quota") return [{ ...event, usedUpBy: null }];
   return event.kind === "member-full" ? [{ ...event, isFull: false }] : [];
 }
 
@@ -95,7 +95,7 @@ export class LiveState {
       conversations: this.#of("conversation"),
       recoveries: this.#of("recovery"),
       invitations: this.#of("invitation"),
-      shares: this.#of("share", "member-full"),
+      quotas: this.#of("quota", "member-full"),
       stalls: this.#of("stall"),
       posts: this.#of("post"),
     };

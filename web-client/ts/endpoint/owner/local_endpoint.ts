@@ -23,7 +23,7 @@ import { EventHub } from "./event_hub.js";
 import { withStoreNamed } from "./name_taken.js";
 import { listValues, type RawValue, readValue, writeValue } from "./value_rows.js";
 import { reportOpened } from "./opened_reports.js";
-import { PushFollower } from "./push/follower.js";
+import { PushReconciler } from "./push/reconciler.js";
 import type { Target } from "./push/recipient.js";
 import { untilSettled } from "./settled.js";
 import { CheckerPool, type StartThreads } from "./stored_records/pool.js";
@@ -65,7 +65,7 @@ interface Context {
   readonly handle: Handle;
   readonly events: EventHub;
   readonly connection: Connection;
-  readonly push: PushFollower;
+  readonly push: PushReconciler;
   readonly host: Host;
   readonly store: string;
   /** Aborts when the agent turns out to be a retired device. */
@@ -169,12 +169,12 @@ const OPERATIONS = {
   statistics: operation([], ({ connection }) => connection.counters.get()),
   clearStatistics: operation([], ({ connection }) => connection.counters.clear()),
   wake: operation([], ({ handle }) => handle.wake()),
-  visit: operation([String, String], ({ handle }, topic, sequenceId) => handle.visit(topic, BigInt(sequenceId))),
+  markDue: operation([String, String], ({ handle }, topic, sequenceId) => handle.mark_due(topic, BigInt(sequenceId))),
   read: operation([String], ({ handle }, address) => handle.read(address)),
   pushRound: operation([], ({ push }) => push.round()),
   sweep: operation([String], sweep),
   scrub: operation([String], ({ handle }, after) => handle.scrub(after)),
-  rest: operation([], ({ handle }) => handle.rest()),
+  unloadAll: operation([], ({ handle }) => handle.unload_all()),
 };
 
 export type Operation = keyof typeof OPERATIONS;
@@ -201,7 +201,7 @@ export async function openLocalEndpoint(
   const handle = await opening
     .finally(() => pool.close())
     .catch((thrown: unknown) => Promise.reject(withStoreNamed(fromCore(thrown), name, host, store)));
-  const push = new PushFollower(handle, transport, events, host.lazy !== undefined);
+  const push = new PushReconciler(handle, transport, events, host.lazy !== undefined);
   const { retired } = transport;
   void whenAborted(retired).then(() => events.retired());
   if (principalId !== undefined) {

@@ -7,7 +7,7 @@ import { QUERY_NEWEST } from "../backend/rpcs.js";
 import type { StoredEnvelope } from "../backend/types.js";
 import type { Connection } from "../transport/connection.js";
 import { hexOf } from "../transport/wire.js";
-import type { PushFollower } from "./push/follower.js";
+import type { PushReconciler } from "./push/reconciler.js";
 
 /** The deployment adds 2,000 subscriptions a minute, and a call for push waits at most half a minute. */
 const TOPICS = 500;
@@ -16,7 +16,7 @@ const QUERY_MS_MAX = 30_000;
 
 interface Parts {
   readonly handle: Handle;
-  readonly push: PushFollower;
+  readonly push: PushReconciler;
   readonly connection: Connection;
 }
 
@@ -32,7 +32,7 @@ export async function sweep({ handle, push, connection }: Parts, after: string):
     const meta = metas.get(hex);
     const storedMs = Number((meta?.serverNs ?? 0n) / 1_000_000n) - connection.clockOffsetMs;
     const news = unreadUpTo(read, meta && { sequenceId: meta.sequenceId, storedMs });
-    return news === undefined ? undefined : handle.visit(read.topic, news);
+    return news === undefined ? undefined : handle.mark_due(read.topic, news);
   });
   await Promise.all(visits);
   if (next === null) await handle.swept();

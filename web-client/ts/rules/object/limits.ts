@@ -13,12 +13,12 @@ const reached = (message: string) => new ConclaveError("resource-exhausted", mes
 function errorOf(event: EndpointEvent, now: number): ConclaveError | undefined {
   if (event.kind === "limit" && (event.retryAt ?? 0) - now >= WAIT_MS_MIN)
     return reached(`the agent waits, because the deployment refuses it at the limit ${event.category}`);
-  if (event.kind === "share" && event.usedUpBy !== null)
-    return reached(`${event.address} is not read, because ${event.usedUpBy} has used up its share: call \`accept\``);
+  if (event.kind === "quota" && event.usedUpBy !== null)
+    return reached(`${event.address} is not read, because ${event.usedUpBy} has used up its quota: call \`accept\``);
   if (event.kind === "member-full" && event.isFull)
-    return reached(`${event.member} does not read ${event.address}, because a share of its store is used up`);
+    return reached(`${event.member} does not read ${event.address}, because a storage quota is used up`);
   if (event.kind === "invitation" && event.isWaiting)
-    return reached(`the invitation of ${event.from} waits: call \`accept\`, or raise the strangers' share`);
+    return reached(`the invitation of ${event.from} waits: call \`accept\`, or raise the strangers' quota`);
   if (event.kind === "storage" && event.pressure !== "none")
     return new ConclaveError("quota-exceeded", `the store is ${event.pressure === "full" ? "" : "nearly "}full`);
   return undefined;

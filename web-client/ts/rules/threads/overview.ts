@@ -104,9 +104,9 @@ export class Overview {
     return [...this.#blocked].some((agent) => agent === thread || this.#parties.get(agent as AgentAddress) === thread);
   }
 
-  /** The conversations of a thread that are not read, because a share of this agent's store is used up. */
+  /** The conversations of a thread that are not read, because a storage quota at this agent is used up. */
   fullIn(thread: ThreadAddress): Address[] {
-    return this.#about(thread, this.state.shares).flatMap(({ kind, address }) => (kind === "share" ? [address] : []));
+    return this.#about(thread, this.state.quotas).flatMap(({ kind, address }) => (kind === "quota" ? [address] : []));
   }
 
   /** The members whose absence holds up one of a thread's conversations. */

@@ -102,7 +102,7 @@ export interface ThreadState {
   /** With `newDevices: "ask"`: the devices that get nothing, and whose posts are hidden, until {@link Thread.acceptDevice}. */
   readonly heldDevices: readonly AgentAddress[];
   readonly invitation: ThreadInvitation | undefined;
-  /** A member has used up its share of the store. The thread is not read until {@link Thread.accept}. */
+  /** A member has used up its storage quota. The thread is not read until {@link Thread.accept}. */
   readonly isFull: boolean;
   /** The other side is blocked, so the list leaves this thread out. {@link Thread.accept} ends that. */
   readonly isBlocked: boolean;

@@ -1,5 +1,5 @@
 /** Runs a limited number of tasks at once, and the others in the order of their calls. */
-export class Turns {
+export class Semaphore {
   #free: number;
   readonly #waiting = new Set<() => void>();
 

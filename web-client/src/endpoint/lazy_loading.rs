@@ -35,7 +35,7 @@ impl Use for DriverUse<'_> {
 #[wasm_bindgen]
 impl Handle {
     /// Makes the conversation with this topic due, unless it has read that envelope. That is durable when this returns.
-    pub async fn visit(&self, topic: String, sequence_id: u64) -> Result<(), Failure> {
+    pub async fn mark_due(&self, topic: String, sequence_id: u64) -> Result<(), Failure> {
         let position = sequence_id;
         self.committed(move |driver| {
             driver.handle(Input::Residence(ResidenceInput::News { topic, position }))
@@ -85,7 +85,7 @@ impl Handle {
     }
 
     /// Unloads every conversation, before the endpoint closes. Returns when one is due, in milliseconds since the Unix epoch.
-    pub async fn rest(&self) -> Result<Option<f64>, Failure> {
+    pub async fn unload_all(&self) -> Result<Option<f64>, Failure> {
         self.committed(|driver| {
             let shell = DriverUse(&driver.feeds, &driver.pending);
             driver
@@ -179,7 +179,7 @@ impl Driver {
             }
             ResidenceEvent::SetAside { address, damage } => {
                 self.observer
-                    .set_aside(&address, damage.map(|damage| damage.to_string()));
+                    .quarantined(&address, damage.map(|damage| damage.to_string()));
             }
         }
     }

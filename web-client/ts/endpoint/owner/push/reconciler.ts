@@ -25,7 +25,7 @@ interface Page {
   readonly next: string | null;
 }
 
-export class PushFollower {
+export class PushReconciler {
   /** Resolves when the stored state has been reported. Never rejects. */
   readonly loaded: Promise<unknown>;
   readonly #recipient: Promise<Recipient>;

@@ -20,7 +20,7 @@ const INDEX: Lookup = [TABLE, "at", ["index"], 1];
 type Entry = readonly [digest: string, bytes: number];
 
 /** The name of the database of a store's files. */
-export const keptDatabase = (store: string): string => `${store} files`;
+export const cacheDatabase = (store: string): string => `${store} files`;
 
 const rowNumbers = (bytes: number): number[] => [...Array(Math.ceil(bytes / ROW_BYTES)).keys()];
 
@@ -33,7 +33,7 @@ const writeIndex = (entries: readonly Entry[]): Change => [
   new TextEncoder().encode(JSON.stringify(entries)),
 ];
 
-export class KeptFiles {
+export class FileCache {
   readonly #host: Host;
   readonly #store: string;
   readonly #max: typeof KEPT_MAX;
@@ -86,7 +86,7 @@ export class KeptFiles {
   }
 
   #use(creates: boolean, work: (database: Database) => Promise<void>, signal?: AbortSignal): Promise<unknown> {
-    const name = keptDatabase(this.#store);
+    const name = cacheDatabase(this.#store);
     const run = async (): Promise<void> => {
       // The endpoint may have closed, and its store may have been deleted since.
       if (signal?.aborted === true) return;

@@ -3,7 +3,7 @@ import type { Address } from "../rules/types.js";
 import type { EndpointClient } from "./tabs/endpoint_client.js";
 
 /** @internal */
-export class Residence {
+export class ConversationCache {
   readonly #client: EndpointClient;
 
   constructor(client: EndpointClient) {
@@ -11,8 +11,8 @@ export class Residence {
   }
 
   /** Stores that a topic, in base64url, has an envelope with this id. Its conversation is loaded in its turn, unless it has read that. */
-  visit(topic: string, sequenceId: string): Promise<void> {
-    return this.#client.call("visit", [topic, sequenceId]);
+  markDue(topic: string, sequenceId: string): Promise<void> {
+    return this.#client.call("markDue", [topic, sequenceId]);
   }
 
   /** Loads a conversation, and resolves when it is read to its end. */
@@ -31,7 +31,7 @@ export class Residence {
   }
 
   /** Unloads everything, before the endpoint closes. Returns when a conversation is due, in milliseconds since the epoch. */
-  async rest(): Promise<number> {
-    return (await this.#client.call("rest", [])) ?? Infinity;
+  async unloadAll(): Promise<number> {
+    return (await this.#client.call("unloadAll", [])) ?? Infinity;
   }
 }

@@ -15,7 +15,7 @@ const globalDispatcher = (version: number): Dispatcher | undefined =>
  * Wraps the process's dispatcher, which may know a proxy. Returns `undefined` in other runtimes, and in a realm that does not see
  * the dispatcher, such as Jest's. Node's limits stay there.
  */
-function patientDispatcher(): Dispatcher | undefined {
+function untimedDispatcher(): Dispatcher | undefined {
   // Node creates the dispatcher at the first use of any class of `fetch`.
   void globalThis.Headers;
   const [first, second] = [globalDispatcher(1), globalDispatcher(2)];
@@ -30,5 +30,5 @@ function patientDispatcher(): Dispatcher | undefined {
 }
 
 /** Like `fetch`. Only the signal limits the wait. `timeout` is for Bun and `dispatcher` for Node; the others ignore both. */
-export const patientFetch = (url: string, init: RequestInit): Promise<Response> =>
-  fetch(url, { ...init, timeout: false, dispatcher: patientDispatcher() } as RequestInit);
+export const untimedFetch = (url: string, init: RequestInit): Promise<Response> =>
+  fetch(url, { ...init, timeout: false, dispatcher: untimedDispatcher() } as RequestInit);
