@@ -4,7 +4,6 @@
  * A new option does not compile until it is listed here. A new function without a check fails `tests/clients/mistaken_options.test.mjs`.
  */
 import type { Endpoint } from "./endpoint.js";
-import { ConclaveError } from "../rules/errors.js";
 import type { AttachOptions, DownloadOptions } from "./files/files.js";
 import type { SendOptions } from "../rules/types.js";
 import { optionCheck } from "../rules/util/options.js";
@@ -20,32 +19,20 @@ type OptionsOf<Method extends (...args: never[]) => unknown, Index extends numbe
   Parameters<Method>[Index]
 >;
 
-const ofSend = (message: string) => new ConclaveError("invalid-options", message);
-const ofListen = (message: string) => new ConclaveError("invalid-options", message);
-const ofPush = (message: string) => new ConclaveError("invalid-options", message);
-const ofFile = (message: string) => new ConclaveError("invalid-options", message);
-const ofHistory = (message: string) => new ConclaveError("invalid-options", message);
-
 /** @internal */
 export const checkOptions = {
-  send: optionCheck<SendOptions>({ until: true, signal: true }, ofSend),
-  attach: optionCheck<AttachOptions>({ name: true, signal: true, onProgress: true }, ofFile),
-  download: optionCheck<DownloadOptions>({ signal: true, onProgress: true }, ofFile),
-  agents: optionCheck<OptionsOf<Endpoint["agents"], 0>>({ signal: true }, ofSend),
-  isRegistered: optionCheck<OptionsOf<Endpoint["isRegistered"], 1>>({ signal: true }, ofSend),
-  safetyNumber: optionCheck<OptionsOf<Endpoint["safetyNumber"], 1>>({ signal: true }, ofSend),
-  messages: optionCheck<OptionsOf<Endpoint["messages"], 0>>(
-    { takeOver: true, readsAhead: true, signal: true },
-    ofListen,
-  ),
-  events: optionCheck<OptionsOf<Endpoint["events"], 0>>({ signal: true }, ofListen),
-  settled: optionCheck<SettledOptions>({ quietMs: true, signal: true }, ofHistory),
-  inbox: optionCheck<InboxOptions>({ from: true, follow: true, signal: true }, ofHistory),
-  history: optionCheck<HistoryOptions>({ after: true, continuation: true, limit: true, signal: true }, ofHistory),
-  enablePush: optionCheck<PushOptions>({ invitations: true }, ofPush),
-  proof: optionCheck<ProofOptions>({ author: true, signal: true }, ofHistory),
-  export: optionCheck<ExportOptions>(
-    { confirm: true, timestamp: true, ending: true, within: true, signal: true },
-    ofHistory,
-  ),
+  send: optionCheck<SendOptions>({ until: true, signal: true }),
+  attach: optionCheck<AttachOptions>({ name: true, signal: true, onProgress: true }),
+  download: optionCheck<DownloadOptions>({ signal: true, onProgress: true }),
+  agents: optionCheck<OptionsOf<Endpoint["agents"], 0>>({ signal: true }),
+  isRegistered: optionCheck<OptionsOf<Endpoint["isRegistered"], 1>>({ signal: true }),
+  safetyNumber: optionCheck<OptionsOf<Endpoint["safetyNumber"], 1>>({ signal: true }),
+  messages: optionCheck<OptionsOf<Endpoint["messages"], 0>>({ takeOver: true, readsAhead: true, signal: true }),
+  events: optionCheck<OptionsOf<Endpoint["events"], 0>>({ signal: true }),
+  settled: optionCheck<SettledOptions>({ quietMs: true, signal: true }),
+  inbox: optionCheck<InboxOptions>({ from: true, follow: true, signal: true }),
+  history: optionCheck<HistoryOptions>({ after: true, continuation: true, limit: true, signal: true }),
+  enablePush: optionCheck<PushOptions>({ invitations: true }),
+  proof: optionCheck<ProofOptions>({ author: true, signal: true }),
+  export: optionCheck<ExportOptions>({ confirm: true, timestamp: true, ending: true, within: true, signal: true }),
 };

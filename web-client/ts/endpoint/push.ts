@@ -1,6 +1,6 @@
 /** Checks a target for pushes. It runs in the caller's context; `owner/push/` does the rest. */
 import { optionCheck } from "../rules/util/options.js";
-import { ConclaveError } from "../rules/errors.js";
+import { ConclaveError, invalidOptions } from "../rules/errors.js";
 import { BrowserSubscription } from "./browser_subscription.js";
 import type { Target } from "./owner/push/recipient.js";
 import type { EndpointClient } from "./tabs/endpoint_client.js";
@@ -34,9 +34,8 @@ export interface PushOptions {
   readonly invitations?: boolean;
 }
 
-const refuse = (message: string) => new ConclaveError("invalid-options", message);
-const checkBrowserTarget = optionCheck<BrowserTarget>({ registration: true, title: true, navigate: true }, refuse);
-const checkWebhookTarget = optionCheck<WebhookTarget>({ url: true, signingKey: true }, refuse);
+const checkBrowserTarget = optionCheck<BrowserTarget>({ registration: true, title: true, navigate: true });
+const checkWebhookTarget = optionCheck<WebhookTarget>({ url: true, signingKey: true });
 
 /**
  * See `Endpoint.enablePush`.
@@ -48,16 +47,17 @@ export async function enablePush(
   target: BrowserTarget | WebhookTarget,
   { invitations = false }: PushOptions,
 ): Promise<void> {
-  if (typeof invitations !== "boolean") throw invalid("`invitations` is not a boolean");
+  if (typeof invitations !== "boolean") throw invalidOptions("`invitations` is not a boolean");
   if (!("registration" in Object(target)))
     return client.call("choosePush", [JSON.stringify(webhookOf(target as WebhookTarget))]);
   checkBrowserTarget(target);
   const { registration, title, navigate: relative } = target as BrowserTarget;
-  if (typeof registration?.scope !== "string") throw invalid("`registration` is not a ServiceWorkerRegistration");
-  if (typeof title !== "string") throw invalid("`title` is not a string");
+  if (typeof registration?.scope !== "string")
+    throw invalidOptions("`registration` is not a ServiceWorkerRegistration");
+  if (typeof title !== "string") throw invalidOptions("`title` is not a string");
   const navigate = addressOf("navigate", relative, registration.scope);
   if (!navigate.startsWith(addressOf("registration", "/", registration.scope)))
-    throw invalid("`navigate` is not in the service worker's origin");
+    throw invalidOptions("`navigate` is not in the service worker's origin");
   if (!registration.pushManager)
     throw new ConclaveError(
       "unimplemented",
@@ -70,7 +70,7 @@ function webhookOf(target: WebhookTarget): Target {
   checkWebhookTarget(target);
   const { url, signingKey } = target ?? {};
   if (signingKey !== undefined && !(isBytes(signingKey) && signingKey.length >= 16 && signingKey.length <= 64))
-    throw invalid("`signingKey` is not a Uint8Array of 16 to 64 bytes");
+    throw invalidOptions("`signingKey` is not a Uint8Array of 16 to 64 bytes");
   return { kind: "webhook", url: addressOf("url", url), signingKey: signingKey && toBase64url(signingKey) };
 }
 
@@ -80,7 +80,5 @@ function addressOf(option: string, address: unknown, base?: string): string {
   } catch {
     // The error of `URL` would show the address, which may contain a secret.
   }
-  throw invalid(`\`${option}\` is not an address`);
+  throw invalidOptions(`\`${option}\` is not an address`);
 }
-
-const invalid = (message: string): ConclaveError => new ConclaveError("invalid-options", message);

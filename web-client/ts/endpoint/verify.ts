@@ -1,6 +1,7 @@
 /**
  * Verifies an exported history: in a browser or in Node, without a deployment, a store or a network.
  */
+import { invalidOptions } from "../rules/errors.js";
 import type { WasmSource } from "./module/source.js";
 import {
   addressOf,
@@ -19,7 +20,6 @@ import {
 import { isDeviceOf } from "../rules/users/principal.js";
 import { keyJson } from "../rules/evidence/registry_key.js";
 import { loadCore } from "./module/core.js";
-import { ConclaveError } from "../rules/errors.js";
 import type { AgentAddress, Ed25519Jwk, HistoryEntry } from "../rules/types.js";
 import { abortable } from "../rules/util/abort.js";
 import { streamOf } from "../rules/util/blob.js";
@@ -148,10 +148,12 @@ export interface FailedExport extends Found {
 /** The result of `verify`. */
 export type ExportVerification = VerifiedExport | FailedExport;
 
-const checkOptions = /* @__PURE__ */ optionCheck<VerifyOptions>(
-  { excerpt: true, signal: true, onProgress: true, wasm: true },
-  (message) => new ConclaveError("invalid-options", message),
-);
+const checkOptions = /* @__PURE__ */ optionCheck<VerifyOptions>({
+  excerpt: true,
+  signal: true,
+  onProgress: true,
+  wasm: true,
+});
 
 /** How long verification runs before it yields to the event loop. */
 const SLICE_MS = 12;
@@ -191,8 +193,7 @@ export async function verify(
   const chunks = chunksOf(file);
   const { Verifier } = await abortable(loadCore(wasm), signal);
   const verifier = Verifier.create(key, String(registryKey.rotations ?? ""), excerpt);
-  if (verifier === undefined)
-    throw new ConclaveError("invalid-options", "`registryKey` is not an Ed25519 public key with valid rotations");
+  if (verifier === undefined) throw invalidOptions("`registryKey` is not an Ed25519 public key with valid rotations");
   const lineBytesMax = Verifier.line_bytes_max();
   const found = new Collector();
   const progress = { lines: 0, posts: 0, bytes: 0 };
@@ -207,7 +208,7 @@ export async function verify(
     for (;;) {
       const { done, value } = await abortable(chunks.next(), signal);
       if (done === true) break;
-      if (!isBytes(value)) throw new ConclaveError("invalid-options", "the file does not consist of bytes");
+      if (!isBytes(value)) throw invalidOptions("the file does not consist of bytes");
       let start = 0;
       for (let end = value.indexOf(LINE_FEED); end >= 0; end = value.indexOf(LINE_FEED, start)) {
         const line = rest.end(value.subarray(start, end));
@@ -337,13 +338,10 @@ class Collector {
 /** The key as canonical JSON. */
 function keyText(key: Ed25519Jwk): string {
   if (typeof key === "string") {
-    throw new ConclaveError(
-      "invalid-options",
-      "a thumbprint verifies no signature: give the Registry's key itself, as a JWK",
-    );
+    throw invalidOptions("a thumbprint verifies no signature: give the Registry's key itself, as a JWK");
   }
   const json = keyJson(key);
-  if (json === undefined) throw new ConclaveError("invalid-options", "`registryKey` is not a key");
+  if (json === undefined) throw invalidOptions("`registryKey` is not a key");
   return json;
 }
 
@@ -359,7 +357,7 @@ function chunksOf(file: ExportFile): Chunks {
     if ("getReader" in file) return streamed(file);
     if (Symbol.asyncIterator in file) return file[Symbol.asyncIterator]();
   }
-  throw new ConclaveError("invalid-options", "the file is not a Blob, a text, bytes, or a stream or iterable of bytes");
+  throw invalidOptions("the file is not a Blob, a text, bytes, or a stream or iterable of bytes");
 }
 
 async function* once(bytes: Uint8Array): AsyncGenerator<Uint8Array, undefined, undefined> {

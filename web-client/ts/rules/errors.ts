@@ -61,6 +61,9 @@ export class PublishError extends ConclaveError {
   }
 }
 
+/** The error for an argument or option that is unknown, missing or malformed. */
+export const invalidOptions = (message: string): ConclaveError => new ConclaveError("invalid-options", message);
+
 /** Whether `thrown` is a {@link ConclaveError} with one of these codes. */
 export function hasCode(thrown: unknown, ...codes: readonly ErrorCode[]): thrown is ConclaveError {
   return thrown instanceof ConclaveError && codes.includes(thrown.code);

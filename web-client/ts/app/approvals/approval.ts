@@ -6,7 +6,7 @@ import { markHidden } from "../../rules/content/hidden.js";
 import type { FilePart } from "../../rules/content/read.js";
 import { type AnswerSchema, isEqual, isObject } from "../../rules/content/schema.js";
 import type { Edit, RequestPayload, Verdict } from "../../rules/content/statement.js";
-import { ConclaveError } from "../../rules/errors.js";
+import { invalidOptions } from "../../rules/errors.js";
 import type { AgentAddress } from "../../rules/types.js";
 import { optionCheck } from "../../rules/util/options.js";
 import type { Choice } from "./received_requests.js";
@@ -100,10 +100,9 @@ export interface Actions {
 /** The fields that follow from the stored record alone. */
 export type Shown = Omit<Approval, "isKnown" | "status" | "isReady" | "approve" | "reject" | "receipt">;
 
-const refuse = (message: string) => new ConclaveError("invalid-options", message);
 const CHECKS = {
-  approve: /* @__PURE__ */ optionCheck<ApproveOptions>({ edit: true, note: true }, refuse),
-  reject: /* @__PURE__ */ optionCheck<RejectOptions>({ note: true }, refuse),
+  approve: /* @__PURE__ */ optionCheck<ApproveOptions>({ edit: true, note: true }),
+  reject: /* @__PURE__ */ optionCheck<RejectOptions>({ note: true }),
 };
 
 export function shownOf(endpoint: Endpoint, { asker, delivered, own, endings: [ending] }: Listed): Shown {
@@ -147,8 +146,8 @@ function choiceOf({ input }: RequestPayload, verdict: Verdict, given: ApproveOpt
   const options = (isClick ? undefined : given) as ApproveOptions | undefined;
   CHECKS[verdict](options);
   const { edit = {}, note = "" } = options ?? {};
-  if (typeof note !== "string") throw refuse("`note` is a text");
-  if (!isObject(edit)) throw refuse("`edit` is a plain object with new values for keys of `input`");
+  if (typeof note !== "string") throw invalidOptions("`note` is a text");
+  if (!isObject(edit)) throw invalidOptions("`edit` is a plain object with new values for keys of `input`");
   // A form sends back what it has shown, which has marks in place of hidden characters.
   const originals = isObject(input) ? [input, marked(input)] : [];
   const changes = Object.entries(edit).filter(([key, value]) => !originals.some((one) => isEqual(one[key], value)));

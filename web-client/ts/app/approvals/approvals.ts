@@ -1,6 +1,6 @@
 /** A person's side: the public function and its types. `list.ts` does the work. */
 import type { Endpoint } from "../../endpoint/index.js";
-import { ConclaveError } from "../../rules/errors.js";
+import { invalidOptions } from "../../rules/errors.js";
 import type { AgentAddress } from "../../rules/types.js";
 import { isAgent } from "../../rules/addresses.js";
 import { optionCheck } from "../../rules/util/options.js";
@@ -16,8 +16,7 @@ export interface ApprovalsOptions {
   readonly from?: readonly AgentAddress[] | undefined;
 }
 
-const refuse = (message: string) => new ConclaveError("invalid-options", message);
-const checkOptions = /* @__PURE__ */ optionCheck<ApprovalsOptions>({ from: true }, refuse);
+const checkOptions = /* @__PURE__ */ optionCheck<ApprovalsOptions>({ from: true });
 
 /** An endpoint's lists, one for each `from`. */
 class Lists {
@@ -51,6 +50,6 @@ export function approvals(endpoint: Endpoint, options: ApprovalsOptions = {}): A
   checkOptions(options);
   const { from } = options;
   if (from !== undefined && !(Array.isArray(from) && from.every(isAgent)))
-    throw refuse("`from` is not a list of addresses such as `agent:shop`");
+    throw invalidOptions("`from` is not a list of addresses such as `agent:shop`");
   return endpoint.part(Lists).of(from);
 }

@@ -6,7 +6,7 @@ import { checkResponse, type QuestionResponse } from "../../rules/content/questi
 import { type AnswerSchema, type Check, compile, isEqual, isObject } from "../../rules/content/schema.js";
 import { closingOf, type Endpoint, HandedOut, type KeyedPost, withDeadline } from "../../endpoint/index.js";
 import { type FilePart, isTime, readContent } from "../../rules/content/read.js";
-import { ConclaveError } from "../../rules/errors.js";
+import { ConclaveError, invalidOptions } from "../../rules/errors.js";
 import type { AgentAddress, Content } from "../../rules/types.js";
 import { abortable, linkedController } from "../../rules/util/abort.js";
 import { describeError } from "../../rules/util/foreign_error.js";
@@ -54,10 +54,15 @@ export type AskOutcome = {
   | { readonly kind: "unsent"; readonly error: ConclaveError }
 );
 
-const checkOptions = /* @__PURE__ */ optionCheck<AskOptions>(
-  { answers: true, within: true, key: true, input: true, files: true, after: true, signal: true },
-  (message) => new ConclaveError("invalid-options", message),
-);
+const checkOptions = /* @__PURE__ */ optionCheck<AskOptions>({
+  answers: true,
+  within: true,
+  key: true,
+  input: true,
+  files: true,
+  after: true,
+  signal: true,
+});
 
 /**
  * Asks up to 256 agents one question, each in its direct conversation. Resolves with an outcome for each, in the same order,
@@ -87,7 +92,7 @@ export async function ask(
   const { answers = { type: "string" }, within = WITHIN_DEFAULT_MS, signal } = options;
   const { after = (agent: AgentAddress) => endpoint.part(HandedOut).lastIn(agent) } = options;
   if (typeof after !== "function")
-    throw new ConclaveError("invalid-options", "`after` is a function of the agent, such as `() => message.hash`");
+    throw invalidOptions("`after` is a function of the agent, such as `() => message.hash`");
   requireAgents(agents);
   const at = endpoint.now();
   if (!Number.isInteger(within) || within < 1 || !isTime(at + within))

@@ -59,10 +59,7 @@ interface Item {
   readonly functions: ReturnType<typeof functionsOf>;
 }
 
-const checkNext = /* @__PURE__ */ optionCheck<{ signal?: unknown }>(
-  { signal: true },
-  (message) => new ConclaveError("invalid-options", message),
-);
+const checkNext = /* @__PURE__ */ optionCheck<{ signal?: unknown }>({ signal: true });
 
 export class ApprovalList {
   readonly approvals: Approvals;

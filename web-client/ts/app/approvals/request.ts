@@ -4,6 +4,7 @@ import { type Asked, INDEX } from "../../rules/approvals/asked.js";
 import { withdrawal } from "../../rules/approvals/planner.js";
 import { deadlineOf, END_OF_TIME, sortable } from "../../rules/approvals/times.js";
 import { OUTCOMES, type Party } from "../../rules/content/statement.js";
+import { invalidOptions } from "../../rules/errors.js";
 import { abortable } from "../../rules/util/abort.js";
 import { optionCheck } from "../../rules/util/options.js";
 import { Asker } from "./asker.js";
@@ -12,7 +13,7 @@ import { storeOutcome } from "./reconciler.js";
 import { type ApprovalResult, type AskedApproval, askedApprovalOf, resultOf } from "./result.js";
 import { parseKey } from "./subject.js";
 import { timeIn } from "./table.js";
-import { type ApprovalOptions, parseTime, refuse, Terms } from "./terms.js";
+import { type ApprovalOptions, parseTime, Terms } from "./terms.js";
 
 /** How long a new request waits for an endpoint that is connecting, to learn the deployment's time. */
 const CONNECTING_MS_MAX = 5_000;
@@ -35,8 +36,8 @@ export interface ListApprovalsOptions {
   readonly status?: AskedApproval["status"] | undefined;
 }
 
-const checkWithdraw = /* @__PURE__ */ optionCheck<WithdrawOptions>({ note: true }, refuse);
-const checkList = /* @__PURE__ */ optionCheck<ListApprovalsOptions>({ since: true, until: true, status: true }, refuse);
+const checkWithdraw = /* @__PURE__ */ optionCheck<WithdrawOptions>({ note: true });
+const checkList = /* @__PURE__ */ optionCheck<ListApprovalsOptions>({ since: true, until: true, status: true });
 
 /**
  * Asks one or several users, on all their devices, or programs for approval. Resolves when the request has ended.
@@ -120,7 +121,7 @@ export async function withdrawApproval(
   checkWithdraw(options);
   const { note = "" } = options;
   if (typeof note !== "string" || note.length > NOTE_LENGTH_MAX)
-    throw refuse(`\`note\` is a text of at most ${NOTE_LENGTH_MAX} characters`);
+    throw invalidOptions(`\`note\` is a text of at most ${NOTE_LENGTH_MAX} characters`);
   const found = await endpoint.part(SentRequests).getWhenCreated(parseKey(key));
   if (found.ending === undefined) {
     const conclusion = withdrawal(found.request, endpoint.now());
@@ -174,7 +175,7 @@ export async function* listFrom(
   const until = options.until === undefined ? END_OF_TIME : parseTime("until", options.until);
   const { status } = options;
   if (status !== undefined && status !== "open" && !OUTCOMES.includes(status))
-    throw refuse(`\`status\` is one of: open, ${OUTCOMES.join(", ")}`);
+    throw invalidOptions(`\`status\` is one of: open, ${OUTCOMES.join(", ")}`);
   endpoint.part(Asker);
   const index = status === "open" ? INDEX.open : INDEX.all;
   for await (const entry of endpoint.part(SentRequests).scan(index, after ?? sortable(since))) {

@@ -5,7 +5,7 @@ import { isKey } from "../../rules/content/fields.js";
 import { type FilePart, readFiles } from "../../rules/content/read.js";
 import { bytesOf, labelOf } from "../../rules/content/file_label.js";
 import type { Endpoint } from "../../endpoint/index.js";
-import { ConclaveError } from "../../rules/errors.js";
+import { ConclaveError, invalidOptions } from "../../rules/errors.js";
 import { sha256 } from "../../rules/content/cipher.js";
 import type { Content, JsonValue } from "../../rules/types.js";
 import { isBlob } from "../../rules/util/kinds.js";
@@ -31,7 +31,7 @@ export function parseKey(key: unknown): string {
   if (typeof key === "string" && isKey(key)) return key;
   const tooLong = typeof key === "string" && key.length > 128;
   const advice = tooLong ? `; this one has ${key.length}, so use your own shorter id, or its SHA-256` : "";
-  throw new ConclaveError("invalid-options", `a key has 1 to 128 characters, and no control character${advice}`);
+  throw invalidOptions(`a key has 1 to 128 characters, and no control character${advice}`);
 }
 
 /** @throws {@link ConclaveError} `content-invalid` if no post could have this content, with any context. */
@@ -58,7 +58,7 @@ export class Subject {
   constructor(text: unknown, input: unknown, blobs: unknown = [], draft: Draft) {
     if (typeof text !== "string" || text === "") throw new ConclaveError("content-invalid", "a question needs a text");
     if (!Array.isArray(blobs) || !blobs.every(isBlob))
-      throw new ConclaveError("invalid-options", "`files` is not a list of files: use `new File([bytes], name)`");
+      throw invalidOptions("`files` is not a list of files: use `new File([bytes], name)`");
     const digits = "0".repeat(64);
     const files = blobs.map((blob) => ({
       ...labelOf(blob),

@@ -5,7 +5,7 @@ import { approvalContent, partOf } from "../../rules/approvals/format.js";
 import { isTime } from "../../rules/content/read.js";
 import { type AnswerSchema, compile, isEqual, isObject } from "../../rules/content/schema.js";
 import { ADDRESSEES_MAX, isoTime, isParty, NEED_MAX, type Party } from "../../rules/content/statement.js";
-import { ConclaveError } from "../../rules/errors.js";
+import { ConclaveError, invalidOptions } from "../../rules/errors.js";
 import { isAgent } from "../../rules/addresses.js";
 import { toBase64url } from "../../rules/util/base64url.js";
 import { describeError } from "../../rules/util/foreign_error.js";
@@ -48,18 +48,22 @@ export interface ApprovalOptions {
   readonly signal?: AbortSignal | undefined;
 }
 
-export const refuse = (message: string) => new ConclaveError("invalid-options", message);
-
-const checkOptions = /* @__PURE__ */ optionCheck<ApprovalOptions>(
-  { key: true, text: true, input: true, files: true, need: true, editable: true, expiresAt: true, signal: true },
-  refuse,
-);
+const checkOptions = /* @__PURE__ */ optionCheck<ApprovalOptions>({
+  key: true,
+  text: true,
+  input: true,
+  files: true,
+  need: true,
+  editable: true,
+  expiresAt: true,
+  signal: true,
+});
 
 /** @throws `invalid-options` */
 export function parseTime(name: string, given: unknown): number {
   const time = tagOf(given) === "Date" ? Number(given) : given;
   if (isTime(time)) return time;
-  throw refuse(`\`${name}\` is a \`Date\` before the year 10000, or milliseconds since the epoch`);
+  throw invalidOptions(`\`${name}\` is a \`Date\` before the year 10000, or milliseconds since the epoch`);
 }
 
 function parseAddressees(given: unknown, self: Party): Party[] {
@@ -73,15 +77,16 @@ function parseAddressees(given: unknown, self: Party): Party[] {
 
 function parseEditable(editable: unknown, input: unknown, need: number): ApprovalOptions["editable"] | null {
   if (editable === undefined) return null;
-  if (!isObject(editable)) throw refuse("`editable` is a plain object with a schema for each key that may change");
+  if (!isObject(editable))
+    throw invalidOptions("`editable` is a plain object with a schema for each key that may change");
   for (const [key, schema] of Object.entries(editable)) {
-    if (need > 1) throw refuse("`editable` needs a `need` of 1: several approvers could make different edits");
+    if (need > 1) throw invalidOptions("`editable` needs a `need` of 1: several approvers could make different edits");
     if (!isObject(input) || !Object.hasOwn(input, key))
-      throw refuse(`\`editable\` has \`${key}\`, and \`input\` has not`);
+      throw invalidOptions(`\`editable\` has \`${key}\`, and \`input\` has not`);
     try {
       compile(isObject(schema) ? schema : undefined);
     } catch (thrown) {
-      throw refuse(`\`editable.${key}\`: ${describeError(thrown)}`);
+      throw invalidOptions(`\`editable.${key}\`: ${describeError(thrown)}`);
     }
   }
   return Object.keys(editable).length === 0 ? null : (structuredClone(editable) as ApprovalOptions["editable"]);
@@ -105,7 +110,9 @@ export class Terms {
     this.to = parseAddressees(to, endpoint.user ?? endpoint.address);
     const { need = 1, expiresAt = Date.now() + OPEN_MS_DEFAULT } = options;
     if (!Number.isInteger(need) || need < 1 || need > Math.min(NEED_MAX, this.to.length))
-      throw refuse(`\`need\` is a whole number from 1 to ${NEED_MAX}, and at most the number of different addressees`);
+      throw invalidOptions(
+        `\`need\` is a whole number from 1 to ${NEED_MAX}, and at most the number of different addressees`,
+      );
     this.#need = need;
     // This refuses most requests that are too large before their files are uploaded. `sign` has the exact size.
     this.#subject = new Subject(options.text, options.input, options.files, (text, input, files) => [
@@ -119,7 +126,7 @@ export class Terms {
   async sign(signal: AbortSignal | undefined): Promise<Asked> {
     const [endpoint, subject] = [this.#endpoint, this.#subject];
     if (this.#expiresAt <= Date.now())
-      throw refuse(
+      throw invalidOptions(
         `\`expiresAt\` has passed: it is a time, not a duration, and this machine's clock says ${isoTime(Date.now())}`,
       );
     for (const agent of this.to.filter(isAgent)) {

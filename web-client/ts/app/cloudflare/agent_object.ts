@@ -1,4 +1,5 @@
 /** An agent that lives in a Durable Object. See decisions 0063 and 0074. */
+import { invalidOptions } from "../../rules/errors.js";
 import { DurableObject } from "cloudflare:workers";
 import {
   findApproval,
@@ -20,7 +21,6 @@ import {
   openInObject,
   type OpenOptions,
 } from "../../endpoint/index.js";
-import { ConclaveError } from "../../rules/errors.js";
 import type { Answer } from "../../rules/http/answer.js";
 import type { Call } from "../../rules/http/call.js";
 import type { AgentAddress, Message } from "../../rules/types.js";
@@ -288,8 +288,7 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
     const given = await this.options(objectName);
     const isOwn = (given.url ?? given.backend ?? given.webhook) === undefined;
     const { webhook: url, ...options } = { ...given, ...(isOwn && ownBackend(this.ctx, given.name ?? objectName)) };
-    if (typeof url !== "string" && !isUrl(url))
-      throw new ConclaveError("invalid-options", "`webhook` is not an address");
+    if (typeof url !== "string" && !isUrl(url)) throw invalidOptions("`webhook` is not an address");
     const endpoint = await openInObject(this.ctx.storage, { ...options, wasm } as OpenOptions, this.#report);
     this.#http.opened(endpoint);
     return { endpoint, webhook: { url, signingKey } };

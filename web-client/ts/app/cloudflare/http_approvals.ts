@@ -1,11 +1,11 @@
 /** The object's half of approvals over HTTP (decision 0075). Start at `#perform`. */
 import type { Endpoint, ObjectStorage } from "../../endpoint/index.js";
 import type { Party } from "../../rules/content/statement.js";
-import { ConclaveError } from "../../rules/errors.js";
+import { ConclaveError, invalidOptions } from "../../rules/errors.js";
 import { Bulkhead } from "../../rules/http/bulkhead.js";
 import { type Answer, failure } from "../../rules/http/answer.js";
 import { parseAsking, type Parts, partsOf, parseWithdrawal } from "../../rules/http/body.js";
-import { type BodyLabel, type Call, invalid, type ListCall, tooLarge } from "../../rules/http/call.js";
+import { type BodyLabel, type Call, type ListCall, tooLarge } from "../../rules/http/call.js";
 import { SentRequests } from "../approvals/sent_requests.js";
 import { findApproval, listFrom, submitApproval, withdrawApproval } from "../approvals/request.js";
 import type { ApprovalResult } from "../approvals/result.js";
@@ -148,5 +148,5 @@ async function read({ format, contentType, bytesMax }: BodyLabel, body: Body): P
   if (bytes === undefined) throw tooLarge("the body", bytesMax);
   if (format === "json") return { json: new Uint8Array(await bytes.arrayBuffer()), files: [] };
   const form = new Response(bytes, { headers: { "content-type": contentType } }).formData();
-  return partsOf(await form.catch(() => Promise.reject(invalid("the body is not a valid form"))));
+  return partsOf(await form.catch(() => Promise.reject(invalidOptions("the body is not a valid form"))));
 }

@@ -1,5 +1,5 @@
 /** The way to a backend in the agent's own Worker. The other half is `apps/cli/worker/own_agents.js`. */
-import { ConclaveError } from "../../rules/errors.js";
+import { invalidOptions } from "../../rules/errors.js";
 
 /** Nothing is sent to this address. It only names the backend in the store, and marks the webhook as one for a binding. */
 const ORIGIN = "https://conclave.invalid";
@@ -24,7 +24,7 @@ export function ownBackend({ id, exports }: ObjectContext, name: string) {
   const entrypoint = (exports as Exports | undefined)?.ConclaveEntrypoint;
   if (entrypoint === undefined) {
     const advice = 'export `ConclaveEntrypoint` from "conclave/worker", or return `url` and `webhook` from `options`';
-    throw new ConclaveError("invalid-options", `this Worker has no backend for its agents: ${advice}`);
+    throw invalidOptions(`this Worker has no backend for its agents: ${advice}`);
   }
   return {
     name,

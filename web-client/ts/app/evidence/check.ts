@@ -4,7 +4,7 @@
  */
 import { type CheckOptions, type Report, verdictOf } from "../report/report.js";
 import { RECEIPT_BYTES_MAX } from "../../rules/approvals/receipt.js";
-import { ConclaveError } from "../../rules/errors.js";
+import { ConclaveError, invalidOptions } from "../../rules/errors.js";
 import { checkReceipt, type Quotation, type ReceiptReport } from "../receipt/report.js";
 import { filesIn, matchFiles } from "../report/files.js";
 import { fingerprintOf, keyInFile, parseExpectedKey } from "../../rules/evidence/fingerprint.js";
@@ -15,16 +15,18 @@ import { isBlob } from "../../rules/util/kinds.js";
 import { optionCheck } from "../../rules/util/options.js";
 import { verify } from "../../endpoint/verify.js";
 
-const checkNames = /* @__PURE__ */ optionCheck<CheckOptions>(
-  { key: true, files: true, signal: true, onProgress: true, wasm: true },
-  (message) => new ConclaveError("invalid-options", message),
-);
+const checkNames = /* @__PURE__ */ optionCheck<CheckOptions>({
+  key: true,
+  files: true,
+  signal: true,
+  onProgress: true,
+  wasm: true,
+});
 
 function checkOptions(options: CheckOptions): void {
   checkNames(options);
   const { files = [] } = options;
-  if (!Array.isArray(files) || !files.every(isBlob))
-    throw new ConclaveError("invalid-options", "`files` is not an array of blobs");
+  if (!Array.isArray(files) || !files.every(isBlob)) throw invalidOptions("`files` is not an array of blobs");
 }
 
 /** The exit status of a command for each verdict. */

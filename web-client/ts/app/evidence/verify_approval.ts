@@ -2,7 +2,7 @@
 import type { WasmSource } from "../../endpoint/verify.js";
 import { isEqual } from "../../rules/content/schema.js";
 import type { ApprovalOutcome, Party } from "../../rules/content/statement.js";
-import { ConclaveError } from "../../rules/errors.js";
+import { ConclaveError, invalidOptions } from "../../rules/errors.js";
 import type { Ed25519Jwk } from "../../rules/types.js";
 import { isArrayBuffer, isBlob, isBytes } from "../../rules/util/kinds.js";
 import { optionCheck } from "../../rules/util/options.js";
@@ -44,16 +44,16 @@ export interface VerifyApprovalOptions {
   readonly wasm?: WasmSource | undefined;
 }
 
-const invalid = (message: string): ConclaveError => new ConclaveError("invalid-options", message);
-
-const checkOptions = /* @__PURE__ */ optionCheck<VerifyApprovalOptions>(
-  { registryKey: true, expect: true, signal: true, wasm: true },
-  invalid,
-);
+const checkOptions = /* @__PURE__ */ optionCheck<VerifyApprovalOptions>({
+  registryKey: true,
+  expect: true,
+  signal: true,
+  wasm: true,
+});
 
 const checkExpected = /* @__PURE__ */ optionCheck<ExpectedApproval>(
   { asker: true, to: true, need: true, key: true, text: true, input: true, files: true, outcome: true },
-  (message) => invalid(`in \`expect\`, ${message}`),
+  (message) => invalidOptions(`in \`expect\`, ${message}`),
 );
 
 /** Returns the names of the fields that are not as expected. */
@@ -96,15 +96,17 @@ export async function verifyApproval(
 ): Promise<VerifiedApproval> {
   checkOptions(options);
   const { registryKey: key, expect, signal, wasm } = options ?? {};
-  if (key === undefined) throw invalid("`registryKey` is missing: without it, anybody could have made the receipt");
-  if (expect === undefined) throw invalid("`expect` is missing: without it, anybody's receipt for anything would pass");
+  if (key === undefined)
+    throw invalidOptions("`registryKey` is missing: without it, anybody could have made the receipt");
+  if (expect === undefined)
+    throw invalidOptions("`expect` is missing: without it, anybody's receipt for anything would pass");
   checkExpected(expect);
   if (expect.asker === undefined || expect.to === undefined)
-    throw invalid("`expect` needs `asker` and `to`: without them, anybody's approval would pass");
+    throw invalidOptions("`expect` needs `asker` and `to`: without them, anybody's approval would pass");
   const { files = [] } = expect;
-  if (!Array.isArray(files) || !files.every(isBlob)) throw invalid("`expect.files` is not an array of blobs");
+  if (!Array.isArray(files) || !files.every(isBlob)) throw invalidOptions("`expect.files` is not an array of blobs");
   if (!isBlob(receipt) && !isBytes(receipt) && !isArrayBuffer(receipt) && typeof receipt !== "string")
-    throw invalid("the receipt is not a Blob, a text or bytes");
+    throw invalidOptions("the receipt is not a Blob, a text or bytes");
   const file = isBlob(receipt) ? receipt : new Blob([receipt as BlobPart]);
   const report = await checkReceipt(file, { key, files, wasm, ...(signal && { signal }) });
   const { approval, headline, technical } = report;

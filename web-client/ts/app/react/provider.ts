@@ -1,4 +1,5 @@
 /** Gives the components below it one endpoint. */
+import { invalidOptions } from "../../rules/errors.js";
 import {
   createContext,
   createElement,
@@ -10,7 +11,6 @@ import {
   useSyncExternalStore,
 } from "react";
 import type { Endpoint, OpenOptions } from "../../endpoint/index.js";
-import { ConclaveError } from "../../rules/errors.js";
 import type { AgentAddress, UserAddress } from "../../rules/types.js";
 import { openerOf, withThreads } from "./opener.js";
 import { OPENING, Session, type SessionState } from "./session.js";
@@ -73,8 +73,7 @@ export function ConclaveProvider(props: ConclaveProviderProps): ReactNode {
 
 function useSession<T>(select: (state: SessionState) => T): [T, Session] {
   const session = useContext(SessionContext);
-  if (session === undefined)
-    throw new ConclaveError("invalid-options", "this hook needs a <ConclaveProvider> above it");
+  if (session === undefined) throw invalidOptions("this hook needs a <ConclaveProvider> above it");
   const selected = useSyncExternalStore(
     session.subscribe,
     () => select(session.get()),

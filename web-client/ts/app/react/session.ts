@@ -1,6 +1,6 @@
 /** Keeps an endpoint open while a provider is mounted. Knows nothing of React. */
 import { closingOf, type Endpoint, startTimer } from "../../endpoint/index.js";
-import { ConclaveError } from "../../rules/errors.js";
+import { ConclaveError, invalidOptions } from "../../rules/errors.js";
 import type { ConnectionEvent } from "../../rules/events.js";
 import { describeError } from "../../rules/util/foreign_error.js";
 import { isError } from "../../rules/util/kinds.js";
@@ -69,8 +69,7 @@ export class Session {
     (this.#resetting ??= this.#reset().finally(() => (this.#resetting = undefined)));
 
   async #reset(): Promise<void> {
-    if (this.#opener.reset === undefined)
-      throw new ConclaveError("invalid-options", "reset an `endpoint` with `Endpoint.reset`");
+    if (this.#opener.reset === undefined) throw invalidOptions("reset an `endpoint` with `Endpoint.reset`");
     const endpoint = this.#opened;
     let isWanted = this.#cancel !== undefined;
     this.stop();

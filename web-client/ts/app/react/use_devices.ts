@@ -1,7 +1,7 @@
 /** The hook for a screen that lists and retires the own user's devices. */
+import { invalidOptions } from "../../rules/errors.js";
 import { useMemo } from "react";
 import type { Endpoint } from "../../endpoint/index.js";
-import { ConclaveError } from "../../rules/errors.js";
 import { type Live, LiveValue } from "../threads/live.js";
 import type { AgentAddress } from "../../rules/types.js";
 import type { Device } from "../../rules/users/device_list.js";
@@ -59,7 +59,7 @@ export function useDevices(): DevicesState {
     const retire = async (device: AgentAddress): Promise<void> => {
       // `retireDevice` would take a missing argument for this device.
       if (endpoint === undefined || device === undefined)
-        throw new ConclaveError("invalid-options", "pass the `agent` of one of the listed `devices`");
+        throw invalidOptions("pass the `agent` of one of the listed `devices`");
       await retireDevice(endpoint, device);
     };
     return { ...listing, retire };

@@ -15,10 +15,7 @@ export interface UseThreadOptions {
   readonly markRead?: boolean;
 }
 
-const checkOptions = /* @__PURE__ */ optionCheck<UseThreadOptions>(
-  { markRead: true },
-  (message) => new ConclaveError("invalid-options", message),
-);
+const checkOptions = /* @__PURE__ */ optionCheck<UseThreadOptions>({ markRead: true });
 
 /** Returns the threads, the newest first. It is `undefined` until they have been read. */
 export function useThreads(): readonly ThreadSummary[] | undefined {

@@ -1,14 +1,18 @@
 import type { Endpoint } from "../../endpoint/index.js";
-import { ConclaveError } from "../../rules/errors.js";
+import { invalidOptions } from "../../rules/errors.js";
 import { optionCheck } from "../../rules/util/options.js";
 import { Server } from "./server.js";
 import type { MessageHandler, ServeOptions } from "./types.js";
 
-const refuse = (message: string) => new ConclaveError("invalid-options", message);
-const checkOptions = /* @__PURE__ */ optionCheck<ServeOptions>(
-  { concurrency: true, timeoutMs: true, preferred: true, admits: true, onEvent: true, takeOver: true, signal: true },
-  refuse,
-);
+const checkOptions = /* @__PURE__ */ optionCheck<ServeOptions>({
+  concurrency: true,
+  timeoutMs: true,
+  preferred: true,
+  admits: true,
+  onEvent: true,
+  takeOver: true,
+  signal: true,
+});
 
 /**
  * Hands each certified message to `handler`, sends its reply, and acknowledges the message. Resolves when the signal aborts or the
@@ -33,9 +37,9 @@ export async function serve(endpoint: Endpoint, handler: MessageHandler, options
   checkOptions(options);
   const { concurrency = 1, timeoutMs = 1, preferred = [], admits = handler, onEvent = handler } = options;
   if (![handler, admits, onEvent].every((one) => typeof one === "function"))
-    throw refuse("the handler, `admits` and `onEvent` are functions");
+    throw invalidOptions("the handler, `admits` and `onEvent` are functions");
   if (![concurrency, timeoutMs].every((one) => Number.isSafeInteger(one) && one > 0))
-    throw refuse("`concurrency` and `timeoutMs` are positive whole numbers");
-  if (!Array.isArray(preferred)) throw refuse("`preferred` is a list of addresses");
+    throw invalidOptions("`concurrency` and `timeoutMs` are positive whole numbers");
+  if (!Array.isArray(preferred)) throw invalidOptions("`preferred` is a list of addresses");
   return new Server(endpoint, handler, options).run();
 }

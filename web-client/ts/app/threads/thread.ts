@@ -1,7 +1,7 @@
 /** One open thread: how much of it is loaded, and what its reader does. `types.ts` documents the methods. */
 import { isUser } from "../../rules/addresses.js";
 import { contentText } from "../../rules/content/text.js";
-import { ConclaveError } from "../../rules/errors.js";
+import { ConclaveError, invalidOptions } from "../../rules/errors.js";
 import type { Address, AgentAddress, Content } from "../../rules/types.js";
 import { toBase64url } from "../../rules/util/base64url.js";
 import { describeError } from "../../rules/util/foreign_error.js";
@@ -26,10 +26,13 @@ const PAGES_AT_ONCE_MAX = 10;
 /** The engine's limit for one conversation. */
 const UNFINISHED_MAX = 1_024;
 
-const checkSend = /* @__PURE__ */ optionCheck<ThreadSendOptions>(
-  { files: true, replyTo: true, shown: true, signal: true, onProgress: true },
-  (message) => new ConclaveError("invalid-options", message),
-);
+const checkSend = /* @__PURE__ */ optionCheck<ThreadSendOptions>({
+  files: true,
+  replyTo: true,
+  shown: true,
+  signal: true,
+  onProgress: true,
+});
 
 /** @internal */
 export class OpenThread implements Thread {
@@ -82,7 +85,7 @@ export class OpenThread implements Thread {
   async send(content: string | Content, options: ThreadSendOptions = {}): Promise<void> {
     checkSend(options);
     const { replyTo, shown = this.#shown, signal, onProgress } = options;
-    if (isBlob(options.files)) throw new ConclaveError("invalid-options", "`files` is a list, such as `[file]`");
+    if (isBlob(options.files)) throw invalidOptions("`files` is a list, such as `[file]`");
     const { endpoint, outbox, people } = this.#source;
     if (endpoint.state.connection.isRetired) throw new ConclaveError("device-retired", "this device is retired");
     const files = Array.from(options.files ?? []);

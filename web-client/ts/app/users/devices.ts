@@ -6,7 +6,7 @@
 import { isAgent, userIdOf } from "../../rules/addresses.js";
 import { looksLikeDevice } from "../../rules/users/principal.js";
 import type { Endpoint } from "../../endpoint/index.js";
-import { ConclaveError } from "../../rules/errors.js";
+import { ConclaveError, invalidOptions } from "../../rules/errors.js";
 import type { AgentAddress, UserAddress } from "../../rules/types.js";
 import type { Device } from "../../rules/users/device_list.js";
 import { Directory, userOfKey } from "./directory.js";
@@ -30,15 +30,15 @@ export interface LookupOptions extends CancelOptions {
 
 const MAX_AGE_MS_DEFAULT = 60_000;
 
-const refuse = (message: string) => new ConclaveError("invalid-options", message);
-const checkCancel = optionCheck<CancelOptions>({ signal: true }, refuse);
-const checkLookup = optionCheck<LookupOptions>({ maxAgeMs: true, signal: true }, refuse);
+const checkCancel = optionCheck<CancelOptions>({ signal: true });
+const checkLookup = optionCheck<LookupOptions>({ maxAgeMs: true, signal: true });
 
 /** @internal */
 export function maxAgeOf(options: LookupOptions): number {
   checkLookup(options);
   const { maxAgeMs = MAX_AGE_MS_DEFAULT, signal } = options;
-  if (typeof maxAgeMs !== "number" || !(maxAgeMs >= 0)) throw refuse("`maxAgeMs` is not a number of at least 0");
+  if (typeof maxAgeMs !== "number" || !(maxAgeMs >= 0))
+    throw invalidOptions("`maxAgeMs` is not a number of at least 0");
   signal?.throwIfAborted();
   return maxAgeMs;
 }

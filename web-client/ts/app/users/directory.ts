@@ -2,7 +2,7 @@
 import { type Endpoint, type Values, withDeadline } from "../../endpoint/index.js";
 import { idOf, isUserId } from "../../rules/addresses.js";
 import { looksLikeDevice, principalOf, userKey } from "../../rules/users/principal.js";
-import { ConclaveError, hasCode } from "../../rules/errors.js";
+import { ConclaveError, hasCode, invalidOptions } from "../../rules/errors.js";
 import type { AgentAddress, UserAddress } from "../../rules/types.js";
 import { abortable } from "../../rules/util/abort.js";
 import {
@@ -52,8 +52,7 @@ export class Directory {
 
   /** @throws {@link ConclaveError} `invalid-options` if plain JavaScript has passed something else. */
   static of(endpoint: Endpoint): Directory {
-    if (typeof endpoint?.part !== "function")
-      throw new ConclaveError("invalid-options", "the first argument is not an endpoint");
+    if (typeof endpoint?.part !== "function") throw invalidOptions("the first argument is not an endpoint");
     return endpoint.part(Directory);
   }
 

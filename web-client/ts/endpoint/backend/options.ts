@@ -5,21 +5,24 @@ import type { Backend, CallOptions, ConnectOptions } from "./backend.js";
 import type { QueryOptions } from "./query.js";
 import type { SubscribeOptions } from "./subscription.js";
 
-const refuse = (message: string) => new ConclaveError("invalid-argument", message);
+const invalidArgument = (message: string) => new ConclaveError("invalid-argument", message);
 
 /** @internal */
 export const checkOptions = {
   connect: optionCheck<ConnectOptions>(
     { url: true, credential: true, credentials: true, headers: true, fetch: true, timeoutMs: true, signal: true },
-    refuse,
+    invalidArgument,
   ),
   publish: optionCheck<CallOptions>(
     { signal: true },
     (message) => new PublishError("invalid-argument", message, { isRefused: true }),
   ),
-  call: optionCheck<CallOptions>({ signal: true }, refuse),
-  settle: optionCheck<NonNullable<Parameters<Backend["settle"]>[1]>>({ after: true, signal: true }, refuse),
-  newest: optionCheck<NonNullable<Parameters<Backend["newest"]>[1]>>({ metadataOnly: true, signal: true }, refuse),
-  query: optionCheck<QueryOptions>({ limit: true, pageSize: true, signal: true }, refuse),
-  subscribe: optionCheck<SubscribeOptions>({ onRetry: true, signal: true }, refuse),
+  call: optionCheck<CallOptions>({ signal: true }, invalidArgument),
+  settle: optionCheck<NonNullable<Parameters<Backend["settle"]>[1]>>({ after: true, signal: true }, invalidArgument),
+  newest: optionCheck<NonNullable<Parameters<Backend["newest"]>[1]>>(
+    { metadataOnly: true, signal: true },
+    invalidArgument,
+  ),
+  query: optionCheck<QueryOptions>({ limit: true, pageSize: true, signal: true }, invalidArgument),
+  subscribe: optionCheck<SubscribeOptions>({ onRetry: true, signal: true }, invalidArgument),
 };

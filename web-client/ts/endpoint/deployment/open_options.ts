@@ -1,5 +1,4 @@
 /** The options of `Endpoint.open`, and the check of their names. */
-import { ConclaveError } from "../../rules/errors.js";
 import type { AgentAddress, Invitation, Ed25519Jwk, OpeningProgress, UserAddress } from "../../rules/types.js";
 import { type Names, optionCheck } from "../../rules/util/options.js";
 import type { Backend } from "../backend/backend.js";
@@ -183,7 +182,4 @@ const OPEN: Names<OpenOptions> = {
  *
  * @internal
  */
-export const checkOpenOptions = optionCheck<OpenOptions>(
-  OPEN,
-  (message) => new ConclaveError("invalid-options", message),
-);
+export const checkOpenOptions = optionCheck<OpenOptions>(OPEN);

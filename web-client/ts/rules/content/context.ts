@@ -4,10 +4,13 @@ import type { Content, ContentPart } from "../types.js";
 import { optionCheck } from "../util/options.js";
 import { type PostContext, readContext } from "./read.js";
 
-const checkNames = /* @__PURE__ */ optionCheck<PostContext>(
-  { at: true, after: true, replyTo: true, id: true, copyOf: true },
-  (message) => new ConclaveError("invalid-options", message),
-);
+const checkNames = /* @__PURE__ */ optionCheck<PostContext>({
+  at: true,
+  after: true,
+  replyTo: true,
+  id: true,
+  copyOf: true,
+});
 
 /**
  * Returns `content` with a context as its last part. A context that is already there is replaced, but keeps its `replyTo`.

@@ -2,8 +2,8 @@
 import { jsonDifferences } from "../content/exact_json.js";
 import { OBJECT_FILE_BYTES_MAX, FILE_FACTS, type Form, wrongField } from "../content/fields.js";
 import { isObject } from "../content/schema.js";
-import { ConclaveError } from "../errors.js";
-import { invalid, JSON_BYTES_MAX, tooLarge } from "./call.js";
+import { ConclaveError, invalidOptions } from "../errors.js";
+import { JSON_BYTES_MAX, tooLarge } from "./call.js";
 
 const REQUEST_FIELDS = ["to", "key", "text", "input", "need", "editable", "expiresAt", "files", "state"];
 const STATE = /^\P{Cs}{0,1024}$/u;
@@ -26,13 +26,13 @@ export interface Asking {
 export async function partsOf(form: FormData): Promise<Parts> {
   const [requests, files]: [Blob[], Blob[]] = [[], []];
   for (const [name, part] of form) {
-    if (name !== "request" && name !== "file") throw invalid("a form has only the parts `request` and `file`");
+    if (name !== "request" && name !== "file") throw invalidOptions("a form has only the parts `request` and `file`");
     // The runtime has already decoded such a part, and has replaced its invalid bytes.
-    if (typeof part === "string") throw invalid(`the part \`${name}\` needs a \`filename\``);
+    if (typeof part === "string") throw invalidOptions(`the part \`${name}\` needs a \`filename\``);
     (name === "file" ? files : requests).push(part);
   }
   const [request] = requests;
-  if (request === undefined || requests.length > 1) throw invalid("a form has exactly one part `request`");
+  if (request === undefined || requests.length > 1) throw invalidOptions("a form has exactly one part `request`");
   if (request.size > JSON_BYTES_MAX) throw tooLarge("the part `request`", JSON_BYTES_MAX);
   if (files.some(({ size }) => size > OBJECT_FILE_BYTES_MAX)) throw tooLarge("a file", OBJECT_FILE_BYTES_MAX);
   return { json: new Uint8Array(await request.arrayBuffer()), files };
@@ -42,9 +42,9 @@ export async function partsOf(form: FormData): Promise<Parts> {
 export function parseAsking({ json, files: blobs }: Parts): Asking {
   const { to, state, files = [], ...options } = fieldsOf(json, REQUEST_FIELDS);
   if (state !== undefined && (typeof state !== "string" || !STATE.test(state)))
-    throw invalid("`state` is a text of at most 1024 characters");
+    throw invalidOptions("`state` is a text of at most 1024 characters");
   if (!Array.isArray(files) || files.length !== blobs.length)
-    throw invalid(`\`files\` needs one entry for each part \`file\`, and there are ${blobs.length} such parts`);
+    throw invalidOptions(`\`files\` needs one entry for each part \`file\`, and there are ${blobs.length} such parts`);
   return { to, state, options: { ...options, files: blobs.map((blob, index) => labelled(blob, files[index])) } };
 }
 
@@ -54,7 +54,9 @@ export const parseWithdrawal = ({ json }: Parts): Readonly<Record<string, unknow
 /** Clients escape a part's `filename` in different ways. So the name and the type, which are signed, come in the JSON. */
 function labelled(blob: Blob, label: unknown): File {
   if (!isObject(label) || wrongField(label, FILE_LABEL) !== undefined)
-    throw invalid("a file has a `name` of 1 to 255 characters, and a `type` in lower case such as `application/pdf`");
+    throw invalidOptions(
+      "a file has a `name` of 1 to 255 characters, and a `type` in lower case such as `application/pdf`",
+    );
   return new File([blob], label.name as string, { type: label.type as string });
 }
 
@@ -65,12 +67,13 @@ function fieldsOf(bytes: Uint8Array, names: readonly string[]): Record<string, u
     text = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true }).decode(bytes);
     value = JSON.parse(text);
   } catch {
-    throw invalid("the body is not JSON in UTF-8");
+    throw invalidOptions("the body is not JSON in UTF-8");
   }
-  if (!isObject(value)) throw invalid("the body is not a JSON object");
+  if (!isObject(value)) throw invalidOptions("the body is not a JSON object");
   for (const { path, problem } of jsonDifferences(text))
     throw new ConclaveError("content-invalid", `\`${path.join(".")}\` ${problem}`);
   const unknown = Object.keys(value).find((name) => !names.includes(name));
-  if (unknown !== undefined) throw invalid(`there is no field \`${unknown}\`; the fields are: ${names.join(", ")}`);
+  if (unknown !== undefined)
+    throw invalidOptions(`there is no field \`${unknown}\`; the fields are: ${names.join(", ")}`);
   return Object.fromEntries(Object.entries(value).filter(([, field]) => field !== null));
 }

@@ -1,7 +1,7 @@
 /** Parses the method, the address and the headers of a call for approvals. `docs/approvals.openapi.yaml` describes the calls. */
 import { OBJECT_FILE_BYTES_MAX } from "../content/fields.js";
 import { type ApprovalOutcome, OUTCOMES } from "../content/statement.js";
-import { ConclaveError } from "../errors.js";
+import { ConclaveError, invalidOptions } from "../errors.js";
 
 /** More than a request can hold, also as indented JSON. */
 export const JSON_BYTES_MAX = 131_072;
@@ -37,8 +37,6 @@ export type Call =
   | { readonly kind: "withdraw"; readonly body: BodyLabel }
   | ListCall;
 
-export const invalid = (message: string) => new ConclaveError("invalid-options", message);
-
 export const tooLarge = (what: string, bytesMax: number) =>
   new ConclaveError("too-large", `${what} has more than ${bytesMax} bytes`);
 
@@ -71,8 +69,8 @@ function parseList(url: URL): ListCall {
   const { after, ...given } = parametersOf(url, "status", "since", "until", "limit", "after");
   const statuses = ["open", ...OUTCOMES] as const;
   const status = statuses.find((one) => one === given.status);
-  if (status !== given.status) throw invalid(`\`status\` is one of: ${statuses.join(", ")}`);
-  if (after !== undefined && !CURSOR.test(after)) throw invalid("`after` is the `next` of the previous page");
+  if (status !== given.status) throw invalidOptions(`\`status\` is one of: ${statuses.join(", ")}`);
+  if (after !== undefined && !CURSOR.test(after)) throw invalidOptions("`after` is the `next` of the previous page");
   return {
     kind: "list",
     status,
@@ -87,8 +85,8 @@ function parametersOf<Name extends string>({ searchParams }: URL, ...names: Name
   const found: Partial<Record<Name, string>> = {};
   for (const [given, value] of searchParams) {
     const name = names.find((one) => one === given);
-    if (name === undefined) throw invalid(`this call has no parameter \`${given}\``);
-    if (name in found) throw invalid(`the parameter \`${name}\` occurs twice`);
+    if (name === undefined) throw invalidOptions(`this call has no parameter \`${given}\``);
+    if (name in found) throw invalidOptions(`the parameter \`${name}\` occurs twice`);
     found[name] = value;
   }
   return found;
@@ -97,7 +95,7 @@ function parametersOf<Name extends string>({ searchParams }: URL, ...names: Name
 function wholeNumber(name: string, text: string | undefined, least: number, most: number): number | undefined {
   if (text === undefined) return undefined;
   if (/^\d+$/.test(text) && Number(text) >= least && Number(text) <= most) return Number(text);
-  throw invalid(`\`${name}\` is a whole number from ${least} to ${most}`);
+  throw invalidOptions(`\`${name}\` is a whole number from ${least} to ${most}`);
 }
 
 const waitMsOf = (text: string | undefined): number => (wholeNumber("wait", text, 0, WAIT_SECONDS_MAX) ?? 0) * 1_000;
@@ -106,7 +104,9 @@ function labelOf(headers: Headers, mayBeForm: boolean): BodyLabel {
   const contentType = headers.get("content-type") ?? "";
   const isForm = mayBeForm && /^multipart\/form-data\s*;/i.test(contentType);
   if (!isForm && !/^application\/json\s*(;\s*charset="?utf-8"?)?$/i.test(contentType))
-    throw invalid(`send \`Content-Type: application/json\`${mayBeForm ? ", or `multipart/form-data` with files" : ""}`);
+    throw invalidOptions(
+      `send \`Content-Type: application/json\`${mayBeForm ? ", or `multipart/form-data` with files" : ""}`,
+    );
   const limit = isForm ? FORM_BYTES_MAX : JSON_BYTES_MAX;
   const declared = wholeNumber("Content-Length", headers.get("content-length") ?? undefined, 0, Infinity) ?? limit;
   if (declared > limit) throw tooLarge("the body", limit);

@@ -1,5 +1,5 @@
 /** Refuses an options object with a name that its function does not know. Ignoring it would hide a mistake, such as a lost token. */
-import type { ConclaveError } from "../errors.js";
+import { invalidOptions } from "../errors.js";
 import { tagOf } from "./kinds.js";
 
 /** The keys of every alternative of a union. */
@@ -23,16 +23,16 @@ const SYNONYMS: readonly (readonly [RegExp, string])[] = [
 ];
 
 /** Makes the check for one function's options. Its errors never show a value, which may be a secret. */
-export function optionCheck<Options>(names: Names<Options>, refuse: (message: string) => ConclaveError): OptionCheck {
+export function optionCheck<Options>(names: Names<Options>, toError = invalidOptions): OptionCheck {
   const known = Object.keys(names);
   return (options) => {
     if (options === undefined) return;
-    if (tagOf(options) !== "Object") throw refuse(`the options must be an object with some of: ${known.join(", ")}`);
+    if (tagOf(options) !== "Object") throw toError(`the options must be an object with some of: ${known.join(", ")}`);
     for (const [name, value] of Object.entries(options as object)) {
       if (value === undefined) continue;
-      if (!known.includes(name)) throw refuse(`there is no option \`${name}\`; ${suggest(name, known)}`);
+      if (!known.includes(name)) throw toError(`there is no option \`${name}\`; ${suggest(name, known)}`);
       if (name === "signal" && value !== null && typeof (value as Partial<AbortSignal>).aborted !== "boolean")
-        throw refuse("`signal` is not an AbortSignal");
+        throw toError("`signal` is not an AbortSignal");
     }
   };
 }
