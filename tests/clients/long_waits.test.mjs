@@ -6,7 +6,7 @@ import http from "node:http";
 import path from "node:path";
 import { test } from "node:test";
 import { Connection } from "../../target/client-package/dist/endpoint/transport/connection.js";
-import { waitOut } from "../../target/client-package/dist/endpoint/transport/retry.js";
+import { sleep } from "../../target/client-package/dist/endpoint/time/timer.js";
 import { outlastFetch } from "../support/impatient_fetch.mjs";
 import { listen } from "../support/listen.mjs";
 import { root } from "../support/project.mjs";
@@ -48,7 +48,7 @@ test("a stream may be silent for longer than one timer can wait", async (t) => {
 
 test("a wait that is longer than one timer ends at its time", async (t) => {
   t.mock.timers.enable({ apis: ["setTimeout"] });
-  const waiting = waitOut(TIMER_MS_MAX + 5, undefined).then(() => "over");
+  const waiting = sleep(TIMER_MS_MAX + 5, undefined).then(() => "over");
   const after = (ms) => {
     t.mock.timers.tick(ms);
     return Promise.race([waiting, new Promise((resolve) => setImmediate(resolve))]);

@@ -81,6 +81,7 @@ class Store {
         if (this.refusals.has(to)) throw this.refusals.get(to);
         if (!this.keys.has(to + key)) this.append(to, ME, content);
         this.keys.add(to + key);
+        return {};
       },
     };
     const source = new Source(endpoint, () => ({

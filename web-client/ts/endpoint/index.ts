@@ -12,9 +12,7 @@ export type { Values } from "./values.js";
 export type { StoreOptions } from "./opening/store.js";
 export type { KeyedPost } from "./posts/sending.js";
 export type { WebhookTarget } from "./push.js";
-export { withDeadline } from "./time/deadline.js";
-export { delay } from "./time/delay.js";
-export { startTimer } from "./time/timer.js";
+export { sleep, sleepOrThrow, startTimer, withDeadline } from "./time/timer.js";
 
 /** @internal */
 export { openExisting, openInObject } from "./open_in.js";

@@ -25,7 +25,7 @@ import { abortable } from "../rules/util/abort.js";
 import { streamOf } from "../rules/util/blob.js";
 import { isArrayBuffer, isBlob, isBytes } from "../rules/util/kinds.js";
 import { optionCheck } from "../rules/util/options.js";
-import { pause } from "./time/pause.js";
+import { yieldToPage } from "./time/yield.js";
 
 /** @internal */
 export { loadCore } from "./module/core.js";
@@ -223,7 +223,7 @@ export async function verify(
         progress.posts = found.posts.length;
         if (performance.now() - since > SLICE_MS) {
           onProgress?.({ ...progress });
-          await pause();
+          await yieldToPage();
           signal?.throwIfAborted();
           since = performance.now();
         }

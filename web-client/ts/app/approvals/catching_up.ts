@@ -1,5 +1,5 @@
 /** Knows whether an asker has read the conversations of an approval to their end. Start at `catchingUpOf`. */
-import { delay, type Endpoint, type ConversationCache, withDeadline } from "../../endpoint/index.js";
+import { sleepOrThrow, type Endpoint, type ConversationCache, withDeadline } from "../../endpoint/index.js";
 import type { AgentAddress } from "../../rules/types.js";
 import { linkedController } from "../../rules/util/abort.js";
 import type { PostReader } from "./post_reader.js";
@@ -85,7 +85,7 @@ class AfterAbsence implements CatchingUp, Progress {
   }
 
   async #read(signal: AbortSignal): Promise<void> {
-    await Promise.race([this.#endpoint.settled({ quietMs: 0, signal }), delay(WAIT_MS_MAX, signal)]);
+    await Promise.race([this.#endpoint.settled({ quietMs: 0, signal }), sleepOrThrow(WAIT_MS_MAX, signal)]);
     await this.#reader.catchUp();
   }
 }

@@ -6,7 +6,7 @@ import type { Endpoint, KeyedPost } from "../../endpoint/index.js";
 import { readContent } from "../../rules/content/read.js";
 import { ConclaveError } from "../../rules/errors.js";
 import type { AgentAddress, Content, HistoryEntry, Post } from "../../rules/types.js";
-import { storeOnce } from "./store_once.js";
+import { storeOnce } from "../posts/store_once.js";
 
 /** A response, with the post that carried it. */
 type Posted<Response> = Response & Pick<Post, "hash" | "postId">;

@@ -28,7 +28,7 @@ import type { AgentAddress } from "../../rules/types.js";
 import { KeyedQueue } from "../../rules/util/keyed_queue.js";
 import { CoalescingTask } from "../../rules/util/coalescing_task.js";
 import { checkAuthored, checkStatement, signStatement } from "../receipt/statements.js";
-import { storeOnce } from "./store_once.js";
+import { storeOnce } from "../posts/store_once.js";
 import type { ReadPost } from "./post_reader.js";
 import { scan, Table } from "./table.js";
 

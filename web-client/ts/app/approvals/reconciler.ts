@@ -19,7 +19,7 @@ import { signStatement } from "../receipt/statements.js";
 import { deviceOf, recipientsOf } from "../users/devices.js";
 import type { Progress } from "./catching_up.js";
 import { SentRequests } from "./sent_requests.js";
-import { storeOnce } from "./store_once.js";
+import { storeOnce } from "../posts/store_once.js";
 
 /** How long one step may wait for the deployment. A later pass tries it again. */
 const STEP_LIMIT = {

@@ -5,7 +5,7 @@ import type { AgentAddress } from "../../rules/types.js";
 import { isAgent } from "../../rules/addresses.js";
 import { DAY_MS } from "../../rules/util/time.js";
 import { ReceivedRequests } from "./received_requests.js";
-import { storeOnce } from "./store_once.js";
+import { storeOnce } from "../posts/store_once.js";
 import { PostReader } from "./post_reader.js";
 
 /** A device that was not opened for this long is idle, and gets no requests. So it says hello once in each such period. */

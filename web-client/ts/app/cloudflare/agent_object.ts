@@ -14,7 +14,7 @@ import type { ApprovalOptions } from "../approvals/terms.js";
 import type { Party } from "../../rules/content/statement.js";
 import wasm from "../../conclave_web_client_bg.wasm";
 import {
-  delay,
+  sleepOrThrow,
   type DeploymentOptions,
   type Endpoint,
   type EndpointOptions,
@@ -252,7 +252,7 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
       this.#schedule.stillOpen();
       for (let polls = 0; polls < ALARM_MS_MAX / POLL_MS; polls += 1) {
         if (await agent.runMaintenance()) return this.#schedule.again();
-        await Promise.race([agent.closed, delay(POLL_MS, over.signal)]);
+        await Promise.race([agent.closed, sleepOrThrow(POLL_MS, over.signal)]);
         if (agent.isClosing) return agent.closed;
         this.#http.callbacks.sendDue();
       }

@@ -1,6 +1,6 @@
 /** One opening of an object's agent. It handles messages until nothing has happened for a while, and closes. Start at `#run`. */
 import {
-  delay,
+  sleepOrThrow,
   type Endpoint,
   type ObjectStorage,
   type ConversationCache,
@@ -220,7 +220,7 @@ export class AwakeAgent {
   }
 
   async #quiet({ endpoint, webhook }: Opened, signal: AbortSignal): Promise<"none" | "maybe"> {
-    await delay(this.#isWorking() ? QUIET_MS : this.#lastActiveAt + QUIET_MS - Date.now(), signal);
+    await sleepOrThrow(this.#isWorking() ? QUIET_MS : this.#lastActiveAt + QUIET_MS - Date.now(), signal);
     // A flood never settles, and a result that is due again must not wait for that.
     if (!this.#isIdle()) return "maybe";
     await endpoint.settled({ quietMs: QUIET_MS, signal });

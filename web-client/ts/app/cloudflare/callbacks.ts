@@ -5,7 +5,7 @@
 import type { ObjectStorage } from "../../endpoint/index.js";
 import { describeError } from "../../rules/util/foreign_error.js";
 import { backoffMs, DAY_MS } from "../../rules/util/time.js";
-import { limited } from "../serve/limited.js";
+import { withTimeout } from "../serve/timeout.js";
 import { signedHeaders } from "./webhook.js";
 
 /** Where an agent sends the callbacks of {@link routeApprovals}. */
@@ -116,7 +116,7 @@ export class Callbacks {
       await response.body?.cancel();
       if (!response.ok) throw new Error(`its receiver answered ${response.status}`);
     };
-    await limited("its receiver", post, ANSWER_MS_MAX);
+    await withTimeout("its receiver", post, ANSWER_MS_MAX);
   }
 
   #query<T>(statement: string, ...values: unknown[]): T[] {

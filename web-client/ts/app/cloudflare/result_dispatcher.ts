@@ -12,9 +12,9 @@ import { Deferred } from "../../rules/util/deferred.js";
 import { Asker } from "../approvals/asker.js";
 import { type Budget, SentRequests } from "../approvals/sent_requests.js";
 import { type ApprovalResult, resultOf } from "../approvals/result.js";
-import { storeOnce } from "../approvals/store_once.js";
+import { storeOnce } from "../posts/store_once.js";
 import { timeIn } from "../approvals/table.js";
-import { limited } from "../serve/limited.js";
+import { withTimeout } from "../serve/timeout.js";
 import type { Reply } from "../serve/reply.js";
 import type { RunExclusive } from "../serve/server.js";
 import { deviceOf } from "../users/devices.js";
@@ -92,7 +92,7 @@ export class ResultDispatcher {
     const result = resultOf(endpoint, asked, asked.handOver?.attempts !== 0) as ApprovalResult;
     const reply = await this.#runExclusive(async () => {
       await this.#sentRequests.change(key, (stored) => handingOver(stored, endpoint.now()));
-      return limited("onApproval", () => this.#handlers.onApproval(result));
+      return withTimeout("onApproval", () => this.#handlers.onApproval(result));
     });
     if (reply !== undefined) await this.#reply(asked, reply);
     await this.#sentRequests.change(key, (stored) => ({ ...stored, handOver: undefined }));

@@ -1,5 +1,5 @@
 /** The service worker's global scope, and the one way to learn whether the app is open. */
-import { startTimer } from "../../endpoint/index.js";
+import { sleep } from "../../endpoint/index.js";
 import { IS_APP_OPEN } from "../../rules/push.js";
 
 interface WindowClient {
@@ -27,8 +27,8 @@ export const windows = (): Promise<WindowClient[]> =>
  * may be at any path, and its origin may also have a blog or a login page.
  */
 export async function firstWithApp(among: readonly WindowClient[], waitMs: number): Promise<WindowClient | undefined> {
-  let cancel: (() => void) | undefined;
-  const late = new Promise((resolve) => (cancel = startTimer(() => resolve(false), waitMs)));
+  const done = new AbortController();
+  const late = sleep(waitMs, done.signal).then(() => false);
   const asked = among.map((window) => {
     const { port1, port2 } = new MessageChannel();
     window.postMessage(IS_APP_OPEN, [port2]);
@@ -38,7 +38,7 @@ export async function firstWithApp(among: readonly WindowClient[], waitMs: numbe
     for (const { window, answer } of asked) if (await Promise.race([answer, late])) return window;
     return undefined;
   } finally {
-    cancel?.();
+    done.abort();
     for (const { port } of asked) port.close();
   }
 }

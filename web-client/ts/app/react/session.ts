@@ -4,9 +4,10 @@ import { ConclaveError, invalidOptions } from "../../rules/errors.js";
 import type { ConnectionEvent } from "../../rules/events.js";
 import { describeError } from "../../rules/util/foreign_error.js";
 import { isError } from "../../rules/util/kinds.js";
+import { backoffMs } from "../../rules/util/time.js";
 
-/** The pause before opening again doubles between these. */
-const RETRY_MS = { min: 1_000, max: 30_000 };
+/** The exponential backoff after a failure to open. */
+const RETRY_MS = { first: 1_000, longest: 30_000 };
 
 export type SessionState =
   | { readonly status: "opening"; readonly endpoint?: undefined; readonly error?: undefined }
@@ -29,7 +30,7 @@ export class Session {
   #state = OPENING;
   /** Ends the current attempt, or the pause before it. `undefined` while the session is stopped. */
   #cancel: (() => void) | undefined;
-  #pauseMs = 0;
+  #failures = 0;
   /** What the last attempt opened. It stays after its end, because another user may be logged in by the time of a reset. */
   #opened: Endpoint | undefined;
   #resetting: Promise<void> | undefined;
@@ -97,8 +98,7 @@ export class Session {
     if (signal.aborted) return;
     this.#set({ status: "failed", error: isError(failure) ? failure : new Error(describeError(failure)) });
     if (!(this.#opener.reset && failure instanceof ConclaveError && failure.retryable)) return;
-    this.#pauseMs = Math.min(Math.max(2 * this.#pauseMs, RETRY_MS.min), RETRY_MS.max);
-    this.#openAfter(this.#pauseMs);
+    this.#openAfter(backoffMs(RETRY_MS, ++this.#failures));
   }
 
   /** Follows the endpoint until the signal aborts or the endpoint ends. Returns the reason for its end. */
@@ -106,7 +106,7 @@ export class Session {
     this.#opened = undefined;
     const endpoint = await this.#opener.open(signal);
     if (!signal.aborted) this.#opened = endpoint;
-    this.#pauseMs = 0;
+    this.#failures = 0;
     for await (const _ of endpoint.events({ signal })) {
       const { state, isRetired } = endpoint.state.connection;
       if (signal.aborted || (isRetired ? "retired" : state) === this.#state.status) continue;

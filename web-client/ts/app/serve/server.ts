@@ -14,7 +14,7 @@ import { describeError } from "../../rules/util/foreign_error.js";
 import { Asker } from "../approvals/asker.js";
 import { userOfKey } from "../users/directory.js";
 import { judgePost } from "../users/judge.js";
-import { HANDLING_MS_MAX, limited } from "./limited.js";
+import { HANDLING_MS_MAX, withTimeout } from "./timeout.js";
 import { Replier } from "./reply.js";
 import type { MessageHandler, ServeEvent, ServeOptions } from "./types.js";
 
@@ -195,7 +195,7 @@ export class Server {
 
       endpoint.part(HandedOut).add(message.address, message.hash);
       const handle = (signal: AbortSignal) => this.#handler(message, { id, from, standing, signal });
-      const reply = await limited("the handler", handle, timeoutMs, this.#ending.signal);
+      const reply = await withTimeout("the handler", handle, timeoutMs, this.#ending.signal);
       return end(
         work,
         reply === undefined ? { acknowledge } : { acknowledge, replier: new Replier(endpoint, message, reply) },

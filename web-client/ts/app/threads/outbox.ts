@@ -6,11 +6,13 @@
 import type { EndpointEvent } from "../../rules/events.js";
 import { isUser } from "../../rules/addresses.js";
 import { type Endpoint, startTimer } from "../../endpoint/index.js";
-import { ConclaveError, type ErrorCode, hasCode } from "../../rules/errors.js";
+import { ConclaveError, type ErrorCode } from "../../rules/errors.js";
 import type { Address, AgentAddress, Content } from "../../rules/types.js";
 import { CoalescingTask } from "../../rules/util/coalescing_task.js";
 import { isGroup } from "../../rules/threads/address.js";
 import { copyOf, type Outgoing, postFor } from "../../rules/threads/outgoing.js";
+import { backoffMs } from "../../rules/util/time.js";
+import { storeOnce } from "../posts/store_once.js";
 import type { People } from "./people.js";
 import type { ThreadAddress } from "../../rules/threads/types.js";
 
@@ -23,9 +25,9 @@ const postKey = (id: string): string => `threads/${id}`;
 /** How many messages may wait. One thread cannot take the room of all. */
 export const WAITING_MAX = { inThread: 256, inAll: 4_096 };
 
-/** The pause before the next attempt doubles between these. */
-const RETRY_MS = { min: 1_000, max: 60_000 };
-/** With more waiting threads, the longest pause grows, so that their lookups stay within the Registry's limits. */
+/** The exponential backoff of a thread whose first message cannot be posted. */
+const RETRY_MS = { first: 1_000, longest: 60_000 };
+/** With more waiting threads, the longest delay grows, so that their lookups stay within the Registry's limits. */
 const THREADS_AT_FULL_PACE = 10;
 
 /** Waiting does not help against these. */
@@ -44,7 +46,7 @@ type Outcome = "recorded" | "full" | ConclaveError;
 /** The messages of one thread leave one after the other. */
 interface ThreadQueue {
   readonly attempts: CoalescingTask<void>;
-  pauseMs: number;
+  delayMs: number;
   cancelRetry?: (() => void) | undefined;
 }
 
@@ -157,7 +159,7 @@ export class Outbox {
   #queueOf(thread: ThreadAddress): ThreadQueue {
     const queue: ThreadQueue = this.#queues.get(thread) ?? {
       attempts: new CoalescingTask(() => this.#attempt(thread, queue)),
-      pauseMs: 0,
+      delayMs: 0,
     };
     this.#queues.set(thread, queue);
     return queue;
@@ -166,26 +168,27 @@ export class Outbox {
   #retryLater(thread: ThreadAddress): void {
     const queue = this.#queueOf(thread);
     if (queue.cancelRetry !== undefined || this.#closed.aborted) return;
-    const waiting = [...this.#queues.values()].filter(({ pauseMs }) => pauseMs > 0).length;
-    const longest = RETRY_MS.max * Math.max(1, waiting / THREADS_AT_FULL_PACE);
-    queue.pauseMs = Math.min(Math.max(2 * queue.pauseMs, RETRY_MS.min), longest);
+    const waiting = [...this.#queues.values()].filter(({ delayMs }) => delayMs > 0).length;
+    const longest = RETRY_MS.longest * Math.max(1, waiting / THREADS_AT_FULL_PACE);
+    // The cap varies, so the backoff continues from the last delay, and not from a count of failures.
+    queue.delayMs = queue.delayMs === 0 ? RETRY_MS.first : backoffMs({ first: queue.delayMs, longest }, 2);
     queue.cancelRetry = startTimer(() => {
       queue.cancelRetry = undefined;
       void queue.attempts.run();
-    }, queue.pauseMs);
+    }, queue.delayMs);
   }
 
   /** Delivers a thread's messages up to the first that must wait. Never throws. */
   async #attempt(thread: ThreadAddress, queue: ThreadQueue): Promise<void> {
-    // After a pause, the stored list of devices is the reason for waiting, so it must not be used again.
-    const maxAgeMs = queue.pauseMs > RETRY_MS.min ? Math.min(queue.pauseMs / 2, RETRY_MS.max) : undefined;
+    // On a retry, the stored list of devices is the reason for waiting, so it must not be used again.
+    const maxAgeMs = queue.delayMs > RETRY_MS.first ? Math.min(queue.delayMs / 2, RETRY_MS.longest) : undefined;
     try {
       for (const [key, outgoing] of await this.#reads.run()) {
         if (outgoing.thread !== thread) continue;
         if (!(await this.#deliver(key, outgoing, maxAgeMs))) return this.#retryLater(thread);
       }
       queue.cancelRetry?.();
-      Object.assign(queue, { pauseMs: 0, cancelRetry: undefined });
+      Object.assign(queue, { delayMs: 0, cancelRetry: undefined });
     } catch {
       // The network, the login or the store is missing. The endpoint reports that, and the message stays.
       this.#retryLater(thread);
@@ -243,11 +246,9 @@ export class Outbox {
 
   async #record(to: Address, id: string, content: Content): Promise<Outcome> {
     try {
-      await this.#endpoint.sendOnce(to, postKey(id), content, { until: "stored" });
+      await storeOnce(this.#endpoint, to, postKey(id), content);
       return "recorded";
     } catch (thrown) {
-      // Another release of this package has made the post, in another form.
-      if (hasCode(thrown, "idempotency-conflict")) return "recorded";
       if (!(thrown instanceof ConclaveError && REFUSALS.includes(thrown.code))) throw thrown;
       return thrown.retryable ? "full" : thrown;
     }

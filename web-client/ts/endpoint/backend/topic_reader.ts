@@ -4,9 +4,10 @@
  *
  * It tries a WebSocket, then a streaming response, then polling (docs/decisions/0015). Start reading at `#run`.
  */
+import { sleep } from "../time/timer.js";
 import type { Connection } from "../transport/connection.js";
 import { limitDelayOf } from "../transport/details.js";
-import { delayAfter, isRefusal, LONGEST_DELAY_MS, waitOut } from "../transport/retry.js";
+import { delayAfter, isRefusal, LONGEST_DELAY_MS } from "../transport/retry.js";
 import { type End, unexpectedEnd } from "../transport/status.js";
 import { whenAborted } from "../../rules/util/abort.js";
 import type { Attempt } from "./attempt.js";
@@ -97,7 +98,7 @@ export class TopicReader {
       failures = connectedAt === undefined ? failures + 1 : (briefAttempts += 1);
       const limitMs = limitDelayOf(end) ?? 0;
       await pause(delayAfter(failures), signal, (pauseMs) => this.#consumer.retrying(end, failures, pauseMs + limitMs));
-      if (limitMs > 0) await waitOut(limitMs, signal);
+      if (limitMs > 0) await sleep(limitMs, signal);
     }
   }
 

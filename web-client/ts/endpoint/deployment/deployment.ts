@@ -6,6 +6,7 @@ import { callOnce } from "../backend/calls.js";
 import { GET_CONFIGURATION } from "../backend/rpcs.js";
 import { ConclaveError } from "../../rules/errors.js";
 import type { PlatformHost } from "../host/host.js";
+import { withDeadline } from "../time/timer.js";
 import { baseAddress } from "../transport/address.js";
 import { type CallOptions, Connection } from "../transport/connection.js";
 import type { Credential } from "../transport/credential.js";
@@ -110,16 +111,14 @@ export async function fetchIdentifier(connection: Connection, options: CallOptio
  */
 export async function askForRegistryKey(connection: Connection): Promise<string | undefined> {
   // Unlike `timeoutMs`, a signal also limits the wait for a credential.
-  const deadline = new AbortController();
-  const timer = setTimeout(() => deadline.abort(), OFFLINE_AFTER_MS);
   try {
-    return await askForText(connection, GET_SIGNER, { signal: deadline.signal });
+    return await withDeadline({ ms: OFFLINE_AFTER_MS }, undefined, (signal) =>
+      askForText(connection, GET_SIGNER, { signal }),
+    );
   } catch (thrown) {
     const error = openError(connection, thrown);
     if (error.code === "unauthenticated") throw error;
     return undefined;
-  } finally {
-    clearTimeout(timer);
   }
 }
 

@@ -1,10 +1,9 @@
 /** Finds out whose device an endpoint without a name is. The answer selects the store (decision 0065). */
 import { callOnce } from "../backend/calls.js";
 import { ConclaveError } from "../../rules/errors.js";
+import { withDeadline } from "../time/timer.js";
 import type { Connection } from "../transport/connection.js";
 import type { UserAddress } from "../../rules/types.js";
-import { linkedController } from "../../rules/util/abort.js";
-import { startTimer } from "../time/timer.js";
 import { OFFLINE_AFTER_MS, openError } from "./deployment.js";
 import { principalOf } from "../../rules/users/principal.js";
 import { userIdOf } from "../../rules/addresses.js";
@@ -39,19 +38,13 @@ export async function findLogin(connection: Connection, user: unknown, signal?: 
   connection.treatAsLogin();
   if (user === undefined) return askForLogin(connection, signal);
   const expected = await loginOf(user);
-  const deadline = linkedController(signal);
-  const cancel = startTimer(() => deadline.abort(), OFFLINE_AFTER_MS);
-  const found = await askForLogin(connection, deadline.signal)
-    .catch((thrown: unknown) => {
-      signal?.throwIfAborted();
-      if (thrown instanceof ConclaveError && (thrown.code === "unauthenticated" || thrown.code === "no-user"))
-        throw thrown;
-      return expected;
-    })
-    .finally(() => {
-      cancel();
-      deadline.abort();
-    });
+  const asking = withDeadline({ ms: OFFLINE_AFTER_MS }, signal, (deadline) => askForLogin(connection, deadline));
+  const found = await asking.catch((thrown: unknown) => {
+    signal?.throwIfAborted();
+    if (thrown instanceof ConclaveError && (thrown.code === "unauthenticated" || thrown.code === "no-user"))
+      throw thrown;
+    return expected;
+  });
   if (found.user !== expected.user) throw new ConclaveError("unauthenticated", "another user than `user` is logged in");
   return expected;
 }

@@ -7,10 +7,10 @@
 import { ConclaveError } from "../../rules/errors.js";
 import type { HttpSettings } from "../transport/http_options.js";
 import { untimedFetch } from "../transport/untimed_fetch.js";
-import { delayAfter, waitOut } from "../transport/retry.js";
+import { delayAfter } from "../transport/retry.js";
 import { abortable, linkedController } from "../../rules/util/abort.js";
 import { describeError } from "../../rules/util/foreign_error.js";
-import { startTimer } from "../time/timer.js";
+import { sleep, startTimer } from "../time/timer.js";
 import type { Bytes } from "../../rules/content/cipher.js";
 
 const ATTEMPTS_MAX = 3;
@@ -138,7 +138,7 @@ async function retrying<T>(signal: AbortSignal, attempt: () => Promise<T>): Prom
     } catch (thrown) {
       const isPassing = thrown instanceof ConclaveError && thrown.code === "network-unavailable";
       if (!isPassing || failures === ATTEMPTS_MAX) throw thrown;
-      await waitOut(delayAfter(failures), signal);
+      await sleep(delayAfter(failures), signal);
       signal.throwIfAborted();
     }
   }

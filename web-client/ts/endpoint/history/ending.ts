@@ -5,7 +5,6 @@ import type { Address, AgentAddress } from "../../rules/types.js";
 import { abortable } from "../../rules/util/abort.js";
 import { toBase64url } from "../../rules/util/base64url.js";
 import { describeError } from "../../rules/util/foreign_error.js";
-import { startTimer } from "../time/timer.js";
 import {
   addressOf,
   type HeadLine,
@@ -13,6 +12,7 @@ import {
   readDescriptor,
   type TimestampLine,
 } from "../../rules/evidence/certified.js";
+import { sleepOrThrow } from "../time/timer.js";
 import { exportHistory, readLines, type SnapshotEnd } from "./history.js";
 import { type Exporter, usersOf } from "./member_users.js";
 
@@ -169,11 +169,6 @@ async function gatherHeads(
     const heads = await client.call("signHead", [conversationId, isDue ? places : 0, sinceMs], signal);
     places = toAsk(heads);
     if (places === 0 || waitedMs >= withinMs) return heads;
-    await abortable(
-      new Promise<void>((resolve) =>
-        startTimer(resolve, Math.min(bounded(waitedMs / 8, POLL_MS), withinMs - waitedMs)),
-      ),
-      signal,
-    );
+    await sleepOrThrow(Math.min(bounded(waitedMs / 8, POLL_MS), withinMs - waitedMs), signal);
   }
 }

@@ -10,7 +10,7 @@ import type { AgentAddress, OpeningProgress } from "../../rules/types.js";
 import type { OpenOptions } from "../deployment/open_options.js";
 import { Broadcast } from "../../rules/util/broadcast.js";
 import { Deferred } from "../../rules/util/deferred.js";
-import { nextTask } from "../time/pause.js";
+import { nextTask } from "../time/yield.js";
 import { StorageUse } from "./storage_use.js";
 import type { Check, CheckerPool } from "./stored_records/pool.js";
 

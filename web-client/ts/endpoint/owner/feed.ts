@@ -16,7 +16,7 @@ import type { CallOptions, Connection } from "../transport/connection.js";
 import { isRetryable } from "../transport/retry.js";
 import { explain } from "../transport/status.js";
 import { abortable } from "../../rules/util/abort.js";
-import { nextTask } from "../time/pause.js";
+import { nextTask } from "../time/yield.js";
 import { Backlog, type FeedEnvelope } from "./backlog.js";
 
 /** Retryable failures in a row that are not reported as being offline (CONV-H15). */

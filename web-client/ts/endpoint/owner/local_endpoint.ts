@@ -12,6 +12,7 @@ import type { SentPost } from "../../rules/types.js";
 import type { Host } from "../host/host.js";
 import type { SeedVault } from "../host/keys/seed_vault.js";
 import { loadStoreCore } from "../host/store_core.js";
+import { sleep } from "../time/timer.js";
 import type { RawDelivery, Watcher } from "./messages.js";
 import { BEGIN } from "./live_state.js";
 import type { Connection } from "../transport/connection.js";
@@ -292,7 +293,6 @@ async function awaitDelivery({ handle, events, signal }: Context, from: number):
 /** Resolves when everything is sent and the push subscriptions are current, or when nothing can be sent. */
 async function drain({ handle, events, push, signal }: Context): Promise<void> {
   const isOffline = (): boolean => events.live.state().connection.state === "offline";
-  while (signal?.aborted !== true && !isOffline() && (await handle.has_unsent()))
-    await new Promise((resolve) => setTimeout(resolve, DRAIN_POLL_MS));
+  while (signal?.aborted !== true && !isOffline() && (await handle.has_unsent())) await sleep(DRAIN_POLL_MS);
   if (!isOffline()) await push.flush();
 }

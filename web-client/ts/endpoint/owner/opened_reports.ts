@@ -1,8 +1,9 @@
 /** Keeps a device among its user's active ones, which are the five that were opened last, within 30 days. */
 import { DAY_MS } from "../../rules/util/time.js";
 import { callOnce } from "../backend/calls.js";
+import { sleep } from "../time/timer.js";
 import type { Connection } from "../transport/connection.js";
-import { delayAfter, waitOut } from "../transport/retry.js";
+import { delayAfter } from "../transport/retry.js";
 
 const REPORT_OPENED = {
   path: "/conclave.registry.v1.RegistryService/ReportOpened",
@@ -20,7 +21,7 @@ export async function reportOpened(connection: Connection, signal: AbortSignal):
     try {
       await callOnce(connection, REPORT_OPENED, {}, { signal });
       failures = 0;
-      await waitOut(DAY_MS, signal);
+      await sleep(DAY_MS, signal);
     } catch {
       failures += 1;
       await pause(delayAfter(failures, RETRY_MS_MAX), signal);

@@ -1,7 +1,6 @@
 /** Waits until the endpoint has nothing left to do; `src/endpoint/settled.rs` is the other side. */
-import { abortable } from "../../rules/util/abort.js";
-import { Deferred } from "../../rules/util/deferred.js";
-import { startTimer } from "../time/timer.js";
+import { backoffMs } from "../../rules/util/time.js";
+import { sleepOrThrow } from "../time/timer.js";
 
 /** Strangers delay the result by at most this many milliseconds. Otherwise anybody could keep a program awake for ever. */
 const STRANGERS_WAIT_MS = 10_000;
@@ -19,12 +18,11 @@ export async function untilSettled(
   signal: AbortSignal | undefined,
 ): Promise<void> {
   const strangersUntil = Date.now() + quietMs + STRANGERS_WAIT_MS;
-  for (let pollMs = POLL_MS.first; ; pollMs = Math.min(2 * pollMs, POLL_MS.longest)) {
+  for (let polls = 1; ; polls++) {
     const idleMs = await look(Date.now() < strangersUntil);
     if (idleMs !== undefined && idleMs >= quietMs) return;
     // Also short while the endpoint is idle: only a look notices that it has ended.
-    const due = new Deferred();
-    const cancel = startTimer(due.resolve, Math.min(idleMs === undefined ? pollMs : quietMs - idleMs, POLL_MS.longest));
-    await abortable(due.promise, signal).finally(cancel);
+    const waitMs = idleMs === undefined ? backoffMs(POLL_MS, polls) : Math.min(quietMs - idleMs, POLL_MS.longest);
+    await sleepOrThrow(waitMs, signal);
   }
 }

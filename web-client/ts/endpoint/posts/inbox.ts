@@ -2,7 +2,7 @@
 import { ConclaveError } from "../../rules/errors.js";
 import type { EndpointClient } from "../tabs/endpoint_client.js";
 import type { Delivery } from "../../rules/types.js";
-import { nextTask } from "../time/pause.js";
+import { nextTask } from "../time/yield.js";
 import { toDelivery } from "./messages.js";
 
 /** How to read the inbox. */

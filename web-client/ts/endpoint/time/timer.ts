@@ -1,4 +1,9 @@
-/** Timers for delays that a caller or a deployment chooses. Only a constant may go to `setTimeout` itself; a test checks that. */
+/**
+ * Timers, sleeps and deadlines. Each clears its timer when it is aborted, because a timer keeps a process or a Durable Object awake.
+ *
+ * Use these for every delay that is computed. Only a constant may go to `setTimeout` itself; a test checks that.
+ */
+import { linkedController } from "../../rules/util/abort.js";
 
 /** A longer timer of the runtime overflows, and fires at once. This is almost 25 days. */
 const STEP_MS_MAX = 2 ** 31 - 1;
@@ -11,4 +16,46 @@ export function startTimer(callback: () => void, delayMs: number): () => void {
   };
   wait(delayMs);
   return () => clearTimeout(timer);
+}
+
+/** Resolves after `delayMs`, or as soon as `signal` aborts. */
+export function sleep(delayMs: number, signal?: AbortSignal): Promise<void> {
+  return new Promise((resolve) => {
+    const stop = () => {
+      cancel();
+      signal?.removeEventListener("abort", stop);
+      resolve();
+    };
+    const cancel = startTimer(stop, Math.max(delayMs, 0));
+    if (signal?.aborted === true) stop();
+    else signal?.addEventListener("abort", stop);
+  });
+}
+
+/** Like {@link sleep}, but rejects with the signal's reason when it aborts. */
+export async function sleepOrThrow(delayMs: number, signal: AbortSignal | undefined): Promise<void> {
+  await sleep(delayMs, signal);
+  signal?.throwIfAborted();
+}
+
+/** How long the work may take, and the reason with which its signal aborts after that. */
+export interface TimeLimit {
+  readonly ms: number;
+  late?(): Error;
+}
+
+/** Runs `work` with a signal that aborts when it is over, has taken too long, or `outer` aborts. The work must heed the signal. */
+export async function withDeadline<T>(
+  { ms, late }: TimeLimit,
+  outer: AbortSignal | undefined,
+  work: (signal: AbortSignal) => Promise<T>,
+): Promise<T> {
+  const attempt = linkedController(outer);
+  const cancel = startTimer(() => attempt.abort(late?.()), ms);
+  try {
+    return await work(attempt.signal);
+  } finally {
+    cancel();
+    attempt.abort();
+  }
 }

@@ -2,8 +2,8 @@
  * A shareable connection to a deployment: unary calls, streams, one credential and one set of call counters. It treats
  * messages as bytes, and runs in windows, workers and Node.
  */
-import { abortable } from "../../rules/util/abort.js";
-import { startTimer } from "../time/timer.js";
+import { abortable, linkedController } from "../../rules/util/abort.js";
+import { sleep, startTimer } from "../time/timer.js";
 import type { ProofSource } from "./agent_proof.js";
 import { type Caller, type Credential, CredentialSource } from "./credential.js";
 import { isDeviceRetired, isProofRefused, limitCategoryOf, limitDelayOf } from "./details.js";
@@ -11,7 +11,7 @@ import { type Arrival, frame } from "./frames.js";
 import { type HttpOptions, type HttpSettings, parseHttpOptions } from "./http_options.js";
 import { HttpSender } from "./http_sender.js";
 import { request, type RequestOptions } from "./response.js";
-import { credentialCodeOf, delayAfter, FIRST_DELAY_MS, waitOut } from "./retry.js";
+import { credentialCodeOf, delayAfter, FIRST_DELAY_MS } from "./retry.js";
 import { carryBySocket, connectEarly, hasWebSockets } from "./socket.js";
 import { Counters } from "./statistics.js";
 import { CallFailure, localEnd, unexpectedEnd } from "./status.js";
@@ -59,7 +59,7 @@ class Shared {
   readonly streams = new Set<Stream>();
   /** The streams that use a response body instead of a WebSocket. */
   readonly bodies = new Set<Stream>();
-  readonly pauses = new Set<() => void>();
+  readonly pauses = new Set<AbortController>();
   /** The last call of {@link reconnect}. Each call makes a new object. */
   lastWake = { atMs: -Infinity };
   isTrying = false;
@@ -74,7 +74,7 @@ class Shared {
 
   readonly reconnect = (): void => {
     this.lastWake = { atMs: Date.now() };
-    for (const stop of [...this.pauses]) stop();
+    for (const pause of this.pauses) pause.abort();
     for (const stream of [...this.streams]) stream.check();
   };
 }
@@ -152,7 +152,8 @@ export class Connection {
         if (delayMs === undefined || !this.#mayWait(delayMs, waits)) throw thrown;
         options.onLimit?.(limitCategoryOf(thrown.end), delayMs);
         // Calls that were refused together get the same delay, but there will be room for only one. The back-off spreads them.
-        await waitOut(delayMs + delayAfter(waits + 1), options.signal);
+        // `reconnectNow` must not end this wait: a new network does not lift a rate limit.
+        await sleep(delayMs + delayAfter(waits + 1), options.signal);
       }
     }
   }
@@ -218,21 +219,14 @@ export class Connection {
     };
   }
 
-  #pause(delayMs: number, signal?: AbortSignal): Promise<void> {
-    return new Promise((resolve) => {
-      const stop = () => {
-        cancel();
-        signal?.removeEventListener("abort", stop);
-        this.#shared.pauses.delete(stop);
-        this.#watchNetwork();
-        resolve();
-      };
-      const cancel = startTimer(stop, delayMs);
-      this.#shared.pauses.add(stop);
-      this.#watchNetwork();
-      if (signal?.aborted === true) stop();
-      else signal?.addEventListener("abort", stop);
-    });
+  async #pause(delayMs: number, signal?: AbortSignal): Promise<void> {
+    const pause = linkedController(signal);
+    this.#shared.pauses.add(pause);
+    this.#watchNetwork();
+    await sleep(delayMs, pause.signal);
+    pause.abort();
+    this.#shared.pauses.delete(pause);
+    this.#watchNetwork();
   }
 
   /**

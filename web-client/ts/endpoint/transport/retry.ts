@@ -1,6 +1,5 @@
 /** Decides which failures are retried, and after what delay (API-284), for calls, subscriptions and the wasm module. */
 import { backoffMs } from "../../rules/util/time.js";
-import { startTimer } from "../time/timer.js";
 import type { Code, End } from "./status.js";
 
 /** The delay after a first failure, before jitter, in milliseconds. */
@@ -50,18 +49,4 @@ export function credentialCodeOf(end: End): "credential-failed" | "unauthenticat
 export function delayAfter(failures: number, longestMs = LONGEST_DELAY_MS): number {
   const delay = backoffMs({ first: FIRST_DELAY_MS, longest: longestMs }, failures);
   return delay * (0.8 + 0.4 * Math.random());
-}
-
-/** Waits for a rate limit. Only the signal ends the wait early: a page that wakes up has no more room than before. */
-export function waitOut(delayMs: number, signal: AbortSignal | undefined): Promise<void> {
-  return new Promise((resolve) => {
-    const stop = () => {
-      cancel();
-      signal?.removeEventListener("abort", stop);
-      resolve();
-    };
-    const cancel = startTimer(stop, delayMs);
-    if (signal?.aborted === true) stop();
-    else signal?.addEventListener("abort", stop);
-  });
 }

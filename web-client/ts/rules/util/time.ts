@@ -1,4 +1,4 @@
-/** Lengths of time in milliseconds, and the wait between two attempts. */
+/** Lengths of time in milliseconds, and exponential backoff. */
 export const HOUR_MS = 3_600_000;
 export const DAY_MS = 86_400_000;
 
@@ -8,6 +8,6 @@ export interface Backoff {
   readonly longest: number;
 }
 
-/** The wait after `failures` failures in a row, counted from 1. It doubles with each. */
+/** Capped exponential backoff: the delay after `failures` failures in a row, counted from 1. */
 export const backoffMs = ({ first, longest }: Backoff, failures: number): number =>
   Math.min(first * 2 ** (failures - 1), longest);

@@ -1,5 +1,6 @@
 /** The RPCs of push: `NotificationService` (PUSH-200), and `WebPushService` for browsers. */
 import { callOnce, type Rpc } from "../../backend/calls.js";
+import { withDeadline } from "../../time/timer.js";
 import type { Table } from "../../transport/wire.js";
 import { ConclaveError } from "../../../rules/errors.js";
 import type { Connection } from "../../transport/connection.js";
@@ -40,16 +41,8 @@ export const UPDATE = ofRecipient(`${NOTIFICATION}UpdateSubscriptions`, {
 /** Calls an RPC once, unless `closed` aborts first. Rejects with a `CallFailure`, or with an abort reason. */
 export async function callPush(connection: Connection, closed: AbortSignal, rpc: Rpc, value: object): Promise<unknown> {
   closed.throwIfAborted();
-  const abort = new AbortController();
-  const stop = () => abort.abort(new Error("there was no answer in time"));
-  const timer = setTimeout(stop, CALL_MS);
-  closed.addEventListener("abort", stop);
-  try {
-    return await callOnce(connection, rpc, value, { signal: abort.signal });
-  } finally {
-    clearTimeout(timer);
-    closed.removeEventListener("abort", stop);
-  }
+  const late = () => new Error("there was no answer in time");
+  return withDeadline({ ms: CALL_MS, late }, closed, (signal) => callOnce(connection, rpc, value, { signal }));
 }
 
 /** The status that the deployment itself has answered; `undefined` for any other failure. */

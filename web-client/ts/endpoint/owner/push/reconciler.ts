@@ -3,8 +3,9 @@ import type { Rpc } from "../../backend/calls.js";
 import type { Handle } from "../../../conclave_web_client.js";
 import { type ConclaveError, hasCode } from "../../../rules/errors.js";
 import type { PushStateEvent } from "../../../rules/events.js";
+import { sleep } from "../../time/timer.js";
 import type { Connection } from "../../transport/connection.js";
-import { delayAfter, waitOut } from "../../transport/retry.js";
+import { delayAfter } from "../../transport/retry.js";
 import type { CoreTransport } from "../core_transport.js";
 import type { EventHub } from "../event_hub.js";
 import { callPush, GET_KEY, pushError } from "./calls.js";
@@ -134,8 +135,8 @@ export class PushReconciler {
       try {
         await this.#update();
         failures = 0;
-        await waitOut(RENEW_MS, changed.signal);
-        await waitOut(GAP_MS, signal);
+        await sleep(RENEW_MS, changed.signal);
+        await sleep(GAP_MS, signal);
       } catch {
         // `#update` has reported it.
         failures += 1;

@@ -1,12 +1,12 @@
 /** Lets long computations yield to the event loop. */
 
 /** Yields so that the page can paint and handle input. Avoids timers, which hidden pages throttle. */
-export function pause(): Promise<void> {
+export function yieldToPage(): Promise<void> {
   const { scheduler } = globalThis as { scheduler?: { yield?: () => Promise<void> } };
   return scheduler?.yield?.() ?? nextTask();
 }
 
-/** Like {@link pause}, but also lets waiting network and storage events run. `scheduler.yield` resumes ahead of them. */
+/** Like {@link yieldToPage}, but also lets waiting network and storage events run. `scheduler.yield` resumes ahead of them. */
 export function nextTask(): Promise<void> {
   // jsdom has no channels. The wasm module calls this function, and would end if it threw.
   if (typeof MessageChannel !== "function") return new Promise((resolve) => setTimeout(resolve));

@@ -5,7 +5,7 @@ import { abortable } from "../../rules/util/abort.js";
 export const HANDLING_MS_MAX = 300_000;
 
 /** Runs one of the app's handlers under a deadline. The app may ignore the signal, so nothing waits for it after that. */
-export async function limited<T>(
+export async function withTimeout<T>(
   name: string,
   work: (signal: AbortSignal) => T | Promise<T>,
   ms = HANDLING_MS_MAX,
