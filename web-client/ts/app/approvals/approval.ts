@@ -1,4 +1,9 @@
-/** One request as a person's app shows it, with its functions. */
+/**
+ * The view model of one received request: the public type `Approval`, which an approver's page renders.
+ *
+ * `shownOf` derives its fields from the stored record, and makes hidden characters visible. `functionsOf` builds its methods, which
+ * validate their options and then call back into `list.ts`.
+ */
 import type { DownloadOptions, Endpoint } from "../../endpoint/index.js";
 import type { ApprovalStatus, Listed } from "../../rules/approvals/received.js";
 import { requestWarnings } from "../../rules/approvals/warnings.js";
@@ -91,7 +96,7 @@ export interface Approval extends ApprovalTerms {
   receipt(): Promise<Blob>;
 }
 
-/** What only the list can do for a request. */
+/** The callbacks with which `ApprovalList` carries out a request's methods. */
 export interface Actions {
   decide(choice: Choice): Promise<void>;
   receipt(): Promise<Blob>;

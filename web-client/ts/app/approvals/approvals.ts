@@ -1,4 +1,4 @@
-/** A person's side: the public function and its types. `list.ts` does the work. */
+/** The public function `approvals`, with which an approver lists received requests. It memoizes one `ApprovalList` for each `from`. */
 import type { Endpoint } from "../../endpoint/index.js";
 import { invalidOptions } from "../../rules/errors.js";
 import type { AgentAddress } from "../../rules/types.js";

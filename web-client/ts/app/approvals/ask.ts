@@ -1,6 +1,9 @@
 /**
- * Asks several agents one question. Each is asked in its own direct conversation: a new group would wait for every member, so one
- * absent agent would silence the rest.
+ * The public function `ask`, a scatter-gather: it sends one question to several agents, and collects their responses until a
+ * deadline.
+ *
+ * Each agent is asked in its own direct conversation, through an `Exchange`. A new group would wait for every member, so one absent
+ * agent would block the rest.
  */
 import { checkResponse, type QuestionResponse } from "../../rules/content/question.js";
 import { type AnswerSchema, type Check, compile, isEqual, isObject } from "../../rules/content/schema.js";
@@ -190,19 +193,20 @@ function until<T>(
   return withDeadline({ ms: Math.max(deadline - endpoint.now(), 0) }, signal, work);
 }
 
+/** Waits for the agent's response. Resolves with `undefined` if there is none when `signal` aborts. */
 async function responseOf(
   endpoint: Endpoint,
   agent: AgentAddress,
   exchange: Exchange<QuestionResponse>,
   signal: AbortSignal,
 ) {
-  // A `role` event comes first.
+  // The stream always begins with a `role` event, so the history is read once at the start.
   for await (const event of endpoint.events({ signal })) {
-    const isNews =
+    const mayHaveResponse =
       event.kind === "role" ||
       event.kind === "missed" ||
       (event.kind === "post" && event.address === agent && event.stage === "certified");
-    const response = isNews ? await exchange.read() : undefined;
+    const response = mayHaveResponse ? await exchange.read() : undefined;
     if (response !== undefined) return response;
   }
   if (!signal.aborted) throw await closingOf(endpoint);

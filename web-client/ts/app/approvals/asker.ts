@@ -1,6 +1,14 @@
 /**
- * Follows an endpoint's approvals, also when no caller waits. An approval costs nothing until it has a decision, a new device or a
- * time that is due. Start at `#watch`.
+ * The background controller of an *asker*, an agent that requests approvals. It decides when a `Reconciler` runs for an approval.
+ * Start at `#watch`.
+ *
+ * Such a run, or *pass*, has one of these triggers. Nothing is polled.
+ *
+ * - The app calls a function of `request.ts`.
+ * - A device posts its decision.
+ * - A new device posts `hello`, to ask for its user's open requests.
+ * - A stored time is due: a retry, the deadline, or the daily lookup of new devices.
+ * - The endpoint reconnects after a failed pass.
  */
 import { closingOf, type Endpoint, startTimer } from "../../endpoint/index.js";
 import { type Asked, INDEX, withDecision } from "../../rules/approvals/asked.js";
@@ -23,13 +31,13 @@ import { timeIn } from "./table.js";
 /** How many due approvals are worked on at once. */
 const DUE_AT_ONCE = 8;
 
-/** The wait before work that is due already. Another pass usually has it, and a store that fails must not cause a busy loop. */
+/** The timer's delay for overdue work. A pass is usually running for it already, and a failing store must not cause a busy loop. */
 const OVERDUE_WAIT_MS = 2_000;
 
 const ignore = (): void => undefined;
 
 export class Asker {
-  /** Gets the failures of passes that no caller waits for, and the limits that keep a post from a device. They are tried again by themselves. */
+  /** Receives the errors of background passes, and the limits that block a post. The failed work is retried automatically. */
   onFailure: (error: unknown) => void = ignore;
 
   readonly #endpoint: Endpoint;
@@ -38,10 +46,10 @@ export class Asker {
   readonly #reader: PostReader;
   readonly #catchingUp: CatchingUp;
   readonly #decisions: DecisionSource;
-  /** By the approval's key, so that no approval waits for another. */
+  /** Serializes the passes of each approval, by its key. Different approvals run concurrently. */
   readonly #passes = new KeyedQueue<string>();
   readonly #decisionWrites = new KeyedQueue<AgentAddress>();
-  /** A device's hellos share one greeting while they wait, so a flood of them queues nothing. */
+  /** Coalesces the waiting hellos of each device, so that a flood of them cannot grow the queue. */
   readonly #hellos = new KeyedQueue<AgentAddress>();
   /** The keys whose last pass has failed. */
   readonly #failed = new Set<string>();
@@ -73,13 +81,13 @@ export class Asker {
     void this.#watch();
   }
 
-  /** Takes a message that somebody else is about to acknowledge. */
+  /** Processes a decision or a hello. `serve` calls this before it acknowledges a message, which then leaves the inbox. */
   async take(message: Post & { readonly address: Address }): Promise<void> {
     await this.#reader.take(message, true);
   }
 
   /**
-   * Does what an approval needs now, after the pass that is running.
+   * Runs a pass for one approval, after those that are already queued for it.
    *
    * @throws if the store fails, or the endpoint closes.
    */
@@ -133,7 +141,10 @@ export class Asker {
     if (failure !== undefined && !this.#closed.signal.aborted) this.onFailure(failure);
   }
 
-  /** Copies a decision into its recipient. Only a device that was asked has one, so a stranger who knows the id stores nothing. */
+  /**
+   * Verifies a decision, and stores it in its device's `Recipient`. Only a device that was asked has one, so a stranger can store
+   * nothing.
+   */
   #takeDecision({ author, hash, reading }: ReadPost): Promise<void> {
     return this.#decisionWrites.run(author, async () => {
       const statement = parseStatement(reading.approval?.statement, "decision");
@@ -152,7 +163,7 @@ export class Asker {
     });
   }
 
-  /** Makes the approvals of a device's user look for new devices. Only the Registry's answer adds one. */
+  /** Reconciles the approvals of the device's user that this device lacks. It gets them only if the Registry lists it for that user. */
   #handleHello(device: AgentAddress): Promise<void> {
     return this.#hellos.join(device, async () => {
       const since = Date.now();
@@ -185,7 +196,7 @@ export class Asker {
     await this.#timerUpdate.run();
   }
 
-  /** A timer is only moved forward. So a stream of changes cannot postpone work that is overdue. */
+  /** Sets the timer to the earliest due time. It is never moved later, so constant changes cannot postpone overdue work. */
   async #setTimer(): Promise<void> {
     const [first, now] = [await this.#sentRequests.firstTime(INDEX.due), this.#endpoint.now()];
     const dueAt = first < now ? now + OVERDUE_WAIT_MS : first;

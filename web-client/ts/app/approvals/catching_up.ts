@@ -1,4 +1,10 @@
-/** Knows whether an asker has read the conversations of an approval to their end. Start at `catchingUpOf`. */
+/**
+ * A barrier that makes the requester of an approval read its unread posts before it declares the request approved. One of them could
+ * be a rejection, which overrides any approval.
+ *
+ * `catchingUpOf` chooses between two strategies: one for a Durable Object, which loads conversations lazily, and one for all other
+ * endpoints.
+ */
 import { sleepOrThrow, type Endpoint, type ConversationCache, withDeadline } from "../../endpoint/index.js";
 import type { AgentAddress } from "../../rules/types.js";
 import { linkedController } from "../../rules/util/abort.js";
@@ -7,7 +13,7 @@ import type { PostReader } from "./post_reader.js";
 /** Any addressee can keep its conversation busy, and must not hold back the others for longer. */
 const WAIT_MS_MAX = 10_000;
 
-/** What one pass asks. */
+/** The barrier of one `Reconciler` run. `wait` resolves when these devices' conversations are read, or the time is up. */
 export interface Progress {
   readonly isDone: boolean;
   wait(devices: readonly AgentAddress[]): Promise<void>;
@@ -24,7 +30,7 @@ export const catchingUpOf = (endpoint: Endpoint, reader: PostReader, closed: Abo
     ? forEachPass(endpoint.conversationCache, reader, closed)
     : new AfterAbsence(endpoint, reader, closed);
 
-/** An object does not hear a conversation that is not loaded, and a webhook may be lost. So each pass reads those of its approval. */
+/** A Durable Object receives nothing for an unloaded conversation, and a webhook may be lost. So every run loads and reads its own. */
 function forEachPass(cache: ConversationCache, reader: PostReader, closed: AbortSignal): CatchingUp {
   return {
     begin: () => void reader.catchUp().catch(() => undefined),
@@ -44,7 +50,7 @@ function forEachPass(cache: ConversationCache, reader: PostReader, closed: Abort
   };
 }
 
-/** Any other endpoint reads all its conversations. So it must catch up only after it was away. */
+/** Any other endpoint reads all its conversations. So it must catch up only after a start or a reconnect. */
 class AfterAbsence implements CatchingUp, Progress {
   readonly #endpoint: Endpoint;
   readonly #reader: PostReader;

@@ -1,6 +1,8 @@
 /**
- * One question in one direct conversation. It is posted under a key, and found again by that key after a restart. Responses are read
- * from the history, so they do not compete with `messages()`.
+ * One request-response exchange of `ask`: posts a question to one agent, and finds that agent's response.
+ *
+ * The question has an idempotency key, by which it is found again after a restart. The response is read from the history, so it is
+ * not taken away from the app's `messages()`.
  */
 import type { Endpoint, KeyedPost } from "../../endpoint/index.js";
 import { readContent } from "../../rules/content/read.js";

@@ -1,4 +1,9 @@
-/** The requests that a device has got, as a value that follows the store. Start at `#read`. */
+/**
+ * The observable list of received approval requests, behind `approvals` and `useApprovals`. Start at `#read`.
+ *
+ * A `RequestReceiver` writes incoming requests to the store. After each change, this class builds a new snapshot from the store, and
+ * rereads only the changed records. While a page shows the list, a `ClickGuard` disables the buttons of a row that has just moved.
+ */
 import { closingOf, type Endpoint, startTimer } from "../../endpoint/index.js";
 import { ClickGuard } from "../../rules/approvals/click_guard.js";
 import { type Circumstances, type Listed, RECEIVED_INDEX, statusOf } from "../../rules/approvals/received.js";
@@ -52,7 +57,7 @@ export interface Approvals extends Live<ApprovalsState> {
   next(options?: { readonly signal?: AbortSignal | undefined }): Promise<Approval>;
 }
 
-/** A stored request, with what is made of it only once. */
+/** A cache entry: a stored request, and the fields and methods that are derived from it. */
 interface Item {
   readonly received: Listed;
   readonly shown: Shown;
@@ -103,7 +108,7 @@ export class ApprovalList {
     await this.#live.load();
   };
 
-  /** Notes the changed records also while nobody watches, because `load` keeps the others. */
+  /** Invalidates the cache entries of changed records. It runs without subscribers too, because `load` uses the same cache. */
   async #follow(): Promise<void> {
     for await (const event of this.#endpoint.events()) {
       const name = event.kind === "value" ? this.#receivedRequests.table.nameOf(event.key) : undefined;
@@ -258,7 +263,7 @@ export class ApprovalList {
     });
   }
 
-  /** Resolves when `find` finds something in a snapshot that is younger than this call. */
+  /** Reloads the list, and then calls `find` on each new snapshot until it returns a value. */
   async #until<T>(
     signal: AbortSignal | undefined,
     find: (state: ApprovalsState) => T | undefined | Promise<T | undefined>,

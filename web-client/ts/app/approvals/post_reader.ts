@@ -1,8 +1,9 @@
 /**
- * Finds the posts of approvals for one side, as early as they can be read: from a notice, without waiting for a certificate.
+ * Delivers the posts of approvals to a consumer, at least once. Each statement has its own signature, so a post is delivered as soon
+ * as it can be read, even before it is certified.
  *
- * While it runs, the events and the inbox have every post. The history has those that somebody else acknowledged before it ran. In an
- * object nobody else acknowledges, so its reader never looks at a history, or at a conversation that is not loaded.
+ * New posts come from the endpoint's events and inbox. Other code may have acknowledged a post before this reader started, so
+ * `catchUp` also scans each history from a stored cursor. A Durable Object has no such other code, and skips the scan.
  */
 import type { Endpoint } from "../../endpoint/index.js";
 import { type ContentReading, readContent } from "../../rules/content/read.js";
@@ -17,11 +18,11 @@ const TAKEN_MAX = 4_096;
 /** A post that another agent has written in its direct conversation. */
 export type ReadPost = Post & { readonly reading: ContentReading };
 
-/** The asker, or a list of a device. */
+/** Selects and processes posts. `Asker` consumes decisions and hellos, and `RequestReceiver` requests and outcomes. */
 export interface PostConsumer {
-  /** The beginning of the keys under which the reader stores how much of each history it has read. */
+  /** The key prefix of this consumer's history cursors. */
   readonly cursors: string;
-  /** Whether to read a history from which nothing was read yet. Otherwise see {@link PostReader.include}. */
+  /** Whether to scan a history that has no cursor yet. Otherwise {@link PostReader.include} must create one. */
   readonly readsNewHistories: boolean;
   includes(author: AgentAddress): boolean;
   wants(reading: ContentReading): boolean;
@@ -32,7 +33,7 @@ export interface PostConsumer {
 export class PostReader {
   readonly #endpoint: Endpoint;
   readonly #consumer: PostConsumer;
-  /** The uncertified posts that were taken, by hash. Each has an event for every stage. */
+  /** Deduplicates uncertified posts by hash, because a post causes an event at every stage. */
   readonly #taken = new Map<string, Promise<void>>();
   readonly #catchingUp = new CoalescingTask(() => this.#readStore());
 
@@ -41,13 +42,13 @@ export class PostReader {
     this.#consumer = consumer;
   }
 
-  /** Makes later readers read the history of a conversation. */
+  /** Creates the cursor of a conversation, so that `catchUp` scans its history from now on. */
   async include(agent: AgentAddress): Promise<void> {
     if (this.#endpoint.conversationCache === undefined)
       await this.#endpoint.values.putIfAbsent(this.#consumer.cursors + agent, 0);
   }
 
-  /** Takes a post, unless it is not for this side. Resolves with whether it was. */
+  /** Passes a post to the consumer if the consumer wants it. Resolves with whether it did. */
   async take(post: Post & { readonly address: Address }, isCertified: boolean): Promise<boolean> {
     const { address, author, hash, content } = post;
     const reading = address === author && this.#consumer.includes(author) ? readContent(content) : undefined;
@@ -71,7 +72,7 @@ export class PostReader {
     return this.#catchingUp.run();
   }
 
-  /** Acknowledges this side's posts once they are taken, until `signal` aborts. Otherwise they would stay in the inbox for ever. */
+  /** Acknowledges the consumer's posts once they are taken, until `signal` aborts. Otherwise they would stay in the inbox for ever. */
   async acknowledge(signal: AbortSignal): Promise<void> {
     for await (const { message, acknowledge } of this.#endpoint.inbox({ follow: true, signal })) {
       if (!(await this.take(message, true).catch(() => false))) continue;
@@ -82,7 +83,7 @@ export class PostReader {
     }
   }
 
-  /** In an object: takes the posts of the loaded conversations that are `wanted`. */
+  /** In a Durable Object: takes the posts of the loaded conversations that are `wanted`. */
   async takeLoaded(wanted: (conversation: Address) => boolean): Promise<void> {
     await this.#takeUncertified(wanted);
     for await (const { message } of this.#endpoint.inbox())
@@ -120,7 +121,7 @@ export class PostReader {
     await this.#endpoint.values.update<number>(this.#consumer.cursors + address, (other = 0) => Math.max(other, read));
   }
 
-  /** Leaves out a hello. The work that it causes waits until the reader has caught up. */
+  /** Skips a hello: handling one waits until this reader has caught up, which would deadlock. */
   async #takeStatement(post: Post & { readonly address: Address }, isCertified: boolean): Promise<void> {
     if (post.author === post.address && readContent(post.content).approval) await this.take(post, isCertified);
   }

@@ -1,4 +1,9 @@
-/** The requests that a device has got: copies their statements into the store, and signs and posts the device's decisions. */
+/**
+ * The repository of the approval requests that this device has received. It verifies and stores requests and their outcomes.
+ *
+ * It also signs the device's decisions, and sends them through a transactional outbox: `decide` stores a decision before its post,
+ * and `postAll` sends those that a crash has left without one.
+ */
 import type { Endpoint } from "../../endpoint/index.js";
 import type { Checked } from "../../rules/approvals/check.js";
 import { approvalContent } from "../../rules/approvals/format.js";
@@ -40,7 +45,7 @@ export interface Choice {
   readonly note: string | null;
 }
 
-/** A stranger who learns an id must not reach the record of another asker. So the name has both. */
+/** A record's primary key. It includes the asker, so that a stranger who learns an id cannot write to another asker's record. */
 export const nameOf = ({ asker, id }: Pick<Received, "asker" | "id">): string => `${asker}/${id}`;
 
 export class ReceivedRequests {
@@ -60,7 +65,7 @@ export class ReceivedRequests {
     });
   }
 
-  /** Copies a request or an outcome, if the post's author has signed it. */
+  /** Stores a request or an outcome, if the post's author has signed it. */
   take(post: ReadPost): Promise<void> {
     const isRequest = post.reading.approval?.statement.payload.kind === "request";
     return this.#writes.run(post.author, () => (isRequest ? this.#takeRequest(post) : this.#takeOutcome(post)));

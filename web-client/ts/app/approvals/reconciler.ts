@@ -1,4 +1,10 @@
-/** One pass of an asker over one approval: gives a `Planner` its facts, and takes its steps. Start at `Reconciler.run`. */
+/**
+ * The reconciliation loop for one sent approval request. Start at `Reconciler.run`.
+ *
+ * It reads the stored state, asks the `Planner` which steps are missing, executes them, and repeats until none is left. A step may
+ * look up a user's devices, post the request to one, or sign the outcome. One such run is a *pass*. Every step is idempotent, so a
+ * later pass repairs any crash or failure. `asker.ts` decides when a pass runs.
+ */
 import { type Endpoint, withDeadline } from "../../endpoint/index.js";
 import {
   type Asked,
@@ -27,23 +33,24 @@ const STEP_LIMIT = {
   late: () => new ConclaveError("network-unavailable", "the deployment does not answer", { retryable: true }),
 };
 
-/** How far the asker has read its conversations. */
+/** Lets a pass wait for the decisions that are still being read or stored. */
 export interface DecisionSource {
   progress(): Progress;
   /** Resolves when the decisions that have arrived from these devices are stored. */
   stored(devices: readonly AgentAddress[]): Promise<void>;
+  /** Adds a device's conversation to those that are scanned for decisions after a restart. */
   include(device: AgentAddress): Promise<void>;
 }
 
 /** Why a pass runs. */
 export interface Trigger {
-  /** The local time of the cause. An older lookup may lack a new device. */
+  /** When it happened, on the local clock. A device list that was cached earlier may lack a new device. */
   readonly since: number;
   /** The addressee whose device has said hello. */
   readonly helloFrom?: Party;
 }
 
-/** What a pass leaves. */
+/** The approval after a pass, and the pass's errors. */
 export interface PassResult {
   readonly asked: Asked;
   /** Whether a step has failed. A later pass is then due. */
@@ -54,7 +61,7 @@ export interface PassResult {
   readonly limitError: unknown;
 }
 
-/** Signs an outcome and stores it, unless one is stored. Returns the approval with the one that stands. */
+/** Signs an outcome and stores it, unless one is stored. Returns the approval with the stored outcome. */
 export async function storeOutcome(
   endpoint: Endpoint,
   { request }: Asked,
@@ -114,7 +121,7 @@ export class Reconciler {
     }
   }
 
-  /** The next pass is stored first. A crash in between then leaves more work due, and not less. */
+  /** Schedules the next pass, and then marks the new decisions as processed. A crash in between repeats work, and loses none. */
   async #finishPass(key: string, stored: Stored, now: number): Promise<PassResult> {
     const next = this.#planner.nextPass(stored, now);
     const asked = await this.#sentRequests.change(key, (current) => withPass(current, stored.asked, next));
@@ -162,6 +169,7 @@ export class Reconciler {
     return isUser(addressee) ? recipientsOf(this.#endpoint, addressee, { maxAgeMs, signal }) : [addressee];
   }
 
+  /** Asks the Registry whether a device is still valid. If not, its decision is discarded. */
   async #check(recipient: Recipient, signal: AbortSignal): Promise<void> {
     if (!isUser(recipient.addressee)) return;
     const device = await deviceOf(this.#endpoint, recipient.device, { maxAgeMs: 0, signal });

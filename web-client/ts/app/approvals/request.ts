@@ -1,4 +1,9 @@
-/** The asker's functions. Each resumes all open approvals of the endpoint, and leaves the work to its `Asker`. */
+/**
+ * The public functions with which an agent requests, withdraws, finds and lists approvals.
+ *
+ * They validate their arguments, and read or write `SentRequests`. The `Asker` does the rest in the background.
+ * `endpoint.part(Asker)` creates it on first use, so each of these functions also resumes the open approvals after a restart.
+ */
 import { type Endpoint, withDeadline } from "../../endpoint/index.js";
 import { type Asked, INDEX } from "../../rules/approvals/asked.js";
 import { withdrawal } from "../../rules/approvals/planner.js";
@@ -185,13 +190,13 @@ export async function* listFrom(
   }
 }
 
-/** An asker that has just started may not have come to this approval yet. */
+/** Expires an approval whose deadline has passed. After a restart, the background work may not have reached it yet. */
 async function expiredIfDue(endpoint: Endpoint, asked: Asked): Promise<Asked> {
   const isDue = asked.ending === undefined && endpoint.now() > deadlineOf(asked.request);
   return isDue ? (await endpoint.part(Asker).reconcile(asked.request.statement.payload.key)).asked : asked;
 }
 
-/** A request that was dated by a wrong local clock could expire as soon as the endpoint learns the deployment's. */
+/** Waits briefly for the connection, which brings the deployment's time. A request dated by a wrong clock could expire at once. */
 async function connected(endpoint: Endpoint, signal: AbortSignal | undefined): Promise<void> {
   if (endpoint.state.connection.state !== "connecting") return;
   await withDeadline({ ms: CONNECTING_MS_MAX }, signal, async (waiting) => {

@@ -1,4 +1,9 @@
-/** Brings the requests of some askers into a device's store: says hello to them, accepts them, and reads their posts. */
+/**
+ * Receives approval requests on an approver's device, and passes them and their outcomes to `ReceivedRequests`. Start at `watch`.
+ *
+ * If the app names its askers in `from`, this class also accepts their invitations, and posts `hello` to each. A hello announces
+ * this device, so that the asker sends it the user's open requests.
+ */
 import type { Endpoint } from "../../endpoint/index.js";
 import { helloContent } from "../../rules/approvals/format.js";
 import type { AgentAddress } from "../../rules/types.js";
@@ -38,7 +43,7 @@ export class RequestReceiver {
     return isAgent(address) && (this.#from?.has(address) ?? true);
   }
 
-  /** Copies the statements that came while nobody watched. It needs no network. */
+  /** Stores the requests and outcomes that arrived while `watch` was not running. It needs no network. */
   async catchUp(): Promise<void> {
     if (this.#phase === "current") return;
     if (this.#phase === "behind") this.#phase = "current";
@@ -46,7 +51,7 @@ export class RequestReceiver {
     await this.#reader.catchUp();
   }
 
-  /** Copies each new statement until `signal` aborts. `refresh` is called when a status may have changed without a write. */
+  /** Stores each new request and outcome until `signal` aborts. `refresh` is called when a status may have changed without a write. */
   async watch(refresh: () => void, signal: AbortSignal): Promise<void> {
     const endpoint = this.#endpoint;
     this.#phase = "behind";

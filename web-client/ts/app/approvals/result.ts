@@ -1,4 +1,4 @@
-/** What an asker is told about its approvals. */
+/** The public types that describe a sent approval request and its result, and the functions that map stored records to them. */
 import type { Endpoint } from "../../endpoint/index.js";
 import { type Asked, decisionIn, type Ending } from "../../rules/approvals/asked.js";
 import type { Checked } from "../../rules/approvals/check.js";

@@ -1,4 +1,9 @@
-/** The approvals that an endpoint has asked for. `rules/approvals/asked.ts` says what is stored. */
+/**
+ * The repository of the approval requests that this endpoint has sent. It has two tables: one `Asked` for each request, and one
+ * `Recipient` for each device that a request goes to. `rules/approvals/asked.ts` defines both records and their indexes.
+ *
+ * It also enforces the limits for each addressee when a request is created, and notifies listeners of changes.
+ */
 import type { Endpoint } from "../../endpoint/index.js";
 import {
   type Asked,
@@ -19,7 +24,7 @@ import { type Entry, scan, Table, timeIn } from "./table.js";
 
 type Listener = (key: string | undefined) => void;
 
-/** Limits the posts that the approvals for one addressee cause. It keeps back only new requests, and never an outcome. */
+/** A daily quota for the posts to one addressee. When it is used up, new requests are refused, but outcomes are still sent. */
 export interface Budget {
   isUsedUp(addressee: Party): boolean;
   /** Counts a post that is stored for one of the addressee's devices. */
@@ -47,7 +52,7 @@ export class SentRequests {
       targetOf: ({ request }) => request.statement.payload.key,
     });
     this.#recipients = new Table(endpoint, {
-      prefix: "approvals/lines/",
+      prefix: "approvals/lines/", // The stored name of the recipients.
       indexesOf: indexesOfRecipient,
       targetOf: ({ key }) => key,
     });
@@ -92,7 +97,7 @@ export class SentRequests {
     });
   }
 
-  /** `open` begins with the keys of the requests that are being made for the addressee. */
+  /** Throws if the addressee is at a limit. Pass as `open` the keys of its requests that are being created and not stored yet. */
   async #requireRoom(addressee: Party, open: Set<string>): Promise<void> {
     if (this.budget?.isUsedUp(addressee)) {
       const message = `${addressee} has used up its budget for this agent's posts: ask again on the next day of UTC`;
@@ -137,7 +142,7 @@ export class SentRequests {
     return this.#recipients.find(`${id}/${device}`);
   }
 
-  /** Changes a recipient. One that is not stored begins as `recipient`. */
+  /** An upsert: applies `change` to the stored recipient, or else to the given one. */
   changeRecipient(recipient: Recipient, change: (recipient: Recipient) => Recipient): Promise<Recipient> {
     return this.#recipients.change(`${recipient.id}/${recipient.device}`, (stored = recipient) => change(stored));
   }

@@ -1,4 +1,9 @@
-/** What a question shows to the other side: its text, its input and its files. A key stands for exactly one subject. */
+/**
+ * The payload of a question or an approval request: its text, JSON input and files.
+ *
+ * `Subject` validates the payload and uploads its files. When a caller repeats an idempotency key, `requireSame` checks that the
+ * payload is the same as the first time.
+ */
 import { CONTENT_BYTES_MAX, encodeContent } from "../../rules/content/encode.js";
 import { isEqual } from "../../rules/content/schema.js";
 import { isKey } from "../../rules/content/fields.js";
@@ -83,7 +88,7 @@ export class Subject {
   }
 
   /**
-   * Each upload has its own secret and place. So files are compared by what the person gets: name, type and bytes.
+   * Each upload has its own key and address. So files are compared by what the person gets: name, type and bytes.
    *
    * @throws {@link ConclaveError} `idempotency-conflict` if `earlier` is another subject.
    */

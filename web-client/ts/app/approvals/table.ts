@@ -1,4 +1,9 @@
-/** Records in an endpoint's values, with indexes that change in the same commit. */
+/**
+ * A table with secondary indexes, on top of the endpoint's key-value store (`Endpoint.values`).
+ *
+ * An index entry is an ordinary key, so `scan` reads an index as a range of keys. A record and its entries change in one
+ * transaction.
+ */
 import type { Endpoint, Values } from "../../endpoint/index.js";
 
 const INDEXES = "approvals/sorted/";
@@ -7,7 +12,7 @@ const INDEXES = "approvals/sorted/";
 export interface Entry {
   /** What follows the index's prefix in the entry's key. */
   readonly sortKey: string;
-  /** What the entry points to. */
+  /** The name of the record that the entry points to. */
   readonly target: string;
 }
 
@@ -50,12 +55,12 @@ export class Table<Row> {
   }
 }
 
-/** Yields the entries of an index in order, from the first whose place sorts after `after`. */
+/** Yields the entries of an index in order, from the first whose sort key is greater than `after`. */
 export async function* scan(endpoint: Endpoint, index: string, after = ""): AsyncGenerator<Entry, undefined> {
   const prefix = INDEXES + index;
   for await (const [key, target] of endpoint.values.scan<string>(prefix, prefix + after))
     yield { sortKey: key.slice(prefix.length), target };
 }
 
-/** The time with which an entry's place begins. */
+/** The time with which an entry's sort key begins. */
 export const timeIn = ({ sortKey }: Entry): number => Number.parseInt(sortKey, 10);

@@ -1,4 +1,7 @@
-/** Parses what a caller asks for, and makes the signed request of it. Start at `Terms`. */
+/**
+ * Validates the arguments of `requestApproval`. `Terms` holds the valid ones, and either signs them as a new request, or compares
+ * them with the request that is already stored under the same idempotency key.
+ */
 import type { Endpoint } from "../../endpoint/index.js";
 import { type Asked, newAsked } from "../../rules/approvals/asked.js";
 import { approvalContent, partOf } from "../../rules/approvals/format.js";
@@ -102,7 +105,7 @@ export class Terms {
   /** On the local clock. */
   readonly #expiresAt: number;
 
-  /** @throws `invalid-address`, `invalid-options`, `invalid-options` or `content-invalid`. */
+  /** @throws `invalid-address`, `invalid-options` or `content-invalid`. */
   constructor(endpoint: Endpoint, to: unknown, options: ApprovalOptions) {
     checkOptions(options);
     this.#endpoint = endpoint;

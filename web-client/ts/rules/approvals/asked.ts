@@ -1,7 +1,8 @@
 /**
- * What an asker stores of an approval, how that changes, and the indexes by which it is found (decision 0068).
+ * The stored records of a sent approval request, their state transitions as pure functions, and their secondary indexes (decision
+ * 0068). A *pass* is one run of the reconciler over one approval.
  *
- * The store applies each change in one atomic step with its indexes. So any number of processes may work on one approval.
+ * The store applies each change in one transaction with its indexes. So any number of processes may work on one approval.
  */
 import type { FilePart } from "../content/read.js";
 import type { DecisionPayload, OutcomePayload, Party, RequestPayload } from "../content/statement.js";
@@ -34,10 +35,10 @@ export interface Due {
 /** One approval. It is never deleted, because its key must stay used. */
 export interface Asked {
   readonly request: Checked<RequestPayload>;
-  /** The request's files, with their places and keys. */
+  /** The request's files, with their addresses and keys. */
   readonly files: readonly FilePart[];
   readonly ending?: Ending;
-  /** The next pass that no post has to cause. Absent once every device has the outcome. */
+  /** The next scheduled pass. Absent once every device has the outcome. */
   readonly pass?: Due | undefined;
   /** Present from the end until an `AgentObject` has handed the result to its app. */
   readonly handOver?: Due | undefined;
@@ -54,7 +55,7 @@ export interface Recipient {
   readonly heard?: string;
   readonly state:
     | { readonly kind: "asked" | "retired" }
-    /** A `new` decision makes a pass due, also after a crash. It is `weighed` when a pass has seen it. */
+    /** A `new` decision makes a pass due, also after a crash. `weighed` is the stored name for one that a pass has processed. */
     | { readonly kind: "new" | "weighed"; readonly decision: Checked<DecisionPayload> };
 }
 
@@ -76,7 +77,7 @@ export function withPass(asked: Asked, seen: Asked, pass: Due | undefined): Aske
   return isAsSeen || (pass?.at ?? Infinity) < (asked.pass?.at ?? Infinity) ? { ...asked, pass } : asked;
 }
 
-/** Counts an attempt before it begins, and sets the next. So a handler that crashes its object also runs ever more rarely. */
+/** Counts an attempt before it begins, and sets the next. So a handler that crashes its object backs off too. */
 export function handingOver(asked: Asked, now: number): Asked {
   const attempts = (asked.handOver?.attempts ?? 0) + 1;
   return { ...asked, handOver: { at: now + backoffMs(HAND_OVER_RETRY_MS, attempts), attempts } };
@@ -102,7 +103,7 @@ export function markProcessed(recipient: Recipient, seen: Recipient): Recipient 
 
 export const retired = (recipient: Recipient): Recipient => ({ ...recipient, state: { kind: "retired" } });
 
-/** The beginnings of the indexes' keys. A {@link sortable} time follows each. */
+/** The key prefixes of the indexes. A {@link sortable} time follows each. */
 export const INDEX = {
   /** By the time of the request. */
   all: "all/",
@@ -115,10 +116,10 @@ export const INDEX = {
 
 const ENDED = "/ended";
 
-/** Whether a place in `INDEX.to` belongs to a request without an outcome. */
+/** Whether a sort key in `INDEX.to` belongs to a request without an outcome. */
 export const isOpenAt = (sortKey: string): boolean => !sortKey.endsWith(ENDED);
 
-/** The party of a place in `INDEX.handOver`. A team's first addressee stands for the team. */
+/** The party of a sort key in `INDEX.handOver`. A team's first addressee stands for the team. */
 export const partyAt = (sortKey: string): string => decodeURIComponent(sortKey.slice(sortKey.lastIndexOf("/") + 1));
 
 export function indexesOfAsked({ request, ending, pass, handOver }: Asked): string[] {

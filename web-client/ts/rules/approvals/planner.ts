@@ -1,8 +1,9 @@
 /**
- * The asker's rules: one *pass* over one approval (decision 0068). Does no I/O. Start at `Planner.steps`.
+ * Plans the reconciliation of one sent approval request: compares its stored state with the desired one, and returns the missing
+ * steps (decision 0068). Does no I/O. Start at `Planner.steps`.
  *
- * The caller reads the store, takes the steps, and repeats that until none is left. Each step is safe to repeat, and one that others
- * can see follows only from what is stored. So a process may crash at any point.
+ * The caller reads the store, executes the steps, and repeats that until none is left. That is one *pass*, and has one `Planner`.
+ * Each step is idempotent, and one that others can see follows only from what is stored. So a process may crash at any point.
  */
 import type { ApprovalOutcome, DecisionPayload, Party, RequestPayload } from "../content/statement.js";
 import type { AgentAddress } from "../types.js";
@@ -15,7 +16,7 @@ import { deadlineOf, timeOf } from "./times.js";
 /** A request goes to at most this many devices of each addressee. Only that addressee can use them up. */
 export const DEVICES_MAX = 100;
 
-/** The wait after a pass that has failed. It doubles with each further one, up to the daily look. */
+/** The exponential backoff after a failed pass. */
 const RETRY_MS = { first: 2_000, longest: DAY_MS };
 
 /** An outcome to sign. */
@@ -34,6 +35,7 @@ export type Step =
   | { readonly kind: "end"; readonly conclusion: Conclusion }
   /** Find the addressee's devices, and pass them to {@link Planner.found}. */
   | { readonly kind: "find-devices"; readonly addressee: Party }
+  /** Store a newly found device, before anything is posted to it. */
   | { readonly kind: "add-recipient"; readonly recipient: Recipient }
   /** Post what the device lacks. The outcome goes first, so that a new device never shows a button that does nothing. */
   | { readonly kind: "post"; readonly device: AgentAddress; readonly posts: readonly ("outcome" | "request")[] };

@@ -1,5 +1,5 @@
 /**
- * What a device stores of a request, and what it shows (decision 0068). Does no I/O.
+ * The stored record of a received approval request, its state transitions, and its status (decision 0068). Does no I/O.
  *
  * A notice can be replaced or hidden, so the device keeps its own copy of each statement. The asker chooses the order of its posts,
  * so what the device shows does not depend on whether the request or the outcome came first.
@@ -44,7 +44,7 @@ export interface Received {
   readonly endings: readonly Ending[];
 }
 
-/** One that can be shown. */
+/** A record whose request has arrived, so that it can be shown. */
 export type Listed = Received & { readonly delivered: Delivered };
 
 export const newReceived = (asker: AgentAddress, id: string): Received => ({ asker, id, endings: [] });
@@ -96,7 +96,7 @@ export function statusOf(
 export const endOf = ({ delivered, endings: [first] }: Listed): number =>
   Math.min(deadlineOf(delivered.request), first ? timeOf(first.outcome) : Infinity);
 
-/** The beginnings of the indexes' keys. */
+/** The key prefixes of the indexes. */
 export const RECEIVED_INDEX = {
   /** The latest end first. So the open requests come before all that have ended. */
   byEnd: "received/",
