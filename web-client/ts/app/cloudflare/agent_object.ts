@@ -1,4 +1,10 @@
-/** An agent that lives in a Durable Object. See decisions 0063 and 0074. */
+/**
+ * `AgentObject`, the public base class for an agent that runs in a Cloudflare Durable Object. Start at `#answerWebhook` and `alarm`.
+ *
+ * The agent is normally asleep, which means that its endpoint is closed. When a post arrives, the deployment calls a webhook, which
+ * stores the topic and sets the object's alarm. The alarm, or a call of the app, creates an `AwakeAgent`. That opens the endpoint,
+ * handles the waiting work, and closes it when it is idle. Decisions 0063 and 0074 give the reasons.
+ */
 import { invalidOptions } from "../../rules/errors.js";
 import { DurableObject } from "cloudflare:workers";
 import {
@@ -42,10 +48,10 @@ const SIGNING_KEY_BYTES = 32;
 /** The runtime ends an alarm's handler after 15 minutes. The next alarm takes over before that. */
 const ALARM_MS_MAX = 300_000;
 
-/** How often the alarm looks for callbacks and slices that have become due while the agent is open. */
+/** How often the alarm polls for due callbacks and maintenance while the agent is open. */
 const POLL_MS = 10_000;
 
-/** How many approvals one opening lists at a time. */
+/** The page size of `listApprovals`. The agent may close between two pages. */
 const LIST_PAGE = 32;
 
 /** Stored at the first opening. */
@@ -206,7 +212,7 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
     }
   }
 
-  /** The endpoint of a result may have closed when the app wants the receipt. */
+  /** Makes `receipt` open the agent again, because the result's endpoint may have closed by then. */
   #withReopeningReceipt(result: ApprovalResult): ApprovalResult {
     const again = (endpoint: Endpoint) => findApproval(endpoint, result.key);
     return {
@@ -260,7 +266,7 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
     }).finally(() => over.abort());
   }
 
-  /** Calls `work` in a turn in which the agent is opening or open. */
+  /** Calls `work` with an agent that is opening or open. If one is closing, it waits for that and opens another. */
   async #whenAwake<T>(work: (agent: AwakeAgent) => Promise<T>): Promise<T> {
     while (this.#awake?.isClosing) await this.#awake.closed;
     return work(this.#awake ?? this.#wake());

@@ -1,4 +1,9 @@
-/** One opening of an object's agent. It handles messages until nothing has happened for a while, and closes. Start at `#run`. */
+/**
+ * The lifecycle of an `AgentObject`'s endpoint, from opening to closing. Start at `#run`.
+ *
+ * It opens the endpoint, and runs two loops: a `Server` for messages, and a `ResultDispatcher` for the results of approvals. After
+ * an idle timeout it closes the endpoint, and tells the `Schedule` when to open it again. Each opening has a new instance.
+ */
 import {
   sleepOrThrow,
   type Endpoint,
@@ -20,7 +25,7 @@ import { MaintenanceRunner } from "./maintenance.js";
 import { ReplyBudget } from "./reply_budget.js";
 import type { Schedule } from "./schedule.js";
 
-/** How long the agent stays after the last envelope. For half of this time, other members send no second wake-up. */
+/** The idle timeout, counted from the last envelope. For half of this time, other members send no second wake-up. */
 const QUIET_MS = 10_000;
 
 /** How long the agent waits for a deployment that is away or refuses it. Waiting costs money, and an alarm does not. */
@@ -37,7 +42,7 @@ interface Opened {
 /** An object's endpoint always loads its conversations one by one. */
 const cacheOf = (endpoint: Endpoint): ConversationCache => endpoint.conversationCache as ConversationCache;
 
-/** The app's side of an agent. */
+/** The handlers of the app's subclass. */
 export interface App extends ApprovalHandlers {
   readonly onMessage: MessageHandler;
 }
@@ -61,9 +66,9 @@ export class AwakeAgent {
   /** Aborts when the agent takes no more work, with the failure if there is one. */
   readonly #closing = new AbortController();
   readonly #webhookFlush = new CoalescingTask(() => this.#flushWebhooks());
-  /** The calls and other work that keep the agent open. */
+  /** A reference count of the work that keeps the agent open. */
   #activeCalls = 0;
-  /** The time of the latest webhook, use, slice or acknowledgment. */
+  /** The time of the latest webhook, call, maintenance or acknowledgment. */
   #lastActiveAt = Date.now();
   #server: Server | undefined;
   /** Settles when the app's latest call is over. */
@@ -90,7 +95,7 @@ export class AwakeAgent {
     return this.#closing.signal.aborted;
   }
 
-  /** A webhook has come, and its news is stored. */
+  /** Passes the stored webhooks to the endpoint, in the background. */
   webhookArrived(): void {
     this.#keptOpen(() => this.#webhookFlush.run()).catch((error: unknown) => this.#closing.abort(error));
   }
@@ -104,7 +109,7 @@ export class AwakeAgent {
     });
   }
 
-  /** Runs a slice of the patrol, if one is due. Resolves with whether it did. Never rejects. */
+  /** Runs one time slice of maintenance, if one is due. Resolves with whether it did. Never rejects. */
   async runMaintenance(): Promise<boolean> {
     const maintenance = await this.#dueMaintenance().catch(() => undefined);
     if (maintenance === undefined || this.isClosing) return false;
@@ -112,7 +117,7 @@ export class AwakeAgent {
     return true;
   }
 
-  /** The news comes first. If the agent cannot open or subscribe, `#run` reports that. */
+  /** Pending webhooks go before maintenance. If the agent cannot open or subscribe, `#run` reports that. */
   async #dueMaintenance(): Promise<MaintenanceRunner | undefined> {
     const { endpoint, webhook } = await this.#opened;
     await Promise.allSettled([this.#webhookFlush.idle(), endpoint.enablePush(webhook)]);
@@ -192,7 +197,7 @@ export class AwakeAgent {
     });
   }
 
-  /** Calls the app for one thing at a time, in the order of asking. So messages and results alternate. */
+  /** A FIFO mutex around the app's handlers. Both loops queue here, so messages and results alternate. */
   #runExclusive<T>(work: () => Promise<T>): Promise<T> {
     const result = this.#lastHandler.then(work);
     this.#lastHandler = result.catch(() => undefined);
@@ -219,6 +224,7 @@ export class AwakeAgent {
     }
   }
 
+  /** Waits for the idle timeout. Resolves with `none` if no work has come and the webhook is subscribed to every topic. */
   async #quiet({ endpoint, webhook }: Opened, signal: AbortSignal): Promise<"none" | "maybe"> {
     await sleepOrThrow(this.#isWorking() ? QUIET_MS : this.#lastActiveAt + QUIET_MS - Date.now(), signal);
     // A flood never settles, and a result that is due again must not wait for that.
@@ -227,7 +233,7 @@ export class AwakeAgent {
     if (!this.#isIdle()) return "maybe";
     // Waits until every topic that is read has its subscription.
     await endpoint.enablePush(webhook).catch((thrown: unknown) => {
-      // The sweep still finds the news of a topic that has none.
+      // The sweep still finds the new envelopes of a topic without a subscription.
       if (!hasCode(thrown, "resource-exhausted")) throw thrown;
       this.#app.onError(thrown);
     });

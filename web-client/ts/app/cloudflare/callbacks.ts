@@ -1,6 +1,8 @@
 /**
- * Tells a program that its approval has ended, at least once. The callbacks have their own queue in the object's storage, so one
- * that fails delays no result and does not repeat the app's `onApproval`.
+ * A durable retry queue for outgoing webhooks. Each tells a caller of the HTTP API that its approval has ended. Start at `sendDue`.
+ *
+ * Delivery is at least once, with exponential backoff. The queue has its own table in the Durable Object's storage, so a failing
+ * callback delays no result and does not repeat the app's `onApproval`.
  */
 import type { ObjectStorage } from "../../endpoint/index.js";
 import { describeError } from "../../rules/util/foreign_error.js";
@@ -35,7 +37,7 @@ const SCHEMA = `
 const AT_ONCE = 3;
 const ANSWER_MS_MAX = 10_000;
 
-/** The delay doubles, so the attempts take about a week. The first is not shorter than an attempt. */
+/** With this backoff, all attempts take about a week. The first delay covers an attempt's timeout. */
 const RETRY_MS = { first: ANSWER_MS_MAX, longest: DAY_MS };
 const ATTEMPTS_MAX = 20;
 

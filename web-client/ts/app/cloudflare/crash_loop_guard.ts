@@ -1,6 +1,9 @@
 /**
- * Counts the calls of `onMessage` that have not ended. A message that makes the app pass a limit of memory or CPU resets the object.
- * Without a stored count, it would be the first of every opening, and no other message would get its turn.
+ * Protects a Durable Object from a poison message: one whose handler exceeds a limit of memory or CPU, and so resets the object.
+ * That message would be the first after every restart, and no other would ever be handled.
+ *
+ * A stored counter is incremented before the handler runs, and deleted when it returns or throws. So it counts only crashes and
+ * hangs. After a few, the message is retried with exponential backoff.
  */
 import type { ObjectStorage } from "../../endpoint/index.js";
 import { backoffMs, DAY_MS } from "../../rules/util/time.js";
@@ -8,13 +11,13 @@ import { backoffMs, DAY_MS } from "../../rules/util/time.js";
 /** One row for each message whose latest call has not ended. */
 const PREFIX = "conclave.attempts.";
 
-/** A deploy resets the object too, so this many calls cause no wait. */
+/** A deploy resets the object too, so this many crashes cause no wait. */
 const CRASHES_TOLERATED = 2;
 const WAIT_MS = { first: 600_000, longest: DAY_MS };
 
 interface Crashes {
   readonly count: number;
-  /** When the latest began, in milliseconds since the epoch. */
+  /** When the latest attempt began, in milliseconds since the epoch. */
   readonly at: number;
 }
 

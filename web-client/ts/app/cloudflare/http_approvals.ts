@@ -1,4 +1,10 @@
-/** The object's half of approvals over HTTP (decision 0075). Start at `#perform`. */
+/**
+ * The handlers of the approvals' HTTP API, inside the agent's Durable Object: request, find, withdraw and list. `route.ts` has
+ * already authenticated and parsed each call. Start at `#perform`.
+ *
+ * A caller learns the outcome by long polling, or from a callback. Three bulkheads limit the concurrent calls, the long polls, and
+ * the bytes of bodies in memory. Decision 0075 gives the reasons.
+ */
 import type { Endpoint, ObjectStorage } from "../../endpoint/index.js";
 import type { Party } from "../../rules/content/statement.js";
 import { ConclaveError, invalidOptions } from "../../rules/errors.js";
@@ -15,7 +21,7 @@ import { readBody } from "./read_body.js";
 import { LongPolls } from "./long_polls.js";
 
 const WAITS_MAX = 256;
-/** More than the waits, so that those never keep a withdrawal out. */
+/** Above the limit for long polls, so that those can never block a withdrawal. */
 const CALLS_MAX = 2 * WAITS_MAX;
 /** An isolate has 128 MB, and a file is in memory several times until it is uploaded. */
 const BODY_BYTES_MAX = 20 * 1_048_576;
@@ -48,7 +54,7 @@ export class HttpApprovals {
     this.callbacks = new Callbacks(storage, host);
   }
 
-  /** Ends the waits as soon as an outcome is stored. The hand-over may come much later, behind a slow handler of the app. */
+  /** Call it when the endpoint opens. Ends each long poll as soon as its outcome is stored: a slow handler of the app can delay `ended`. */
   opened(endpoint: Endpoint): void {
     const sentRequests = endpoint.part(SentRequests);
     const endIfDecided = async (key: string): Promise<void> => {
@@ -59,7 +65,7 @@ export class HttpApprovals {
     );
   }
 
-  /** A result is handed over. That happens at least once, also across resets. */
+  /** Call it when a result is dispatched to the app. That happens at least once, also across resets. */
   ended(key: string): void {
     this.#longPolls.ended(key);
     this.callbacks.ended(key);
@@ -105,7 +111,7 @@ export class HttpApprovals {
       if (result === undefined && state !== undefined) {
         const sentRequests = endpoint.part(SentRequests);
         this.callbacks.expect(key, (await sentRequests.get(key)).request.hash, state);
-        // A quick result may have been handed over already.
+        // A quick result may have been dispatched already.
         if ((await sentRequests.get(key)).ending !== undefined) this.callbacks.ended(key);
       }
       return key;

@@ -1,7 +1,8 @@
+/** The HTTP calls that are long polling for the end of an approval. Each is a promise that `ended` or a timeout resolves. */
 import { startTimer } from "../../endpoint/index.js";
 import { Deferred } from "../../rules/util/deferred.js";
 
-/** The calls that wait for the end of an approval. They need no endpoint, so the agent closes meanwhile. */
+/** A waiting call needs no endpoint, so the agent can close meanwhile. */
 export class LongPolls {
   readonly #waiting = new Set<{ readonly key: string; readonly isEnded: Deferred<boolean> }>();
 

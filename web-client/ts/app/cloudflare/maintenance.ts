@@ -1,4 +1,10 @@
-/** Runs the slices that `rules/object/maintenance.ts` chooses, during one opening. */
+/**
+ * Runs the periodic maintenance of an `AgentObject`. The *sweep* finds envelopes whose webhooks were lost, and the *scrub* verifies
+ * the store.
+ *
+ * An alarm has limited CPU time, so each job runs in time slices, and stores a cursor after each. `rules/object/maintenance.ts`
+ * decides which slice is due.
+ */
 import type { Endpoint, ObjectStorage, ConversationCache } from "../../endpoint/index.js";
 import { INDEX } from "../../rules/approvals/asked.js";
 import {
@@ -12,9 +18,10 @@ import {
 } from "../../rules/object/maintenance.js";
 import { SentRequests } from "../approvals/sent_requests.js";
 
+/** "patrol" is the stored name of the maintenance state. */
 const KEY = "conclave.patrol";
 
-/** The steps of a slice, which then takes at most about two seconds. An object's clock stands still while it computes. */
+/** The steps in one slice: about two seconds at most. Time cannot be measured, because an object's clock stands still while it computes. */
 const STEPS = { sweep: 1, scrub: 20 };
 
 export class MaintenanceRunner {

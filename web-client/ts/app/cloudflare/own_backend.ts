@@ -1,4 +1,7 @@
-/** The way to a backend in the agent's own Worker. The other half is `apps/cli/worker/own_agents.js`. */
+/**
+ * Connects an `AgentObject` to a backend in the same Worker, through a loopback binding instead of the network.
+ * `apps/cli/worker/own_agents.js` receives these calls, and sends the webhooks back.
+ */
 import { invalidOptions } from "../../rules/errors.js";
 
 /** Nothing is sent to this address. It only names the backend in the store, and marks the webhook as one for a binding. */

@@ -1,9 +1,14 @@
-/** Keeps what webhooks have told, until the agent has stored it. A webhook is answered without opening the agent. */
+/**
+ * A durable buffer for the deployment's webhooks, each of which says that a topic has a new envelope.
+ *
+ * It lets the Durable Object answer a webhook without opening its endpoint. When the endpoint is open, `flush` tells the
+ * conversation cache which topics to read.
+ */
 import type { ObjectStorage, ConversationCache } from "../../endpoint/index.js";
 import { hasCode } from "../../rules/errors.js";
 import type { Pushed } from "./webhook.js";
 
-/** One row for each topic, with its highest sequence id. */
+/** One row for each topic, with its highest sequence id. "news" is the stored name of the pending webhooks. */
 const PREFIX = "conclave.news.";
 
 const AT_ONCE = 64;
@@ -20,11 +25,11 @@ export class PendingWebhooks {
       this.#kv.put(PREFIX + topic, sequenceId);
   }
 
-  /** Resolves when no news is left. */
+  /** Marks each topic's conversation as due, and deletes its row unless a newer webhook has changed it. Resolves when no row is left. */
   async flush(cache: ConversationCache): Promise<void> {
     const forward = async ([key, sequenceId]: [string, string]): Promise<void> => {
       await cache.markDue(key.slice(PREFIX.length), sequenceId).catch((thrown: unknown) => {
-        // A damaged conversation must not hold up the others. The sweep finds its news again.
+        // A damaged conversation must not hold up the others. The sweep finds its unread envelopes again.
         if (!hasCode(thrown, "corrupt")) throw thrown;
       });
       if (this.#kv.get(key) === sequenceId) this.#kv.delete(key);

@@ -1,4 +1,4 @@
-/** Reads a request's body. Returns `undefined` for one that is too long, without reading the rest. */
+/** Reads an HTTP body with a size limit. Returns `undefined` for one that is too long, without reading the rest. */
 export async function readBody(body: ReadableStream | null, bytesMax: number): Promise<Blob | undefined> {
   const [reader, pieces] = [body?.getReader(), [] as Uint8Array<ArrayBuffer>[]];
   let length = 0;

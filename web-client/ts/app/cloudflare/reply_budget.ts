@@ -1,4 +1,9 @@
-/** Stores the debts of `rules/object/reply_budget.ts`, so that a new opening does not renew a budget. */
+/**
+ * Enforces the daily quotas for the bytes that an `AgentObject` posts: one for each party (a user or an agent), and one for all
+ * together. Without them, a sender could use up the agent's quota at the deployment by provoking replies.
+ *
+ * The usage is stored, so it survives a sleep or a reset. `rules/object/reply_budget.ts` has the limits and the arithmetic.
+ */
 import type { ObjectStorage } from "../../endpoint/index.js";
 import { canonicalBytes } from "../../rules/content/canonical.js";
 import { charged, type DailyUsage, usedUpBudget } from "../../rules/object/reply_budget.js";

@@ -1,7 +1,9 @@
 /**
- * Hands the results of an object's approvals to the app, during one opening (decision 0068).
+ * Delivers the results of ended approvals to an `AgentObject`'s `onApproval`, at least once, and posts the handler's reply. Start at
+ * `handleAll`.
  *
- * Nobody waits for a decision: its post wakes the object, and an alarm does the rest. An opening reads only what is due.
+ * The index `handOver` is a durable queue of the undelivered results, sorted by due time. Addressees are served round robin. The
+ * retry is scheduled before the handler runs and removed after it has succeeded, so a crash loses no result.
  */
 import type { Endpoint } from "../../endpoint/index.js";
 import { type Asked, handingOver, INDEX, OPEN_MAX, partyAt } from "../../rules/approvals/asked.js";
@@ -19,10 +21,10 @@ import type { Reply } from "../serve/reply.js";
 import type { RunExclusive } from "../serve/server.js";
 import { deviceOf } from "../users/devices.js";
 
-/** Work that is still due when the agent closes has met a store that fails. It must not keep the object awake. */
+/** The delay for work that is long overdue when the agent closes. The store is then failing, which must not cause a busy loop. */
 const OVERDUE_WAIT_MS = 10_000;
 
-/** How many due results compete for a turn. One addressee's requests cannot all be ahead of another's. */
+/** How many due results the round robin chooses from. It is more than one addressee can have open, so others are among them. */
 const DUE_MAX = 2 * OPEN_MAX;
 
 export interface ApprovalHandlers {
@@ -63,7 +65,7 @@ export class ResultDispatcher {
     }
   }
 
-  /** Resolves when an approval has changed since `handleAll` has last looked. */
+  /** Resolves when an approval has changed since `handleAll` last read the queue. */
   arrival(): Promise<void> {
     return this.#changed.promise;
   }

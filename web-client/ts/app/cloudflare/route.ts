@@ -1,4 +1,7 @@
-/** The Worker's half of approvals over HTTP (decision 0075). It finds the caller's agent, and passes the call to that object. */
+/**
+ * The router of the approvals' HTTP API, in the app's Worker. It authenticates the caller, parses the call, and forwards it to that
+ * agent's Durable Object, where `http_approvals.ts` handles it. Decision 0075 gives the reasons.
+ */
 import { ConclaveError, hasCode } from "../../rules/errors.js";
 import { type Answer, failure } from "../../rules/http/answer.js";
 import { type Call, parseCall, resourceOf } from "../../rules/http/call.js";

@@ -1,20 +1,20 @@
 /**
- * Decides when an object's alarm opens its agent. An alarm is always set, so no reset can leave the agent asleep for good.
+ * Sets the Durable Object's alarm, which opens its agent. An alarm is always set, so no reset can leave the agent asleep for good.
  *
  * | The agent | The next alarm |
  * |---|---|
  * | is open | in seconds; it opens the agent again if the object is reset |
- * | has run a slice of its patrol | now, because each alarm has its own limit of CPU time |
+ * | has run a time slice of maintenance | now, because each alarm has its own limit of CPU time |
  * | has closed, and a webhook has come since | now |
- * | has failed | after a delay that doubles with each failure in a row |
- * | has closed | when a conversation, an approval, a callback or the patrol is due; that is within a day |
+ * | has failed | after an exponential backoff |
+ * | has closed | when a conversation, an approval, a callback or maintenance is due; that is within a day |
  */
 import type { ObjectStorage } from "../../endpoint/index.js";
 import { backoffMs, DAY_MS, HOUR_MS } from "../../rules/util/time.js";
 
 const KEY = "conclave.schedule";
 
-/** The first and the longest delay in milliseconds. An agent that crashes its isolate must not do so every second. */
+/** Exponential backoffs, in milliseconds. An agent that crashes its isolate must not do so every second. */
 const AFTER_RESET = { first: 2_000, longest: HOUR_MS };
 const AFTER_FAILURE = { first: 10_000, longest: DAY_MS };
 
@@ -28,7 +28,7 @@ interface Stored {
 export class Schedule {
   readonly #storage: ObjectStorage;
   readonly #callbacksDueAt: () => number;
-  /** Whether a webhook has come that no opening will answer yet. */
+  /** Whether a webhook has arrived since the agent began to close. */
   #hasPendingWebhook = false;
 
   constructor(storage: ObjectStorage, callbacksDueAt = () => Infinity) {
@@ -53,14 +53,14 @@ export class Schedule {
     this.#setAlarm(Date.now() + backoffMs(AFTER_RESET, this.#read().unclosed));
   }
 
-  /** The open agent has finished some work, or has lived for minutes. So the earlier resets were no loop of crashes. */
+  /** The open agent has finished some work, or has lived for minutes. So the earlier resets were no crash loop. */
   provedStable(): void {
     if (this.#read().unclosed <= 1) return;
     this.#write({ unclosed: 1 });
     this.stillOpen();
   }
 
-  /** The patrol has more to do. */
+  /** Maintenance has more to do. */
   again(): void {
     this.#setAlarm(Date.now());
   }

@@ -1,4 +1,7 @@
-/** Standard Webhooks: checks the deployment's webhook, and signs the callbacks of approvals. */
+/**
+ * HMAC signatures in the format of Standard Webhooks. Verifies and parses the deployment's incoming webhooks, and signs the outgoing
+ * callbacks of approvals.
+ */
 import { fromBase64url, toBase64url } from "../../rules/util/base64url.js";
 import { readBody } from "./read_body.js";
 
@@ -13,7 +16,7 @@ const SIGNATURE = /(?:^| )v1,([A-Za-z0-9+/]{43}=)(?: |$)/;
 
 const SECRET = /^whsec_([A-Za-z0-9+/]{32,86}={0,2})$/;
 
-/** What a webhook tells: a topic in base64url has an envelope with this id, in decimal digits. */
+/** A webhook's payload: this topic (base64url) has a new envelope with this id (decimal digits). */
 export interface Pushed {
   readonly topic: string;
   readonly sequenceId: string;

@@ -1,6 +1,7 @@
+/** A bulkhead: a weighted semaphore that refuses a call instead of queueing it. */
 import { ConclaveError } from "../errors.js";
 
-/** An amount that the calls in progress share, such as bytes of memory. A call that does not fit is refused, and never queued. */
+/** Limits a resource that the calls in progress share, such as bytes of memory. */
 export class Bulkhead {
   readonly #refusal: string;
   #left: number;
@@ -11,7 +12,7 @@ export class Bulkhead {
   }
 
   /**
-   * Holds `amount` until `work` ends.
+   * Reserves `amount` until `work` ends.
    *
    * @throws `resource-exhausted` without calling `work`.
    */

@@ -1,9 +1,10 @@
 /**
- * Decides when an object patrols its conversations, and which slice comes next (decision 0074). Does no I/O. Start at `nextSlice`.
+ * Schedules the two maintenance jobs of an `AgentObject` (decision 0074). They run in time slices, because an alarm has limited CPU
+ * time. Does no I/O. Start at `nextSlice`.
  *
  * - The *sweep* finds the envelopes whose webhooks were lost, and renews the subscriptions. It runs daily, and hourly while a
  *   request is open.
- * - The *scrub* verifies the whole store. It follows a sweep once a week, so it needs no opening of its own.
+ * - The *scrub* verifies the whole store. It follows a sweep once a week, so the agent need not wake for it.
  */
 import { DAY_MS, HOUR_MS } from "../util/time.js";
 
@@ -12,7 +13,7 @@ const SCRUB_EVERY_MS = 7 * DAY_MS;
 /** The wait after a slice that has failed. */
 const PAUSE_MS = 600_000;
 
-/** A part of a job. `after` is where the last part ended, and empty for the first. */
+/** A time slice of a job. `after` is the cursor at which the last slice ended, and empty for the first. */
 export interface Slice {
   readonly job: "sweep" | "scrub";
   readonly after: string;
@@ -20,18 +21,18 @@ export interface Slice {
 
 /** What an object stores. Times are in milliseconds since the epoch. */
 export interface MaintenanceState {
-  /** The round of the subscriptions in which the last sweep began. */
+  /** The generation of the push subscriptions in which the last sweep began. */
   readonly round?: number;
   readonly sweptAt: number;
   readonly scrubbedAt: number;
-  /** Where each job that is under way goes on. */
+  /** The cursor of each unfinished job. */
   readonly underWay: { readonly [Job in Slice["job"]]?: string | undefined };
   readonly pausedUntil: number;
 }
 
 /** What the open agent knows. */
 export interface MaintenanceFacts {
-  /** It changes when all subscriptions must be made again, such as after a restart of the Router. */
+  /** A generation number. It changes when all push subscriptions must be made again, such as after a restart of the Router. */
   readonly round: number;
   /** When the oldest open request was made; `Infinity` if none is open. */
   readonly openSince: number;
@@ -41,7 +42,7 @@ export const NEVER_MAINTAINED: MaintenanceState = { sweptAt: 0, scrubbedAt: 0, u
 
 function sweepDueAt({ round, sweptAt, underWay }: MaintenanceState, facts: MaintenanceFacts): number {
   if (round !== facts.round || underWay.sweep !== undefined) return 0;
-  // At the full hour, so that the approvals' look at midnight shares an opening with it.
+  // At the full hour, so that one wake at midnight also serves the approvals' daily lookup of devices.
   const hourly = (Math.floor(Math.max(sweptAt, facts.openSince) / HOUR_MS) + 1) * HOUR_MS;
   return Math.min(hourly, sweptAt + DAY_MS);
 }

@@ -1,6 +1,7 @@
 /**
- * Limits the replies that other parties can make an `AgentObject` publish. The deployment gives an agent 512 MiB a day, and the app's
- * requests and outcomes need their part of it. Those count only for their addressee. Does no I/O.
+ * Daily quotas, as fixed-window counters, for the replies that other parties can make an `AgentObject` publish. The deployment gives
+ * an agent 512 MiB a day, and the app's requests and outcomes need their part of it. Those count only for their addressee. Does no
+ * I/O.
  */
 import { DAY_MS } from "../util/time.js";
 
@@ -19,7 +20,7 @@ export interface DailyUsage {
 const dayOf = (now: number): number => Math.floor(now / DAY_MS);
 const usedToday = (usage: DailyUsage | undefined, now: number): number => (usage?.day === dayOf(now) ? usage.bytes : 0);
 
-/** The debt after one more post, whose content has `contentBytes`. */
+/** The usage after one more post, whose content has `contentBytes`. */
 export const charged = (usage: DailyUsage | undefined, contentBytes: number, now: number): DailyUsage => ({
   day: dayOf(now),
   bytes: usedToday(usage, now) + POST.copies * contentBytes + POST.overheadBytes,

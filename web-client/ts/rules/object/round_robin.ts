@@ -1,4 +1,4 @@
-/** Chooses the result that an object hands to its app next. Parties take turns, as with messages. Does no I/O. */
+/** A round robin over parties. It chooses the approval result that an `AgentObject` dispatches next. Does no I/O. */
 export class RoundRobin {
   /** When each party was served last, counted in turns. */
   readonly #served = new Map<string, number>();

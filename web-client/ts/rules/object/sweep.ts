@@ -1,4 +1,4 @@
-/** Decides whether a conversation that is not loaded has news that no webhook has told (decision 0074). Does no I/O. */
+/** Decides whether an unloaded conversation has unread envelopes, for example after a lost webhook (decision 0074). Does no I/O. */
 
 /** How far a topic was read. */
 export interface ReadSoFar {
