@@ -77,7 +77,7 @@ test("an asker that was away rejects at once, and approves only when it has caug
   assert.deepEqual([firstStep("approve"), firstStep("reject")], [["catch-up"], ["check phone"]]);
 });
 
-test("a rejection whose device cannot be looked up keeps an approval from counting, and is tried again ever more rarely", () => {
+test("a rejection whose device cannot be looked up keeps an approval from counting, and is tried again with exponential backoff", () => {
   const stored = storeOf(requestTo([ANN], WEEK), [ANN, "laptop", "approve"], [ANN, "phone", "reject"]);
   const waits = Array.from({ length: 20 }, () => {
     const planner = new Planner();

@@ -86,7 +86,7 @@ test("strangers' lookups are limited, and no known sender waits for them", () =>
   assert.deepEqual(driver.add("known", "ann 1", "ann 2").order(/^s/), ["ann 1", "ann 2"]);
 });
 
-test("a failing message holds up only its sender's later ones there, and comes again ever more rarely", () => {
+test("a failing message holds up only its sender's later ones there, and comes again with exponential backoff", () => {
   const driver = new Driver().add("known", "eve 1 team", "eve 2 team", "ann 1 team", "eve 3");
   const waits = [driver.end(driver.settle()[0], "fail", driver.now)];
   assert.deepEqual(driver.order(), ["ann 1 team", "eve 3"]);

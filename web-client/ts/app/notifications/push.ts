@@ -1,4 +1,9 @@
-/** Handles a push in a service worker. Start at `handlePush`. */
+/**
+ * The public handlers for a service worker's Web Push events. Start at `handle`.
+ *
+ * A push carries no content. So the handler first shows a generic notification, the *plain* one. It then opens the endpoint, fetches
+ * the new posts, and replaces that notification by one for each post.
+ */
 import { openExisting, type OpenOptions } from "../../endpoint/index.js";
 import { markHidden } from "../../rules/content/hidden.js";
 import { readContent } from "../../rules/content/read.js";
@@ -11,7 +16,7 @@ import { scope } from "./scope.js";
 import { Tray } from "./tray.js";
 import type { AgentAddress, Message, UserAddress } from "../../rules/types.js";
 
-/** How long opening may take, and then the visit. Firefox ends a push event after 60 seconds. */
+/** How long opening may take, and then fetching the posts. Firefox ends a push event after 60 seconds. */
 const PHASE_MS = 20_000;
 
 /** How long a silent conversation is given to certify a post. Its other members may have left. */
@@ -130,7 +135,7 @@ async function handle(
   }
   try {
     const signal = AbortSignal.timeout(PHASE_MS);
-    const visit = async (quiet: { quietMs?: number }): Promise<void> => {
+    const fetchAndShow = async (quiet: { quietMs?: number }): Promise<void> => {
       await endpoint.settled({ ...quiet, signal }).catch((thrown: unknown) => {
         if (!signal.aborted) throw thrown;
       });
@@ -139,12 +144,12 @@ async function handle(
         await tray.closeEnded(open, hasSilent);
       });
     };
-    await visit({});
+    await fetchAndShow({});
     if (endpoint.state.connection.isRetired) {
       await tray.unsubscribe();
       throw new ConclaveError("not-found", "this device is retired, so its subscription has been ended");
     }
-    if (endpoint.state.posts.length > 0) await visit({ quietMs: UNFINISHED_QUIET_MS });
+    if (endpoint.state.posts.length > 0) await fetchAndShow({ quietMs: UNFINISHED_QUIET_MS });
     await tray.tidy();
     // The push may have been for the user who was logged in before. After a failure, the next push tries again.
     await abortable(endpoint.followSubscription(scope.registration, true), signal).catch(() => undefined);

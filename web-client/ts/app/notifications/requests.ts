@@ -1,4 +1,7 @@
-/** Finds the requests for approval that deserve a notification. */
+/**
+ * Lists the approval requests that are still open on this device. The push handler shows these, and closes the notifications of all
+ * others.
+ */
 import type { Endpoint } from "../../endpoint/index.js";
 import { type Listed, RECEIVED_INDEX } from "../../rules/approvals/received.js";
 import { END_OF_TIME } from "../../rules/approvals/times.js";
@@ -7,7 +10,7 @@ import { ReceivedRequests } from "../approvals/received_requests.js";
 import { RequestReceiver } from "../approvals/request_receiver.js";
 import { scan, timeIn } from "../approvals/table.js";
 
-/** Copies the statements of these askers, and returns the `hash` of each post whose request this device can still decide. */
+/** Stores the new requests and outcomes of these askers, and returns the `hash` of each post whose request this device can still decide. */
 export async function openRequests(endpoint: Endpoint, askers: ReadonlySet<AgentAddress>): Promise<Set<string>> {
   await new RequestReceiver(endpoint, askers).catchUp();
   const open = new Set<string>();

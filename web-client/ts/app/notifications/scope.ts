@@ -1,4 +1,4 @@
-/** The service worker's global scope, and the one way to learn whether the app is open. */
+/** Typed access to the service worker's global scope, and a ping that finds a window in which the app is open. */
 import { sleep } from "../../endpoint/index.js";
 import { IS_APP_OPEN } from "../../rules/push.js";
 

@@ -1,4 +1,9 @@
-/** The notifications of one push. The browsers' rules differ, and all of them are here. Start at `Tray.open`. */
+/**
+ * Manages the system's notification tray during one push, with all workarounds for single browsers. Start at `Tray.open`.
+ *
+ * Browsers require a notification for each push. So a generic placeholder, the *plain* notification, is shown at once, and is closed
+ * when the posts have their own.
+ */
 import { readContent } from "../../rules/content/read.js";
 import type { DescribePost, PushMessageEvent } from "./push.js";
 import { firstWithApp, scope, windows } from "./scope.js";
@@ -46,7 +51,7 @@ export class Tray {
     return tray;
   }
 
-  /** Follows a click on a notification. */
+  /** Handles a click on a notification: focuses the app's window, or opens one. */
   static async follow(notification: Notification): Promise<void> {
     if (notification.tag !== TAG && !isOfPost(notification)) return;
     notification.close();
@@ -125,7 +130,7 @@ function wordsFor(post: ShownPost, describe: Describe): ReturnType<DescribePost>
   }
 }
 
-/** Any payload gives a notification. */
+/** Parses the placeholder out of the push's payload, with defaults for anything that is missing or invalid. */
 function plainOf({ notification, data }: PushMessageEvent): Plain {
   let declared: Partial<Record<keyof Plain, unknown>> | undefined;
   try {

@@ -1,4 +1,7 @@
-/** Finds the posts that no earlier push has shown. Otherwise each push would bring back the notifications that were dismissed. */
+/**
+ * Finds the posts that no earlier push has shown, with a stored cursor into the inbox. Otherwise each push would bring back the
+ * notifications that the user has dismissed.
+ */
 import { readContent } from "../../rules/content/read.js";
 import type { Endpoint } from "../../endpoint/index.js";
 import type { PostEvent } from "../../rules/events.js";
@@ -9,10 +12,10 @@ import { openRequests } from "./requests.js";
 
 const SEEN = "notifications/seen";
 
-/** One look shows at most this many posts: the newest. */
+/** One call shows at most this many posts: the newest. */
 const POSTS_MAX = 8;
 
-/** What the last look found. */
+/** The stored cursor. */
 interface Seen {
   /** The `sequence` after that of the last delivery. */
   readonly from: number;
@@ -20,7 +23,7 @@ interface Seen {
   readonly hashes: readonly string[];
 }
 
-/** What a look has found. */
+/** What has arrived since the cursor. */
 export interface Unseen {
   /** The known agents' new posts, oldest first and each with who it is from. Of an approval's posts, only an open request is one. */
   readonly posts: ReadonlyMap<PostEvent | Message, AgentAddress | UserAddress>;

@@ -1,4 +1,7 @@
-/** Stores the posts of questions and approvals. Each has a key, so it is stored once, whichever tab or process comes first. */
+/**
+ * An idempotent send in which the first writer wins. `Endpoint.sendOnce` refuses a repeated key with another content. But two tabs
+ * or processes that make the same post write different times into it, so here that conflict counts as success.
+ */
 import type { Endpoint, KeyedPost } from "../../endpoint/index.js";
 import { hasCode } from "../../rules/errors.js";
 import type { Address, Content } from "../../rules/types.js";

@@ -1,4 +1,4 @@
-/** Opens and resets the endpoint that a provider's props select. */
+/** Adapts the props of `ConclaveProvider` to the `Opener` with which a `Session` opens an endpoint, or deletes its store. */
 import { Endpoint, type OpenOptions, type StoreOptions } from "../../endpoint/index.js";
 import { threads } from "../threads/threads.js";
 import { linkedController } from "../../rules/util/abort.js";

@@ -1,4 +1,4 @@
-/** Gives the components below it one endpoint. */
+/** The React context provider that owns an endpoint, and the hooks that read it. `session.ts` manages the endpoint's lifecycle. */
 import { invalidOptions } from "../../rules/errors.js";
 import {
   createContext,

@@ -1,4 +1,7 @@
-/** Keeps an endpoint open while a provider is mounted. Knows nothing of React. */
+/**
+ * The lifecycle of a `ConclaveProvider`'s endpoint, as an observable state machine that does not depend on React. It opens the
+ * endpoint, reports its connection status, and reopens it with exponential backoff after a retryable failure. Start at `#run`.
+ */
 import { closingOf, type Endpoint, startTimer } from "../../endpoint/index.js";
 import { ConclaveError, invalidOptions } from "../../rules/errors.js";
 import type { ConnectionEvent } from "../../rules/events.js";

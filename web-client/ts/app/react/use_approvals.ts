@@ -1,4 +1,4 @@
-/** The hook for a person's approvals. */
+/** The React hook that subscribes a component to the list of received approval requests. */
 import { approvals, type ApprovalsOptions } from "../approvals/approvals.js";
 import type { ApprovalsState } from "../approvals/list.js";
 import { useEndpoint } from "./provider.js";

@@ -1,4 +1,4 @@
-/** The hook for a screen that lists and retires the own user's devices. */
+/** The React hook that lists and retires the logged-in user's devices. It polls the Registry while it is mounted. */
 import { invalidOptions } from "../../rules/errors.js";
 import { useMemo } from "react";
 import type { Endpoint } from "../../endpoint/index.js";

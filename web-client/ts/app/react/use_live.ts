@@ -1,4 +1,4 @@
-/** Connects a `Live` value to a component. */
+/** The React hook that subscribes a component to an observable `Live` value. The hooks for threads, approvals and devices use it. */
 import { useSyncExternalStore } from "react";
 import type { Live } from "../threads/live.js";
 

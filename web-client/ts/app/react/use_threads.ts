@@ -1,4 +1,4 @@
-/** The hooks on `@conclave/client/app`. */
+/** The React hooks that subscribe a component to the list of chat threads, or to one thread. */
 import { useEffect, useMemo } from "react";
 import { ConclaveError } from "../../rules/errors.js";
 import { thread, threads } from "../threads/threads.js";

@@ -1,4 +1,4 @@
-/** The facts of a valid receipt, for a program. */
+/** The public result type of `verifyApproval`, and the function that maps a verified receipt to it. */
 import { inputAfter } from "../../rules/approvals/outcome.js";
 import type { VerifiedReceipt } from "../../rules/approvals/receipt.js";
 import type { ApprovalOutcome, Edit, NamedFile, Party, Verdict } from "../../rules/content/statement.js";

@@ -1,5 +1,6 @@
 /**
- * Answers a reader's questions about a valid receipt, and says how well its signatures support each answer. Start at `findingsOf`.
+ * Builds the findings in the report on a valid receipt. A *finding* answers one question, such as "Who decided?", and rates how well
+ * the signatures support the answer. Start at `findingsOf`.
  *
  * A decision's time and note never weaken a finding. Otherwise an approver could spoil the asker's receipt.
  */
@@ -130,7 +131,7 @@ function wording({ request, decisions }: VerifiedReceipt): Doubted[] {
   return details.length === 0 ? [] : [{ ...asked, support: "partial", answer: "Take care", details }];
 }
 
-/** A receipt must not lend its green to a file that nobody has compared. */
+/** Warns of each file that was not compared, so that a reader does not take it as verified. */
 function files({ files, strays }: FileMatching): Doubted[] {
   if (files.length + strays.length === 0) return [];
   const found = (support: Finding["support"], answer: string, doubt: string): Doubted[] => [

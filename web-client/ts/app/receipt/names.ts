@@ -1,4 +1,7 @@
-/** Names a receipt's parties, its request and its edit inside the report's own sentences, where no stranger's text may pose as ours. */
+/**
+ * Formats a receipt's names, request text and edit for use inside the report's sentences. They are untrusted, and could spoof the
+ * report's own words. So names are escaped, and a text is quoted only if all its characters are on an allowlist.
+ */
 import type { Edit, Party, RequestPayload } from "../../rules/content/statement.js";
 import { idOf, isUser } from "../../rules/addresses.js";
 import { listText, userText } from "../report/names.js";

@@ -1,4 +1,7 @@
-/** Checks a receipt, and puts the result into the words that the page and the commands show. Start at `checkReceipt`. */
+/**
+ * Verifies the receipt of an approval, and builds the human-readable report that the verify page and the commands show: a verdict, a
+ * headline, quotations and findings. Start at `checkReceipt`.
+ */
 import type { VerifiedReceipt } from "../../rules/approvals/receipt.js";
 import { markedJson, markHidden } from "../../rules/content/hidden.js";
 import { fileText, timeText } from "../../rules/content/text.js";

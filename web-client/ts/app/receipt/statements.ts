@@ -1,4 +1,10 @@
-/** Signs statements, verifies them, and makes a receipt of them, with an endpoint's key, module and pinned Registry. */
+/**
+ * Signs and verifies *statements*: the signed request, decisions and outcome of an approval. `makeReceipt` bundles them into one
+ * file, with the Registry's timestamp.
+ *
+ * The checks are in `rules/approvals/check.ts`. This file supplies them with the endpoint's Ed25519 functions and pinned Registry
+ * key.
+ */
 import type { Endpoint } from "../../endpoint/index.js";
 import { type Checked, claimsOf, type Trust, verifyStatement } from "../../rules/approvals/check.js";
 import type { Receipt, Statements } from "../../rules/approvals/receipt.js";

@@ -1,4 +1,4 @@
-/** Tells a reader whose devices the members are, and since when. */
+/** Builds the section of an export's report that says which user each device belongs to, and when it was registered. */
 import type { Member } from "../../rules/evidence/certified.js";
 import { idOf } from "../../rules/addresses.js";
 import { isDevice } from "../../rules/users/principal.js";

@@ -1,4 +1,7 @@
-/** Finds the ways in which one post can tell its receiver one thing and a report's reader another. Start at `disguisesOf`. */
+/**
+ * Detects spoofing in an exported post: content that its receiver and the report's reader would see differently, such as hidden
+ * characters, or text that imitates the report's own sentences. Start at `disguisesOf`.
+ */
 import { isObject } from "../../rules/content/schema.js";
 import { disguisesIn } from "../../rules/content/disguised_text.js";
 import { markHidden } from "../../rules/content/hidden.js";

@@ -147,7 +147,7 @@ export async function matchFiles(
   return { files, strays };
 }
 
-/** A report on a conversation must not lend its green to a contract that nobody has compared. */
+/** The report's section on files. It warns of each file that was not compared, so that a reader does not take it as verified. */
 export function filesFinding({ files, strays }: FileMatching): Finding[] {
   if (files.length + strays.length === 0) return [];
   const having = (status: ReportedFile["status"]) => files.filter((file) => file.status === status);

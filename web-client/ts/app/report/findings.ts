@@ -1,4 +1,7 @@
-/** Answers a reader's questions about a valid file, and says how well the signatures support each answer. Start at `findingsOf`. */
+/**
+ * Builds the findings in the report on a valid exported history. A *finding* answers one question, such as "Is it the whole
+ * conversation?", and rates how well the signatures support the answer. Start at `findingsOf`.
+ */
 import { timeText } from "../../rules/content/text.js";
 import type { AgentAddress } from "../../rules/types.js";
 import type { Completeness, VerifiedExport } from "../../endpoint/verify.js";
@@ -96,7 +99,7 @@ function content(result: VerifiedExport): Finding {
 
 const hasMore = ({ pending }: Completeness): boolean => pending.unfinished > 0 || pending.staged;
 
-function wordText(word: Completeness, members: VerifiedExport["members"]): string {
+function confirmationText(word: Completeness, members: VerifiedExport["members"]): string {
   const { pending, posts } = word;
   const who = `${namesText([word], members)}${word.isExporter ? ", who made the file," : ""}`;
   const when = `on ${timeText(word.time)}`;
@@ -132,7 +135,7 @@ function completeness({ complete, members, posts, fromFirstPost, existedBefore }
   const postdated = complete.filter((word) => Date.parse(word.time) - fileMs > TIME_GAP_MS_MAX);
   // An exporter can put old confirmations under a new date, to hide what was said in between.
   const stale = complete.filter((word) => fileMs - Date.parse(word.time) > TIME_GAP_MS_MAX);
-  const details = complete.map((word) => wordText(word, members));
+  const details = complete.map((word) => confirmationText(word, members));
   details.push("Each member gives the time by its own clock.");
   if (postdated.length > 0)
     details.push(

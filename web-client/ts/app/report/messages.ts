@@ -1,7 +1,9 @@
 /**
- * Prepares a file's posts for a reader, and marks those that could be misread. Start at `reportMessages`.
+ * Formats the posts of an exported history for its report, and adds a warning, or *mark*, to each that could be misread. An example
+ * is a "yes" that was written before the post above it. Start at `reportMessages`.
  *
- * A context is its author's word. So a mark speaks only about its own post, and never says that an author saw another.
+ * The checks use each post's *context*: the time and the last seen post that its author claims. Nobody verifies that claim. So a
+ * mark speaks only about its own post, and never says that an author saw another.
  */
 import { compile } from "../../rules/content/schema.js";
 import { markedJson } from "../../rules/content/hidden.js";

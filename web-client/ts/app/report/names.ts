@@ -1,4 +1,4 @@
-/** Members' names in a report. */
+/** Formats members' names for a report, escapes unusual characters in them, and detects names that look alike. */
 import type { Member } from "../../rules/evidence/certified.js";
 import { idOf } from "../../rules/addresses.js";
 import type { AgentAddress } from "../../rules/types.js";

@@ -1,4 +1,4 @@
-/** What the check of a file takes, and what it says. */
+/** The public option and result types of `checkExport` and `checkFile`, and the rule that derives a verdict from the findings. */
 import type { ExportVerification, VerifyOptions } from "../../endpoint/verify.js";
 import type { Ed25519Jwk } from "../../rules/types.js";
 import type { FileMatching, SuppliedFile } from "./files.js";

@@ -1,6 +1,9 @@
 /**
- * Undoes what editors and mail programs do to a text file. A line of an export is JSON without white space around it or line breaks
- * inside, so no repair can change a signed byte. The restored bytes are verified like any others.
+ * A streaming normalizer for an export or a receipt. It undoes what editors and mail programs do to a text file: another encoding,
+ * other line ends, and added white space. Start at `restore`.
+ *
+ * A line of an export is JSON without white space around it or line breaks inside, so no repair can change a signed byte. The
+ * restored bytes are verified like any others.
  */
 import { streamOf } from "../../rules/util/blob.js";
 

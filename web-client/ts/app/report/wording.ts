@@ -1,4 +1,8 @@
-/** Puts a verification into words. The reader knows nothing of Conclave, so the Registry is "the server" and a post is a "message". */
+/**
+ * Turns the verification result of an exported history into the English text of its report. Start at `explain`.
+ *
+ * The reader knows nothing of Conclave, so the Registry is "the server" and a post is a "message".
+ */
 import type { ExportProblem, ExportVerification } from "../../endpoint/verify.js";
 import { type FileMatching, type ReportedFile, withoutFiles } from "./files.js";
 import { type Finding, findingsOf } from "./findings.js";

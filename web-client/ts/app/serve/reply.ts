@@ -1,8 +1,8 @@
 /**
- * Stores the reply to one message. Start at `Replier.send`.
+ * Sends a handler's reply idempotently, and fans it out to all devices of the sender's user. Start at `Replier.send`.
  *
- * Every post of a reply has the message's hash as its key. The post in the message's own conversation is stored first, and the others are
- * made from it. So after a crash, no device gets a second reply, or another one.
+ * Every post of a reply has the answered message's hash as its idempotency key. The post in that message's own conversation is
+ * stored first, and the others are copied from it. So after a crash, no device gets a second reply, or a different one.
  */
 import type { Endpoint } from "../../endpoint/index.js";
 import { withContext } from "../../rules/content/context.js";
@@ -81,16 +81,16 @@ export class Replier {
     if (kind !== "direct" || (question ?? response) !== undefined) return;
     // The message is in another conversation, so a copy cannot name it.
     const copy = withContext(body, { at: context?.at ?? endpoint.now(), after: null, id: context?.id ?? hash });
-    // Only the network is waited for. A device that takes no more posts must not hold up its user's messages for ever.
-    const unlessPassing = (error: unknown): undefined => {
+    // Only transient errors are retried. A device that takes no more posts must not block its user's messages for ever.
+    const dropUnlessTransient = (error: unknown): undefined => {
       if (signal.aborted || hasCode(error, "network-unavailable", "credential-failed")) throw error;
       return void onDropped(error);
     };
-    const user = await userOf(endpoint, author, { signal }).catch(unlessPassing);
-    const devices = user && (await recipientsOf(endpoint, user, { signal }).catch(unlessPassing));
+    const user = await userOf(endpoint, author, { signal }).catch(dropUnlessTransient);
+    const devices = user && (await recipientsOf(endpoint, user, { signal }).catch(dropUnlessTransient));
     for (const device of devices ?? []) {
       if ((await endpoint.findSent(device, hash)) === undefined)
-        await this.#store(device, copy, attempt).catch(unlessPassing);
+        await this.#store(device, copy, attempt).catch(dropUnlessTransient);
     }
   }
 

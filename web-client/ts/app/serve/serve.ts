@@ -1,3 +1,4 @@
+/** The public function `serve`, which runs a handler for each incoming message. It validates the options, and `server.ts` has the loop. */
 import type { Endpoint } from "../../endpoint/index.js";
 import { invalidOptions } from "../../rules/errors.js";
 import { optionCheck } from "../../rules/util/options.js";

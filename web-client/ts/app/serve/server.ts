@@ -1,6 +1,9 @@
 /**
- * The loop behind `serve` and `AgentObject`. It takes the steps that `FairScheduler` chooses, and acknowledges a message only after the handler
- * has succeeded and the reply is stored (the conversation specification, "Pending runtime delivery"). Start at `Server.run`.
+ * The message consumer behind `serve` and `AgentObject`. Start at `Server.run`.
+ *
+ * Each message passes three steps: `#check` filters it, `#handle` calls the app, and `#finish` stores the reply and acknowledges it.
+ * So delivery is at least once (the conversation specification, "Pending runtime delivery"). A `FairScheduler` chooses which step
+ * runs next. A message that may not be handled yet is *held*: it stays unacknowledged, and is checked again later.
  */
 import { type Endpoint, HandedOut, startTimer } from "../../endpoint/index.js";
 import { hasCode } from "../../rules/errors.js";
@@ -22,10 +25,10 @@ const FIRST_RETRY_MS = 1_000;
 
 const FOR_THE_HANDLER: readonly PostKind[] = ["message", "question", "response"];
 
-/** Runs a handler when the host lets it. The handler's time limit begins then. */
+/** Runs a handler under the `AgentObject`'s mutex. The handler's timeout begins when it has the lock. */
 export type RunExclusive = <T>(work: () => Promise<T>) => Promise<T>;
 
-/** What an `AgentObject` chooses beside the public options. */
+/** The internal options that only an `AgentObject` sets. */
 interface Hosting {
   readonly firstRetryMs?: number;
   readonly runExclusive?: RunExclusive;
@@ -37,7 +40,7 @@ interface Hosting {
   };
 }
 
-/** It has no content while it waits for the handler, so a long queue takes little memory. */
+/** A queued message. Its content is read again when it is needed, so a long queue takes little memory. */
 interface Work extends Job {
   readonly id: string;
   readonly sender: AgentAddress;
@@ -107,7 +110,7 @@ export class Server {
     }
   }
 
-  /** Needs no network. With it, all devices of a user take only one of the slots for checks. The check reports a store that fails. */
+  /** The sender's cached user, so that the scheduler treats all its devices as one party. `#check` reports a failing store. */
   async #storedUserOf(sender: AgentAddress): Promise<UserAddress | undefined> {
     if (!looksLikeDevice(sender)) return undefined;
     return this.#endpoint.values.get<UserAddress>(userKey(sender)).catch(() => undefined);
@@ -179,7 +182,7 @@ export class Server {
     return end(work, { acknowledge });
   }
 
-  /** Has a handler's slot, so it makes no call over the network. */
+  /** Calls the app. This step occupies one of the `concurrency` slots, so it avoids the network. */
   #handle(work: Work): Promise<Next> {
     const { runExclusive = (run) => run(), timeoutMs = HANDLING_MS_MAX } = this.#options;
     const [endpoint, { id, from }] = [this.#endpoint, work];

@@ -1,10 +1,11 @@
+/** A timeout for code that we do not control, such as the app's handlers. */
 import { withDeadline } from "../../endpoint/index.js";
 import { abortable } from "../../rules/util/abort.js";
 
 /** How long the app may take for one message or result, unless it chooses another limit. */
 export const HANDLING_MS_MAX = 300_000;
 
-/** Runs one of the app's handlers under a deadline. The app may ignore the signal, so nothing waits for it after that. */
+/** Like `withDeadline`, but rejects at the deadline even if `work` ignores its signal. `name` is for the error's message. */
 export async function withTimeout<T>(
   name: string,
   work: (signal: AbortSignal) => T | Promise<T>,

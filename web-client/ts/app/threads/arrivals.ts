@@ -1,11 +1,14 @@
-/** Stores when this device first saw the posts that have no usable time. `rules/threads/order.ts` has the rules. */
+/**
+ * Stores when this device first saw a post whose own time is missing or in the future. The list of threads sorts such a post by this
+ * arrival time. `rules/threads/order.ts` has the rules.
+ */
 import type { Endpoint } from "../../endpoint/index.js";
 import { type ArrivalList, type Dated, timeOf, withArrival } from "../../rules/threads/order.js";
 import type { Address } from "../../rules/types.js";
 
 const PREFIX = "threads/arrivals/";
 
-/** The address of a large group is longer than a key may be. Two groups that share a key only share its room. */
+/** The address of a large group is longer than a key may be. Two groups that share a key only share one bounded list. */
 const keyOf = (conversation: Address): string => PREFIX + conversation.slice(0, 1_000);
 
 export class Arrivals {
@@ -18,7 +21,7 @@ export class Arrivals {
     this.#endpoint = endpoint;
   }
 
-  /** Returns the time that places a post in the list. If the post needs an arrival, the first call in any tab fixes it. */
+  /** Returns the time by which the list sorts a post. If the post needs an arrival, the first call in any tab fixes it. */
   async timeOf(conversation: Address, post: Dated): Promise<number> {
     const { values } = this.#endpoint;
     const lists = await (this.#lists ??= values

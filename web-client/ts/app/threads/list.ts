@@ -1,4 +1,4 @@
-/** Reads the list of an endpoint's threads. */
+/** The observable list behind `threads`: a summary of each chat thread with its last message and unread count, the newest first. */
 import type { Address } from "../../rules/types.js";
 import { type Live, LiveValue } from "./live.js";
 import { lastOfEach, type Listed, newestFirst } from "../../rules/threads/order.js";

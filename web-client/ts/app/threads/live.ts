@@ -1,4 +1,8 @@
-/** A value that follows the store, in the form that React's `useSyncExternalStore` and other frameworks' stores take. */
+/**
+ * An observable value with immutable snapshots, in the form that React's `useSyncExternalStore` and other frameworks' stores take.
+ *
+ * Snapshots use structural sharing (`keepUnchanged`), so a view can skip an unchanged part by comparing references.
+ */
 import { tagOf } from "../../rules/util/kinds.js";
 import { bindMembers } from "../../rules/util/proxy.js";
 import { CoalescingTask } from "../../rules/util/coalescing_task.js";

@@ -1,10 +1,15 @@
-/** Keeps the answers to questions that may need the network, so that a slow or absent Registry cannot stop a thread from showing. */
+/**
+ * A cache for Registry lookups, with a timeout, so that a slow or unreachable Registry cannot keep a thread from rendering.
+ *
+ * Concurrent readers share one lookup. After the timeout they get `undefined`, and `onChange` fires when the late result arrives. A
+ * timeout or a failure starts a cooldown.
+ */
 import { Deferred } from "../../rules/util/deferred.js";
 import { startTimer } from "../../endpoint/index.js";
 
-/** How long a reader waits for an answer. After one was late, the next readers wait only for what is stored. */
+/** How long a reader waits. The timeout during a cooldown is only long enough for a result from the local store. */
 const TIMEOUT_MS = { usual: 3_000, inCooldown: 100 };
-/** How long after a late answer the patience is short, and a failed question is not asked again. */
+/** The length of a cooldown. A failed lookup is not repeated before its cooldown ends. */
 const COOLDOWN_MS = 10_000;
 const ENTRIES_MAX = 65_536;
 
@@ -14,19 +19,19 @@ export class LookupCache {
   readonly #cooldowns = new Set<() => void>();
   #isClosed = false;
 
-  /** `onChange` is called when a question that had no answer should be asked again. */
+  /** `onChange` is called when a reader that got `undefined` should read again. */
   constructor(onChange: () => void) {
     this.#onChange = onChange;
   }
 
-  /** Returns the answer that is kept under `key`, or asks. `undefined` means that there is none yet. */
+  /** Returns the cached result, or calls `lookUp`. `undefined` means that there is no result yet. */
   get<T>(key: string, lookUp: () => Promise<T>): Promise<T | undefined> {
     if (this.#results.size >= ENTRIES_MAX) this.#results.clear();
     if (!this.#results.has(key)) this.#lookUp(key, lookUp);
     return this.#results.get(key) as Promise<T | undefined>;
   }
 
-  /** Forgets the answers whose keys begin with `prefix`. */
+  /** Invalidates the entries whose keys begin with `prefix`. */
   forget(prefix: string): void {
     for (const key of this.#results.keys()) if (key.startsWith(prefix)) this.#results.delete(key);
   }

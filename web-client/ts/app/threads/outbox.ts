@@ -1,7 +1,9 @@
 /**
- * Stores each message as a value, and deletes the value when every conversation has its post. Start at `#deliver`.
+ * The durable outbox of chat messages. A message is stored in `Endpoint.values`, fanned out as one post for each receiving device,
+ * and then deleted. Each thread is a FIFO queue that retries with exponential backoff. Start at `#deliver`.
  *
- * No lock is needed. Any tab may deliver any message, because all make the same posts, in the same order, with `sendOnce`.
+ * No lock is needed. Any tab may deliver any message, because all make the same posts, in the same order, with the same idempotency
+ * keys.
  */
 import type { EndpointEvent } from "../../rules/events.js";
 import { isUser } from "../../rules/addresses.js";
@@ -30,7 +32,7 @@ const RETRY_MS = { first: 1_000, longest: 60_000 };
 /** With more waiting threads, the longest delay grows, so that their lookups stay within the Registry's limits. */
 const THREADS_AT_FULL_PACE = 10;
 
-/** Waiting does not help against these. */
+/** The errors that mark a message as failed, unless they are `retryable`. */
 const REFUSALS: readonly ErrorCode[] = [
   "invalid-address",
   "unknown-agent",
@@ -71,6 +73,7 @@ export class Outbox {
     });
   }
 
+  /** Invalidates the cached messages when any tab changes the stored ones. */
   take(event: EndpointEvent): void {
     if (event.kind === "missed") {
       this.#stale = "all";

@@ -1,4 +1,7 @@
-/** What threads ask about users and their devices. `../users/` has the rules, and this file keeps its answers in memory. */
+/**
+ * The interface through which threads look up users and their devices. It wraps `../users/` in a `LookupCache`, so that rendering
+ * never waits long for the Registry.
+ */
 import { isUser } from "../../rules/addresses.js";
 import { looksLikeDevice } from "../../rules/users/principal.js";
 import type { Endpoint } from "../../endpoint/index.js";

@@ -1,6 +1,9 @@
 /**
- * Reads from an endpoint the facts that `rows.ts` arranges, and tells when they may have changed. The list and all threads of one
- * endpoint share one `Source`. Start at `read`.
+ * The data source for an endpoint's chat threads. It reads conversations, the outbox and unread posts, and passes them to
+ * `rules/threads/rows.ts`, which computes the rows. The list and all open threads share one `Source`. Start at `read`.
+ *
+ * A thread with a user merges one conversation for each of that user's devices. It also shows *copies*: the messages that the own
+ * user sent from another device, which that device forwards to this one.
  *
  * An event only causes a read, and is never applied to a snapshot. So a tab that missed events is right again after the next one.
  */
@@ -28,7 +31,7 @@ const COPIES_PAGE = 200;
 /** These change no thread. */
 const IRRELEVANT: readonly EndpointEvent["kind"][] = ["storage", "push", "limit", "refusal", "key-change"];
 
-/** What all threads have in common, at one moment. */
+/** The data that is read once and shared by all threads. */
 export interface StoreSnapshot {
   readonly overview: Overview;
   /** Read after `overview`, so it has every delivery of the posts that `overview` counts, and perhaps later ones. */
@@ -38,7 +41,7 @@ export interface StoreSnapshot {
   readonly copies: readonly Segment[];
 }
 
-/** One thread at one moment. */
+/** The contents of one thread, computed from a snapshot. */
 export interface Reading {
   readonly rows: Row[];
   readonly hasOlder: boolean;
@@ -88,7 +91,7 @@ export class Source {
     for (const listener of this.#listeners) listener();
   }
 
-  /** Makes the next moment have older copies. */
+  /** Makes the next snapshot include older copies. */
   loadOlderCopies(): void {
     this.#olderCopies = COPIES_PAGE;
   }
@@ -202,7 +205,7 @@ export class Source {
     await this.#noteArrivals(unread.deliveries, state.posts);
     const isCopy = ({ claimsCopy, address }: Unacknowledged) =>
       claimsCopy && copies.some((own) => own.address === address);
-    // If this fails, the next moment tries again.
+    // If this fails, the next snapshot tries again.
     this.unread
       .acknowledge(unread.deliveries.filter((delivery) => unread.seen.has(delivery.hash) || isCopy(delivery)))
       .catch(() => undefined);

@@ -1,4 +1,4 @@
-/** Keeps the end of one conversation's history, so that each post is read and verified once. */
+/** A cache of the newest posts in one conversation's history, as a sliding window. Each post is read and verified only once. */
 import { type Endpoint, HISTORY_PAGE_MAX } from "../../endpoint/index.js";
 import type { Address, HistoryEntry } from "../../rules/types.js";
 
@@ -19,7 +19,7 @@ export class Tail {
     return this.#entries[0]?.position;
   }
 
-  /** Returns the posts from position `start` to before `end`, and forgets the others. Calls take turns. */
+  /** Returns the posts from position `start` to before `end`, and forgets the others. Calls run one at a time. */
   read(start: number, end: number): Promise<readonly HistoryEntry[]> {
     const reading = this.#reading.then(async () => {
       const kept = this.#entries.filter(({ position }) => position >= start && position < end);

@@ -1,4 +1,7 @@
-/** One open thread: how much of it is loaded, and what its reader does. `types.ts` documents the methods. */
+/**
+ * The view model of one chat thread: its observable state, its pagination, and actions such as `send` and `markRead`. It reads
+ * through the shared `Source`. `types.ts` documents the methods. Start at `#read`.
+ */
 import { isUser } from "../../rules/addresses.js";
 import { contentText } from "../../rules/content/text.js";
 import { ConclaveError, invalidOptions } from "../../rules/errors.js";

@@ -1,6 +1,8 @@
 /**
- * Threads: what a person sees of an endpoint. A thread has rows with times and statuses, an unread count and pages, and joins the
- * devices of a user. It is right in every tab, and needs no framework.
+ * The public functions `threads` and `thread`, with an LRU cache of the open threads.
+ *
+ * A *thread* is a chat as a person sees it. It has rows with times and statuses, an unread count and pages, and merges the
+ * conversations with all devices of a user. It stays current in every tab, and needs no framework.
  */
 import type { Endpoint } from "../../endpoint/index.js";
 import { parseAddress } from "../../rules/threads/address.js";
@@ -47,7 +49,7 @@ class Threads {
  *
  * The first call of this function or of {@link thread} also resumes the messages that were `waiting` when the agent was last closed.
  *
- * A thread's place in the list follows the time that the author gave its newest message. If that time is missing or in the future,
+ * A thread's position in the list follows the time that the author gave its newest message. If that time is missing or in the future,
  * the time at which this device first saw the message is used. Marking a thread as read never moves it.
  *
  * @example

@@ -1,4 +1,4 @@
-/** What a person can do in a thread. `rules/threads/types.ts` has what a thread shows. */
+/** The public interface of a chat thread and its actions. `rules/threads/types.ts` has the types of its state. */
 import type { AttachOptions } from "../../endpoint/index.js";
 import type { Row, ThreadAddress, ThreadState } from "../../rules/threads/types.js";
 import type { AgentAddress, Content } from "../../rules/types.js";

@@ -1,8 +1,9 @@
 /**
- * Knows which posts are unread. A certified post is unread until its delivery is acknowledged.
+ * Tracks which posts are unread, with an in-memory index of the inbox. A certified post is unread until its delivery is
+ * acknowledged.
  *
- * A notice has no delivery yet. So the hashes of the notices that were read are kept in a value, and their deliveries are
- * acknowledged when they come.
+ * A person can also read a post before it is certified, when it has no delivery yet. The hashes of such posts are stored, and
+ * `source.ts` acknowledges their deliveries when they arrive.
  */
 import type { EndpointEvent } from "../../rules/events.js";
 import type { Endpoint } from "../../endpoint/index.js";

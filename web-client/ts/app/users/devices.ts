@@ -1,5 +1,6 @@
 /**
- * Users and their devices. A user has one agent, a *device*, for each browser. `docs/login.md` is the guide.
+ * The public functions that list, accept, retire and watch a user's devices. A user has one agent, a *device*, for each browser.
+ * `directory.ts` does the lookups, and `docs/login.md` is the guide.
  *
  * Every function throws {@link ConclaveError}, the signal's reason, or the errors of `Endpoint.values`.
  */

@@ -1,4 +1,9 @@
-/** Looks users up for one endpoint, and keeps the answers in its values. Start at `Directory.devices`. */
+/**
+ * A persistent read-through cache of the Registry's device lists, and of each device's user. Start at `Directory.devices`.
+ *
+ * The caller chooses the maximum age. Concurrent lookups share one request, and a stale list is served if the Registry fails. A
+ * device's user is checked against its signed card before it is cached.
+ */
 import { type Endpoint, type Values, withDeadline } from "../../endpoint/index.js";
 import { idOf, isUserId } from "../../rules/addresses.js";
 import { looksLikeDevice, principalOf, userKey } from "../../rules/users/principal.js";
@@ -30,7 +35,7 @@ const listKey = (user: UserAddress): string => LIST + encodeURIComponent(idOf(us
 export const userOfKey = (key: string): UserAddress | undefined =>
   key.startsWith(LIST) ? `user:${decodeURIComponent(key.slice(LIST.length))}` : undefined;
 
-/** Some devices, and whether the answer was as young as the caller wanted. */
+/** Some devices, and whether the answer was as fresh as the caller wanted. */
 export interface Found {
   readonly devices: readonly Device[];
   readonly isFresh: boolean;
@@ -40,7 +45,7 @@ export class Directory {
   readonly #values: Values;
   readonly #registry: Endpoint["userRegistry"];
   readonly #closed = new AbortController();
-  /** The questions that are under way. */
+  /** The lookups in flight, by the user or device that they ask for. */
   readonly #inFlight = new Map<UserAddress | AgentAddress, Promise<DeviceList>>();
   #failedAt = -Infinity;
 
@@ -78,7 +83,7 @@ export class Directory {
     try {
       const by = isComplete || wanted === undefined ? user : wanted;
       const list = await this.#singleFlight(by, () => this.#refresh(user, wanted));
-      // The shared question may have been about another device, of more than the Registry lists at once.
+      // The shared lookup may have been about another device, of more than the Registry lists at once.
       const lacks = wanted !== undefined && !list.devices.some(({ agent }) => agent === wanted);
       return found(lacks ? await this.#refresh(user, wanted) : list, true);
     } catch (thrown) {
@@ -139,7 +144,7 @@ export class Directory {
     return (await this.#values.list(LIST)).flatMap(([key]) => userOfKey(key) ?? []);
   }
 
-  /** Asks the Registry. A question by agent is answered with that device, however many its user has. */
+  /** Asks the Registry. A lookup by agent is answered with that device, however many its user has. */
   async #refresh(user: UserAddress, wanted: AgentAddress | undefined): Promise<DeviceList> {
     const askedAt = Date.now();
     const { userId, devices } = await this.#ask(wanted ?? user);
@@ -167,7 +172,7 @@ export class Directory {
     }
   }
 
-  /** Runs `ask`, unless the same question is under way. */
+  /** Runs `ask`, unless the same lookup is in flight. */
   #singleFlight(by: UserAddress | AgentAddress, ask: () => Promise<DeviceList>): Promise<DeviceList> {
     const asking = this.#inFlight.get(by) ?? ask().finally(() => this.#inFlight.delete(by));
     this.#inFlight.set(by, asking);

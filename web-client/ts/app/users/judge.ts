@@ -1,4 +1,9 @@
-/** Looks up what `rules/users/judgement.ts` needs to judge a post. Everything that shows a post, or acts on one, comes through here. */
+/**
+ * The public function `judgePost`: the authorization check for a received post. It finds the author's user, and whether that device
+ * is retired or not accepted yet. `rules/users/judgement.ts` decides from these facts.
+ *
+ * A stored high-water mark for each author and conversation keeps posts valid that were checked before their device was retired.
+ */
 import type { Endpoint } from "../../endpoint/index.js";
 import type { Address, AgentAddress } from "../../rules/types.js";
 import { type Author, checkOf, judge, type JudgedPost, type Judgement } from "../../rules/users/judgement.js";
@@ -39,7 +44,7 @@ export async function judgePost(
   return judge(conversation, post, author, endpoint.user);
 }
 
-/** Goes by the order of the history. A post's time is its author's word, and a thief would date it back. */
+/** Looks the author up. The high-water mark is a position in the history, because a thief could backdate a post's time. */
 async function authorOf(
   endpoint: Endpoint,
   conversation: Address,

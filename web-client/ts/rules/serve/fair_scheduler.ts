@@ -1,8 +1,10 @@
 /**
- * Decides which message `serve` works on next (decision 0073). Does no I/O. Start at `FairScheduler.start`.
+ * A hierarchical round-robin scheduler, which decides which message `serve` works on next (decision 0073). Does no I/O. Start at
+ * `FairScheduler.start`.
  *
- * - The ranks take turns, and so do the *parties* within a rank. A party is a user with all its devices, or any other agent. It has one
- *   step running at most.
+ * - It rotates over the ranks, over the *parties* within a rank, and over the *flows* of a party. A party is a user with all its
+ *   devices, or any other agent, and runs one step at most. A flow is one sender's queue in one conversation.
+ * - Each of these has a *ticket* from a rising counter. The lowest goes first, and gets a new ticket when it has been served.
  * - A conversation keeps its order. Only a sender whose message has failed, or is held, is overtaken by the other members.
  * - The steps that may wait for the network take no handler's slot, and each rank has its own slots for them.
  */
@@ -18,7 +20,7 @@ export type Rank = "preferred" | "known" | "stranger";
 /** How many messages of one rank are checked at once, and how many are finished at once. */
 const NETWORK_SLOTS = 4;
 
-/** The wait after a failure doubles up to this. */
+/** The cap of the exponential backoff after a failure. */
 const RETRY_MS_MAX = 300_000;
 
 /** A message that is not acknowledged yet. */
@@ -31,7 +33,7 @@ export interface Job {
 /** `held` can end early, by `release`. */
 type Phase = { readonly kind: "waiting" | "failed" | "held" } | { readonly kind: "running"; readonly slot: string };
 
-/** A line for each step. The lowest ticket goes first. */
+/** A run queue for each step. The lowest ticket goes first. */
 type RunQueues<T> = Readonly<Record<Step, SortedSet<T>>>;
 
 interface Party<T> {
@@ -78,7 +80,7 @@ function lowest<T>(items: readonly T[], keyOf: (item: T) => readonly number[]): 
 
 /**
  * Times are in milliseconds, on any one clock. After `start` has returned a job, call one of `advance`, `done`, `fail` and `hold`.
- * A step looks only at its own conversation and at the heads of the lines, however many messages wait.
+ * A step looks only at its own conversation and at the heads of the run queues, however many messages wait.
  */
 export class FairScheduler<T extends Job> {
   readonly #concurrency: number;
@@ -183,7 +185,7 @@ export class FairScheduler<T extends Job> {
     for (const flow of this.#delayed.items()) if (flow.phase.kind === "held") this.#resume(flow);
   }
 
-  /** When the next message that is set aside comes again; `Infinity` if there is none. */
+  /** When the next failed or held message is due; `Infinity` if there is none. */
   get dueAt(): number {
     return this.#delayed.firstKey;
   }
@@ -208,7 +210,7 @@ export class FairScheduler<T extends Job> {
     this.#requeueParty(party);
   }
 
-  /** Brings the lines up to date after a flow has changed. Of its conversation's flows, only the current one is ready. */
+  /** Brings the run queues up to date after a flow has changed. Of its conversation's flows, only the current one is ready. */
   #requeueConversation({ first }: Flow<T>): void {
     const flows = [...(this.#conversations.get(first.conversation)?.values() ?? [])];
     const current = currentOf(flows);

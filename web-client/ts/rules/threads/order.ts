@@ -19,7 +19,7 @@ export interface Dated {
   readonly at: number | undefined;
 }
 
-/** The time that places a post; `undefined` if it needs an arrival, and has none yet. */
+/** The time by which a post is sorted; `undefined` if it needs an arrival, and has none yet. */
 export function timeOf({ hash, at }: Dated, arrivals: ArrivalList, now: number): number | undefined {
   return arrivals.find(([known]) => known === hash)?.[1] ?? (at !== undefined && at <= now ? at : undefined);
 }

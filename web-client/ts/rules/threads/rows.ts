@@ -50,7 +50,7 @@ export interface Facts {
   isUnread(hash: string): boolean;
 }
 
-/** A row, and the time that places it among the rows of other conversations. */
+/** A row, and the time by which it is sorted among the rows of other conversations. */
 interface TimedRow {
   readonly row: Row;
   readonly time: number;

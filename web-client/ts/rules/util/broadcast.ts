@@ -1,3 +1,4 @@
+/** A broadcast channel with a bounded queue for each reader. */
 import type { AsyncReader } from "./async_reader.js";
 import { bindMembers } from "./proxy.js";
 

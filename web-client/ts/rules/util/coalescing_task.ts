@@ -1,4 +1,4 @@
-/** Runs one piece of work, never twice at once. All calls that come during a run share the next one. */
+/** An async task that never runs twice at once. All calls that arrive during a run are coalesced into one further run. */
 export class CoalescingTask<T> {
   readonly #work: () => Promise<T>;
   #running: Promise<unknown> = Promise.resolve();

@@ -1,4 +1,4 @@
-/** Runs the jobs of one name one after the other, and those of different names side by side. */
+/** A serial queue for each name, like a keyed mutex: the jobs of one name run in order, and those of different names concurrently. */
 export class KeyedQueue<Name> {
   readonly #last = new Map<Name, Promise<unknown>>();
   /** The jobs of `join` that have not begun. */
