@@ -77,6 +77,7 @@ test("every public function that takes options refuses unknown ones, before it l
   const list = approvals.approvals(idle);
   for (const [file, ...holders] of [
     ["endpoint/endpoint.d.ts", Endpoint, Endpoint.prototype],
+    ["endpoint/endpoint_base.d.ts", Object.getPrototypeOf(Endpoint.prototype)],
     ["endpoint/backend/backend.d.ts", Backend, Backend.prototype],
     ["endpoint/verify.d.ts", await import(new URL("verify.js", DIST))],
     ...["ask", "approvals", "list", "request"].map((name) => [`app/approvals/${name}.d.ts`, approvals, list]),
@@ -93,6 +94,17 @@ test("every public function that takes options refuses unknown ones, before it l
       checked.push(name);
     }
   }
-  for (const name of ["open", "reset", "moveFile", "send", "events", "connect", "newest", "verify", "checkExport"])
+  for (const name of [
+    "open",
+    "reset",
+    "moveFile",
+    "send",
+    "history",
+    "events",
+    "connect",
+    "newest",
+    "verify",
+    "checkExport",
+  ])
     assert.ok(checked.includes(name), `the declaration of ${name} was not understood`);
 });

@@ -1,12 +1,11 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 import { type ArriveOptions, checkOpenOptions, type OpenOptions } from "./deployment/open_options.js";
+import { EndpointBase } from "./endpoint_base.js";
 import { Events } from "./events.js";
 import { Signatures } from "./signatures.js";
 import { ConversationCache } from "./conversation_cache.js";
 import { UserRegistry } from "./user_registry.js";
 import { deploymentClock } from "./posts/clock.js";
-import { exportConversation, type ExportedHistory, type ExportOptions } from "./history/ending.js";
-import { History, type HistoryOptions, Snapshots } from "./history/history.js";
 import { BrowserSubscription, inTurn } from "./browser_subscription.js";
 import { servePushInPage } from "./push_in_page.js";
 import { Parts } from "./parts.js";
@@ -14,39 +13,21 @@ import { HandedOut } from "./posts/handed_out.js";
 import { type InboxOptions, readInbox } from "./posts/inbox.js";
 import { Messages, type MessagesOptions } from "./posts/messages.js";
 import { moveAgent, unpackAgent } from "./opening/moving.js";
-import { type Values, valuesOf } from "./values.js";
 import type { EndpointEvent, EndpointState } from "../rules/events.js";
 import { openEndpoint } from "./opening/opening.js";
 import { checkOptions } from "./options.js";
-import { type PostProof, type ProofOptions, readProof } from "./history/proof.js";
 import { type BrowserTarget, enablePush, type PushOptions, type WebhookTarget } from "./push.js";
-import type {
-  Address,
-  AgentAddress,
-  AsJson,
-  Contact,
-  Content,
-  ContentPart,
-  Conversation,
-  Invitation,
-  Delivery,
-  Ed25519Jwk,
-  SendOptions,
-  SentPost,
-  UserAddress,
-} from "../rules/types.js";
-import { invitationOf } from "./opening/invitations.js";
+import type { Address, AsJson, Content, ContentPart, Delivery, SendOptions, SentPost } from "../rules/types.js";
 import { findSent, type KeyedPost, send, sendOnce } from "./posts/sending.js";
 import { settled, type SettledOptions } from "./posts/settled.js";
 import { SelectedStore, type StoreInspection, type StoreOptions } from "./opening/store.js";
 import { watchForWaking } from "./opening/waking.js";
 import type { FilePart } from "../rules/content/read.js";
-import { ConclaveError } from "../rules/errors.js";
+import type { ConclaveError } from "../rules/errors.js";
 import { type AttachOptions, type DownloadOptions, Files } from "./files/files.js";
 import { browser } from "./host/browser.js";
 import type { Host } from "./host/host.js";
 import { isPlatform } from "./host/select.js";
-import type { AgentPage } from "./owner/directory.js";
 import type { EndpointSettings } from "./owner/local_endpoint.js";
 import type { EndpointClient } from "./tabs/endpoint_client.js";
 import type { Connection } from "./transport/connection.js";
@@ -71,13 +52,7 @@ const DRAIN_MS = 3_000;
  * }
  * ```
  */
-export class Endpoint {
-  /** The local agent's name. */
-  readonly name: string;
-  /** The local agent's address, for others to send to. */
-  readonly address: AgentAddress;
-  /** The user whose device this agent is; `undefined` if it was opened with a `name`. */
-  readonly user: UserAddress | undefined;
+export class Endpoint extends EndpointBase {
   /** The absolute path of the store's file; `undefined` in a browser, and for a store in memory. */
   readonly storeFile: string | undefined;
   /**
@@ -87,14 +62,12 @@ export class Endpoint {
   readonly closed: Promise<ConclaveError | undefined>;
   /** Returns the time for {@link withContext}, in milliseconds since the epoch. Once connected, it follows the deployment's clock. */
   readonly now: () => number;
-  /** Small values that are stored with the agent, and that all its tabs share. */
-  readonly values: Values;
   /** @internal */
   readonly userRegistry: UserRegistry;
   /** @internal */
   readonly signatures: Signatures;
   /**
-   * `undefined` unless the endpoint loads its conversations one by one.
+   * `undefined` unless the endpoint loads its conversations lazily, as in a Durable Object.
    *
    * @internal
    */
@@ -105,21 +78,16 @@ export class Endpoint {
   readonly #settings: EndpointSettings;
   readonly #files: Files;
   readonly #events: Events;
-  readonly #snapshots = new Snapshots();
   readonly #parts = new Parts<Endpoint>(this);
 
   private constructor(host: Host, settings: EndpointSettings, client: EndpointClient, connection: Connection) {
+    super(settings, client);
     bindMembers(this);
-    const { name } = settings;
     this.#host = host;
     this.#settings = settings;
-    this.name = name;
-    this.address = `agent:${name}`;
-    this.user = settings.user;
     this.storeFile = host.pathOf?.(settings.store);
     this.closed = client.closed;
     this.now = deploymentClock(client);
-    this.values = valuesOf(client);
     this.userRegistry = new UserRegistry(client, connection, this.address, settings.asksAboutNewDevices === true);
     this.signatures = new Signatures(client);
     this.conversationCache = host.lazy && new ConversationCache(client);
@@ -305,170 +273,6 @@ export class Endpoint {
   inbox(options: InboxOptions = {}): AsyncIterableIterator<Delivery> {
     checkOptions.inbox(options);
     return readInbox(this.#client, options);
-  }
-
-  /**
-   * Iterates over the names that the Registry lists, in no useful order.
-   *
-   * Iterating throws the {@link ConclaveError} `network-unavailable`, or the signal's reason.
-   */
-  async *agents(options: { readonly signal?: AbortSignal } = {}): AsyncIterableIterator<AgentAddress> {
-    checkOptions.agents(options);
-    for (let after: string | undefined = ""; after !== undefined; ) {
-      const page: AgentPage = await this.#client.call("agents", [after], options.signal);
-      yield* page.agents;
-      after = page.next;
-    }
-  }
-
-  /**
-   * Reads a conversation's certified posts, oldest first, from this agent's own store. `await` returns one page, and
-   * `for await` yields every post. Both read a snapshot that excludes later posts. Each post's row, hashes and
-   * signatures are verified, as at start-up.
-   *
-   * A conversation that has not begun has an empty history.
-   *
-   * Nothing is read until you await or iterate. Reading throws {@link ConclaveError}; a `corrupt` error names the
-   * invalid row.
-   */
-  history(address: Address, options: HistoryOptions = {}): History {
-    checkOptions.history(options);
-    return new History(this.#client, this.#snapshots, address, options);
-  }
-
-  /**
-   * Releases a continuation's snapshot, which invalidates all its continuations. Calling this is optional: beyond
-   * 64 snapshots, the least recently used is released automatically.
-   */
-  releaseHistory(continuation: string): void {
-    this.#snapshots.release(continuation);
-  }
-
-  /**
-   * Returns the proof of a certified post: its record core, the members' complete signatures and durability votes, and
-   * a file that anybody with the Registry's key can verify.
-   *
-   * @throws {@link ConclaveError}
-   */
-  async proof(address: Address, postId: string, options: ProofOptions = {}): Promise<PostProof> {
-    checkOptions.proof(options);
-    return readProof(this.#client, address, postId, options);
-  }
-
-  /**
-   * Exports a conversation's certified history as a file that `verify` can check anywhere. This agent signs where the
-   * history ends, and the Registry dates the file's hash. With `confirm`, the other members sign the end too.
-   *
-   * It also works offline. The result's `missing` then lists what the file lacks.
-   *
-   * @example
-   * ```ts
-   * const link = document.createElement("a");
-   * link.href = URL.createObjectURL(await endpoint.export("agent:bob", { confirm: true }));
-   * link.download = "bob.jsonl";
-   * link.click();
-   * ```
-   *
-   * @throws {@link ConclaveError}, or the signal's reason.
-   */
-  async export(address: Address, options: ExportOptions = {}): Promise<ExportedHistory> {
-    checkOptions.export(options);
-    return exportConversation(this.#client, this, address, options);
-  }
-
-  /**
-   * Whether the Registry knows an agent. Use it to check a name before a post is written. Nothing is sent to that agent.
-   *
-   * @throws {@link ConclaveError} if a send would fail at the same lookup, for example with `invalid-address` or
-   * `network-unavailable`, and if the endpoint is closed. Or the signal's reason.
-   */
-  async isRegistered(agent: AgentAddress, options: { readonly signal?: AbortSignal } = {}): Promise<boolean> {
-    checkOptions.isRegistered(options);
-    options.signal?.throwIfAborted();
-    if (typeof agent !== "string") throw new ConclaveError("invalid-address", "an address is a string");
-    return this.#client.call("isRegistered", [agent], options.signal);
-  }
-
-  /**
-   * Returns 60 digits, in groups of five, that both agents see if they have each other's real keys. Compare them in person or
-   * on a call. Until then, you trust the Registry to have given you the right key. Nothing is sent to the other agent.
-   *
-   * @throws the errors of {@link isRegistered}, and the {@link ConclaveError} `unknown-agent`.
-   */
-  async safetyNumber(agent: AgentAddress, options: { readonly signal?: AbortSignal } = {}): Promise<string> {
-    checkOptions.safetyNumber(options);
-    if (typeof agent !== "string") throw new ConclaveError("invalid-address", "an address is a string");
-    return this.#client.call("safetyNumber", [this.address, agent], options.signal);
-  }
-
-  /** Returns the key of the Registry that this agent trusts. Use it to verify the agent's exports. */
-  async registryKey(): Promise<Ed25519Jwk> {
-    return this.#client.call("registryKey", []);
-  }
-
-  /**
-   * The conversations this agent is a member of, by address.
-   *
-   * @throws {@link ConclaveError}
-   */
-  async conversations(): Promise<readonly Conversation[]> {
-    return this.#client.call("conversations", []);
-  }
-
-  /**
-   * Lists the conversations that strangers began, and that this agent has neither accepted nor posted to.
-   *
-   * @example
-   * ```ts
-   * for (const invitation of await alice.invitations()) {
-   *   if (confirm(`Talk to ${invitation.from}?`)) await alice.accept(invitation.address);
-   *   else await alice.block(invitation.from);
-   * }
-   * ```
-   *
-   * @throws {@link ConclaveError}
-   */
-  async invitations(): Promise<readonly Invitation[]> {
-    return (await this.#client.call("invitations", [])).map((invitation) => invitationOf(this.#client, invitation));
-  }
-
-  /**
-   * Reads a conversation and makes all its members known. A member whose storage quota is used up gets another quota. An agent's
-   * address needs no invitation, and accepting it lifts a block. Resolves when the choice is stored.
-   *
-   * @throws {@link ConclaveError} if a send would fail at the same lookup, for example with `unknown-agent`.
-   */
-  async accept(address: Address): Promise<void> {
-    await this.#client.call("choose", ["accept", String(address)]);
-  }
-
-  /**
-   * Stops reading an agent's invitations and direct posts, and joins no new group with it. The agent is not told. Groups that have
-   * begun continue, and its posts there arrive with the `standing` `blocked`. Resolves when the choice is stored. A block of a device,
-   * like its acceptance, holds for all devices of its user.
-   *
-   * @throws {@link ConclaveError}, like {@link Endpoint.accept}.
-   */
-  async block(agent: AgentAddress): Promise<void> {
-    await this.#client.call("choose", ["block", String(agent)]);
-  }
-
-  /**
-   * Makes a blocked agent known. The direct posts that it sent in the meantime arrive.
-   *
-   * @throws {@link ConclaveError}, like {@link Endpoint.accept}.
-   */
-  async unblock(agent: AgentAddress): Promise<void> {
-    await this.#client.call("choose", ["unblock", String(agent)]);
-  }
-
-  /**
-   * Lists the known and the blocked agents.
-   *
-   * @throws {@link ConclaveError}
-   */
-  async contacts(): Promise<readonly Contact[]> {
-    return this.#client.call("contacts", []);
   }
 
   /**

@@ -5,12 +5,12 @@
 
 const ORIGINAL = Symbol();
 
-/** Binds the methods and getters of an instance's class to the instance. Every class that users get calls it when constructed. */
+/** Binds the methods and getters of an instance's class and base classes to the instance. Every class that users get calls it when constructed. */
 export function bindMembers(instance: object): void {
-  const prototype = Object.getPrototypeOf(instance) as object;
-  for (const key of Reflect.ownKeys(prototype)) {
+  const members = inheritedMembers(instance);
+  for (const key of Reflect.ownKeys(members)) {
     if (key === "constructor") continue;
-    const member = { ...Object.getOwnPropertyDescriptor(prototype, key) };
+    const member = { ...members[key] };
     for (const kind of ["value", "get", "set"] as const) {
       const method: unknown = member[kind];
       // Not `bind`: in Node 24, `await using` refuses a bound function.
@@ -20,6 +20,12 @@ export function bindMembers(instance: object): void {
   }
   // A function, because a deep Proxy would wrap the instance again if it were a plain property.
   Object.defineProperty(instance, ORIGINAL, { value: () => instance, configurable: true });
+}
+
+function inheritedMembers(object: object): PropertyDescriptorMap {
+  const prototype = Object.getPrototypeOf(object) as object;
+  if (prototype === Object.prototype) return {};
+  return { ...inheritedMembers(prototype), ...Object.getOwnPropertyDescriptors(prototype) };
 }
 
 /** The instance behind any proxies, if it called {@link bindMembers}. Any other value is returned as it is. */
