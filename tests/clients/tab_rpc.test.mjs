@@ -9,6 +9,7 @@ const dist = fileURLToPath(new URL("../../target/client-package/dist/", import.m
 const { parse, withVersion, IN_FLIGHT_MAX } = await import(`${dist}endpoint/tabs/protocol.js`);
 const { RpcClient, DISCONNECTED } = await import(`${dist}endpoint/tabs/rpc_client.js`);
 const { RpcServer } = await import(`${dist}endpoint/tabs/rpc_server.js`);
+const { OWNER_ENDED } = await import(`${dist}endpoint/owner/messages.js`);
 const { HandedOut } = await import(`${dist}endpoint/posts/handed_out.js`);
 const { Messages } = await import(`${dist}endpoint/posts/messages.js`);
 const { Broadcast } = await import(`${dist}rules/util/broadcast.js`);
@@ -126,6 +127,16 @@ describe("an RPC client of the owner", () => {
     controller.abort("enough");
     assert.equal(await sending.catch((reason) => reason), "enough");
     assert.ok(endpoint.asked[0].signal.aborted);
+  });
+
+  test("a call that waits while the owner's endpoint ends gets no answer, and is left for the next owner", async () => {
+    const endpoint = new Scripted();
+    const { rpc } = connectTo(endpoint);
+    const outcome = rpc.call("peek", [0, true]).catch((reason) => reason);
+    endpoint.asked[0].resolve(OWNER_ENDED);
+    await turn();
+    rpc.disconnect();
+    assert.equal(await outcome, DISCONNECTED);
   });
 
   test("what waits when the owner is gone is to be asked again, and a late answer is nobody's", async () => {

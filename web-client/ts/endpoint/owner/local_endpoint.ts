@@ -13,7 +13,7 @@ import type { Host } from "../host/host.js";
 import type { SeedVault } from "../host/keys/seed_vault.js";
 import { loadStoreCore } from "../host/store_core.js";
 import { sleep } from "../time/timer.js";
-import type { RawDelivery, Watcher } from "./messages.js";
+import { OWNER_ENDED, type RawDelivery, type Watcher } from "./messages.js";
 import { BEGIN } from "./live_state.js";
 import type { Connection } from "../transport/connection.js";
 import { abortable, linkedController, whenAborted } from "../../rules/util/abort.js";
@@ -180,7 +180,7 @@ const OPERATIONS = {
 
 export type Operation = keyof typeof OPERATIONS;
 export type ArgumentsOf<O extends Operation> = Parameters<(typeof OPERATIONS)[O]>[1];
-export type ResultOf<O extends Operation> = Awaited<ReturnType<(typeof OPERATIONS)[O]>>;
+export type ResultOf<O extends Operation> = Exclude<Awaited<ReturnType<(typeof OPERATIONS)[O]>>, typeof OWNER_ENDED>;
 
 /** Opens the store and starts the engine on it. The caller has the store's lock. */
 export async function openLocalEndpoint(
@@ -281,13 +281,16 @@ async function send(
   }
 }
 
-/** Returns `undefined` if the signal aborts or the endpoint ends first. */
-async function awaitDelivery({ handle, events, signal }: Context, from: number): Promise<RawDelivery | undefined> {
+/** Returns `undefined` if the signal aborts first. */
+async function awaitDelivery(
+  { handle, events, signal }: Context,
+  from: number,
+): Promise<RawDelivery | typeof OWNER_ENDED | undefined> {
   for await (const _ of events.deliveries.subscribe([true], signal)) {
     const delivery = handle.peek(from);
     if (delivery !== undefined) return delivery;
   }
-  return undefined;
+  return signal?.aborted ? undefined : OWNER_ENDED;
 }
 
 /** Resolves when everything is sent and the push subscriptions are current, or when nothing can be sent. */

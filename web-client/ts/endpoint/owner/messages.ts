@@ -12,5 +12,11 @@ export type RawDelivery = readonly [
   hash: string,
 ];
 
+/**
+ * The result of a waiting call whose endpoint has ended. It is never sent. The call stays open, so its tab repeats it at the next
+ * owner, or fails it when the tab ends too.
+ */
+export const OWNER_ENDED = Symbol("the owner's endpoint has ended");
+
 /** Receives `BEGIN` and the current state, then every event. */
 export type Watcher = (events: readonly (EndpointEvent | typeof BEGIN | Unloaded)[]) => void;

@@ -2,7 +2,6 @@
 import { ConclaveError } from "../../rules/errors.js";
 import type { EndpointClient } from "../tabs/endpoint_client.js";
 import type { Delivery } from "../../rules/types.js";
-import { nextTask } from "../time/yield.js";
 import { toDelivery } from "./messages.js";
 
 /** How to read the inbox. */
@@ -31,12 +30,9 @@ export async function* readInbox(
       if (thrown !== signal?.reason) throw thrown;
       return undefined;
     });
-    if (raw !== undefined) {
-      const delivery = toDelivery(client, raw);
-      from = delivery.sequence + 1;
-      yield delivery;
-    } else if (!follow) return;
-    // The owner is ending, and answers at once. Asking again in this task would starve the work that its end waits for.
-    else await nextTask();
+    if (raw === undefined) return;
+    const delivery = toDelivery(client, raw);
+    from = delivery.sequence + 1;
+    yield delivery;
   }
 }

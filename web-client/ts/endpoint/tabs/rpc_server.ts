@@ -1,6 +1,7 @@
 /** Runs the calls of all tabs in the tab that owns the store. The owner's own calls take the same path. */
 import { toCore } from "../module/core_errors.js";
 import type { LocalEndpoint } from "../owner/local_endpoint.js";
+import { OWNER_ENDED } from "../owner/messages.js";
 import { whenAborted } from "../../rules/util/abort.js";
 import { IN_FLIGHT_MAX, type Post, type TabMessage } from "./protocol.js";
 import { type Reader, Readers } from "./readers.js";
@@ -74,7 +75,7 @@ export class RpcServer {
           stop();
         } else {
           const result = await perform(number, operation, args, signal);
-          reply({ kind: "response", epoch, number, result });
+          if (result !== OWNER_ENDED) reply({ kind: "response", epoch, number, result });
         }
       } catch (thrown) {
         reply({ kind: "failure", epoch, number, failure: toCore(thrown) });
