@@ -169,7 +169,7 @@ test("mistakes, a full budget and a deployment without files are typed errors, a
 
 test("the kept files are bounded, and the least recently used goes first", async (t) => {
   t.after(() => memory.remove("memory:kept files"));
-  const kept = new FileCache(memory, "memory:kept", { bytes: 3 * MIB, files: 3 });
+  const cache = new FileCache(memory, "memory:kept", { bytes: 3 * MIB, files: 3 });
   const files = {
     a: randomBytes(MIB + 1),
     b: randomBytes(MIB),
@@ -177,8 +177,8 @@ test("the kept files are bounded, and the least recently used goes first", async
     d: randomBytes(1),
     e: randomBytes(1),
   };
-  const write = (name) => kept.write(name, new Uint8Array(files[name]), new AbortController().signal);
-  const has = async (name) => files[name].equals((await kept.read(name, files[name].length)) ?? Buffer.of());
+  const write = (name) => cache.write(name, new Uint8Array(files[name]), new AbortController().signal);
+  const has = async (name) => files[name].equals((await cache.read(name, files[name].length)) ?? Buffer.of());
   const listed = async () =>
     (await Promise.all(Object.keys(files).map(async (name) => ((await has(name)) ? name : "")))).join("");
   await Promise.all([write("a"), write("b")]);

@@ -8,8 +8,8 @@ import type { Target } from "./owner/push/recipient.js";
 import type { EndpointClient } from "./tabs/endpoint_client.js";
 
 type BrowserTarget = Extract<Target, { kind: "browser" }>;
-type Wish = Pick<BrowserTarget, "title" | "navigate" | "requests">;
-type Standing = Pick<SubscriptionFacts, "isRetired" | "isServed">;
+type PushSettings = Pick<BrowserTarget, "title" | "navigate" | "requests">;
+type AgentFacts = Pick<SubscriptionFacts, "isRetired" | "isServed">;
 
 export class BrowserSubscription {
   readonly #client: EndpointClient;
@@ -21,21 +21,21 @@ export class BrowserSubscription {
   }
 
   /** Makes this agent the one that gets the registration's pushes. */
-  enable(wish: Wish): Promise<void> {
-    return inTurn(async () => {
-      const { step } = await this.#look({ isRetired: false, isServed: true });
-      await this.#subscribe(wish, step !== "keep").catch((thrown: unknown) =>
+  enable(settings: PushSettings): Promise<void> {
+    return withPushLock(async () => {
+      const { step } = await this.#compare({ isRetired: false, isServed: true });
+      await this.#subscribe(settings, step !== "keep").catch((thrown: unknown) =>
         thrown instanceof ConclaveError && thrown.code === "target-gone"
-          ? this.#subscribe(wish, true)
+          ? this.#subscribe(settings, true)
           : Promise.reject(thrown),
       );
     });
   }
 
   /** Replaces or ends the subscription if it no longer matches the store. It never asks the person for a permission. */
-  follow(standing: Standing): Promise<void> {
-    return inTurn(async () => {
-      const { step, target, current } = await this.#look(standing);
+  follow(facts: AgentFacts): Promise<void> {
+    return withPushLock(async () => {
+      const { step, target, current } = await this.#compare(facts);
       if (step === "replace" && target !== undefined) {
         const permission = await this.#registration.pushManager.permissionState({ userVisibleOnly: true });
         if (permission === "granted") await this.#subscribe(target, true);
@@ -47,16 +47,16 @@ export class BrowserSubscription {
     });
   }
 
-  async #look(standing: Standing) {
+  async #compare(facts: AgentFacts) {
     const { target: any, isGone } = await this.#client.call("pushTarget", []);
     const target = any?.kind === "browser" && any.scope === this.#registration.scope ? any : undefined;
     const current = await this.#registration.pushManager.getSubscription().catch(fail);
-    const step = subscriptionStep({ ...standing, stored: target?.url, current: current?.endpoint, isGone });
+    const step = subscriptionStep({ ...facts, stored: target?.url, current: current?.endpoint, isGone });
     return { step, target, current };
   }
 
   /** Subscribes, and stores the address. It also replaces a subscription that is bound to another key than the deployment's. */
-  async #subscribe({ title, navigate, requests }: Wish, replaces: boolean): Promise<void> {
+  async #subscribe({ title, navigate, requests }: PushSettings, replaces: boolean): Promise<void> {
     const { pushManager, scope } = this.#registration;
     const key = await this.#client.call("pushServerKey", []);
     const old = await pushManager.getSubscription().catch(fail);
@@ -71,10 +71,10 @@ export class BrowserSubscription {
 }
 
 /**
- * Tabs and the service worker take turns to change push. Otherwise one could end a subscription that another is about to store, or
+ * Tabs and the service worker change push under one lock. Otherwise one could end a subscription that another is about to store, or
  * store one after the app has disabled push.
  */
-export async function inTurn(action: () => Promise<void>): Promise<void> {
+export async function withPushLock(action: () => Promise<void>): Promise<void> {
   await (globalThis.navigator?.locks?.request("conclave-push", action) ?? action());
 }
 

@@ -1,4 +1,9 @@
-/** The calls of an endpoint that loads its conversations one by one (decision 0074). Only the agent of an object does. */
+/**
+ * Controls the engine's cache of conversations, which only an endpoint in a Durable Object has (decision 0074).
+ *
+ * Such an endpoint loads lazily: a conversation is in memory only while it has work. The others wait in the store, in a queue by due
+ * time. `src/endpoint/lazy_loading.rs` is the other side.
+ */
 import type { Address } from "../rules/types.js";
 import type { EndpointClient } from "./tabs/endpoint_client.js";
 
@@ -10,7 +15,7 @@ export class ConversationCache {
     this.#client = client;
   }
 
-  /** Stores that a topic, in base64url, has an envelope with this id. Its conversation is loaded in its turn, unless it has read that. */
+  /** Durably queues the conversation of a topic, in base64url, for loading, unless it has read the envelope with this id. */
   markDue(topic: string, sequenceId: string): Promise<void> {
     return this.#client.call("markDue", [topic, sequenceId]);
   }
@@ -25,12 +30,15 @@ export class ConversationCache {
     return this.#client.call("pushRound", []);
   }
 
-  /** Takes one step of a sweep or a scrub. The first is `after` the empty text. Returns where to go on, or `undefined` at the end. */
+  /**
+   * Takes one step of a sweep, which finds unread envelopes, or of a scrub, which verifies the store. `after` is a cursor, and empty
+   * at first. Returns the next cursor, or `undefined` at the end.
+   */
   step(job: "sweep" | "scrub", after: string): Promise<string | undefined> {
     return this.#client.call(job, [after]);
   }
 
-  /** Unloads everything, before the endpoint closes. Returns when a conversation is due, in milliseconds since the epoch. */
+  /** Unloads everything, before the endpoint closes. Returns the earliest due time, in milliseconds since the epoch. */
   async unloadAll(): Promise<number> {
     return (await this.#client.call("unloadAll", [])) ?? Infinity;
   }

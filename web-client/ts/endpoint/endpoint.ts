@@ -6,7 +6,7 @@ import { Signatures } from "./signatures.js";
 import { ConversationCache } from "./conversation_cache.js";
 import { UserRegistry } from "./user_registry.js";
 import { deploymentClock } from "./posts/clock.js";
-import { BrowserSubscription, inTurn } from "./browser_subscription.js";
+import { BrowserSubscription, withPushLock } from "./browser_subscription.js";
 import { servePushInPage } from "./push_in_page.js";
 import { Parts } from "./parts.js";
 import { HandedOut } from "./posts/handed_out.js";
@@ -305,7 +305,7 @@ export class Endpoint extends EndpointBase {
    */
   async disablePush(): Promise<void> {
     const disable = () => this.#client.call("choosePush", ["null"]);
-    await (this.#host === browser ? inTurn(disable) : disable());
+    await (this.#host === browser ? withPushLock(disable) : disable());
   }
 
   /**

@@ -204,14 +204,14 @@ export async function verify(
       ...(JSON.parse(refusal) as Pick<FailedExport, "line" | "problem" | "reason">),
       ...found.result(),
     });
-    const rest = new Rest(lineBytesMax);
+    const buffer = new LineBuffer(lineBytesMax);
     for (;;) {
       const { done, value } = await abortable(chunks.next(), signal);
       if (done === true) break;
       if (!isBytes(value)) throw invalidOptions("the file does not consist of bytes");
       let start = 0;
       for (let end = value.indexOf(LINE_FEED); end >= 0; end = value.indexOf(LINE_FEED, start)) {
-        const line = rest.end(value.subarray(start, end));
+        const line = buffer.end(value.subarray(start, end));
         start = end + 1;
         const refusal = verifier.line(line);
         if (refusal !== undefined) return refuse(refusal);
@@ -228,12 +228,12 @@ export async function verify(
           since = performance.now();
         }
       }
-      rest.add(value.subarray(start));
+      buffer.add(value.subarray(start));
       // If the unfinished line is already too long, let the verifier reject it now.
-      const refusal = rest.length > lineBytesMax ? verifier.line(rest.end()) : undefined;
+      const refusal = buffer.length > lineBytesMax ? verifier.line(buffer.end()) : undefined;
       if (refusal !== undefined) return refuse(refusal);
     }
-    const refusal = verifier.end(rest.end());
+    const refusal = verifier.end(buffer.end());
     if (refusal !== undefined) return refuse(refusal);
     onProgress?.({ ...progress });
     return { verified: true, ...found.verified() };
@@ -378,7 +378,7 @@ function streamed(stream: ReadableStream<Uint8Array>): Chunks {
 }
 
 /** Buffers an unfinished line, up to one byte more than the line limit. */
-class Rest {
+class LineBuffer {
   length = 0;
   #chunks: Uint8Array[] = [];
   readonly #most: number;

@@ -4,7 +4,7 @@ import { browser } from "./host/browser.js";
 import { requireKeyStorage } from "./host/keys/seed_vault.js";
 import { tabOptions } from "./tabs/tab_options.js";
 import { CHECKER_NAME, serveChecks, startCheckers } from "./owner/stored_records/workers.js";
-import { hold, onReleased, workerLockName } from "./host/lock.js";
+import { acquireLock, onReleased, workerLockName } from "./host/lock.js";
 import { TabClient } from "./tabs/tab_client.js";
 import type { TokenAnswer, WorkerMessage, WorkerStart } from "./tabs/worker_host.js";
 import { Connection } from "./transport/connection.js";
@@ -32,7 +32,7 @@ async function serve(port: MessagePort, { settings, credential, http, page }: Wo
   };
   onReleased(page, ending.signal, () => ending.abort());
   // The page waits for this lock to detect that the worker is gone. Opening reports missing Web Locks.
-  await hold(workerLockName(page), ending.signal).then(
+  await acquireLock(workerLockName(page), ending.signal).then(
     (release) => ending.signal.addEventListener("abort", release),
     () => undefined,
   );

@@ -18,7 +18,7 @@ export interface Attempt {
   confirm(routerInstance?: string): Promise<void>;
   /** Reports that the deployment has answered a message of this stream. So the stream works in both directions. */
   answered(): void;
-  /** Resolves when the consumer has room for more envelopes. */
+  /** Backpressure: resolves when the consumer has room for more envelopes. */
   room(): Promise<void> | undefined;
   /** Passes on the envelopes of a message of `bytes` bytes. Called with none when only targets have changed. */
   deliver(envelopes: readonly StoredEnvelope[], bytes: number): void;

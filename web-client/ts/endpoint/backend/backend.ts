@@ -1,3 +1,4 @@
+/** `Backend`, the public client of the Backend API: publishes, queries and subscribes to envelopes, without the wasm module. */
 import { ConclaveError, PublishError } from "../../rules/errors.js";
 import { baseAddress } from "../transport/address.js";
 import { Connection, CONNECTION } from "../transport/connection.js";
@@ -366,8 +367,8 @@ function encodeAll(
 ): Uint8Array[] {
   return arrayOf(name, entries, refuse).map((entry, index) => {
     try {
-      const held = entry as Record<string, unknown> | null | undefined;
-      const missing = needed.find((property) => (held?.[property] ?? undefined) === undefined);
+      const fields = entry as Record<string, unknown> | null | undefined;
+      const missing = needed.find((property) => (fields?.[property] ?? undefined) === undefined);
       if (missing !== undefined) throw new TypeError(`its \`${missing}\` is missing`);
       return encode(table, entry);
     } catch (cause) {

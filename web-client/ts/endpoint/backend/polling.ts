@@ -55,9 +55,9 @@ export class Poller {
       all.filter(({ topic }) => !isKeyPackageTopic(topic)).map(({ topic, after }) => [topic, after]),
     );
     const ask: AskPage = (queries, limit) => this.#call(QUERY, { queries, limit });
-    let hasNews = false;
+    let hasNewEnvelopes = false;
     for await (const page of new Query(cursors, limits, {}, ask).pages()) {
-      hasNews = true;
+      hasNewEnvelopes = true;
       attempt.deliver(page, this.#bytes);
       // A removed topic may have any number of pages left. The next round leaves it out.
       if (page.some(({ meta }) => !interest.isLive(meta.topic))) return true;
@@ -80,7 +80,7 @@ export class Poller {
 
     interest.setTargets(interest.positions().map(({ topic, after }) => ({ topic, through: after })));
     attempt.deliver([], 0);
-    return hasNews;
+    return hasNewEnvelopes;
   }
 
   async #call<Result>(rpc: Rpc, request: unknown): Promise<Result> {

@@ -80,11 +80,11 @@ export class Query implements AsyncIterable<StoredEnvelope> {
           pageSize = Math.floor(limit / 2);
           continue;
         }
-        const news = page.envelopes.filter(({ meta }) => advance(cursors, meta.topic, meta.sequenceId));
+        const fresh = page.envelopes.filter(({ meta }) => advance(cursors, meta.topic, meta.sequenceId));
         ({ hasMore } = page);
-        if (news.length > 0) {
-          left -= news.length;
-          yield news;
+        if (fresh.length > 0) {
+          left -= fresh.length;
+          yield fresh;
         } else if (hasMore) {
           throw new ConclaveError(
             "internal",

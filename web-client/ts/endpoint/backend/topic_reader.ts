@@ -49,7 +49,7 @@ export interface Consumer {
 /** How far one attempt got. */
 interface Progress {
   connectedAt: number | undefined;
-  hasNews: boolean;
+  hasNewEnvelopes: boolean;
   wasAnswered: boolean;
 }
 
@@ -86,11 +86,11 @@ export class TopicReader {
     // A server may accept every stream and end it at once. Such attempts must back off too.
     let briefAttempts = 0;
     while (!signal.aborted) {
-      const progress: Progress = { connectedAt: undefined, hasNews: false, wasAnswered: false };
+      const progress: Progress = { connectedAt: undefined, hasNewEnvelopes: false, wasAnswered: false };
       const pause = this.#connection.nextPause();
       const end = await this.#attemptOnce(progress);
-      const { connectedAt, hasNews } = progress;
-      if (hasNews || Date.now() - (connectedAt ?? Infinity) >= LONGEST_DELAY_MS) failures = briefAttempts = 0;
+      const { connectedAt, hasNewEnvelopes } = progress;
+      if (hasNewEnvelopes || Date.now() - (connectedAt ?? Infinity) >= LONGEST_DELAY_MS) failures = briefAttempts = 0;
       if (end === undefined || signal.aborted) continue;
       // A token that was accepted may have expired since. The next attempt renews it, or is refused.
       const hasExpired = connectedAt !== undefined && end.code === "unauthenticated";
@@ -177,7 +177,7 @@ export class TopicReader {
           const registration = this.#interest.take(stored.meta.topic, stored.meta.sequenceId);
           return registration === undefined ? [] : { stored, registration };
         });
-        progress.hasNews ||= received.length > 0;
+        progress.hasNewEnvelopes ||= received.length > 0;
         this.#consumer.receive(received, bytes);
       },
     };

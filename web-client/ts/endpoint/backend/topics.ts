@@ -119,7 +119,7 @@ function topicOfEnvelope(envelope: Envelope): Topic | undefined {
 /** Reads an MLSMessage's group id: the first field of a PublicMessage or PrivateMessage (RFC 9420, section 6). */
 function groupOfMessage(message: Uint8Array): Uint8Array {
   const versionAndFormat = 4;
-  return vectorAt(message, versionAndFormat).held;
+  return vectorAt(message, versionAndFormat).content;
 }
 
 /** The signature key of the leaf node of a KeyPackage (RFC 9420, sections 7.2 and 10). */
@@ -127,15 +127,15 @@ function signatureKeyOf(keyPackage: Uint8Array): Uint8Array {
   const versionAndSuite = 4;
   const initKey = vectorAt(keyPackage, versionAndSuite);
   const encryptionKey = vectorAt(keyPackage, initKey.end);
-  return vectorAt(keyPackage, encryptionKey.end).held;
+  return vectorAt(keyPackage, encryptionKey.end).content;
 }
 
 /** A variable-length vector (RFC 9420, section 2.1.2). */
-function vectorAt(bytes: Uint8Array, at: number): { held: Uint8Array; end: number } {
+function vectorAt(bytes: Uint8Array, at: number): { content: Uint8Array; end: number } {
   const first = bytes[at] ?? 0;
   const lengthBytes = 1 << (first >> 6);
   let length = first & 0x3f;
   for (const byte of bytes.subarray(at + 1, at + lengthBytes)) length = length * 256 + byte;
   const begin = at + lengthBytes;
-  return { held: bytes.subarray(begin, begin + length), end: begin + length };
+  return { content: bytes.subarray(begin, begin + length), end: begin + length };
 }

@@ -1,15 +1,15 @@
 /**
- * Keeps the ciphertexts that an agent has attached or downloaded, in a database beside its store. They need no network then, and
- * outlast the deployment's retention. Their keys are only in the posts.
+ * An LRU cache of the ciphertexts that an agent has attached or downloaded, in a database beside its store. A cached file needs no
+ * network, and outlasts the deployment's retention. Its key is only in the post.
  *
- * This is a cache: every tab uses it without a lock, its reader checks the digest, and no failure here fails a transfer.
+ * Every tab uses the cache without a lock. The caller checks a file's digest, and no failure here fails a transfer.
  */
 import { ConclaveError } from "../../rules/errors.js";
 import type { Change, Database, Host, Lookup, Row } from "../host/host.js";
 import type { Bytes } from "../../rules/content/cipher.js";
 
-/** Beyond either limit, the files that were used least recently are deleted. */
-export const KEPT_MAX = { bytes: 256 << 20, files: 1_000 };
+/** Beyond either limit, the files that were used least recently are evicted. */
+export const CACHE_MAX = { bytes: 256 << 20, files: 1_000 };
 
 const TABLE = "files";
 /** A Durable Object refuses a row of 2 MB. */
@@ -36,24 +36,24 @@ const writeIndex = (entries: readonly Entry[]): Change => [
 export class FileCache {
   readonly #host: Host;
   readonly #store: string;
-  readonly #max: typeof KEPT_MAX;
+  readonly #max: typeof CACHE_MAX;
   /** SQLite refuses a connection's write after that of another. So this tab uses one connection at a time. */
   #previous: Promise<unknown> = Promise.resolve();
 
-  constructor(host: Host, store: string, max = KEPT_MAX) {
+  constructor(host: Host, store: string, max = CACHE_MAX) {
     this.#host = host;
     this.#store = store;
     this.#max = max;
   }
 
-  /** Returns the bytes that were kept under `digest`, if they have this length. */
+  /** Returns the bytes that were cached under `digest`, if they have this length. */
   async read(digest: string, length: number): Promise<Bytes | undefined> {
     let found: Bytes | undefined;
     const rows: Lookup = [TABLE, "below", [digest], rowNumbers(length).length];
     await this.#use(false, (database) =>
       database.transact(true, [TABLE], [INDEX, rows], ([index, pieces = []]) => {
         const entries = readIndex(index);
-        const entry = entries.find(([kept, bytes]) => kept === digest && bytes === length);
+        const entry = entries.find(([cached, bytes]) => cached === digest && bytes === length);
         if (entry === undefined) return [];
         found = new Uint8Array(length);
         for (const [number, [, piece]] of pieces.entries()) found.set(piece as Bytes, number * ROW_BYTES);
@@ -63,13 +63,13 @@ export class FileCache {
     return found;
   }
 
-  /** Keeps a ciphertext, unless the signal has aborted by its turn. */
+  /** Caches a ciphertext, unless the signal aborts before the write begins. */
   async write(digest: string, sealed: Bytes, signal: AbortSignal): Promise<void> {
     const { usage, quota } = await this.#host.usage(this.#store).catch(() => ({ usage: null, quota: null }));
     // The store shares this quota, and cannot work without room.
     if ((usage ?? 0) + sealed.length > (quota ?? Infinity) / 2) return;
     const decide = ([index]: readonly (readonly Row[])[]): Change[] => {
-      const entries = [...readIndex(index).filter(([kept]) => kept !== digest), [digest, sealed.length] as const];
+      const entries = [...readIndex(index).filter(([cached]) => cached !== digest), [digest, sealed.length] as const];
       const changes = rowNumbers(sealed.length).map(
         // A view would make IndexedDB store its whole buffer.
         (number): Change => [TABLE, [digest, number], sealed.slice(number * ROW_BYTES, (number + 1) * ROW_BYTES)],

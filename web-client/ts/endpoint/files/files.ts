@@ -115,15 +115,15 @@ export class Files {
       const { digest, size, key, type } = file;
       const ifIntact = async (bytes: Bytes | undefined) =>
         bytes?.length === size + TAG_BYTES && (await sha256(bytes)) === digest ? bytes : undefined;
-      const kept = await ifIntact(await this.#cache.read(digest, size + TAG_BYTES));
-      const sealed = kept ?? (await ifIntact(await this.#http.get(digest, size + TAG_BYTES, transfer)));
+      const cached = await ifIntact(await this.#cache.read(digest, size + TAG_BYTES));
+      const sealed = cached ?? (await ifIntact(await this.#http.get(digest, size + TAG_BYTES, transfer)));
       if (sealed === undefined)
         throw new ConclaveError("invalid-file", "the deployment serves other bytes than the post names");
       const plain = await decrypt(key, sealed);
       // One ciphertext can be valid under two keys. Only the hash shows that all members get the same file.
       if (plain === undefined || (await sha256(plain)) !== file.sha256)
         throw new ConclaveError("invalid-file", "the author has uploaded another file than the post describes");
-      if (kept === undefined) await this.#cache.write(digest, sealed, transfer.signal);
+      if (cached === undefined) await this.#cache.write(digest, sealed, transfer.signal);
       return new Blob([plain], { type: blobTypeOf(type) });
     });
   }

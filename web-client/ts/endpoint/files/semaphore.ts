@@ -1,22 +1,22 @@
-/** Runs a limited number of tasks at once, and the others in the order of their calls. */
+/** A counting semaphore: runs a limited number of tasks at once. The others wait, first in, first out. */
 export class Semaphore {
-  #free: number;
+  #permits: number;
   readonly #waiting = new Set<() => void>();
 
-  constructor(count: number) {
-    this.#free = count;
+  constructor(permits: number) {
+    this.#permits = permits;
   }
 
-  /** Runs `task` in its turn. If the signal aborts before that, it never runs. */
+  /** Runs `task` when it has a permit. If the signal aborts before that, it never runs. */
   async run<T>(signal: AbortSignal, task: () => Promise<T>): Promise<T> {
     signal.throwIfAborted();
-    if (this.#free > 0) this.#free -= 1;
+    if (this.#permits > 0) this.#permits -= 1;
     else await this.#wait(signal);
     try {
       return await task();
     } finally {
       const [next] = this.#waiting;
-      if (next === undefined) this.#free += 1;
+      if (next === undefined) this.#permits += 1;
       else next();
     }
   }

@@ -54,7 +54,7 @@ export interface SignedHeads extends SnapshotEnd {
 
 const WITHIN_MS_MAX = 3_600_000;
 const TIMESTAMP_WAIT_MS = 10_000;
-/** The pause between looks at the answers grows with the time waited, between these bounds. So does the pause between requests. */
+/** The pause between polls for the answers grows with the time waited, between these bounds. So does the pause between requests. */
 const POLL_MS = { min: 20, max: 1_000 };
 /** A member answers once a second at most. */
 const ASK_MS = { min: 1_200, max: 30_000 };
@@ -144,7 +144,7 @@ export async function timestampOf(client: EndpointClient, file: Blob): Promise<s
 }
 
 function membersToAsk(members: Members, own: AgentAddress, confirm: boolean | readonly AgentAddress[]) {
-  const all = [...members.values()].map((member, place) => ({ ...member, bit: 2 ** place }));
+  const all = [...members.values()].map((member, index) => ({ ...member, bit: 2 ** index }));
   const names = all.map(({ agent }) => agent);
   const wanted = confirm === true ? names : confirm || [];
   if (!Array.isArray(wanted) || !wanted.every((agent) => names.includes(agent))) {
@@ -162,13 +162,13 @@ async function gatherHeads(
   signal: AbortSignal | undefined,
 ): Promise<SignedHeads> {
   const [sinceMs, started] = [Date.now(), performance.now()];
-  for (let places = toAsk({ confirmations: [] }), askAtMs = 0; ; ) {
+  for (let memberMask = toAsk({ confirmations: [] }), askAtMs = 0; ; ) {
     const waitedMs = performance.now() - started;
     const isDue = waitedMs >= askAtMs;
     if (isDue) askAtMs = waitedMs + bounded(waitedMs, ASK_MS);
-    const heads = await client.call("signHead", [conversationId, isDue ? places : 0, sinceMs], signal);
-    places = toAsk(heads);
-    if (places === 0 || waitedMs >= withinMs) return heads;
+    const heads = await client.call("signHead", [conversationId, isDue ? memberMask : 0, sinceMs], signal);
+    memberMask = toAsk(heads);
+    if (memberMask === 0 || waitedMs >= withinMs) return heads;
     await sleepOrThrow(Math.min(bounded(waitedMs / 8, POLL_MS), withinMs - waitedMs), signal);
   }
 }

@@ -1,6 +1,6 @@
 /** The host in a page or a worker: IndexedDB, Web Locks and broadcast channels. */
 import type { ConclaveError } from "../../rules/errors.js";
-import { hold, onReleased, storeLockName, withStoreLock } from "./lock.js";
+import { acquireLock, onReleased, storeLockName, withStoreLock } from "./lock.js";
 import { onSuspend } from "./page_lifecycle.js";
 import { requireStorage } from "./environment.js";
 import type { PlatformHost } from "./host.js";
@@ -81,14 +81,14 @@ export const browser: PlatformHost = {
         return channel;
       },
       async own(signal) {
-        const release = await hold(nameOf(), signal);
+        const release = await acquireLock(nameOf(), signal);
         const stopWatching = onSuspend(() => abandon(store));
         return () => {
           stopWatching();
           release();
         };
       },
-      enter: (tab, signal) => hold(nameOf(tab), signal),
+      enter: (tab, signal) => acquireLock(nameOf(tab), signal),
       onLeft: (tab, signal, callback) => onReleased(nameOf(tab), signal, callback),
       // A query is answered after all earlier releases have taken effect.
       flush: () => navigator.locks.query(),

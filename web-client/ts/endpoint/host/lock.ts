@@ -7,7 +7,7 @@ import { onSuspend } from "./page_lifecycle.js";
  * Acquires a lock and returns its release function. The lock is also released when the page is suspended. Rejects with the signal's
  * reason if it aborts first.
  */
-export function hold(name: string, signal: AbortSignal): Promise<() => void> {
+export function acquireLock(name: string, signal: AbortSignal): Promise<() => void> {
   return new Promise((resolve, reject) => {
     const keep = (unlock: () => void): void => {
       const release = (): void => {
@@ -29,7 +29,7 @@ export function onReleased(name: string, signal: AbortSignal, callback: () => vo
     release();
     callback();
   };
-  hold(name, signal).then(granted, () => undefined);
+  acquireLock(name, signal).then(granted, () => undefined);
 }
 
 /** See `Host.withLock`. A suspended page keeps this lock, because the action would later go on deleting or replacing the store. */

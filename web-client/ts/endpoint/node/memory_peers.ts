@@ -31,10 +31,10 @@ export class MemoryPeers implements Peers {
   }
 
   async own(signal: AbortSignal): Promise<() => void> {
-    const [turn, released] = [this.#free, new Deferred()];
-    this.#free = turn.then(() => released.promise);
+    const [previous, released] = [this.#free, new Deferred()];
+    this.#free = previous.then(() => released.promise);
     try {
-      await abortable(turn, signal);
+      await abortable(previous, signal);
       signal.throwIfAborted();
     } catch (reason) {
       released.resolve();

@@ -1,6 +1,6 @@
 /**
- * Queues the envelopes that the engine has not taken yet. Each topic has its own queue and the topics take turns, so a flooded
- * topic delays another by one envelope. Does no I/O.
+ * Queues the envelopes that the engine has not taken yet. Each topic has its own queue and the queues are served round robin, so a
+ * flooded topic delays another by one envelope. Does no I/O.
  */
 
 /** A topic with this many bytes queued accepts no more. */
@@ -30,7 +30,7 @@ export interface FeedEnvelope {
 const bytesOf = ({ payload }: FeedEnvelope): number => payload.length + OVERHEAD_BYTES;
 
 export class Backlog {
-  /** The queues by reading, in the order of their turns. None is empty. */
+  /** The queues by reading, in round-robin order. None is empty. */
   readonly #queues = new Map<bigint, { readonly envelopes: FeedEnvelope[]; bytes: number }>();
   #bytes = 0;
 
@@ -57,7 +57,7 @@ export class Backlog {
     return queue.bytes < TOPIC_BYTES_MAX && this.#bytes < SHARED_BYTES_MAX;
   }
 
-  /** Removes the oldest envelope of the topic whose turn it is. */
+  /** Removes the oldest envelope of the next topic. */
   take(): FeedEnvelope | undefined {
     const [queue] = this.#queues.values();
     const envelope = queue?.envelopes.shift();

@@ -3,7 +3,7 @@
  *
  * It adds two rules to `TopicReader`. Positions are valid in one Router instance only: when the instance changes, every topic is
  * read again from its start. And a topic whose queue is full leaves the subscription until the engine has emptied that queue, so
- * a flood waits on the server.
+ * a flood waits on the server (backpressure).
  */
 import { callOnce, type Rpc } from "../backend/calls.js";
 import { configurationOf } from "../backend/configuration.js";
@@ -23,7 +23,7 @@ import { Backlog, type FeedEnvelope } from "./backlog.js";
 const QUIET_FAILURES_MAX = 3;
 
 /** After this many envelopes the reader yields. Otherwise the page's timers would wait until all queued frames are decoded. */
-const ENVELOPES_PER_TURN = 128;
+const ENVELOPES_PER_TASK = 128;
 
 export const GET_INSTANCE: Rpc = {
   path: "/conclave.router.v1.RouterService/GetInstance",
@@ -102,7 +102,7 @@ export class Feed {
     this.#leave(topic);
   }
 
-  /** Returns the next envelope. Each topic keeps its order, and the topics take turns. */
+  /** Returns the next envelope. Each topic keeps its order, and the topics are served round robin. */
   take(): FeedEnvelope | undefined {
     const envelope = this.#backlog.take();
     if (envelope === undefined) return undefined;
@@ -115,7 +115,7 @@ export class Feed {
     return envelope;
   }
 
-  /** Returns a topic's first queued envelope whose sequence id is above `after`. `take` returns it too, in its turn. */
+  /** Returns a topic's first queued envelope whose sequence id is above `after`. `take` still returns it later. */
   peek(reading: bigint, after: bigint): FeedEnvelope | undefined {
     return this.#backlog.peek(reading, after);
   }
@@ -183,7 +183,7 @@ export class Feed {
   }
 
   async #room(): Promise<void> {
-    if (this.#envelopesSinceYield >= ENVELOPES_PER_TURN) {
+    if (this.#envelopesSinceYield >= ENVELOPES_PER_TASK) {
       this.#envelopesSinceYield = 0;
       await nextTask();
     }

@@ -31,7 +31,7 @@ import { CheckerPool, type StartThreads } from "./stored_records/pool.js";
 import { sweep } from "./sweep.js";
 import { fetchTimestamp } from "./timestamp.js";
 
-/** How often a closing endpoint looks whether everything is sent. */
+/** How often a closing endpoint checks whether everything is sent. */
 const DRAIN_POLL_MS = 10;
 
 /** The checked options of an endpoint. They can be posted to a worker. */
@@ -133,8 +133,8 @@ const OPERATIONS = {
     },
   ),
   history: operation([String, String], ({ handle }, address, queryJson) => handle.history(address, queryJson)),
-  signHead: operation([String, Number, Number], ({ handle }, conversationId, placesToAsk, sinceMs) =>
-    handle.sign_head(conversationId, placesToAsk, sinceMs),
+  signHead: operation([String, Number, Number], ({ handle }, conversationId, memberMask, sinceMs) =>
+    handle.sign_head(conversationId, memberMask, sinceMs),
   ),
   timestamp: operation([String], ({ handle, connection, signal }, sha256) =>
     fetchTimestamp(connection, sha256, (line) => handle.is_timestamp(line), signal),

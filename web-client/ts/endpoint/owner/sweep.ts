@@ -1,4 +1,7 @@
-/** One slice of an object's sweep: renews the subscriptions of some topics, and makes those with news due (decision 0074). */
+/**
+ * One page of a sweep, which makes up for the webhooks that a Durable Object has missed (decision 0074). It renews the push
+ * subscriptions of some topics, asks for the newest envelope of each, and queues the conversations with unread envelopes for loading.
+ */
 import type { Handle } from "../../conclave_web_client.js";
 import { unreadUpTo } from "../../rules/object/sweep.js";
 import { fromBase64url } from "../../rules/util/base64url.js";
@@ -28,13 +31,13 @@ export async function sweep({ handle, push, connection }: Parts, after: string):
   const request = { topics: [...byHex.keys()], includeFullEnvelope: false };
   const answer = byHex.size > 0 && (await callOnce(connection, QUERY_NEWEST, request, { timeoutMs: QUERY_MS_MAX }));
   const metas = new Map((answer as { results?: StoredEnvelope[] }).results?.map(({ meta }) => [meta.topic, meta]));
-  const visits = [...byHex].map(([hex, read]) => {
+  const marking = [...byHex].map(([hex, read]) => {
     const meta = metas.get(hex);
     const storedMs = Number((meta?.serverNs ?? 0n) / 1_000_000n) - connection.clockOffsetMs;
-    const news = unreadUpTo(read, meta && { sequenceId: meta.sequenceId, storedMs });
-    return news === undefined ? undefined : handle.mark_due(read.topic, news);
+    const unreadId = unreadUpTo(read, meta && { sequenceId: meta.sequenceId, storedMs });
+    return unreadId === undefined ? undefined : handle.mark_due(read.topic, unreadId);
   });
-  await Promise.all(visits);
+  await Promise.all(marking);
   if (next === null) await handle.swept();
   return next ?? undefined;
 }

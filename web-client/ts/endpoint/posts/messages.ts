@@ -1,3 +1,4 @@
+/** The async iterator of `Endpoint.messages`, over a tab's subscription to deliveries. */
 import type { EndpointClient, Subscription } from "../tabs/endpoint_client.js";
 import type { RawDelivery } from "../owner/messages.js";
 import type { Delivery, Message } from "../../rules/types.js";
@@ -52,7 +53,7 @@ export class Messages implements AsyncReader<Delivery> {
     else signal?.addEventListener("abort", stop);
   }
 
-  /** Calls that overlap take turns, so that the first call gets the first message. */
+  /** Calls that overlap run in order, so that the first call gets the first message. */
   next(): Promise<IteratorResult<Delivery, undefined>> {
     const read = (): Promise<IteratorResult<Delivery, undefined>> => this.#read();
     const reading = (this.#reading?.then(read, read) ?? read()).finally(() => {

@@ -1,8 +1,8 @@
 /**
  * Decides which tab gets the endpoint's one subscription to deliveries. Runs in the owner.
  *
- * The reader with the highest rank has the turn, and the others wait inside `next`. A reader that is handling a delivery keeps the
- * turn until it asks for the next one, so two tabs never handle one message at once.
+ * The reader with the highest rank is active, and the others wait inside `next`. A reader that is handling a delivery stays
+ * active until it asks for the next one, so two tabs never handle one message at once.
  */
 import type { LocalEndpoint } from "../owner/local_endpoint.js";
 import { Deferred } from "../../rules/util/deferred.js";
@@ -15,9 +15,9 @@ export interface Reader {
 export class Readers {
   readonly #endpoint: LocalEndpoint;
   /** Ascending by rank, then by arrival. It has at most one reader for each tab. */
-  #line: Reader[] = [];
-  #turn: { readonly reader: Reader; isHandling: boolean } | undefined;
-  /** The id of the turn's subscription at the endpoint. */
+  #readers: Reader[] = [];
+  #active: { readonly reader: Reader; isHandling: boolean } | undefined;
+  /** The id of the active reader's subscription at the endpoint. */
   #subscription: Promise<unknown> = Promise.resolve();
   #changed = new Deferred();
 
@@ -26,45 +26,45 @@ export class Readers {
   }
 
   get isEmpty(): boolean {
-    return this.#line.length === 0;
+    return this.#readers.length === 0;
   }
 
   join(reader: Reader): void {
-    this.#line = [...this.#line, reader].sort((one, other) => one.rank - other.rank);
-    this.#passTurn();
+    this.#readers = [...this.#readers, reader].sort((one, other) => one.rank - other.rank);
+    this.#chooseActive();
   }
 
   leave(reader: Reader): void {
-    this.#line = this.#line.filter((other) => other !== reader);
-    this.#passTurn();
+    this.#readers = this.#readers.filter((other) => other !== reader);
+    this.#chooseActive();
   }
 
-  /** Waits for the reader's turn and for a delivery. Returns `undefined` when the reader has left or the endpoint has ended. */
+  /** Waits until the reader is active and has a delivery. Returns `undefined` when the reader has left or the endpoint has ended. */
   async next(reader: Reader): Promise<unknown> {
-    if (this.#turn?.reader === reader) {
-      this.#turn.isHandling = false;
-      this.#passTurn();
+    if (this.#active?.reader === reader) {
+      this.#active.isHandling = false;
+      this.#chooseActive();
     }
-    while (this.#line.includes(reader)) {
-      const turn = this.#turn;
-      if (turn?.reader === reader) {
+    while (this.#readers.includes(reader)) {
+      const active = this.#active;
+      if (active?.reader === reader) {
         const delivery = await this.#endpoint.call("next", [await this.#subscription]);
-        turn.isHandling = true;
-        if (this.#turn === turn) return delivery;
+        active.isHandling = true;
+        if (this.#active === active) return delivery;
       } else await this.#changed.promise;
     }
     return undefined;
   }
 
-  #passTurn(): void {
+  #chooseActive(): void {
     this.#changed.resolve();
     this.#changed = new Deferred();
-    const [turn, reader] = [this.#turn, this.#line.at(-1)];
-    if (turn?.reader === reader || (turn?.isHandling === true && this.#line.includes(turn.reader))) return;
-    this.#turn = reader && { reader, isHandling: false };
+    const [active, reader] = [this.#active, this.#readers.at(-1)];
+    if (active?.reader === reader || (active?.isHandling === true && this.#readers.includes(active.reader))) return;
+    this.#active = reader && { reader, isHandling: false };
     // A new subscription starts at the oldest unacknowledged delivery. An endpoint that has ended has none to cancel.
     this.#subscription = this.#subscription
-      .then((id) => turn && this.#endpoint.call("unsubscribe", [id]))
+      .then((id) => active && this.#endpoint.call("unsubscribe", [id]))
       .catch(() => undefined)
       .then(() => reader && this.#endpoint.call("subscribe", []));
     // `next` reports a failure.

@@ -8,7 +8,7 @@ import { DISCONNECTED, type RpcClient } from "./rpc_client.js";
 export class TabSubscription implements Subscription {
   readonly #connected: () => Promise<RpcClient>;
   readonly #free: () => void;
-  /** The place among the readers of all tabs; see `readers.ts`. Without one, another reader is an error. */
+  /** The priority among the readers of all tabs; see `readers.ts`. Without one, another reader is an error. */
   #rank: number | undefined;
   readonly #cancelled = new AbortController();
   /** The first attempt to subscribe. */

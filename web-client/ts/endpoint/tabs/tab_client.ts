@@ -1,9 +1,9 @@
 /**
  * Connects this tab to the owner of a store, and runs the endpoint when this tab becomes the owner. Start at `#enter`.
  *
- * The owner is the tab that holds the store's lock. Every tab queues for the lock, so the host picks the next owner
- * as soon as the current one closes or crashes. Tabs then resend their unanswered calls. That is safe: posts carry
- * their id, acknowledgments are idempotent, and the subscription skips repeated deliveries.
+ * This is leader election: the owner is the tab that holds the store's lock. Every tab queues for the lock, so the host picks the next
+ * owner as soon as the current one closes or crashes. Tabs then resend their unanswered calls. That is safe: posts carry their id,
+ * acknowledgments are idempotent, and the subscription skips repeated deliveries.
  */
 import { ConclaveError } from "../../rules/errors.js";
 import type { RoleEvent } from "../../rules/events.js";

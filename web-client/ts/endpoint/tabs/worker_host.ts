@@ -13,7 +13,7 @@ import { abortable } from "../../rules/util/abort.js";
 import { Deferred } from "../../rules/util/deferred.js";
 import { describeError } from "../../rules/util/foreign_error.js";
 import { isError } from "../../rules/util/kinds.js";
-import { hold, onReleased, workerLockName } from "../host/lock.js";
+import { acquireLock, onReleased, workerLockName } from "../host/lock.js";
 import { onSuspend } from "../host/page_lifecycle.js";
 
 /** A worker that the app keeps, or a function that starts one for this endpoint. Only the second kind is ever terminated. */
@@ -86,7 +86,7 @@ export async function runInWorker(
   signal: AbortSignal,
 ): Promise<RunningWorker> {
   const page = `conclave-page/${crypto.randomUUID()}`;
-  const release = await hold(page, signal);
+  const release = await acquireLock(page, signal);
   let worker: Worker | SharedWorker;
   let script: Worker | MessagePort;
   try {

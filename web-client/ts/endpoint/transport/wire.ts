@@ -83,9 +83,9 @@ function writeMessage(out: Writer, kind: Table | Union, value: Value): void {
   if (tag !== "[object Object]") throw new TypeError(`${tag} is not an object with fields`);
   if (!isUnion(kind)) {
     for (const [property, [number, holds, rule]] of Object.entries(kind.fields)) {
-      const held = value[property];
-      if (held === undefined || held === null) continue;
-      for (const one of rule === "repeated" ? (held as unknown[]) : [held])
+      const content = value[property];
+      if (content === undefined || content === null) continue;
+      for (const one of rule === "repeated" ? (content as unknown[]) : [content])
         writeField(out, number, holds, one, rule !== undefined);
     }
     return;
@@ -175,7 +175,7 @@ function cached<K extends object, V>(derive: (key: K) => V): (key: K) => V {
 const fieldsOf = cached(({ fields }: Table) =>
   Object.entries(fields).map(([property, [number, kind, rule]]) => ({ property, number, kind, rule })),
 );
-const casesOf = cached(({ cases }: Union) => Object.entries(cases).map(([name, held]) => ({ name, ...held })));
+const casesOf = cached(({ cases }: Union) => Object.entries(cases).map(([name, content]) => ({ name, ...content })));
 const tableOf = cached(({ only }: Only): Table => ({ fields: { only: [1, only] } }));
 
 function readTable(table: Table, bytes: Uint8Array): Value {
@@ -264,16 +264,16 @@ function textOf(bytes: Uint8Array): string {
 /** One raw field of an encoded message. */
 interface Entry {
   readonly number: number;
-  readonly held: bigint | Uint8Array | undefined;
+  readonly content: bigint | Uint8Array | undefined;
 }
 
-function varintOf({ number, held }: Entry): bigint {
-  if (typeof held === "bigint") return held;
+function varintOf({ number, content }: Entry): bigint {
+  if (typeof content === "bigint") return content;
   throw new WireError(`field ${number} is no number`);
 }
 
-function delimitedOf({ number, held }: Entry): Uint8Array {
-  if (typeof held === "object") return held;
+function delimitedOf({ number, content }: Entry): Uint8Array {
+  if (typeof content === "object") return content;
   throw new WireError(`field ${number} has no length`);
 }
 
@@ -307,18 +307,18 @@ function* entries(bytes: Uint8Array): Generator<Entry, undefined> {
     if (number === 0 || number > 0x1fffffff) throw new WireError("a field has no number");
     switch (tag % 8) {
       case VARINT:
-        yield { number, held: varint() };
+        yield { number, content: varint() };
         break;
       case DELIMITED:
-        yield { number, held: take(count()) };
+        yield { number, content: take(count()) };
         break;
       case FIXED64:
         take(8);
-        yield { number, held: undefined };
+        yield { number, content: undefined };
         break;
       case FIXED32:
         take(4);
-        yield { number, held: undefined };
+        yield { number, content: undefined };
         break;
       default:
         throw new WireError(`field ${number} is a group`);

@@ -47,7 +47,7 @@ interface Row {
   readonly target?: Target | undefined;
   /** What the backend has. `stale` must be unregistered first, and `retargeted` needs `Register` but keeps its topics. */
   readonly phase: "absent" | "retargeted" | "registered" | "stale";
-  /** All subscriptions are made again in each round. One begins with each new recipient, epoch of the keys and Router instance. */
+  /** A generation counter. It rises with each new recipient, epoch of the keys and Router instance, and all subscriptions are made again. */
   readonly round: number;
   readonly epoch: number;
   readonly instance?: string | undefined;
@@ -78,10 +78,10 @@ export interface View {
 }
 
 /** Returns the view of a target's topics. */
-export type Look = (target: Target) => Promise<View>;
+export type ReadView = (target: Target) => Promise<View>;
 
 /** What a {@link Recipient} uses. */
-export interface Surroundings {
+export interface Dependencies {
   /** Writes the row and the rounds of some topics in one commit. `undefined` deletes a topic's row. */
   store(row: string, rounds: readonly (readonly [topic: string, round: number | undefined])[]): Promise<void>;
   rounds(topics: readonly string[]): Promise<Rounds>;
@@ -98,16 +98,16 @@ const random = (): string => toBase64url(crypto.getRandomValues(new Uint8Array(3
 
 /** Call one method at a time. */
 export class Recipient {
-  readonly #around: Surroundings;
+  readonly #deps: Dependencies;
   #row: Row;
   /** 0 at each opening, so that the first update learns whether the backend still has the recipient. */
   #renewAt = 0;
   /** How many topics the deployment is believed to take. */
-  #room = Infinity;
+  #capacity = Infinity;
 
   /** Without a stored row, draws the id and the secrets (PUSH-201). */
-  constructor(stored: string | undefined, around: Surroundings) {
-    this.#around = around;
+  constructor(stored: string | undefined, deps: Dependencies) {
+    this.#deps = deps;
     this.#row = {
       ...{ id: random(), secret: random(), signingKey: random(), phase: "absent" },
       ...{ round: 0, epoch: 0, firstRound: 0, count: 0, unsure: [] },
@@ -134,7 +134,7 @@ export class Recipient {
     return problem && new ConclaveError(problem.code, problem.message);
   }
 
-  /** Stores the wish for pushes to `target`. {@link update} tells the backend. */
+  /** Stores that pushes should go to `target`. {@link update} tells the backend. */
   async enable(target: Target): Promise<void> {
     const { phase, problem, target: before } = this.#row;
     const isGone = problem?.code === "target-gone" && before?.url === target.url;
@@ -144,18 +144,18 @@ export class Recipient {
     await this.#save({ target, problem: undefined, phase: phase === "stale" ? phase : "retargeted" });
   }
 
-  /** Stores the wish for no more pushes. {@link update} tells the backend. */
+  /** Stores that pushes should end. {@link update} tells the backend. */
   async disable(): Promise<void> {
     if (this.isEnabled) await this.#save({ target: undefined, problem: undefined, phase: "stale" });
   }
 
   /**
-   * Makes the backend's recipient match the wish and the topics that `look` sees, and renews it. Makes no call if nothing is due. Returns
+   * Makes the backend's recipient match the stored target and the topics that `readView` returns, and renews it. Makes no call if nothing is due. Returns
    * a problem that a retry would not cure.
    *
    * @throws {@link ConclaveError} if a retry may help, or the errors of the store.
    */
-  async update(look: Look): Promise<ConclaveError | undefined> {
+  async update(readView: ReadView): Promise<ConclaveError | undefined> {
     try {
       for (let restarts = 0; restarts <= RESTARTS_MAX; restarts += 1) {
         if (this.#row.phase === "stale") await this.#unregister();
@@ -163,7 +163,7 @@ export class Recipient {
         if (target === undefined || (problem !== undefined && problem.code !== "target-gone")) return this.problem;
         if (phase !== "registered") await this.#register(target);
         await this.#beginRoundIfDue();
-        const lacking = await this.#subscribe(target, await look(target));
+        const lacking = await this.#subscribe(target, await readView(target));
         if (lacking === 0) return this.problem;
         if (lacking === "again") continue;
         const message = `only ${this.#row.count} of ${this.#row.count + lacking} topics have a subscription`;
@@ -208,7 +208,7 @@ export class Recipient {
   /** A Router that was restored may have forgotten which topics to watch. */
   async #beginRoundIfDue(): Promise<void> {
     const before = this.#row;
-    const [epoch, instance] = [Math.floor(this.#around.now() / EPOCH_MS), this.#around.instance() ?? before.instance];
+    const [epoch, instance] = [Math.floor(this.#deps.now() / EPOCH_MS), this.#deps.instance() ?? before.instance];
     const isDue = epoch !== before.epoch || instance !== (before.instance ?? instance);
     if (isDue || instance !== before.instance)
       await this.#save({ epoch, instance, round: before.round + Number(isDue) });
@@ -222,23 +222,23 @@ export class Recipient {
     const names = new Set(listed.map(([topic]) => topic));
     const seenUnsure = () => this.#row.unsure.filter((topic) => names.has(topic) || covers(topic));
     const unread = [...names, ...seenUnsure()].filter((topic) => !stored.has(topic));
-    const rounds = new Map([...stored, ...(await this.#around.rounds(unread))]);
+    const rounds = new Map([...stored, ...(await this.#deps.rounds(unread))]);
     for (;;) {
       const unsure = new Set(seenUnsure());
-      const held = [...rounds.keys()].filter((topic) => this.#isCounted(rounds, topic)).length;
-      const unseen = this.#row.count - held;
-      const keys = new Map(listed.slice(0, Math.max(this.#room - unseen, 0)));
+      const subscribed = [...rounds.keys()].filter((topic) => this.#isCounted(rounds, topic)).length;
+      const unseen = this.#row.count - subscribed;
+      const keys = new Map(listed.slice(0, Math.max(this.#capacity - unseen, 0)));
       const removes = [...new Set([...unsure, ...rounds.keys()])]
         .filter((topic) => !keys.has(topic))
         .slice(0, CHANGES_MAX);
       const adds = [...keys]
         .filter(([topic]) => unsure.has(topic) || rounds.get(topic) !== this.#row.round)
         .slice(0, CHANGES_MAX - removes.length);
-      if (adds.length + removes.length === 0 && this.#around.now() < this.#renewAt) return listed.length - keys.size;
+      if (adds.length + removes.length === 0 && this.#deps.now() < this.#renewAt) return listed.length - keys.size;
       const count = await this.#change(adds, removes, rounds);
       if (count === "full") {
         // The deployment does not publish its limit, so search for it. The list begins with the most important topics.
-        this.#room = unseen + Math.floor((keys.size + (keys.size > held ? held : 0)) / 2);
+        this.#capacity = unseen + Math.floor((keys.size + (keys.size > subscribed ? subscribed : 0)) / 2);
       } else if (count === "dropped") {
         await this.#onDropped(target);
         return "again";
@@ -286,7 +286,7 @@ export class Recipient {
     if (changed.size > 0) await this.#save({ unsure, count: before.count - replaced + adds.length }, [...changed]);
     for (const topic of removes) rounds.delete(topic);
     for (const [topic] of adds) rounds.set(topic, before.round);
-    this.#renewAt = this.#around.now() + RENEW_MS;
+    this.#renewAt = this.#deps.now() + RENEW_MS;
     return (answer as { topicCount: number }).topicCount;
   }
 
@@ -297,11 +297,11 @@ export class Recipient {
       message: "the deployment has dropped this target: it was dead, or not renewed in time",
     } as const;
     await this.#save({ ...this.#absent(), problem: kind === "browser" ? problem : undefined });
-    if (kind === "webhook") this.#around.onDropped(new ConclaveError(problem.code, problem.message));
+    if (kind === "webhook") this.#deps.onDropped(new ConclaveError(problem.code, problem.message));
   }
 
   #call(rpc: Rpc, value: object): Promise<unknown> {
-    return this.#around.call(rpc, {
+    return this.#deps.call(rpc, {
       ...value,
       id: fromBase64url(this.#row.id),
       secret: fromBase64url(this.#row.secret),
@@ -313,9 +313,9 @@ export class Recipient {
     return { phase: "absent", round, firstRound: round, count: 0, unsure: [] };
   }
 
-  async #save(change: Partial<Row>, rounds: Parameters<Surroundings["store"]>[1] = []): Promise<void> {
+  async #save(change: Partial<Row>, rounds: Parameters<Dependencies["store"]>[1] = []): Promise<void> {
     const row = { ...this.#row, ...change };
-    await this.#around.store(JSON.stringify(row), rounds);
+    await this.#deps.store(JSON.stringify(row), rounds);
     this.#row = row;
   }
 }

@@ -1,4 +1,10 @@
-/** Keeps the push subscriptions current while an endpoint runs, and reports their state. Start at `#follow`. */
+/**
+ * A reconciliation loop: makes the deployment's push subscriptions match the topics that the engine wants pushes for, and reports
+ * their state. Start at `#run`.
+ *
+ * It runs when the topics change and when a renewal is due, and retries a failure with exponential backoff. `recipient.ts` computes
+ * and sends the differences.
+ */
 import type { Rpc } from "../../backend/calls.js";
 import type { Handle } from "../../../conclave_web_client.js";
 import { type ConclaveError, hasCode } from "../../../rules/errors.js";
@@ -37,7 +43,7 @@ export class PushReconciler {
   readonly #connection: Connection;
   readonly #events: EventHub;
   readonly #closed = new AbortController();
-  /** Aborts when the topics may have changed. `undefined` until `#follow` runs. */
+  /** Aborts when the topics may have changed. `undefined` until `#run` runs. */
   #changed: AbortController | undefined;
   /** Settles when the recipient is free for the next action. */
   #free: Promise<unknown>;
@@ -60,7 +66,7 @@ export class PushReconciler {
         onDropped: (error) => this.#report(true, error),
       });
       this.#report(recipient.isEnabled, recipient.problem);
-      if (stored !== undefined) void this.#follow();
+      if (stored !== undefined) void this.#run();
       return recipient;
     });
     // A row that cannot be read fails the calls for push, and nothing else.
@@ -92,7 +98,7 @@ export class PushReconciler {
       );
       if (problem !== undefined) throw problem;
     } finally {
-      if (this.#changed === undefined) void this.#follow();
+      if (this.#changed === undefined) void this.#run();
       else this.#changed.abort();
     }
   }
@@ -128,7 +134,7 @@ export class PushReconciler {
     return page ?? readPage();
   }
 
-  async #follow(): Promise<void> {
+  async #run(): Promise<void> {
     const { signal } = this.#closed;
     for (let failures = 0; !signal.aborted; ) {
       const [changed, pause] = [(this.#changed = new AbortController()), this.#connection.nextPause()];
@@ -154,21 +160,21 @@ export class PushReconciler {
       const recipient = await this.#recipient;
       await change?.(recipient);
       let own: Listed[] = [];
-      const look = async (target: Target): Promise<View> => {
+      const readView = async (target: Target): Promise<View> => {
         const others = await more?.();
         own = await this.#listed(target);
         const stored = others?.stored ?? (this.#isLazy ? new Map() : await this.#rows.between());
         const covers = others?.covers ?? (() => !this.#isLazy);
         return { listed: [...new Map([...own, ...(others?.listed ?? [])])], covers, stored };
       };
-      const problem = await recipient.update(look).catch((thrown: unknown) => {
+      const problem = await recipient.update(readView).catch((thrown: unknown) => {
         // A failure of the store has an event of its own.
         if (hasCode(thrown, "network-unavailable", "unauthenticated", "credential-failed", "resource-exhausted"))
           this.#report(true, thrown);
         throw thrown;
       });
       if (problem && own.length === 0 && recipient.target) own = await this.#listed(recipient.target);
-      // A topic that cannot have a subscription is left to the sweep. Otherwise its conversation would never give up its place.
+      // A topic that cannot have a subscription is left to the sweep. Otherwise its conversation would never be evicted.
       if (this.#isLazy) await this.#handle.subscribed(own.map(([topic]) => topic));
       this.#report(recipient.isEnabled, problem);
       return problem;

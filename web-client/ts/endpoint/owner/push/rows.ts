@@ -1,7 +1,7 @@
 /** The stored rows of a `Recipient`. They are local values of the store, so they move and are deleted with it. */
 import type { Change, Database, Lookup, Row } from "../../host/host.js";
 import { readRows } from "../../host/rows.js";
-import type { Rounds, Surroundings } from "./recipient.js";
+import type { Rounds, Dependencies } from "./recipient.js";
 
 /** See `src/store/mod.rs`. */
 const TABLE = "local";
@@ -29,7 +29,7 @@ export class PushRows {
     return row && textOf(row);
   }
 
-  readonly store: Surroundings["store"] = (row, rounds) =>
+  readonly store: Dependencies["store"] = (row, rounds) =>
     this.#database.transact(true, [TABLE], [], () => [
       [TABLE, RECIPIENT, bytesOf(row)],
       ...rounds.map(
@@ -37,7 +37,7 @@ export class PushRows {
       ),
     ]);
 
-  readonly rounds: Surroundings["rounds"] = async (topics) => {
+  readonly rounds: Dependencies["rounds"] = async (topics) => {
     let rows: Row[] = [];
     const lookups = topics.map((topic): Lookup => [TABLE, "at", [SCOPE, topic], 1]);
     if (topics.length > 0)

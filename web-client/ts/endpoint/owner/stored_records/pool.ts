@@ -1,4 +1,4 @@
-/** Shares the batches of one store's records among other threads. The rules are in `engine/startup/record_batch.rs`. */
+/** A thread pool that verifies batches of one store's records. The rules are in `engine/startup/record_batch.rs`. */
 
 /** Resolves to whether a batch is valid. Rejects if the batch could not be checked. */
 export type Check = (batch: Uint8Array) => Promise<boolean>;
@@ -48,8 +48,8 @@ export class CheckerPool {
 
   #dispatch(): void {
     if (this.#threads.size === 0) for (const job of this.#waiting.splice(0)) job.resolve(false);
-    for (const [thread, held] of this.#threads) {
-      for (const job of this.#waiting.splice(0, BATCHES_A_THREAD - held)) {
+    for (const [thread, running] of this.#threads) {
+      for (const job of this.#waiting.splice(0, BATCHES_A_THREAD - running)) {
         this.#count(thread, 1);
         const giveBack = (): void => {
           this.#threads.delete(thread);
@@ -66,7 +66,7 @@ export class CheckerPool {
   }
 
   #count(thread: Check, change: number): void {
-    const held = this.#threads.get(thread);
-    if (held !== undefined) this.#threads.set(thread, held + change);
+    const running = this.#threads.get(thread);
+    if (running !== undefined) this.#threads.set(thread, running + change);
   }
 }
