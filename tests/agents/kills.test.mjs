@@ -5,6 +5,7 @@ import fs from "node:fs";
 import { after, afterEach, before, test } from "node:test";
 import { setTimeout } from "node:timers/promises";
 import { Machine, texts } from "../support/machine.mjs";
+import { chooseSeed, seededRandom } from "../support/random.mjs";
 import { until } from "../support/until.mjs";
 
 const KILLS = Number(process.env.CONCLAVE_KILLS ?? 25);
@@ -44,6 +45,7 @@ for (let round = 0; round * KILLS_PER_ROUND < KILLS; round += 1) {
   // CONV-N03
   test(`${KILLS_PER_ROUND} kills lose and repeat nothing (round ${round + 1})`, async (t) => {
     const names = [`left-${round}`, `right-${round}`];
+    const draw = seededRandom(chooseSeed());
     let [killsLeft, startMs] = [KILLS_PER_ROUND, 300];
     const members = await Promise.all(
       names.map(async (name, side) => {
@@ -51,9 +53,9 @@ for (let round = 0; round * KILLS_PER_ROUND < KILLS; round += 1) {
           const [begin, member] = [performance.now(), machine.startMember(name)];
           void member.run(talk, names[1 - side]);
           // A quarter of the kills hit the start. The rest come later, in proportion to how fast this machine is.
-          const hitsStart = Math.random() < 0.25;
+          const [hitsStart, fraction] = [draw(4) === 0, draw(1_000) / 1_000];
           if (!hitsStart) startMs = await member.opened.then(() => performance.now() - begin);
-          await setTimeout(Math.random() * startMs * (hitsStart ? 1 : 3));
+          await setTimeout(fraction * startMs * (hitsStart ? 1 : 3));
           assert.equal(await member.kill(), null, member.stderr);
         }
         const member = await machine.member(name);

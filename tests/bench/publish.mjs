@@ -2,6 +2,7 @@
 
 import { Deployment } from "../support/deployment.mjs";
 import * as envelopes from "../support/envelopes.mjs";
+import { chooseSeed, seededRandom } from "../support/random.mjs";
 import { MEASURES, compare } from "./support/figures.mjs";
 import { startBaseline } from "./support/baseline.mjs";
 import { RAISED_LIMITS, addressOf } from "./support/load.mjs";
@@ -14,7 +15,8 @@ const WELCOMES = 8;
 const GROUPS = 256;
 
 const text = requests.payload(BODY_BYTES);
-const choose = (list) => list[Math.floor(Math.random() * list.length)];
+const draw = seededRandom(chooseSeed(1));
+const choose = (list) => list[draw(list.length)];
 
 /** Builds requests with one 1 KiB group message each. */
 function messages() {

@@ -3,6 +3,7 @@
 
 import { Deployment } from "../support/deployment.mjs";
 import * as envelopes from "../support/envelopes.mjs";
+import { chooseSeed, seededRandom } from "../support/random.mjs";
 import { frame, request } from "../support/raw.mjs";
 import { encode } from "../support/wire.mjs";
 import { cpuMs } from "./support/cpu.mjs";
@@ -27,6 +28,7 @@ const IDLE_STREAMS = 100;
 const IDLE_KEEPALIVE_MS = 150;
 const IDLE_KEEPALIVES = 120;
 
+const draw = seededRandom(chooseSeed(1));
 const text = requests.payload(BODY_BYTES);
 /** Prevents Pings, which would be counted as deliveries. */
 const variables = { ...RAISED_LIMITS, CONCLAVE_KEEPALIVE_INTERVAL_MS: "3600000", CONCLAVE_MAX_PONG_WAIT_MS: "7200000" };
@@ -119,7 +121,7 @@ async function conclaveScene(deployment, groups, count) {
     listeners,
     preamble: PREAMBLE,
     publisher: await Connection.open(port),
-    next: () => ready[Math.floor(Math.random() * ready.length)].take(),
+    next: () => ready[draw(ready.length)].take(),
     expect: requests.expectSuccess,
   });
 }

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { describe, test } from "node:test";
-import { draws } from "../support/draws.mjs";
+import { chooseSeed, seededRandom } from "../support/random.mjs";
 import { frame } from "../support/raw.mjs";
 
 const {
@@ -60,7 +60,7 @@ describe("frames of a response", () => {
   });
 
   test("any bytes are read or refused, the same however they are cut", () => {
-    const draw = draws(7);
+    const draw = seededRandom(chooseSeed(7));
     for (let round = 0; round < 2_000; round += 1) {
       const garbage = Array.from({ length: draw(40) }, () => [0, 0, 0, 1, 0x80, draw(256)][draw(6)]);
       const cut = draw(garbage.length + 1);

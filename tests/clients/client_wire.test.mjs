@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { create, equals, fromBinary, toBinary } from "@bufbuild/protobuf";
-import { draws } from "../support/draws.mjs";
+import { chooseSeed, seededRandom } from "../support/random.mjs";
 import { message } from "../support/wire.mjs";
 
 const dist = new URL("../../target/client-package/dist/", import.meta.url);
@@ -85,9 +85,11 @@ function one(field, draw, mayBeDefault) {
 }
 
 describe("messages", () => {
+  const seed = chooseSeed(0);
+
   for (const [table, description] of MESSAGES) {
     test(`${description.name} is read and written as its .proto file says, whole`, () => {
-      const draw = draws(description.name.length);
+      const draw = seededRandom(seed + description.name.length);
       for (let round = 0; round < ROUNDS; round += 1) {
         const value = arbitrary(description, draw);
         const bytes = toBinary(description, value);
@@ -98,7 +100,7 @@ describe("messages", () => {
   }
 
   test("any bytes are a message or are refused by the one error", () => {
-    const draw = draws(3);
+    const draw = seededRandom(seed);
     for (const [table, description] of MESSAGES) {
       for (let round = 0; round < ROUNDS; round += 1) {
         const bytes = toBinary(description, arbitrary(description, draw)).slice(0, 60);

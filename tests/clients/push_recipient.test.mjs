@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Recipient, RENEW_MS } from "../../target/client-package/dist/endpoint/owner/push/recipient.js";
 import { CallFailure, localEnd } from "../../target/client-package/dist/endpoint/transport/status.js";
-import { draws } from "../support/draws.mjs";
+import { seededRandom } from "../support/random.mjs";
 
 const EPOCH_MS = 30 * 86_400_000;
 const WEBHOOK = { kind: "webhook", url: "https://bot.example/a" };
@@ -107,7 +107,7 @@ class World {
 // PUSH-201, PUSH-238, PUSH-260, PUSH-265
 test("after any crashes, lost answers and restores, one update leaves exactly the wanted subscriptions", async () => {
   for (let seed = 1; seed <= 300; seed += 1) {
-    const [world, draw] = [new World(), draws(seed)];
+    const [world, draw] = [new World(), seededRandom(seed)];
     let recipient = world.open();
     const changes = [
       () => recipient.enable([WEBHOOK, { ...WEBHOOK, url: "https://bot.example/b" }][draw(2)]),

@@ -3,12 +3,13 @@
 // It stands in for Jazzer.js, whose binaries need glibc 2.38 and so do not load on Debian 12. After the bundled target it
 // takes libFuzzer's arguments: options, then one input file or the corpus folders. New inputs go into the first folder.
 
-import { hash, randomInt } from "node:crypto";
+import { hash } from "node:crypto";
 import { readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { Session } from "node:inspector/promises";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { createContext, Script } from "node:vm";
+import { chooseSeed, seededRandom } from "../support/random.mjs";
 
 const [bundle, ...words] = process.argv.slice(2);
 const options = Object.fromEntries(
@@ -48,18 +49,19 @@ async function keepIfNew(input) {
   if (await run(input)) writeFileSync(join(first, hash("sha1", input)), input);
 }
 
-const pick = (items) => items[randomInt(items.length)];
+const draw = seededRandom(chooseSeed());
+const pick = (items) => items[draw(items.length)];
 const inputsIn = (folder) => readdirSync(folder).map((name) => readFileSync(join(folder, name)));
 
 /** Overwrites, inserts or removes bytes, in one place or more. */
 function mutate(input) {
   const other = pick(corpus);
-  const part = other.subarray(randomInt(other.length + 1)).subarray(0, randomInt(32));
-  const added = Buffer.from(pick([[], [randomInt(256)], [pick([0, 1, 0x80, 0xff])], part]));
-  const at = randomInt(input.length + 1);
-  const removed = pick([0, added.length, added.length, randomInt(input.length + 1)]);
+  const part = other.subarray(draw(other.length + 1)).subarray(0, draw(32));
+  const added = Buffer.from(pick([[], [draw(256)], [pick([0, 1, 0x80, 0xff])], part]));
+  const at = draw(input.length + 1);
+  const removed = pick([0, added.length, added.length, draw(input.length + 1)]);
   const changed = Buffer.concat([input.subarray(0, at), added, input.subarray(at + removed)]);
-  return randomInt(2) === 0 ? mutate(changed) : changed.subarray(0, Number(options.max_len));
+  return draw(2) === 0 ? mutate(changed) : changed.subarray(0, Number(options.max_len));
 }
 
 for (const input of statSync(first).isFile() ? [readFileSync(first)] : inputsIn(first)) await run(input);

@@ -5,10 +5,10 @@ import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { Deployment, temporaryFolder } from "../support/deployment.mjs";
 import { History, check, keyOf } from "../support/history/history.mjs";
-import { Workload, randomFrom } from "../support/history/workload.mjs";
+import { Workload } from "../support/history/workload.mjs";
 import { OPERATOR } from "../support/operator.mjs";
+import { chooseSeed, seededRandom } from "../support/random.mjs";
 
-const SEED = Number(process.env.CONCLAVE_HISTORY_SEED ?? 1);
 const KILLS = Number(process.env.CONCLAVE_HISTORY_KILLS ?? 20);
 const SHARDS = 16;
 
@@ -24,28 +24,29 @@ describe("a history", () => {
     const state = temporaryFolder();
     const deployment = await Deployment.start({ state: state.path, shards: SHARDS, variables: OPERATOR });
     const history = new History();
-    const random = randomFrom(SEED);
+    const seed = chooseSeed(1);
+    const draw = seededRandom(seed);
     const kill = async () => {
       for (let number = 0; number < KILLS; number += 1) {
-        await history.after(1 + Math.floor(random() * EVENTS_MAX));
+        await history.after(1 + draw(EVENTS_MAX));
         await deployment.killRuntime();
       }
       await history.after(EVENTS_MAX);
     };
     try {
-      await new Workload(deployment.url, history, SEED).run(kill());
+      await new Workload(deployment.url, history, seed).run(kill());
       const seen = {
         publishes: history.publishes.length,
         queries: history.queries.length,
         statuses: history.statuses.length,
         frames: history.streams.flatMap(({ frames }) => frames).length,
       };
-      assert.deepEqual(check(history), [], `seed ${SEED}; again with CONCLAVE_HISTORY_SEED=${SEED}`);
+      assert.deepEqual(check(history), []);
       for (const [what, least] of Object.entries(ENOUGH)) {
         assert.ok(seen[what] >= least * KILLS, `too little happened: ${JSON.stringify(seen)}`);
       }
     } catch (error) {
-      error.message += `\n(seed ${SEED})\n${deployment.log.slice(-2_000)}`;
+      error.message += `\n${deployment.log.slice(-2_000)}`;
       throw error;
     } finally {
       await deployment.stop();

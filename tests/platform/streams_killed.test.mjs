@@ -5,6 +5,7 @@ import { describe, test } from "node:test";
 import { connect } from "../support/clients.mjs";
 import { Deployment, temporaryFolder } from "../support/deployment.mjs";
 import * as envelopes from "../support/envelopes.mjs";
+import { chooseSeed, seededRandom } from "../support/random.mjs";
 import { TRANSPORTS } from "../support/subscriber.mjs";
 import { until } from "../support/until.mjs";
 
@@ -73,6 +74,7 @@ class Follower {
 describe("streams under kill -9", () => {
   // API-254
   test(`${KILLS} kills at any moment make no gap and no repeat`, async () => {
+    const draw = seededRandom(chooseSeed());
     const state = temporaryFolder();
     const deployment = await Deployment.start({ state: state.path, shards: SHARDS });
     const client = connect(deployment.url);
@@ -94,7 +96,7 @@ describe("streams under kill -9", () => {
       for (let kill = 0; kill < KILLS; kill += 1) {
         // Let writers and readers make progress, then kill at a random point.
         const [stored, seen] = [total(), followers.map((follower) => follower.count())];
-        const more = Math.floor(Math.random() * 12);
+        const more = draw(12);
         await until("more to be stored", () => total() > stored + more);
         await until("more to be seen", () => followers.every((follower, at) => follower.count() > seen[at]));
         await deployment.killRuntime();

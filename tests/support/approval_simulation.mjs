@@ -6,7 +6,7 @@ import * as asked from "../../target/client-package/dist/rules/approvals/asked.j
 import { Planner, withdrawal } from "../../target/client-package/dist/rules/approvals/planner.js";
 import { decisionProblem, outcomeProblem } from "../../target/client-package/dist/rules/approvals/outcome.js";
 import * as received from "../../target/client-package/dist/rules/approvals/received.js";
-import { draws } from "./draws.mjs";
+import { seededRandom } from "./random.mjs";
 
 export const SHOP = "agent:shop";
 
@@ -49,7 +49,7 @@ class World {
   processes = [];
 
   constructor(seed, mistake) {
-    this.draw = draws(Math.imul(seed, 2_654_435_761));
+    this.draw = seededRandom(Math.imul(seed, 2_654_435_761));
     this.mistake = mistake;
     this.to = ["user:ann", "user:ben", "user:cem"].slice(0, 1 + this.draw(3));
     const need = 1 + this.draw(this.to.length);

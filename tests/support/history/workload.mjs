@@ -8,6 +8,7 @@ import { Code, ConnectError } from "@connectrpc/connect";
 import { connect } from "../clients.mjs";
 import * as envelopes from "../envelopes.mjs";
 import { AS_OPERATOR } from "../operator.mjs";
+import { seededRandom } from "../random.mjs";
 import { SOON_MS, until } from "../until.mjs";
 import { keyOf, plainMeta } from "./history.mjs";
 
@@ -25,20 +26,6 @@ const MESSAGES_MAX = 6;
 const hex = (bytes) => Buffer.from(bytes).toString("hex");
 
 /**
- * Returns a seeded generator of numbers in [0, 1).
- * @param {number} seed
- */
-export function randomFrom(seed) {
-  let state = seed >>> 0;
-  return () => {
-    state = (state + 0x6d2b79f5) >>> 0;
-    let mixed = Math.imul(state ^ (state >>> 15), state | 1);
-    mixed ^= mixed + Math.imul(mixed ^ (mixed >>> 7), mixed | 61);
-    return ((mixed ^ (mixed >>> 14)) >>> 0) / 2 ** 32;
-  };
-}
-
-/**
  * Throws if the error is a permanent rejection. Any other error is retried.
  * @param {unknown} error
  */
@@ -49,7 +36,7 @@ function unlessRefused(error) {
 
 export class Workload {
   #history;
-  #random;
+  #draw;
   #clients;
   #number = 0;
   #isOver = false;
@@ -64,7 +51,7 @@ export class Workload {
   /** @param {string} url @param {History} history @param {number} seed */
   constructor(url, history, seed) {
     this.#history = history;
-    this.#random = randomFrom(seed);
+    this.#draw = seededRandom(seed);
     this.#clients = [0, 1, 2].map(() => connect(url));
     this.#groups = Array.from({ length: 8 }, envelopes.groupId);
     this.#keys = Array.from({ length: 8 }, envelopes.installationKey);
@@ -74,19 +61,14 @@ export class Workload {
     ];
   }
 
-  /** @param {number} count */
-  #below(count) {
-    return Math.floor(this.#random() * count);
-  }
-
   /** @template T @param {T[]} list */
   #one(list) {
-    return list[this.#below(list.length)];
+    return list[this.#draw(list.length)];
   }
 
   /** @template T @param {T[]} list @param {number} most */
   #some(list, most) {
-    return Array.from({ length: 1 + this.#below(most) }, () => this.#one(list));
+    return Array.from({ length: 1 + this.#draw(most) }, () => this.#one(list));
   }
 
   #client() {
@@ -100,7 +82,7 @@ export class Workload {
 
   #message() {
     // The first groups are hot.
-    const group = this.#groups[Math.min(this.#below(8), this.#below(8))];
+    const group = this.#groups[Math.min(this.#draw(8), this.#draw(8))];
     return { topic: envelopes.groupTopic(group).topic, envelope: envelopes.groupMessage(group, this.#text()) };
   }
 
@@ -116,11 +98,11 @@ export class Workload {
 
   /** @returns {Content[]} */
   #contents() {
-    const kind = this.#random();
-    if (kind < 0.45) return [this.#message()];
-    if (kind < 0.6) return Array.from({ length: 2 + this.#below(MESSAGES_MAX) }, () => this.#message());
-    if (kind < 0.75) return [this.#commit(), ...Array.from({ length: 1 + this.#below(4) }, () => this.#welcome())];
-    if (this.#sent.length === 0 || kind < 0.85) return [this.#welcome()];
+    const percent = this.#draw(100);
+    if (percent < 45) return [this.#message()];
+    if (percent < 60) return Array.from({ length: 2 + this.#draw(MESSAGES_MAX) }, () => this.#message());
+    if (percent < 75) return [this.#commit(), ...Array.from({ length: 1 + this.#draw(4) }, () => this.#welcome())];
+    if (this.#sent.length === 0 || percent < 85) return [this.#welcome()];
     // Repeat a recent publish, which may still be running, together with a new envelope.
     return [...this.#one(this.#sent.slice(-8)), this.#message()];
   }
@@ -226,19 +208,19 @@ export class Workload {
   #page() {
     const topics = [...new Set(this.#some(this.#topics, 6))];
     const seen = this.#history.queries.at(-1)?.metas ?? [];
-    const after = () => (seen.length > 0 && this.#random() < 0.7 ? this.#one(seen).id : 0n);
+    const after = () => (seen.length > 0 && this.#draw(100) < 70 ? this.#one(seen).id : 0n);
     return this.#query(
       topics.map((topic) => [topic, after()]),
-      1 + this.#below(60),
+      1 + this.#draw(60),
     );
   }
 
   async #writer() {
     while (!this.#isOver) {
-      const kind = this.#random();
-      if (kind < 0.12) await this.#status();
-      else if (kind < 0.4) await this.#page();
-      else if (kind < 0.55) {
+      const percent = this.#draw(100);
+      if (percent < 12) await this.#status();
+      else if (percent < 40) await this.#page();
+      else if (percent < 55) {
         // The same bytes twice at once, through different connections.
         const publish = this.#publish();
         await Promise.all([this.#settle(publish), this.#settle(publish)]);
