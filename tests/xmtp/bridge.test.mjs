@@ -45,7 +45,6 @@ before(async () => {
 after(async () => {
   v3?.close();
   await bridged.stop();
-  assert.doesNotMatch(bridged.bridge?.stderr ?? "", /failed/);
 });
 
 /** Publishes past the bridge, and returns the ids. */

@@ -1,5 +1,6 @@
 // Copies the two XMTP examples out of the checkout, and starts the bridge.
 
+import assert from "node:assert/strict";
 import fs from "node:fs";
 import path from "node:path";
 import { Deployment, temporaryFolder } from "../support/deployment.mjs";
@@ -41,9 +42,12 @@ export class Bridged {
     return child;
   }
 
+  /** Stops everything. Fails if the first bridge has logged a failure. */
   async stop() {
     await Promise.all(this.#children.map((child) => child.kill()));
     await this.deployment?.stop();
     this.#folder.remove();
+    // If a filter matches no test of a file, Node runs `after` before the bridge has started.
+    if (this.bridge) assert.doesNotMatch(this.bridge.stderr, /failed/);
   }
 }

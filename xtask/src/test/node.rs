@@ -77,6 +77,7 @@ fn run_file(
     if let Some(text) = filter {
         node.arg(format!("--test-name-pattern={}", literal_pattern(text)));
         // If no test of a file matches, Node runs `after` without waiting for `before`, and nobody stops the deployment.
+        // Such a file cannot be skipped: many names are computed, so only running it shows whether one matches.
         node.arg("--test-force-exit");
     }
     node.arg(file.path());
