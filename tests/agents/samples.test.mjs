@@ -14,7 +14,7 @@ import { Machine, texts } from "../support/machine.mjs";
 import { operate } from "../support/operator.mjs";
 import { root } from "../support/project.mjs";
 import { Stage } from "../support/sample_stage.mjs";
-import { read, samplesOf, sampleWith } from "../support/samples.mjs";
+import { LOCAL, read, samplesOf, sampleWith, startProgram } from "../support/samples.mjs";
 import { SOON_MS, until } from "../support/until.mjs";
 import { loginOf, PROGRAM_KEY } from "../support/users.mjs";
 
@@ -30,10 +30,9 @@ const EXAMPLES = {
 };
 
 /** Who `endpoint` is, on the pages where it is not Alice. */
-const SPEAKERS = { "README.md": "desk", "docs/approvals.md": "desk", "docs/login.md": "user:erin@example.org" };
+const SPEAKERS = { "docs/approvals.md": "desk", "docs/login.md": "user:erin@example.org" };
 
 const DANA = "user:dana@example.org";
-const LOCAL = "http://127.0.0.1:8787";
 
 const stage = new Stage();
 let app, bob;
@@ -67,14 +66,10 @@ const withMethods = (methods) => `import { AgentObject } from "@conclave/client/
  */
 const SCRIPTS = {
   "README.md": {
-    "shop.example/quote": async (code, scope) => {
-      const fetch = async () => new Response("3 chairs");
-      await Promise.all([stage.run(code, { ...scope, fetch }), approve(DANA, "agent:desk")]);
-      await stage.prints(/application\/json/);
-    },
+    "shop.example/quote": ["agents/readme", "the README's first sample asks"],
     "function Requests": ["browser/shown_code", "the README's and the guide's lists show a request, and approve it"],
-    "alice.export": ["agents/samples", "the README's two programs talk"],
-    "serve(bob": ["agents/samples", "the README's two programs talk"],
+    "alice.export": ["agents/readme", "the README's two programs talk"],
+    "serve(bob": ["agents/readme", "the README's two programs talk"],
   },
   "docs/agents.md": {
     "clerk.db": (code) =>
@@ -379,29 +374,15 @@ describe("a whole program, with only its port changed, on the backend alone", ()
   before(() => machine.start());
   after(() => machine.stop());
 
-  function start(page, words) {
-    const file = `${crypto.randomUUID()}.mjs`;
-    machine.project.write(file, sampleWith(page, words).replace(LOCAL, machine.url));
-    return machine.spawn([process.execPath, file]);
-  }
-
   // An app has its backend under /conclave, on the same port.
   test("its page says that it needs that backend", () => {
     for (const page of PAGES.filter((page) => samplesOf(page).some(({ code }) => code.includes(`"${LOCAL}"`))))
       assert.match(read(page), /quick-start\.md#the-backend-alone/, page);
   });
 
-  test("the README's two programs talk", async () => {
-    // Bob's program does not say when it has registered.
-    await (await machine.member("bob")).close();
-    start("README.md", "serve(bob");
-    await start("README.md", "alice.export").line(/Noted: We ship on Friday/);
-    await machine.stopChildren();
-  });
-
   test("the first sample of the approvals runs, and runs again", async () => {
     for (const _ of ["first", "again"]) {
-      const child = start("docs/approvals.md", 'name: "boss"');
+      const child = startProgram(machine, sampleWith("docs/approvals.md", 'name: "boss"'));
       assert.deepEqual([await child.ended, child.lines], [0, ["approved by agent:boss"]], child.stderr);
     }
   });

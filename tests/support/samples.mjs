@@ -1,5 +1,5 @@
 // @ts-nocheck
-// Finds the JavaScript and TypeScript blocks of the guides, and runs one in this process. agents/samples.test.mjs is its main user.
+// Finds the JavaScript and TypeScript blocks of the guides, and runs them. agents/samples.test.mjs is its main user.
 
 import assert from "node:assert/strict";
 import fs from "node:fs";
@@ -8,6 +8,9 @@ import { transformSync } from "esbuild";
 import { root } from "./project.mjs";
 
 const SCRIPT_LANGUAGES = "jsx?|tsx?|m[jt]s|javascript|typescript";
+
+/** The address that the guides give the backend when it runs alone. */
+export const LOCAL = "http://127.0.0.1:8787";
 
 export const read = (file) => fs.readFileSync(path.join(root, file), "utf8");
 
@@ -27,8 +30,15 @@ export function sampleWith(page, words) {
   return found[0].code;
 }
 
+/** Starts a block as a program of its own on a `Machine`, with only its port changed. */
+export function startProgram(machine, code) {
+  const file = `${crypto.randomUUID()}.mjs`;
+  machine.project.write(file, code.replace(LOCAL, machine.url));
+  return machine.spawn([process.execPath, file]);
+}
+
 /**
- * Runs a block, with the names of `scope` around it. `load` returns the module for an import.
+ * Runs a block in this process, with the names of `scope` around it. `load` returns the module for an import.
  * Resolves, when the block has ended, with a function that returns the value of a name that the block has declared.
  */
 export function evaluate(code, scope, load) {

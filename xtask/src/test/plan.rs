@@ -21,6 +21,7 @@ const MAIN_PATHS: &[&str] = &[
     "browser/verify_page",
     "agents/ask",
     "agents/evidence",
+    "agents/readme",
 ];
 
 /// The long files of the last layer start first, so that none of them runs alone at the end.
