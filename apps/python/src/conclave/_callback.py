@@ -10,7 +10,7 @@ from typing import Protocol
 from ._encoding import parse_json
 from ._errors import ConclaveError
 
-_MAX_CLOCK_DIFFERENCE_SECONDS = 300
+_MAX_CLOCK_SKEW_SECONDS = 300
 
 
 class Headers(Protocol):
@@ -41,7 +41,7 @@ def read_callback(secret: str, headers: Headers, body: bytes, now_seconds: float
     expected = b"v1," + base64.b64encode(hmac.digest(_key_of(secret), signed, "sha256"))
     if not any(hmac.compare_digest(expected, given) for given in signatures.encode(errors="replace").split()):
         raise ConclaveError("unauthenticated", "The callback is not signed with the secret.")
-    if not re.fullmatch("[0-9]{1,12}", sent_at) or abs(int(sent_at) - now_seconds) > _MAX_CLOCK_DIFFERENCE_SECONDS:
+    if not re.fullmatch("[0-9]{1,12}", sent_at) or abs(int(sent_at) - now_seconds) > _MAX_CLOCK_SKEW_SECONDS:
         raise ConclaveError("unauthenticated", "The callback's time is more than five minutes from this machine's.")
     match parse_json(body):
         case {"key": str(key), "state": str(state)}:

@@ -1,4 +1,4 @@
-"""The calls of the HTTP API, and what the client believes of their answers: only a receipt for its own request."""
+"""The calls of the HTTP API, and what the client believes of their responses: only a receipt for its own request."""
 
 import math
 import os
@@ -8,7 +8,7 @@ from datetime import datetime, timezone
 from typing import Any, Literal, TypeAlias, TypedDict, cast, get_args
 
 from ._errors import ConclaveError
-from ._exchange import Call, Deadline, Pause, Send, exchange, not_the_route
+from ._exchange import Call, Deadline, Send, Sleep, exchange, unexpected_response
 from ._receipt.approval import Approval, File
 from ._receipt.check import check_receipt
 from ._receipt.expected import Expected, as_list, encode_content, require_expected
@@ -105,14 +105,14 @@ class Calls:
     def request(
         self, to: str | Sequence[str], key: str, text: str, timeout: float | None, options: RequestOptions
     ) -> Call[Approval]:
-        """Makes or resumes a request, and waits for its end."""
+        """Makes or resumes a request, and long-polls until it ends."""
         request, deadline = Request(self._asker, to, key, text, options), Deadline(timeout)
         approval = self._read_for(request, (yield from exchange(request.send, deadline)))
         next_poll = Deadline(0)
         while approval is None:
-            # A server that does not hold its answers must not make this loop spin.
+            # A server that answers a long poll at once must not make this loop spin.
             if (early := next_poll.seconds_left()) > 0:
-                yield Pause(early)
+                yield Sleep(early)
             if (left := deadline.seconds_left()) <= 0:
                 raise ConclaveError("deadline-exceeded", "The request is still open. Call again to resume.", True)
             next_poll, wait = Deadline(_MIN_POLL_SECONDS), math.ceil(min(left, _MAX_WAIT_SECONDS))
@@ -125,27 +125,27 @@ class Calls:
         send = Send("POST", "/withdraw", json=encode_content({"key": key, "note": note}))
         approval = self._read((yield from exchange(send, Deadline())))
         if approval is None:
-            raise not_the_route()
+            raise unexpected_response()
         require_expected(approval, Expected(asker=self._asker, to=approval.to, key=key, outcome=_OUTCOMES))
         return approval
 
-    def _read_for(self, request: Request, answer: object) -> Approval | None:
-        approval = self._read(answer)
+    def _read_for(self, request: Request, response: object) -> Approval | None:
+        approval = self._read(response)
         if approval is not None:
             require_expected(approval, request.expected)
         return approval
 
-    def _read(self, answer: object) -> Approval | None:
-        match answer:
+    def _read(self, response: object) -> Approval | None:
+        match response:
             case {"receipt": str(receipt)}:
                 return check_receipt(receipt, self._fingerprint)
             case {"status": "open"}:
                 return None
-        raise not_the_route()
+        raise unexpected_response()
 
 
-class Pages:
-    """A position in the list of an agent's approvals."""
+class Paginator:
+    """A cursor in the list of an agent's approvals."""
 
     def __init__(self, status: Status | None, since: datetime | None, until: datetime | None) -> None:
         query = {"status": status, "since": _milliseconds("since", since), "until": _milliseconds("until", until)}
@@ -160,7 +160,7 @@ class Pages:
             case {"approvals": list(rows), "next": str(after)} if after != self._query.get("after"):
                 self._query = self._query | {"after": after}
             case _:
-                raise not_the_route()
+                raise unexpected_response()
         return [_read_row(row) for row in rows]
 
 
@@ -175,14 +175,14 @@ def _read_row(row: object) -> ListedApproval:
             "expiresAt": int(expires_at),
         } if status in ("open", *_OUTCOMES) and all(isinstance(party, str) for party in to):
             return ListedApproval(key, cast(Status, status), tuple(to), text, _time(asked_at), _time(expires_at))
-    raise not_the_route()
+    raise unexpected_response()
 
 
 def _time(milliseconds: int) -> datetime:
     try:
         return datetime.fromtimestamp(milliseconds / 1000, timezone.utc)
     except (OverflowError, OSError, ValueError):
-        raise not_the_route() from None
+        raise unexpected_response() from None
 
 
 def _milliseconds(name: str, time: datetime | None) -> int | None:

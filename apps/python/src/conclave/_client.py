@@ -14,9 +14,9 @@ from typing import TYPE_CHECKING, Generic, TypeVar
 import httpx
 
 from ._callback import Callback, Headers, read_callback
-from ._calls import Calls, ListedApproval, Pages, RequestOptions, Status
+from ._calls import Calls, ListedApproval, Paginator, RequestOptions, Status
 from ._errors import ConclaveError
-from ._exchange import Answer, Call, Pause, Send
+from ._exchange import Call, Response, Send, Sleep
 from ._receipt.approval import Approval
 from ._receipt.check import parse_fingerprint
 
@@ -27,7 +27,7 @@ _T = TypeVar("_T")
 _Http = TypeVar("_Http", httpx.Client, httpx.AsyncClient)
 
 # Each call that waits holds a connection. The default of 100 would make the next call wait for one of them.
-# None is kept: after a fork two processes would read each other's answers, and another event loop could not use it.
+# None is kept: after a fork two processes would read each other's responses, and another event loop could not use it.
 _LIMITS = httpx.Limits(max_connections=256, max_keepalive_connections=0)
 
 
@@ -165,7 +165,7 @@ class Conclave(_Client[httpx.Client]):
         Raises:
             ConclaveError: `unauthenticated`, `unavailable`, or `invalid-options` for a time without a time zone.
         """
-        pages = Pages(status, since, until)
+        pages = Paginator(status, since, until)
         while pages.has_more:
             yield from self._run(pages.next())
 
@@ -181,7 +181,7 @@ class Conclave(_Client[httpx.Client]):
         self.close()
 
     def _run(self, call: Call[_T]) -> _T:
-        result: Answer | Exception | None = None
+        result: Response | Exception | None = None
         while True:
             try:
                 step = call.send(result)
@@ -190,16 +190,16 @@ class Conclave(_Client[httpx.Client]):
                 return value
             result = self._perform(step)
 
-    def _perform(self, step: Send | Pause) -> Answer | Exception | None:
-        if isinstance(step, Pause):
+    def _perform(self, step: Send | Sleep) -> Response | Exception | None:
+        if isinstance(step, Sleep):
             time.sleep(step.seconds)
             return None
         try:
-            with closing(self._http.send(self._build(step), stream=True, follow_redirects=False)) as response:
-                answer = Answer(response.status_code)
-                for chunk in response.iter_bytes():
-                    answer.add(chunk)
-                return answer
+            with closing(self._http.send(self._build(step), stream=True, follow_redirects=False)) as stream:
+                response = Response(stream.status_code)
+                for chunk in stream.iter_bytes():
+                    response.add(chunk)
+                return response
         except httpx.RequestError as error:
             return error
 
@@ -235,7 +235,7 @@ class AsyncConclave(_Client[httpx.AsyncClient]):
         self, *, status: Status | None = None, since: datetime | None = None, until: datetime | None = None
     ) -> AsyncIterator[ListedApproval]:
         """Yields the agent's approvals. See `Conclave.list_approvals`."""
-        pages = Pages(status, since, until)
+        pages = Paginator(status, since, until)
         while pages.has_more:
             for row in await self._run(pages.next()):
                 yield row
@@ -252,7 +252,7 @@ class AsyncConclave(_Client[httpx.AsyncClient]):
         await self.aclose()
 
     async def _run(self, call: Call[_T]) -> _T:
-        result: Answer | Exception | None = None
+        result: Response | Exception | None = None
         while True:
             try:
                 step = call.send(result)
@@ -261,17 +261,17 @@ class AsyncConclave(_Client[httpx.AsyncClient]):
                 return value
             result = await self._perform(step)
 
-    async def _perform(self, step: Send | Pause) -> Answer | Exception | None:
-        if isinstance(step, Pause):
+    async def _perform(self, step: Send | Sleep) -> Response | Exception | None:
+        if isinstance(step, Sleep):
             await asyncio.sleep(step.seconds)
             return None
         try:
             request = self._build(step)
-            async with aclosing(await self._http.send(request, stream=True, follow_redirects=False)) as response:
-                answer = Answer(response.status_code)
-                async for chunk in response.aiter_bytes():
-                    answer.add(chunk)
-                return answer
+            async with aclosing(await self._http.send(request, stream=True, follow_redirects=False)) as stream:
+                response = Response(stream.status_code)
+                async for chunk in stream.aiter_bytes():
+                    response.add(chunk)
+                return response
         except httpx.RequestError as error:
             return error
 

@@ -9,7 +9,7 @@ from typing import Any
 import rfc8785
 
 _LARGEST_EXACT_INTEGER = 2**53 - 1
-_MAX_UNSIGNED_LEVELS = 16
+_MAX_UNSIGNED_DEPTH = 16
 # The closing quote is optional, so that an unclosed string is read once, and not again from each quote in it.
 _STRING_OR_BRACKET = re.compile(rb'"(?:[^"\\]|\\.)*"?|[\[\]{}]', re.DOTALL)
 
@@ -22,10 +22,10 @@ def canonical(value: Any) -> bytes:
         raise ValueError("the value is nested too deeply") from None
 
 
-def parse_canonical(data: bytes, max_levels: int) -> Any:
+def parse_canonical(data: bytes, max_depth: int) -> Any:
     """Decodes JSON that is exactly the canonical form of its value. So no key occurs twice."""
-    if count_levels(data) > max_levels:
-        raise ValueError(f"it has more than {max_levels} levels")
+    if nesting_depth(data) > max_depth:
+        raise ValueError(f"it has more than {max_depth} levels")
     value = json.loads(data.decode(), parse_int=_parse_integer)
     if canonical(value) != data:
         raise ValueError("it is not canonical JSON")
@@ -35,12 +35,12 @@ def parse_canonical(data: bytes, max_levels: int) -> Any:
 def parse_json(data: bytes) -> object:
     """Decodes JSON that nobody has signed. Returns `None` for anything else."""
     try:
-        return json.loads(data.decode()) if count_levels(data) <= _MAX_UNSIGNED_LEVELS else None
+        return json.loads(data.decode()) if nesting_depth(data) <= _MAX_UNSIGNED_DEPTH else None
     except ValueError:
         return None
 
 
-def count_levels(data: bytes) -> int:
+def nesting_depth(data: bytes) -> int:
     """Counts how deeply the objects and lists of a JSON text are nested, without recursion."""
     level = deepest = 0
     for token in _STRING_OR_BRACKET.findall(data):

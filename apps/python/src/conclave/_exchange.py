@@ -1,7 +1,7 @@
-"""One HTTP exchange with the Worker: when it is repeated, and how its errors are read. It does no I/O.
+"""One HTTP exchange with the Worker: retries it with exponential backoff and jitter, and parses its errors.
 
-A call is a generator. It yields what it needs, a `Send` or a `Pause`, and `_client.py` does that with or without
-`await`. So the two clients share every rule.
+The design is sans-I/O: a call is a generator that yields a `Send` or a `Sleep`, and `_client.py` performs each with or
+without `await`. So the two clients share every rule.
 """
 
 import random
@@ -16,10 +16,10 @@ from ._errors import ConclaveError
 _T = TypeVar("_T")
 
 # Together they bridge about a minute, which is enough for a deploy or a restart.
-_RETRY_PAUSES_SECONDS = (0.5, 1, 2, 4, 8, 15, 15, 15)
-_ANSWER_SECONDS = 30
+_BACKOFF_SECONDS = (0.5, 1, 2, 4, 8, 15, 15, 15)
+_RESPONSE_TIMEOUT_SECONDS = 30
 # A full page of the list has about 3 MiB.
-_MAX_ANSWER_BYTES = 8 * 2**20
+_MAX_RESPONSE_BYTES = 8 * 2**20
 
 
 @dataclass(frozen=True)
@@ -36,17 +36,17 @@ class Send:
     @property
     def timeout_seconds(self) -> int:
         """How long the connection may be silent."""
-        return self.wait_seconds + _ANSWER_SECONDS
+        return self.wait_seconds + _RESPONSE_TIMEOUT_SECONDS
 
 
 @dataclass(frozen=True)
-class Pause:
+class Sleep:
     """A time in which nothing is sent."""
 
     seconds: float
 
 
-class Answer:
+class Response:
     """The status of a response, and as much of its body as has arrived."""
 
     def __init__(self, status: int) -> None:
@@ -54,13 +54,13 @@ class Answer:
         self._body = bytearray()
 
     def add(self, chunk: bytes) -> None:
-        """Adds to the body. Raises `unknown` when it becomes larger than any true answer."""
+        """Adds to the body. Raises `unknown` when it becomes larger than any true response."""
         self._body += chunk
-        if len(self._body) > _MAX_ANSWER_BYTES:
-            raise not_the_route()
+        if len(self._body) > _MAX_RESPONSE_BYTES:
+            raise unexpected_response()
 
     def read(self) -> object:
-        """Returns the JSON of a success. Raises the `ConclaveError` of any other answer."""
+        """Returns the JSON of a success. Raises the `ConclaveError` of any other response."""
         value = parse_json(bytes(self._body))
         if self._status == 200:
             return value
@@ -69,11 +69,11 @@ class Answer:
                 raise ConclaveError(code, message, retryable)
         if self._status >= 500 or self._status in (408, 429):
             raise ConclaveError("unavailable", f"The server answered with the status {self._status}.", retryable=True)
-        raise not_the_route(self._status)
+        raise unexpected_response(self._status)
 
 
-Call: TypeAlias = Generator[Send | Pause, Answer | Exception | None, _T]
-"""For a `Send` it gets the answer, or the error of the connection. For a `Pause` it gets `None`."""
+Call: TypeAlias = Generator[Send | Sleep, Response | Exception | None, _T]
+"""For a `Send` it gets the response, or the error of the connection. For a `Sleep` it gets `None`."""
 
 
 class Deadline:
@@ -89,22 +89,22 @@ class Deadline:
 
 def exchange(send: Send, deadline: Deadline) -> Call[object]:
     """Sends a request until it is answered, and returns the JSON. Every call of the route is safe to repeat."""
-    pauses = iter(_RETRY_PAUSES_SECONDS)
+    delays = iter(_BACKOFF_SECONDS)
     while True:
-        answer = yield send
+        response = yield send
         try:
-            if not isinstance(answer, Answer):
-                raise ConclaveError("unavailable", "The server cannot be reached.", retryable=True) from answer
-            return answer.read()
+            if not isinstance(response, Response):
+                raise ConclaveError("unavailable", "The server cannot be reached.", retryable=True) from response
+            return response.read()
         except ConclaveError as error:
-            pause = next(pauses, None)
-            if not error.retryable or pause is None or pause > deadline.seconds_left():
+            delay = next(delays, None)
+            if not error.retryable or delay is None or delay > deadline.seconds_left():
                 raise
-        # Callers that lost the Worker together must not all return together.
-        yield Pause(pause * random.uniform(0.75, 1))
+        # Jitter, so that callers that lost the Worker together do not all return together.
+        yield Sleep(delay * random.uniform(0.75, 1))
 
 
-def not_the_route(status: int = 200) -> ConclaveError:
-    """Makes the error for an answer that `routeApprovals` never gives."""
-    message = f"The answer (status {status}) is not from `routeApprovals`. Check `url`: it usually ends in /conclave."
+def unexpected_response(status: int = 200) -> ConclaveError:
+    """Makes the error for a response that `routeApprovals` never gives."""
+    message = f"The response (status {status}) is not from `routeApprovals`. Check `url`: it usually ends in /conclave."
     return ConclaveError("unknown", message)

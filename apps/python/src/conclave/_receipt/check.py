@@ -100,9 +100,9 @@ def _check_registry(receipt: JsonObject, fingerprint: bytes) -> set[Key]:
 def _check_signer(statement: JsonObject, registry_keys: set[Key]) -> None:
     card, payload = statement["card"], statement["payload"]
     claims = parse_claims(card["payload"])
-    [seal] = card["signatures"]
+    [jws] = card["signatures"]
     is_issued = any(
-        key.has_signed_jws(_CARD_TYPE, seal["protected"], card["payload"], seal["signature"]) for key in registry_keys
+        key.has_signed_jws(_CARD_TYPE, jws["protected"], card["payload"], jws["signature"]) for key in registry_keys
     )
     _require(is_issued, "card", f"The Registry has not signed the card of the {payload['kind']}.")
 

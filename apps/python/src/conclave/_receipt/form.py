@@ -8,7 +8,7 @@ from collections.abc import Callable, Mapping
 from datetime import datetime
 from typing import Any, Literal, TypeAlias, get_args
 
-from .._encoding import canonical, count_levels, decode_base64url, parse_canonical
+from .._encoding import canonical, decode_base64url, nesting_depth, parse_canonical
 from .._errors import InvalidReceiptError
 
 Outcome: TypeAlias = Literal["approved", "edited", "rejected", "withdrawn", "expired"]
@@ -20,7 +20,7 @@ _MAX_FILE_BYTES = 26_214_400
 ROTATION_BYTES = 128
 _MAX_ROTATIONS = 64
 _MAX_STATEMENT_BYTES = 32_768
-_MAX_STATEMENT_LEVELS = 48
+_MAX_STATEMENT_DEPTH = 48
 _MAX_DECISIONS = 6
 
 
@@ -32,7 +32,7 @@ def parse_receipt(data: bytes) -> JsonObject:
     """
     try:
         _require(len(data) <= MAX_RECEIPT_BYTES, f"it has more than {MAX_RECEIPT_BYTES} bytes")
-        receipt: JsonObject = parse_canonical(data.strip(b" \t\n\r"), _MAX_STATEMENT_LEVELS + 2)
+        receipt: JsonObject = parse_canonical(data.strip(b" \t\n\r"), _MAX_STATEMENT_DEPTH + 2)
         match receipt:
             case {"request": {"payload": {"version": int(version) | float(version)}}} if version > 1:
                 raise InvalidReceiptError("newer-format", "The receipt has a newer format. Update this package.")
@@ -54,7 +54,7 @@ def parse_claims(payload: str) -> JsonObject:
         InvalidReceiptError: With the problem `card`.
     """
     try:
-        claims: JsonObject = parse_canonical(decode_base64url(payload), _MAX_STATEMENT_LEVELS)
+        claims: JsonObject = parse_canonical(decode_base64url(payload), _MAX_STATEMENT_DEPTH)
         _require(_is_object(claims), "they are not an object")
         _require_fields("the card", {name: claims.get(name) for name in _CLAIMS}, _CLAIMS)
     except ValueError as error:
@@ -77,7 +77,7 @@ def _require_statement(kind: str, statement: Any, rules: Mapping[str, _Rule]) ->
     _require_fields(f"the {kind}'s statement", statement, _STATEMENT)
     encoded = canonical(statement)
     _require(len(encoded) <= _MAX_STATEMENT_BYTES, f"the {kind} is too large")
-    _require(count_levels(encoded) <= _MAX_STATEMENT_LEVELS, f"the {kind} has too many levels")
+    _require(nesting_depth(encoded) <= _MAX_STATEMENT_DEPTH, f"the {kind} has too many levels")
     payload: JsonObject = statement["payload"]
     _require_fields(f"the {kind}", payload, {"kind": _one_of(kind), **_PAYLOAD, **rules})
     return payload
