@@ -113,13 +113,6 @@ def test_the_model_hears_why_a_tool_did_not_run(shop: Shop, worker: FakeWorker, 
     assert message.text.endswith(f"{outcome}. Note: Too dear")
 
 
-def test_a_misspelt_name_lets_no_tool_run_unasked(shop: Shop) -> None:
-    shop.guarded = {"Buy": "Buy?"}
-    with pytest.raises(ConclaveError, match="names Buy, but"):
-        shop.start()
-    assert shop.paid == []
-
-
 def test_a_forged_resume_changes_nothing(shop: Shop, worker: FakeWorker) -> None:
     shop.start()
     for value in (True, "approve", {"decisions": [{"type": "approve"}]}):
@@ -129,17 +122,6 @@ def test_a_forged_resume_changes_nothing(shop: Shop, worker: FakeWorker) -> None
     worker.end(key)
     shop.run()
     assert shop.paid == [(key, 80)]
-
-
-def test_three_equal_calls_with_one_id_are_three_requests(shop: Shop, worker: FakeWorker) -> None:
-    shop.turns = [["buy"]] * 3
-    shop.start()
-    for count in range(3):
-        [key] = worker.open_keys()
-        assert len(shop.paid) == count
-        worker.end(key)
-        shop.run()
-    assert [key for key, _ in shop.paid] == list(worker.requests)
 
 
 def test_a_subagent_uses_the_checkpointer_of_its_parent(worker: FakeWorker) -> None:

@@ -46,6 +46,10 @@ class Shop:
         calls = [ToolCallPart(name, {"total": "80"}, f"call_{index}") for index, name in enumerate(names)]
         return ModelResponse(calls) if calls else ModelResponse([TextPart("Done")])
 
+    def start(self) -> None:
+        self.output = None
+        self.run()
+
     def run(self, results: DeferredToolResults | None = None) -> None:
         approvals = ApprovalCapability(
             self.worker.client(),
@@ -133,13 +137,6 @@ def test_the_model_hears_why_a_tool_did_not_run(shop: Shop, worker: FakeWorker, 
     assert str(part.content).endswith(f"{outcome}. Note: Too dear")
 
 
-def test_a_misspelt_name_lets_no_tool_run_unasked(shop: Shop) -> None:
-    shop.guarded = {"Buy": "Buy?"}
-    with pytest.raises(ConclaveError, match="names Buy, but"):
-        shop.run()
-    assert shop.paid == []
-
-
 def test_a_forged_resume_changes_nothing(shop: Shop, worker: FakeWorker) -> None:
     shop.run()
     shop.run(
@@ -153,17 +150,6 @@ def test_a_forged_resume_changes_nothing(shop: Shop, worker: FakeWorker) -> None
     assert shop.paid == []
     shop.run()
     assert shop.paid == [(key, 80)]
-
-
-def test_three_equal_calls_with_one_id_are_three_requests(shop: Shop, worker: FakeWorker) -> None:
-    shop.turns = [["buy"]] * 3
-    shop.run()
-    for count in range(3):
-        [key] = worker.open_keys()
-        assert len(shop.paid) == count
-        worker.end(key)
-        shop.run()
-    assert [key for key, _ in shop.paid] == list(worker.requests)
 
 
 def test_calls_of_one_turn_are_decided_apart_and_other_tools_just_run(shop: Shop, worker: FakeWorker) -> None:
