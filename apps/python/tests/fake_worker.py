@@ -97,6 +97,10 @@ def read_request(request: httpx.Request) -> tuple[dict[str, Any], list[Any]]:
     return json.loads(parts[0]), parts[1:]
 
 
+def id_of(key: str) -> str:
+    return b64(sha256(key))
+
+
 class FakeWorker:
     """Keeps requests by their key. `faults` replace its next answers."""
 
@@ -140,4 +144,4 @@ class FakeWorker:
             self.states[key := body["key"]] = body["state"]
             if self.requests.setdefault(key, fields) != fields:
                 return httpx.Response(409, json={"code": "idempotency-conflict", "message": "No.", "retryable": False})
-        return httpx.Response(200, json={"key": key, "status": "open"} | self._ends.get(key, {}))
+        return httpx.Response(200, json={"id": id_of(key), "key": key, "status": "open"} | self._ends.get(key, {}))

@@ -1,5 +1,6 @@
 """The tests that are the same for both adapters. Each adapter's own file has its `Shop`."""
 
+import logging
 from typing import TypeAlias
 
 import pytest
@@ -35,3 +36,16 @@ def test_three_equal_calls_with_one_id_are_three_requests(shop: Shop, worker: Fa
         worker.end(key)
         shop.run()
     assert [key for key, _ in shop.paid] == list(worker.requests)
+
+
+def test_the_pause_and_the_resume_are_logged(shop: Shop, worker: FakeWorker, caplog: pytest.LogCaptureFixture) -> None:
+    caplog.set_level(logging.DEBUG, "conclave")
+    shop.start()
+    [key] = worker.open_keys()
+    worker.end(key, "edited", {"total": 50}, note="Too dear")
+    shop.run()
+    assert [line for line in caplog.messages if line.startswith("tool")] == [
+        f"tool call paused key={key} tool=buy",
+        f"tool call resumed key={key} tool=buy outcome=edited",
+    ]
+    assert [content for content in ("Buy?", "total", "Too dear") if content in caplog.text] == []

@@ -10,11 +10,11 @@ from conclave import Callback, Conclave, ConclaveError
 BODY = b'{"key":"order-7","state":"thread-1"}'
 
 
-def signed(body: bytes = BODY, age_seconds: int = 0, secret: str = SECRET) -> dict[str, str]:
+def signed(body: bytes = BODY, age_seconds: int = 0, secret: str = SECRET, message_id: str = "id") -> dict[str, str]:
     sent_at = str(int(time.time()) - age_seconds)
-    mac = hmac.digest(base64.b64decode(secret[6:]), f"id.{sent_at}.".encode() + body, "sha256")
+    mac = hmac.digest(base64.b64decode(secret[6:]), f"{message_id}.{sent_at}.".encode() + body, "sha256")
     signatures = f"v1,older v1,{base64.b64encode(mac).decode()}"
-    return {"Webhook-Id": "id", "Webhook-Timestamp": sent_at, "Webhook-Signature": signatures}
+    return {"Webhook-Id": message_id, "Webhook-Timestamp": sent_at, "Webhook-Signature": signatures}
 
 
 def test_a_callback_is_read_if_one_of_its_signatures_is_right(worker: FakeWorker) -> None:

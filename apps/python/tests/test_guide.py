@@ -1,11 +1,13 @@
 """Runs the blocks of `docs/python.md`. Its first block runs against the real Worker, in `tests/release`."""
 
 import json
+import logging
 import re
 from pathlib import Path
 from typing import Any
 
-from fake_worker import FakeWorker
+import pytest
+from fake_worker import DANA, FakeWorker
 from langgraph.checkpoint.memory import InMemorySaver
 from pydantic_ai.models.test import TestModel
 from test_callback import signed
@@ -58,3 +60,11 @@ def test_the_pydantic_agent_resumes(worker: FakeWorker) -> None:
     worker.end(worker.open_keys()[0])
     sample.names["resume"](stopped.all_messages(), stopped.output)
     assert len(sample.paid) == 1
+
+
+def test_the_logging_block_turns_on_the_debug_lines(worker: FakeWorker, caplog: pytest.LogCaptureFixture) -> None:
+    # This restores the logger's level afterwards.
+    with caplog.at_level(logging.NOTSET, "conclave"):
+        Sample("logging", worker)
+        worker.client().submit_approval(DANA, key="order-7", text="Buy?")
+    assert "approval open key=order-7" in caplog.text

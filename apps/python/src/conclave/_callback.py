@@ -9,6 +9,7 @@ from typing import Protocol
 
 from ._encoding import parse_json
 from ._errors import ConclaveError
+from ._log import Log
 
 _MAX_CLOCK_SKEW_SECONDS = 300
 
@@ -45,6 +46,10 @@ def read_callback(secret: str, headers: Headers, body: bytes, now_seconds: float
         raise ConclaveError("unauthenticated", "The callback's time is more than five minutes from this machine's.")
     match parse_json(body):
         case {"key": str(key), "state": str(state)}:
+            # Only a signed callback is logged, so that a stranger cannot flood the log.
+            log = Log(key)
+            log.bind_id(message_id)
+            log.debug("callback verified")
             return Callback(key, state)
     raise ConclaveError("unknown", "The callback is not about an approval.")
 

@@ -9,6 +9,7 @@ from typing import Any, Literal, TypeAlias, TypedDict, cast, get_args
 
 from ._errors import ConclaveError
 from ._exchange import Call, Deadline, Send, Sleep, exchange, unexpected_response
+from ._log import Log, logged_call
 from ._receipt.approval import Approval, File
 from ._receipt.check import check_receipt
 from ._receipt.expected import Expected, as_list, encode_content, require_expected
@@ -99,47 +100,57 @@ class Calls:
 
     def submit(self, to: str | Sequence[str], key: str, text: str, options: RequestOptions) -> Call[Approval | None]:
         """Makes or resumes a request. Returns `None` while it is open."""
-        request = Request(self._asker, to, key, text, options)
-        return self._read_for(request, (yield from exchange(request.send, Deadline())))
+        with logged_call("submit_approval", key) as log:
+            request = Request(self._asker, to, key, text, options)
+            return self._read_for(request, (yield from exchange(request.send, Deadline(), log)), log)
 
     def request(
         self, to: str | Sequence[str], key: str, text: str, timeout: float | None, options: RequestOptions
     ) -> Call[Approval]:
         """Makes or resumes a request, and long-polls until it ends."""
-        request, deadline = Request(self._asker, to, key, text, options), Deadline(timeout)
-        approval = self._read_for(request, (yield from exchange(request.send, deadline)))
-        next_poll = Deadline(0)
-        while approval is None:
-            # A server that answers a long poll at once must not make this loop spin.
-            if (early := next_poll.seconds_left()) > 0:
-                yield Sleep(early)
-            if (left := deadline.seconds_left()) <= 0:
-                raise ConclaveError("deadline-exceeded", "The request is still open. Call again to resume.", True)
-            next_poll, wait = Deadline(_MIN_POLL_SECONDS), math.ceil(min(left, _MAX_WAIT_SECONDS))
-            find = Send("GET", "/find", {"key": key, "wait": wait}, wait_seconds=wait)
-            approval = self._read_for(request, (yield from exchange(find, deadline)))
-        return approval
+        with logged_call("request_approval", key) as log:
+            request, deadline = Request(self._asker, to, key, text, options), Deadline(timeout)
+            approval = self._read_for(request, (yield from exchange(request.send, deadline, log)), log)
+            next_poll = Deadline(0)
+            while approval is None:
+                # A server that answers a long poll at once must not make this loop spin.
+                if (early := next_poll.seconds_left()) > 0:
+                    yield Sleep(early)
+                if (left := deadline.seconds_left()) <= 0:
+                    raise ConclaveError("deadline-exceeded", "The request is still open. Call again to resume.", True)
+                next_poll, wait = Deadline(_MIN_POLL_SECONDS), math.ceil(min(left, _MAX_WAIT_SECONDS))
+                find = Send("GET", "/find", {"key": key, "wait": wait}, wait_seconds=wait)
+                approval = self._read_for(request, (yield from exchange(find, deadline, log)), log)
+            return approval
 
     def withdraw(self, key: str, note: str | None) -> Call[Approval]:
         """Ends a request. Only its asker and its key can be compared, because the caller gives no more."""
-        send = Send("POST", "/withdraw", json=encode_content({"key": key, "note": note}))
-        approval = self._read((yield from exchange(send, Deadline())))
-        if approval is None:
-            raise unexpected_response()
-        require_expected(approval, Expected(asker=self._asker, to=approval.to, key=key, outcome=_OUTCOMES))
-        return approval
+        with logged_call("withdraw_approval", key) as log:
+            send = Send("POST", "/withdraw", json=encode_content({"key": key, "note": note}))
+            approval = self._read((yield from exchange(send, Deadline(), log)), log)
+            if approval is None:
+                raise unexpected_response()
+            require_expected(approval, Expected(asker=self._asker, to=approval.to, key=key, outcome=_OUTCOMES))
+            log.debug("approval ended", outcome=approval.outcome)
+            return approval
 
-    def _read_for(self, request: Request, response: object) -> Approval | None:
-        approval = self._read(response)
+    def _read_for(self, request: Request, response: object, log: Log) -> Approval | None:
+        approval = self._read(response, log)
         if approval is not None:
             require_expected(approval, request.expected)
+            log.debug("approval ended", outcome=approval.outcome)
         return approval
 
-    def _read(self, response: object) -> Approval | None:
+    def _read(self, response: object, log: Log) -> Approval | None:
+        if isinstance(response, dict):
+            log.bind_id(response.get("id"))
         match response:
             case {"receipt": str(receipt)}:
-                return check_receipt(receipt, self._fingerprint)
+                approval = check_receipt(receipt, self._fingerprint)
+                log.debug("receipt verified")
+                return approval
             case {"status": "open"}:
+                log.debug("approval open")
                 return None
         raise unexpected_response()
 
@@ -154,14 +165,15 @@ class Paginator:
 
     def next(self) -> Call[list[ListedApproval]]:
         """Returns the next page, which may be empty."""
-        match (yield from exchange(Send("GET", query=self._query), Deadline())):
-            case {"approvals": list(rows), "next": None}:
-                self.has_more = False
-            case {"approvals": list(rows), "next": str(after)} if after != self._query.get("after"):
-                self._query = self._query | {"after": after}
-            case _:
-                raise unexpected_response()
-        return [_read_row(row) for row in rows]
+        with logged_call("list_approvals") as log:
+            match (yield from exchange(Send("GET", query=self._query), Deadline(), log)):
+                case {"approvals": list(rows), "next": None}:
+                    self.has_more = False
+                case {"approvals": list(rows), "next": str(after)} if after != self._query.get("after"):
+                    self._query = self._query | {"after": after}
+                case _:
+                    raise unexpected_response()
+            return [_read_row(row) for row in rows]
 
 
 def _read_row(row: object) -> ListedApproval:

@@ -199,9 +199,11 @@ class Conclave(_Client[httpx.Client]):
                 response = Response(stream.status_code)
                 for chunk in stream.iter_bytes():
                     response.add(chunk)
+                    if response.is_too_large:
+                        break
                 return response
         except httpx.RequestError as error:
-            return error
+            return error  # `exchange` logs or raises it.
 
 
 class AsyncConclave(_Client[httpx.AsyncClient]):
@@ -271,9 +273,11 @@ class AsyncConclave(_Client[httpx.AsyncClient]):
                 response = Response(stream.status_code)
                 async for chunk in stream.aiter_bytes():
                     response.add(chunk)
+                    if response.is_too_large:
+                        break
                 return response
         except httpx.RequestError as error:
-            return error
+            return error  # `exchange` logs or raises it.
 
 
 def _setting(name: str, given: str | None, default: str = "") -> str:
@@ -284,10 +288,14 @@ def _setting(name: str, given: str | None, default: str = "") -> str:
 
 
 def _route_of(url: str) -> str:
+    if not _is_http_url(url) or re.search("[?#@]", url):
+        raise ConclaveError("invalid-options", "`url` must be an address such as https://shop.example/conclave.")
+    return url.rstrip("/") + "/approvals"
+
+
+def _is_http_url(url: str) -> bool:
     try:
         address = httpx.URL(url)
-        if address.scheme in ("http", "https") and address.host and not re.search("[?#@]", url):
-            return url.rstrip("/") + "/approvals"
     except httpx.InvalidURL:
-        pass
-    raise ConclaveError("invalid-options", "`url` must be an address such as https://shop.example/conclave.")
+        return False
+    return address.scheme in ("http", "https") and bool(address.host)

@@ -12,6 +12,7 @@ from typing import TypeAlias, TypeVar
 
 from ._encoding import parse_json
 from ._errors import ConclaveError
+from ._log import Log, error_fields
 
 _T = TypeVar("_T")
 
@@ -50,26 +51,31 @@ class Response:
     """The status of a response, and as much of its body as has arrived."""
 
     def __init__(self, status: int) -> None:
-        self._status = status
+        self.status = status
         self._body = bytearray()
 
     def add(self, chunk: bytes) -> None:
-        """Adds to the body. Raises `unknown` when it becomes larger than any true response."""
+        """Adds to the body."""
         self._body += chunk
-        if len(self._body) > _MAX_RESPONSE_BYTES:
-            raise unexpected_response()
+
+    @property
+    def is_too_large(self) -> bool:
+        """Whether the body is larger than any true response. The client must then stop reading."""
+        return len(self._body) > _MAX_RESPONSE_BYTES
 
     def read(self) -> object:
         """Returns the JSON of a success. Raises the `ConclaveError` of any other response."""
+        if self.is_too_large:
+            raise unexpected_response()
         value = parse_json(bytes(self._body))
-        if self._status == 200:
+        if self.status == 200:
             return value
         match value:
             case {"code": str(code), "message": str(message), "retryable": bool(retryable)}:
                 raise ConclaveError(code, message, retryable)
-        if self._status >= 500 or self._status in (408, 429):
-            raise ConclaveError("unavailable", f"The server answered with the status {self._status}.", retryable=True)
-        raise unexpected_response(self._status)
+        if self.status >= 500 or self.status in (408, 429):
+            raise ConclaveError("unavailable", f"The server answered with the status {self.status}.", retryable=True)
+        raise unexpected_response(self.status)
 
 
 Call: TypeAlias = Generator[Send | Sleep, Response | Exception | None, _T]
@@ -87,21 +93,27 @@ class Deadline:
         return self._at - time.monotonic()
 
 
-def exchange(send: Send, deadline: Deadline) -> Call[object]:
+def exchange(send: Send, deadline: Deadline, log: Log) -> Call[object]:
     """Sends a request until it is answered, and returns the JSON. Every call of the route is safe to repeat."""
-    delays = iter(_BACKOFF_SECONDS)
+    delays, attempt = iter(_BACKOFF_SECONDS), 0
     while True:
+        attempt += 1
+        log.debug("HTTP request", method=send.method, path=f"/approvals{send.path}", attempt=attempt)
         response = yield send
         try:
             if not isinstance(response, Response):
                 raise ConclaveError("unavailable", "The server cannot be reached.", retryable=True) from response
+            log.debug("HTTP response", status=response.status)
             return response.read()
         except ConclaveError as error:
             delay = next(delays, None)
             if not error.retryable or delay is None or delay > deadline.seconds_left():
                 raise
-        # Jitter, so that callers that lost the Worker together do not all return together.
-        yield Sleep(delay * random.uniform(0.75, 1))
+            # Jitter, so that callers that lost the Worker together do not all return together.
+            delay *= random.uniform(0.75, 1)
+            status = response.status if isinstance(response, Response) else None
+            log.warning("retrying a call to Conclave", status=status, **error_fields(error), delay=f"{delay:.1f}s")
+        yield Sleep(delay)
 
 
 def unexpected_response(status: int = 200) -> ConclaveError:

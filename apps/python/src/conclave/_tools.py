@@ -6,6 +6,7 @@ from typing import Any, Generic, TypeAlias, TypeVar
 from ._client import Conclave
 from ._encoding import canonical
 from ._errors import ConclaveError
+from ._log import Log
 from ._receipt.approval import Approval
 
 _Context = TypeVar("_Context")
@@ -47,7 +48,14 @@ class GuardedTools(Generic[_Context]):
         # A model may leave an optional argument out, and only a key of the input can be editable.
         editable = {name: schema for name, schema in self._editable.get(tool, {}).items() if name in arguments}
         text = self._texts[tool]
-        return self._conclave.submit_approval(to, key=key, text=text, input=arguments, editable=editable, state=state)
+        approval = self._conclave.submit_approval(
+            to, key=key, text=text, input=arguments, editable=editable, state=state
+        )
+        if approval is None:
+            Log(key).debug("tool call paused", tool=tool)
+        else:
+            Log(key).debug("tool call resumed", tool=tool, outcome=approval.outcome)
+        return approval
 
 
 def refusal_of(approval: Approval) -> str | None:
