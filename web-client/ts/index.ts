@@ -45,6 +45,7 @@ export {
   ConclaveError,
   type ErrorCode,
 } from "./rules/errors.js";
+export type { Logger } from "./rules/log/logger.js";
 export type {
   ConnectionEvent,
   ConversationEvent,

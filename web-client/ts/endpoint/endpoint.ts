@@ -1,4 +1,5 @@
 /// <reference lib="esnext.disposable" preserve="true" />
+import type { Log } from "../rules/log/log.js";
 import { type ArriveOptions, checkOpenOptions, type OpenOptions } from "./deployment/open_options.js";
 import { EndpointBase } from "./endpoint_base.js";
 import { Events } from "./events.js";
@@ -63,6 +64,8 @@ export class Endpoint extends EndpointBase {
   /** Returns the time for {@link withContext}, in milliseconds since the epoch. Once connected, it follows the deployment's clock. */
   readonly now: () => number;
   /** @internal */
+  readonly log: Log;
+  /** @internal */
   readonly userRegistry: UserRegistry;
   /** @internal */
   readonly signatures: Signatures;
@@ -87,13 +90,14 @@ export class Endpoint extends EndpointBase {
     this.#settings = settings;
     this.storeFile = host.pathOf?.(settings.store);
     this.closed = client.closed;
+    this.log = client.log;
     this.now = deploymentClock(client);
     this.userRegistry = new UserRegistry(client, connection, this.address, settings.asksAboutNewDevices === true);
     this.signatures = new Signatures(client);
     this.conversationCache = host.lazy && new ConversationCache(client);
     this.#client = client;
     this.#files = new Files(host, settings.store, client, connection);
-    this.#events = new Events(client);
+    this.#events = new Events(client, this.address);
     if (isPlatform(host)) watchForWaking(client);
   }
 

@@ -1,5 +1,8 @@
-/** Follows the events of the store's owner in one tab, for `Endpoint.events` and `Endpoint.state`. */
+/** Follows the events of the store's owner in one tab, for `Endpoint.events`, `Endpoint.state` and the log. */
 import type { EndpointEvent, EndpointState } from "../rules/events.js";
+import { logEvent } from "../rules/log/events.js";
+import { errorFields } from "../rules/log/line.js";
+import type { AgentAddress } from "../rules/types.js";
 import type { AsyncReader } from "../rules/util/async_reader.js";
 import { Broadcast } from "../rules/util/broadcast.js";
 import { LiveState, MISSED } from "./owner/live_state.js";
@@ -10,15 +13,23 @@ export class Events {
   readonly #live = new LiveState();
   readonly #readers = new Broadcast<EndpointEvent>(MISSED);
 
-  /** Watches until the endpoint ends, and then ends every reader. */
-  constructor(client: EndpointClient) {
+  /** Watches until the endpoint ends, and then ends every reader. `own` is the endpoint's agent. */
+  constructor(client: EndpointClient, own: AgentAddress) {
+    const { log } = client;
+    const publish = (event: EndpointEvent): void => {
+      logEvent(log, own, event);
+      this.#readers.publish(event);
+    };
     const stopWatching = client.watch((events) => {
       // Copied, so that a reader who changes an event can not change what other tabs get.
       for (const event of structuredClone(events)) {
-        for (const change of this.#live.take(event)) this.#readers.publish(change);
+        if (event.kind === "log") log.forward(event);
+        else this.#live.take(event).forEach(publish);
       }
-    });
-    void client.closed.then(() => {
+    }, log.levels);
+    void client.closed.then((failure) => {
+      if (failure === undefined) log.info("endpoint closed");
+      else log.error("endpoint failed", errorFields(failure));
       stopWatching();
       this.#readers.end();
     });

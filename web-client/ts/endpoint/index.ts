@@ -15,6 +15,8 @@ export type { WebhookTarget } from "./push.js";
 export { sleep, sleepOrThrow, startTimer, withDeadline } from "./time/timer.js";
 
 /** @internal */
+export { createLog } from "./log.js";
+/** @internal */
 export { openExisting, openInObject } from "./open_in.js";
 /** @internal */
 export { HandedOut } from "./posts/handed_out.js";

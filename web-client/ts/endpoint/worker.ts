@@ -1,4 +1,6 @@
 /** Runs endpoints in a worker, for the pages that post to it. `tabs/worker_host.ts` is the other side. */
+import { Log } from "../rules/log/log.js";
+import { remoteLogger } from "../rules/log/logger.js";
 import { toCore } from "./module/core_errors.js";
 import { browser } from "./host/browser.js";
 import { requireKeyStorage } from "./host/keys/seed_vault.js";
@@ -15,9 +17,10 @@ const isSharedWorker = "onconnect" in globalThis;
 const startThreads = workerName === "conclave" ? startCheckers : undefined;
 
 /** Opens a `TabClient` for a page, until the page closes it or dies. */
-async function serve(port: MessagePort, { settings, credential, http, page }: WorkerStart): Promise<void> {
+async function serve(port: MessagePort, { settings, credential, http, logLevels, page }: WorkerStart): Promise<void> {
   const ending = new AbortController();
   const post = (message: WorkerMessage): void => port.postMessage(message);
+  const log = new Log(remoteLogger(logLevels, post), settings.user ?? settings.name);
   let resolveToken: (answer: Promise<string>) => void = () => undefined;
   port.onmessage = ({ data }: MessageEvent<"close" | TokenAnswer>) => {
     if (data === "close") ending.abort();
@@ -40,7 +43,7 @@ async function serve(port: MessagePort, { settings, credential, http, page }: Wo
   try {
     // Find out now, and not only when this worker takes over from another tab.
     if (isSharedWorker) await requireKeyStorage();
-    const connection = new Connection(settings.url, credential === null ? requestToken : credential, http);
+    const connection = new Connection(settings.url, credential === null ? requestToken : credential, http).withLog(log);
     if (settings.user !== undefined) connection.treatAsLogin();
     const client = await TabClient.open(
       tabOptions(browser, settings, connection, (progress) => post({ kind: "opening", progress }), startThreads),

@@ -1,4 +1,5 @@
 /** The options of `Endpoint.open`, and the check of their names. */
+import type { Logger } from "../../rules/log/logger.js";
 import type { AgentAddress, Invitation, Ed25519Jwk, OpeningProgress, UserAddress } from "../../rules/types.js";
 import { type Names, optionCheck } from "../../rules/util/options.js";
 import type { Backend } from "../backend/backend.js";
@@ -99,6 +100,11 @@ export interface EndpointOptions extends InvitationOptions {
    *   the back/forward cache. Prefer the function.
    */
   readonly worker?: false | "shared" | "dedicated" | Worker | SharedWorker | (() => Worker | SharedWorker);
+  /**
+   * Gets the log, also the lines of the worker or the other tab that runs the endpoint. Pass `console` to see every level. By default,
+   * warnings and errors go to the console.
+   */
+  readonly logger?: Logger | undefined;
   /** Cancels opening. Has no effect once the endpoint is open. */
   readonly signal?: AbortSignal;
   /** Called with the progress of opening, which takes a while for a long history. */
@@ -168,6 +174,7 @@ const OPEN: Names<OpenOptions> = {
   storageName: true,
   share: true,
   worker: true,
+  logger: true,
   signal: true,
   onOpening: true,
   wasm: true,

@@ -1,4 +1,5 @@
 /** Checks the options of `Endpoint.open`, finds the store, and joins or becomes its owner. */
+import { createLog } from "../log.js";
 import { loadCore } from "../module/core.js";
 import { ConclaveError } from "../../rules/errors.js";
 import { browser } from "../host/browser.js";
@@ -11,6 +12,7 @@ import type { EndpointClient } from "../tabs/endpoint_client.js";
 import { TabClient } from "../tabs/tab_client.js";
 import { Connection, CONNECTION } from "../transport/connection.js";
 import type { OpenOptions } from "../deployment/open_options.js";
+import type { OpeningProgress } from "../../rules/types.js";
 import { abortable } from "../../rules/util/abort.js";
 import { unwrap } from "../../rules/util/proxy.js";
 import { workerStarter } from "./worker_choice.js";
@@ -57,13 +59,15 @@ async function join<T extends object>(
   create: (host: Host, settings: EndpointSettings, client: EndpointClient, connection: Connection) => T,
 ): Promise<T> {
   const { name, user, newDevices = "accept", admissionToken, storageName, share, signal, wasm } = options;
-  let hasRegistered = false;
+  const phases = new Set<OpeningProgress["phase"]>();
   const onOpening: OpenOptions["onOpening"] = (progress) => {
-    hasRegistered ||= progress.phase === "registering";
+    if (!phases.has(progress.phase)) log.debug("opening", { phase: progress.phase });
+    phases.add(progress.phase);
     options.onOpening?.(progress);
   };
-  const connection = connectionOf(options);
-  const { url } = connection;
+  // A device learns from its login whose name the lines of its log get.
+  const beforeLogin = connectionOf(options).withLog(createLog(options.logger));
+  const { url } = beforeLogin;
   const registryKey = encodeRegistryKey(options.registryKey);
   const policy = parsePolicy(options);
   for (const [option, value] of Object.entries({ name, admissionToken, storageName })) {
@@ -87,7 +91,9 @@ async function join<T extends object>(
   const startWorker = host === browser ? workerStarter({ ...options, onOpening }) : undefined;
   // Preload the module, also for a later takeover. A load failure is reported when the module is needed.
   if (startWorker === undefined && isPlatform(host)) loadCore(wasm).catch(() => undefined);
-  const login = name === undefined ? await findLogin(connection, user, signal) : undefined;
+  const login = name === undefined ? await findLogin(beforeLogin, user, signal) : undefined;
+  const log = beforeLogin.log.child(login?.user ?? String(name));
+  const connection = beforeLogin.withLog(log);
   const owner = login?.principalId ?? String(name);
   const choice: StoreChoice =
     named === undefined ? await abortable(chooseStore(host, connection, owner, signal), signal) : { store: named };
@@ -109,14 +115,14 @@ async function join<T extends object>(
   };
   onOpening({ phase: "waiting-for-store" });
   const client = await TabClient.open(
-    { ...tabOptions(host, settings, connection, onOpening), startWorker: startWorker?.(settings) },
+    { ...tabOptions(host, settings, connection, onOpening), startWorker: startWorker?.(settings, log) },
     signal,
   );
   try {
     const registered = name ?? (await client.call("name", [], signal));
     const endpoint = create(host, { ...settings, name: registered }, client, connection);
     // The store's owner may use another address and credential, so each tab checks its own. Registering has done that.
-    const key = hasRegistered
+    const key = phases.has("registering")
       ? undefined
       : await abortable(choice.registryKey ?? askForRegistryKey(connection), signal);
     if (key !== undefined) await client.call("checkRegistryKey", [key], signal);
@@ -124,6 +130,7 @@ async function join<T extends object>(
     await client.call("admitAddress", [settings.address, settings.confirmAddress], signal);
     await choice.remember?.();
     applyInvitationOptions(client, options);
+    log.info("endpoint opened", { agent: `agent:${registered}` });
     return endpoint;
   } catch (thrown) {
     await client.close();

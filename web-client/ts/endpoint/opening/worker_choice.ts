@@ -1,7 +1,9 @@
 /** Decides whether an endpoint runs in a worker, and in which one. */
+import { errorFields } from "../../rules/log/line.js";
+import type { Log } from "../../rules/log/log.js";
 import { startDedicated, startShared } from "../../worker_starters.js";
 import { compileCore } from "../module/core.js";
-import { ConclaveError } from "../../rules/errors.js";
+import { ConclaveError, hasCode } from "../../rules/errors.js";
 import type { EndpointSettings } from "../owner/local_endpoint.js";
 import type { TabOptions } from "../tabs/tab_client.js";
 import { runInWorker, watchEarly, type WorkerChoice } from "../tabs/worker_host.js";
@@ -9,7 +11,7 @@ import { parseHttpOptions } from "../transport/http_options.js";
 import type { OpenOptions } from "../deployment/open_options.js";
 import { isUrl } from "../../rules/util/kinds.js";
 
-type WorkerStarter = (settings: EndpointSettings) => TabOptions["startWorker"];
+type WorkerStarter = (settings: EndpointSettings, log: Log) => TabOptions["startWorker"];
 
 /** Returns a factory for `startWorker`, or `undefined` if the endpoint should run in this context. */
 export function workerStarter(options: OpenOptions): WorkerStarter | undefined {
@@ -33,9 +35,9 @@ export function workerStarter(options: OpenOptions): WorkerStarter | undefined {
       : startDedicated;
   const http = parseHttpOptions(options);
   watchEarly(choice);
-  return (settings) => (signal) => {
+  return (settings, log) => (signal) => {
     const runIn = (chosen: WorkerChoice) =>
-      runInWorker(chosen, async () => ({ ...settings, wasm: address }), credential, http, onOpening, signal);
+      runInWorker(chosen, async () => ({ ...settings, wasm: address }), credential, http, onOpening, log, signal);
     return runIn(choice).catch((thrown: unknown) => {
       // WebKit's shared workers cannot store the agent's key.
       const cannotStore = thrown instanceof ConclaveError && thrown.code === "store-unavailable";
@@ -55,18 +57,15 @@ function defaultStarter(options: OpenOptions): WorkerStarter | undefined {
   const http = parseHttpOptions(options);
   // Start the download now. A failure is reported when the module is needed.
   compileCore(options.wasm).catch(() => undefined);
-  return (settings) => async (signal) => {
+  return (settings, log) => async (signal) => {
     try {
       const withModule = async () => ({ ...settings, wasm: await compileCore(options.wasm) });
-      return await runInWorker(startDedicated, withModule, options.credential, http, options.onOpening, signal);
+      return await runInWorker(startDedicated, withModule, options.credential, http, options.onOpening, log, signal);
     } catch (thrown) {
       // The worker did not start, or cannot receive the module. If that was not the cause, the page gets the same error.
-      if (
-        thrown instanceof ConclaveError &&
-        (thrown.code === "module-unavailable" || thrown.code === "invalid-options")
-      )
-        return undefined;
-      throw thrown;
+      if (!hasCode(thrown, "module-unavailable", "invalid-options")) throw thrown;
+      log.info("no worker can start, so the page runs the endpoint", errorFields(thrown));
+      return undefined;
     }
   };
 }

@@ -1,5 +1,6 @@
 /** Receives the wasm module's callbacks, which `src/observer.rs` declares, and passes its events to the tabs. */
 import type { ConnectionEvent, EndpointEvent, StoreChange } from "../../rules/events.js";
+import type { Log } from "../../rules/log/log.js";
 import { fromCore } from "../module/core_errors.js";
 import { ConclaveError } from "../../rules/errors.js";
 import type { Host } from "../host/host.js";
@@ -20,6 +21,8 @@ export class EventHub {
   readonly ended = new Deferred<ConclaveError | undefined>();
   readonly live = new LiveState();
   readonly storage: StorageUse;
+  /** The log of the store's owner. Each tab subscribes to it. */
+  readonly log: Log;
   /** Wakes the calls that wait for a delivery. */
   readonly deliveries = new Broadcast<true>();
   readonly keys = new KnownKeys();
@@ -32,7 +35,8 @@ export class EventHub {
   readonly #lazy: Host["lazy"];
   #connection: ConnectionEvent | undefined;
 
-  constructor(host: Host, store: string, onOpening: OpenOptions["onOpening"], pool: CheckerPool) {
+  constructor(host: Host, store: string, onOpening: OpenOptions["onOpening"], pool: CheckerPool, log: Log) {
+    this.log = log;
     this.#lazy = host.lazy;
     this.startCheckers = () => pool.start();
     this.checkRecords = (batch) => pool.check(batch);

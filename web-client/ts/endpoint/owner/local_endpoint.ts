@@ -1,6 +1,7 @@
 /**
  * Runs an endpoint in this page or worker: opens the wasm module and passes the tabs' calls to it. Start at `OPERATIONS`.
  */
+import { remoteLogger } from "../../rules/log/logger.js";
 import type { WasmSource } from "../module/source.js";
 import type { Login } from "../deployment/login.js";
 import type { OpenOptions, Policy } from "../deployment/open_options.js";
@@ -193,9 +194,10 @@ export async function openLocalEndpoint(
 ): Promise<LocalEndpoint> {
   const { name, principalId, store, wasm } = settings;
   const core = await abortable(loadStoreCore(host, wasm), signal);
+  const log = connection.log.child(settings.user ?? name);
   const pool = new CheckerPool(startThreads);
-  const events = new EventHub(host, store, onOpening, pool);
-  const transport = new CoreTransport(connection, (event) => events.progress(event));
+  const events = new EventHub(host, store, onOpening, pool, log);
+  const transport = new CoreTransport(connection.withLog(log), (event) => events.progress(event));
   // Not raced against the signal: the module stops itself, and has closed the store when this rejects.
   const opening = core.open({ ...settings, vault: host.vault(store) }, transport, events, whenAborted(signal));
   opening.then(() => events.ended.promise).then(transport.close, transport.close);
@@ -243,11 +245,17 @@ export class LocalEndpoint {
     return Promise.allSettled(this.#pending);
   }
 
-  /** Returns a function that stops watching. */
-  watch(watcher: Watcher): () => void {
-    watcher([BEGIN, ...this.#parts.events.live.current()]);
-    this.#parts.events.watchers.add(watcher);
-    return () => this.#parts.events.watchers.delete(watcher);
+  /** Returns a function that stops watching. `logLevels` may come from another tab. */
+  watch(watcher: Watcher, logLevels: readonly unknown[]): () => void {
+    const { live, watchers, log } = this.#parts.events;
+    watcher([BEGIN, ...live.current()]);
+    watchers.add(watcher);
+    const stopLogging =
+      logLevels.length > 0 ? log.subscribe(remoteLogger(logLevels, (record) => watcher([record]))) : undefined;
+    return () => {
+      watchers.delete(watcher);
+      stopLogging?.();
+    };
   }
 
   /** Resolves when the store is closed. */

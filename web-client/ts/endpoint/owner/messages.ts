@@ -1,5 +1,6 @@
 /** What the owner of a store hands to the tabs. */
 import type { EndpointEvent } from "../../rules/events.js";
+import type { LogRecord } from "../../rules/log/logger.js";
 import type { Standing } from "../../rules/types.js";
 import type { BEGIN, Unloaded } from "./live_state.js";
 
@@ -18,5 +19,5 @@ export type RawDelivery = readonly [
  */
 export const OWNER_ENDED = Symbol("the owner's endpoint has ended");
 
-/** Receives `BEGIN` and the current state, then every event. */
-export type Watcher = (events: readonly (EndpointEvent | typeof BEGIN | Unloaded)[]) => void;
+/** Receives `BEGIN` and the current state, then every event, and the log lines that it asked for. */
+export type Watcher = (events: readonly (EndpointEvent | typeof BEGIN | Unloaded | LogRecord)[]) => void;

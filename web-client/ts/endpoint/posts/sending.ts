@@ -1,5 +1,7 @@
 /** Checks a post, and hands it to the store's owner. Nothing is awaited before that, so posts keep the order of their calls. */
 import { ConclaveError } from "../../rules/errors.js";
+import { errorFields } from "../../rules/log/line.js";
+import type { Log } from "../../rules/log/log.js";
 import type { EndpointClient } from "../tabs/endpoint_client.js";
 import type { Content, SendOptions, SentPost } from "../../rules/types.js";
 import { toBase64url } from "../../rules/util/base64url.js";
@@ -24,7 +26,8 @@ export async function send(
   content: unknown,
   options: SendOptions,
 ): Promise<SentPost> {
-  return client.call("send", postOf(to, content, options), options.signal);
+  const post = postOf(to, content, options);
+  return logged(client.log, post, client.call("send", post, options.signal));
 }
 
 /** @internal */
@@ -35,7 +38,8 @@ export async function sendOnce(
   content: unknown,
   options: SendOptions,
 ): Promise<SentPost> {
-  return client.call("sendOnce", [...postOf(to, content, options), keyOf(key)], options.signal);
+  const post = postOf(to, content, options);
+  return logged(client.log, post, client.call("sendOnce", [...post, keyOf(key)], options.signal));
 }
 
 /** @internal */
@@ -43,11 +47,21 @@ export async function findSent(client: EndpointClient, to: unknown, key: unknown
   return client.call("findSent", [addressOf(to), keyOf(key)]);
 }
 
-function postOf(
-  to: unknown,
-  content: unknown,
-  { until = "certified", signal }: SendOptions,
-): [to: string, json: string, postId: string, untilStored: boolean] {
+type PostArguments = [to: string, json: string, postId: string, untilStored: boolean];
+
+/** Logs the start and the end of a send. `rules/log/events.ts` logs the stages between them. */
+function logged(log: Log, [to, , post]: PostArguments, sending: Promise<SentPost>): Promise<SentPost> {
+  // The module checks the address later. A caller who has swapped the arguments must not get content into the log.
+  const fields = { conversation: /^(agent|group):/.test(to) ? to : undefined, post };
+  log.debug("send called", fields);
+  sending.then(
+    ({ postId }) => log.debug("send resolved", { ...fields, repeats: postId === post ? undefined : postId }),
+    (error: unknown) => log.debug("send rejected", { ...fields, ...errorFields(error) }),
+  );
+  return sending;
+}
+
+function postOf(to: unknown, content: unknown, { until = "certified", signal }: SendOptions): PostArguments {
   if (until !== "stored" && until !== "certified")
     throw new ConclaveError("invalid-options", '`until` is "stored" or "certified"');
   signal?.throwIfAborted();

@@ -2,18 +2,22 @@
  * The interface between `Endpoint` and the engine, which may run in another tab. Arguments, results and events are plain values
  * that `postMessage` can copy.
  */
+import type { Log } from "../../rules/log/log.js";
+import type { Level } from "../../rules/log/logger.js";
 import type { RawDelivery, Watcher } from "../owner/messages.js";
 import type { ConclaveError } from "../../rules/errors.js";
 import type { ArgumentsOf, Operation, ResultOf } from "../owner/local_endpoint.js";
 
 /** This tab's access to an open endpoint. It rejects with typed errors. */
 export interface EndpointClient {
+  /** The log of this tab. */
+  readonly log: Log;
   /** Resolves when the endpoint has ended, with the failure that ended it if there was one. */
   readonly closed: Promise<ConclaveError | undefined>;
   /** Runs one of the `OPERATIONS` of `owner/local_endpoint.ts`. Rejects with the signal's reason when the signal aborts. */
   call<O extends Operation>(operation: O, args: ArgumentsOf<O>, signal?: AbortSignal): Promise<ResultOf<O>>;
-  /** Returns a function that stops watching. */
-  watch(watcher: Watcher): () => void;
+  /** Returns a function that stops watching. The watcher also gets the owner's log lines of `logLevels`. */
+  watch(watcher: Watcher, logLevels?: readonly Level[]): () => void;
   /**
    * The one subscription to deliveries. It is taken at the first read. For `takesOver`, see `MessagesOptions`.
    *

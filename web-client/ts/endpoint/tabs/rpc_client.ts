@@ -1,4 +1,5 @@
 /** Sends a tab's calls to one owner of the store, and matches the responses. The owner may be the same tab. */
+import type { Level } from "../../rules/log/logger.js";
 import { fromCore } from "../module/core_errors.js";
 import { Deferred } from "../../rules/util/deferred.js";
 import type { Watcher } from "../owner/messages.js";
@@ -45,11 +46,11 @@ export class RpcClient {
   }
 
   /** Returns a function that stops watching. */
-  watch(watcher: Watcher): () => void {
+  watch(watcher: Watcher, logLevels: readonly Level[] = []): () => void {
     const { epoch } = this;
     const number = ++lastNumber;
     this.#watchers.set(number, watcher);
-    this.#post?.({ kind: "call", epoch, number, operation: "watch", args: [] });
+    this.#post?.({ kind: "call", epoch, number, operation: "watch", args: logLevels });
     return () => {
       this.#watchers.delete(number);
       this.#post?.({ kind: "abort", epoch, number });

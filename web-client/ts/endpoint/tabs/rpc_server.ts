@@ -70,7 +70,7 @@ export class RpcServer {
       open.set(number, controller);
       try {
         if (operation === "watch") {
-          const stop = this.#endpoint.watch((events) => reply({ kind: "events", epoch, number, events }));
+          const stop = this.#endpoint.watch((events) => reply({ kind: "events", epoch, number, events }), args);
           await whenAborted(signal);
           stop();
         } else {

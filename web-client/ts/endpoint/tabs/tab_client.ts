@@ -7,6 +7,8 @@
  */
 import { ConclaveError } from "../../rules/errors.js";
 import type { RoleEvent } from "../../rules/events.js";
+import type { Log } from "../../rules/log/log.js";
+import type { Level } from "../../rules/log/logger.js";
 import type { Channel, Host, Peers } from "../host/host.js";
 import { isPlatform } from "../host/select.js";
 import type { ArgumentsOf, LocalEndpoint, Operation, ResultOf } from "../owner/local_endpoint.js";
@@ -47,6 +49,7 @@ export interface TabOptions {
   readonly agent: AgentIdentity;
   /** Whether other tabs may attach to this one, and this one to others. */
   readonly isShared: boolean;
+  readonly log: Log;
   /** Runs the endpoint in this context. Called with the store's lock held. */
   readonly run: (signal: AbortSignal) => Promise<LocalEndpoint>;
   /** Starts a worker that queues for the lock in place of this context. Gives `undefined` if no worker can run. */
@@ -71,6 +74,7 @@ interface Ownership {
 export class TabClient implements EndpointClient {
   readonly #closed = new Deferred<ConclaveError | undefined>();
   readonly closed = this.#closed.promise;
+  readonly log: Log;
   #ended: Ended | undefined;
   readonly #options: TabOptions;
   readonly #peers: Peers;
@@ -90,7 +94,7 @@ export class TabClient implements EndpointClient {
   /** The connected tabs, each with a function that closes its session. */
   readonly #attached = new Map<string, () => void>();
   /** The watchers, each with a function that ends its watch at the owner. */
-  readonly #watchers = new Map<Watcher, () => void>();
+  readonly #watchers = new Map<Watcher, { readonly logLevels: readonly Level[]; stop: () => void }>();
   #role: RoleEvent["role"] = "waiting";
   #subscription: TabSubscription | undefined;
   /** Looks for the owner. */
@@ -102,6 +106,7 @@ export class TabClient implements EndpointClient {
   private constructor(options: TabOptions) {
     const { host, store } = options;
     this.#options = options;
+    this.log = options.log;
     this.#peers = host.peers(store);
     this.#channel = this.#peers.channel(undefined, (data) => this.#onStoreMessage(parse(data)));
     this.#stopWatchingPage = isPlatform(host) ? [onSuspend(() => this.#suspend()), onResume(() => this.#resume())] : [];
@@ -150,11 +155,11 @@ export class TabClient implements EndpointClient {
     return subscription;
   }
 
-  watch(watcher: Watcher): () => void {
+  watch(watcher: Watcher, logLevels: readonly Level[] = []): () => void {
     watcher([{ kind: "role", role: this.#role }]);
-    this.#watchers.set(watcher, this.#rpc?.watch(watcher) ?? nothing);
+    this.#watchers.set(watcher, { logLevels, stop: this.#rpc?.watch(watcher, logLevels) ?? nothing });
     return () => {
-      this.#watchers.get(watcher)?.();
+      this.#watchers.get(watcher)?.stop();
       this.#watchers.delete(watcher);
     };
   }
@@ -316,7 +321,7 @@ export class TabClient implements EndpointClient {
     this.#rpc = rpc;
     this.#connected.resolve(rpc);
     this.#setRole(this.#epoch === undefined ? "attached" : "owner");
-    for (const watcher of this.#watchers.keys()) this.#watchers.set(watcher, rpc.watch(watcher));
+    for (const [watcher, watch] of this.#watchers) watch.stop = rpc.watch(watcher, watch.logLevels);
     this.#calls.connect(rpc);
   }
 

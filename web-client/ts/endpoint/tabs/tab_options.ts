@@ -16,5 +16,12 @@ export function tabOptions(
 ): TabOptions {
   const { name, principalId, fingerprint, store, isShared } = settings;
   const run = (signal: AbortSignal) => openLocalEndpoint(host, settings, connection, onOpening, startThreads, signal);
-  return { host, store, agent: { name: principalId ?? name, registryKey: fingerprint }, isShared, run };
+  return {
+    host,
+    store,
+    agent: { name: principalId ?? name, registryKey: fingerprint },
+    isShared,
+    log: connection.log,
+    run,
+  };
 }

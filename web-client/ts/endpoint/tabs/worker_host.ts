@@ -2,6 +2,8 @@
  * Starts a worker that queues for the store on the page's behalf. The page then sends its calls to the owner like
  * any other tab.
  */
+import type { Log } from "../../rules/log/log.js";
+import type { Level, LogRecord } from "../../rules/log/logger.js";
 import { fromCore } from "../module/core_errors.js";
 import { ConclaveError } from "../../rules/errors.js";
 import type { EndpointSettings } from "../owner/local_endpoint.js";
@@ -34,6 +36,8 @@ export interface WorkerStart {
   /** A bearer token, or `null` if the worker must ask the page for one. */
   readonly credential: string | null | undefined;
   readonly http: HttpSettings;
+  /** The levels that the page's logger wants. */
+  readonly logLevels: readonly Level[];
   /** The lock that the page holds while it lives. */
   readonly page: string;
 }
@@ -43,7 +47,8 @@ export type WorkerMessage =
   | { readonly kind: "started" | "ready" | "closed" }
   | { readonly kind: "failed"; readonly failure: object }
   | { readonly kind: "opening"; readonly progress: OpeningProgress }
-  | { readonly kind: "credential" };
+  | { readonly kind: "credential" }
+  | LogRecord;
 
 /** The page's answer to a worker that asks for a token. */
 export type TokenAnswer = { readonly token: string } | { readonly failure: string };
@@ -83,6 +88,7 @@ export async function runInWorker(
   credential: Credential | undefined,
   http: HttpSettings,
   onOpening: EndpointOptions["onOpening"],
+  log: Log,
   signal: AbortSignal,
 ): Promise<RunningWorker> {
   const page = `conclave-page/${crypto.randomUUID()}`;
@@ -114,6 +120,7 @@ export async function runInWorker(
     if (data.kind === "ready") ready.resolve();
     else if (data.kind === "closed") closed.resolve();
     else if (data.kind === "opening") onOpening?.(data.progress);
+    else if (data.kind === "log") log.forward(data);
     else if (data.kind === "failed") fail(fromCore(data.failure));
     else if (data.kind === "credential" && typeof credential === "function") {
       const answer: TokenAnswer = await Promise.resolve()
@@ -153,6 +160,7 @@ export async function runInWorker(
       settings,
       credential: typeof credential === "function" ? null : credential,
       http,
+      logLevels: log.levels,
       page,
     };
     // Not earlier: a slow download of the module is not the worker's fault.

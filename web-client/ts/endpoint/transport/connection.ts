@@ -2,6 +2,8 @@
  * A shareable connection to a deployment: unary calls, streams, one credential and one set of call counters. It treats
  * messages as bytes, and runs in windows, workers and Node.
  */
+import { errorFields } from "../../rules/log/line.js";
+import { Log } from "../../rules/log/log.js";
 import { abortable, linkedController } from "../../rules/util/abort.js";
 import { sleep, startTimer } from "../time/timer.js";
 import type { ProofSource } from "./agent_proof.js";
@@ -85,6 +87,7 @@ export class Connection {
   readonly url: string;
   readonly #http: HttpSettings;
   #shared: Shared;
+  #log = new Log({});
   #proofs: ProofSource | undefined;
   /** The latest stream over a WebSocket. An agent's calls travel on it. */
   #duplex: Stream | undefined;
@@ -107,10 +110,22 @@ export class Connection {
 
   /** Returns a view of this connection whose calls and streams carry one agent's proof. It shares everything else. */
   forAgent(proofs: ProofSource): Connection {
-    const view = new Connection(this.url, undefined, this.#http);
-    view.#shared = this.#shared;
+    const view = this.withLog(this.#log);
     view.#proofs = proofs;
     return view;
+  }
+
+  /** Returns a view of this connection that logs each failed call. Its calls carry no proof. */
+  withLog(log: Log): Connection {
+    const view = new Connection(this.url, undefined, this.#http);
+    view.#shared = this.#shared;
+    view.#log = log;
+    return view;
+  }
+
+  /** It writes nothing, unless this is a view {@link withLog}. */
+  get log(): Log {
+    return this.#log;
   }
 
   /** Says that the caller is a person, who can sign out or be replaced at any moment. This holds for all views. */
@@ -145,6 +160,7 @@ export class Connection {
           : this.#attemptAsCaller(path, body, options));
       } catch (thrown) {
         if (!(thrown instanceof CallFailure)) throw thrown;
+        this.#log.debug("network call failed", { rpc: path.split("/").at(-1), ...errorFields(thrown.message) });
         // An open stream must not go on receiving for a user who has left.
         if (this.#shared.credential.isLogin && credentialCodeOf(thrown.end) !== undefined)
           for (const stream of [...this.#shared.streams]) stream.check();
@@ -196,6 +212,7 @@ export class Connection {
 
   /** Uses no WebSockets for a while. Call it when they open, but do not work. */
   avoidSockets(): void {
+    this.#log.info("WebSockets are blocked, so HTTP is used");
     this.#shared.socketsBlockedUntil = Date.now() + SOCKETS_BLOCKED_MS;
   }
 

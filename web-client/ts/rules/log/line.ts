@@ -1,0 +1,38 @@
+/** Formats a log line as a message and logfmt pairs. No value can end the line, pass for another pair, or make the line long. */
+import { ConclaveError } from "../errors.js";
+import { describeError } from "../util/foreign_error.js";
+
+/** Ids and reasons. The type admits no object and no bytes, so nobody logs a post or a key by passing it whole. */
+export type Fields = Readonly<Record<string, string | number | boolean | null | undefined>>;
+
+/** The most characters of one value. */
+const VALUE_LENGTH_MAX = 500;
+
+const NEEDS_NO_QUOTES = /^[\w.,:@/+-]+$/;
+/** Line breaks, terminal controls and invisible characters that `JSON.stringify` leaves as they are. */
+const UNPRINTABLE = /[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu;
+
+/** Leaves out the fields that are `null` or `undefined`. */
+export function formatLine(message: string, fields: Fields): string {
+  const given = Object.entries(fields).filter(([, value]) => value !== undefined && value !== null);
+  return [message, ...given.map(([name, value]) => `${name}=${formatValue(String(value))}`)].join(" ");
+}
+
+export function formatValue(text: string): string {
+  const short = text.length > VALUE_LENGTH_MAX ? `${text.slice(0, VALUE_LENGTH_MAX)}…` : text;
+  return NEEDS_NO_QUOTES.test(short) ? short : JSON.stringify(short).replace(UNPRINTABLE, "\ufffd");
+}
+
+/** Cuts a parser's error where it begins to quote its input, which may be content. */
+export function withoutQuotation(reason: string): string {
+  return reason.replace(/["`].*/s, "…");
+}
+
+/** The code and the reason of an error, without the tokens that `describeError` recognises. */
+export function errorFields(error: unknown): Fields {
+  if (!(error instanceof ConclaveError)) return { reason: describeError(error) };
+  const { code, message } = error;
+  const reason = describeError(message);
+  // These come from a parser of content or of stored rows.
+  return { code, reason: code === "content-invalid" || code === "corrupt" ? withoutQuotation(reason) : reason };
+}

@@ -1,0 +1,107 @@
+/** The package's side of the log: limits and formats each line, and hands it to the loggers. Start at `Log.write`. */
+import { ConclaveError } from "../errors.js";
+import { isError, isPromise } from "../util/kinds.js";
+import { errorFields, type Fields, formatLine, formatValue } from "./line.js";
+import { type Level, LEVELS, type Logger, type LogRecord } from "./logger.js";
+import { RateLimit } from "./rate_limit.js";
+
+/** Every `message` must be a constant: it is not escaped, and each one gets a rate limit. Put all that varies into `fields`. */
+export class Log {
+  readonly #logger: Logger;
+  readonly #prefix: string;
+  readonly #subscribers = new Set<Logger>();
+  readonly #limits = new Map<string, RateLimit>();
+
+  /** `name` is the agent or user whom the lines are about. */
+  constructor(logger: Logger, name?: string) {
+    this.#logger = logger;
+    this.#prefix = name === undefined ? "conclave" : `conclave[${formatValue(name)}]`;
+  }
+
+  /** A separate log that writes to the same logger. */
+  child(name: string): Log {
+    return new Log(this.#logger, name);
+  }
+
+  /** The levels that somebody listens to. */
+  get levels(): readonly Level[] {
+    return LEVELS.filter((level) => this.isEnabled(level));
+  }
+
+  isEnabled(level: Level): boolean {
+    return this.#loggers().some((logger) => logger[level] !== undefined);
+  }
+
+  /**
+   * Sends the lines to `logger`, until the returned function is called. The log's own logger gets lines only while there is no
+   * subscriber. So a store's owner logs to its own tab while it opens, and afterwards once to every tab.
+   */
+  subscribe(logger: Logger): () => void {
+    this.#subscribers.add(logger);
+    return () => void this.#subscribers.delete(logger);
+  }
+
+  debug(message: string, fields?: Fields): void {
+    this.write("debug", message, fields);
+  }
+
+  info(message: string, fields?: Fields): void {
+    this.write("info", message, fields);
+  }
+
+  warn(message: string, fields?: Fields): void {
+    this.write("warn", message, fields);
+  }
+
+  error(message: string, fields?: Fields): void {
+    this.write("error", message, fields);
+  }
+
+  /** Logs an error that no caller gets, as "`work` failed". It is a warning, unless the work was cancelled or may succeed later. */
+  failed(work: string, error: unknown, fields?: Fields): void {
+    this.write(isRoutine(error) ? "debug" : "warn", `${work} failed`, { ...fields, ...errorFields(error) });
+  }
+
+  /** {@link failed} as the handler for a promise's `catch`. */
+  onFailure(work: string, fields?: Fields): (error: unknown) => undefined {
+    return (error) => void this.failed(work, error, fields);
+  }
+
+  write(level: Level, message: string, fields: Fields = {}): void {
+    if (!this.isEnabled(level)) return;
+    const key = `${level} ${message}`;
+    const limit = this.#limits.get(key) ?? new RateLimit(level);
+    this.#limits.set(key, limit);
+    const { conversation } = fields;
+    const verdict = limit.take(conversation, Date.now());
+    if (verdict === "suppress") return;
+    const text =
+      verdict === "write"
+        ? formatLine(message, fields)
+        : formatLine("lines suppressed for up to a minute", { message, conversation });
+    this.forward({ level, line: `${this.#prefix} ${text}` });
+  }
+
+  /** Passes on a finished line, such as one from a worker. Never throws. */
+  forward({ level, line }: Omit<LogRecord, "kind">): void {
+    for (const logger of this.#loggers()) {
+      try {
+        const result: unknown = logger[level]?.(line);
+        // Expected: the same error, from an async logger.
+        if (isPromise(result)) result.then(undefined, () => undefined);
+      } catch {
+        // Expected: the logger's own error. It must not stop the engine, and there is nowhere else to report it.
+      }
+    }
+  }
+
+  #loggers(): readonly Logger[] {
+    return this.#subscribers.size > 0 ? [...this.#subscribers] : [this.#logger];
+  }
+}
+
+function isRoutine(error: unknown): boolean {
+  if (error instanceof ConclaveError)
+    return error.retryable || error.code === "closed" || error.code === "delivery-pending";
+  return isError(error) && (error.name === "AbortError" || error.name === "TimeoutError");
+}

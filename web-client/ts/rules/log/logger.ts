@@ -1,0 +1,42 @@
+/** The interface of an app's logger, and the form in which a line travels from a worker or another tab. */
+
+/**
+ * Receives the package's log. `console`, pino and winston fit as they are. Leave out a method to turn its level off, so `{}` logs
+ * nothing.
+ *
+ * Each call gets one line: a fixed message, and then `name=value` pairs with ids and reasons. A line has no content of a post, no
+ * private key, no topic's secret and no token. The ids include users' addresses, and the keys that you give to approvals.
+ *
+ * @example
+ * ```ts
+ * await Endpoint.open({ url, name: "ann", logger: console });
+ * // conclave[ann] own post certified conversation=agent:ben post=pst_Zm9v… signatures=2/2 votes=2/2
+ * ```
+ */
+export interface Logger {
+  /** Each step of a post or an approval, each ignored message, and each failure that may pass by itself. */
+  debug?(line: string): void;
+  /** The endpoint opens, connects, waits for somebody, or closes. */
+  info?(line: string): void;
+  /** Work in the background has failed or is blocked, and no call rejects to tell you. */
+  warn?(line: string): void;
+  /** The endpoint has ended with a failure, or one of your handlers has thrown. */
+  error?(line: string): void;
+}
+
+export type Level = keyof Logger;
+
+export const LEVELS: readonly Level[] = ["debug", "info", "warn", "error"];
+
+/** A line on its way to a logger in another thread or process. */
+export interface LogRecord {
+  readonly kind: "log";
+  readonly level: Level;
+  readonly line: string;
+}
+
+/** A logger that turns the lines of the `wanted` levels into records. Anything in `wanted` that is no level is ignored. */
+export function remoteLogger(wanted: readonly unknown[], post: (record: LogRecord) => void): Logger {
+  const levels = LEVELS.filter((level) => wanted.includes(level));
+  return Object.fromEntries(levels.map((level) => [level, (line: string) => post({ kind: "log", level, line })]));
+}
