@@ -6,6 +6,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { after, afterEach, before, test } from "node:test";
 import { FileCache } from "../../target/client-package/dist/endpoint/files/cache.js";
+import { Log } from "../../target/client-package/dist/rules/log/log.js";
 import { Endpoint, ConclaveError, readFiles, withContext } from "../../target/client-package/dist/node.js";
 import { memory } from "../../target/client-package/dist/endpoint/node/memory_host.js";
 import { Deployment } from "../support/deployment.mjs";
@@ -169,7 +170,7 @@ test("mistakes, a full budget and a deployment without files are typed errors, a
 
 test("the kept files are bounded, and the least recently used goes first", async (t) => {
   t.after(() => memory.remove("memory:kept files"));
-  const cache = new FileCache(memory, "memory:kept", { bytes: 3 * MIB, files: 3 });
+  const cache = new FileCache(memory, "memory:kept", new Log({}), { bytes: 3 * MIB, files: 3 });
   const files = {
     a: randomBytes(MIB + 1),
     b: randomBytes(MIB),

@@ -11,6 +11,7 @@ import {
   readQuestion,
   withContext,
 } from "../../target/client-package/dist/index.js";
+import { Log } from "../../target/client-package/dist/rules/log/log.js";
 import { reportMessages } from "../../target/client-package/dist/app/report/messages.js";
 import { lookalikes } from "../../target/client-package/dist/app/report/names.js";
 
@@ -98,7 +99,7 @@ test("an answer that fits its schema but cannot be signed is refused at once", (
 
 test("a post's time follows the deployment's clock once the endpoint is online", async () => {
   let watcher;
-  const now = deploymentClock({ watch: (given) => (watcher = given), call: async () => -1e9 });
+  const now = deploymentClock({ log: new Log({}), watch: (given) => (watcher = given), call: async () => -1e9 });
   watcher([{ kind: "connection", state: "online" }]);
   await Promise.resolve();
   assert.ok(now() <= Date.now() - 1e9);

@@ -114,7 +114,8 @@ export class Endpoint extends EndpointBase {
     checkOpenOptions(options);
     const endpoint = await openEndpoint(options, (...parts) => new Endpoint(...parts));
     // A sandboxed frame may not use service workers.
-    if (endpoint.#host === browser) servePushInPage(endpoint).catch(() => undefined);
+    if (endpoint.#host === browser)
+      servePushInPage(endpoint).catch(endpoint.log.onFailure("watching the push subscription"));
     return endpoint;
   }
 
@@ -429,7 +430,8 @@ export class Endpoint extends EndpointBase {
    */
   async close(): Promise<void> {
     // A script closes as soon as its post is certified here. The other members may still lack its vote.
-    if (this.#host !== browser) await this.#drain(AbortSignal.timeout(DRAIN_MS)).catch(() => undefined);
+    if (this.#host !== browser)
+      await this.#drain(AbortSignal.timeout(DRAIN_MS)).catch(this.log.onFailure("sending before closing"));
     await this.#client.close();
   }
 

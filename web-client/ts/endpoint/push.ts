@@ -78,7 +78,7 @@ function addressOf(option: string, address: unknown, base?: string): string {
   try {
     if (typeof address === "string" || isUrl(address)) return new URL(String(address), base).href;
   } catch {
-    // The error of `URL` would show the address, which may contain a secret.
+    // Expected: the TypeError of `URL`. It would show the address, which may contain a secret.
   }
   throw invalidOptions(`\`${option}\` is not an address`);
 }

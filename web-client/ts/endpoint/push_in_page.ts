@@ -1,11 +1,13 @@
 /** What every endpoint in a page does for push, without a call from the app. */
 import type { EndpointEvent, EndpointState } from "../rules/events.js";
+import type { Log } from "../rules/log/log.js";
 import { IS_APP_OPEN } from "../rules/push.js";
 
 /** The part of `Endpoint` that this file uses. */
 interface InPage {
   readonly user: string | undefined;
   readonly state: EndpointState;
+  readonly log: Log;
   events(): AsyncIterable<EndpointEvent>;
   followSubscription(registration: ServiceWorkerRegistration, isServed: boolean): Promise<void>;
 }
@@ -20,7 +22,9 @@ export async function servePushInPage(endpoint: InPage): Promise<void> {
   const follow = async (): Promise<void> => {
     for (const registration of await workers.getRegistrations()) {
       // A service worker opens the device of whoever is logged in. After a failure, the next push or opening tries again.
-      await endpoint.followSubscription(registration, endpoint.user !== undefined).catch(() => undefined);
+      await endpoint
+        .followSubscription(registration, endpoint.user !== undefined)
+        .catch(endpoint.log.onFailure("renewing the push subscription"));
     }
   };
   workers.addEventListener("message", answer);

@@ -103,6 +103,7 @@ export class UserRegistry {
       throw new ConclaveError("registry-untrusted", "the Registry's answer is no list of devices");
     // The endpoint learns that it is retired from a refused call, and an idle one makes none.
     if (listed.some(({ agent, state }) => agent === this.#own && state === "retired"))
+      // Expected: that refusal.
       await this.#client.call("userId", [this.#own]).catch(() => undefined);
     return { userId, devices: listed };
   }

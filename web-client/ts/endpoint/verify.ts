@@ -240,6 +240,7 @@ export async function verify(
   } finally {
     verifier.free();
     // Release a partly read file. Do not wait after an abort, because a pending read may never finish.
+    // Expected: the read error again, which the caller gets from the loop.
     const left = chunks.return?.(undefined)?.catch(() => undefined);
     if (signal?.aborted !== true) await left;
   }

@@ -34,9 +34,10 @@ async function serve(port: MessagePort, { settings, credential, http, logLevels,
     });
   };
   onReleased(page, ending.signal, () => ending.abort());
-  // The page waits for this lock to detect that the worker is gone. Opening reports missing Web Locks.
+  // The page waits for this lock to detect that the worker is gone.
   await acquireLock(workerLockName(page), ending.signal).then(
     (release) => ending.signal.addEventListener("abort", release),
+    // Expected: `store-unavailable` without Web Locks, which the opening below reports.
     () => undefined,
   );
   post({ kind: "started" });
@@ -49,7 +50,7 @@ async function serve(port: MessagePort, { settings, credential, http, logLevels,
       tabOptions(browser, settings, connection, (progress) => post({ kind: "opening", progress }), startThreads),
       ending.signal,
     );
-    const leave = (): void => void client.close().catch(() => undefined);
+    const leave = (): void => void client.close().catch(log.onFailure("closing"));
     ending.signal.addEventListener("abort", leave);
     if (ending.signal.aborted) leave();
     post({ kind: "ready" });

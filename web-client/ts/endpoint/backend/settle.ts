@@ -40,6 +40,7 @@ function keyOf(envelope: Envelope): string | undefined {
     const isDropped = envelope.kind === "group-message" && !isSignedGroupTopic(topics.of(envelope) ?? "");
     return hexOf(encode(clientEnvelope, isDropped ? { ...envelope, signature: undefined } : envelope));
   } catch {
+    // Expected: the error of `encode` for a part that it does not know.
     return undefined;
   }
 }

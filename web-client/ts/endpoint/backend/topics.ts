@@ -112,6 +112,7 @@ function topicOfEnvelope(envelope: Envelope): Topic | undefined {
         return envelope.commitLogId.length === SIGNING_KEY_BYTES ? topics.commitLog(envelope.commitLogId) : undefined;
     }
   } catch {
+    // Expected: the error of a parser for a malformed envelope, which has no topic.
     return undefined;
   }
 }

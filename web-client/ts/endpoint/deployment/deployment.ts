@@ -2,6 +2,8 @@
  * Finds out which deployment answers at an address. Its identifier selects the store. Its Registry's key shows whether the store
  * really belongs to it. See `docs/decisions/0016-store-openings.md`.
  */
+import { errorFields } from "../../rules/log/line.js";
+import { settlementOf } from "../../rules/util/settlement.js";
 import { callOnce } from "../backend/calls.js";
 import { GET_CONFIGURATION } from "../backend/rpcs.js";
 import { ConclaveError } from "../../rules/errors.js";
@@ -41,8 +43,9 @@ export function connectTo(url: string | URL, credential: Credential | undefined,
 export async function identify(host: PlatformHost, connection: Connection, signal?: AbortSignal): Promise<string> {
   const known = await abortable(host.recallIdentifier(connection.url), signal);
   if (known === undefined) return fetchIdentifier(connection, { signal });
-  return fetchIdentifier(connection, { signal, timeoutMs: OFFLINE_AFTER_MS }).catch(() => {
+  return fetchIdentifier(connection, { signal, timeoutMs: OFFLINE_AFTER_MS }).catch((error: unknown) => {
     signal?.throwIfAborted();
+    connection.log.info("opening offline", errorFields(error));
     return known;
   });
 }
@@ -67,9 +70,10 @@ export async function chooseStore(
   name: string,
   signal?: AbortSignal,
 ): Promise<StoreChoice> {
-  const { url } = connection;
+  const { url, log } = connection;
   const remember = async (key: string, identifier: string) => {
-    if ((await host.recallIdentifier(key)) !== identifier) await host.rememberIdentifier(key, identifier);
+    if ((await host.recallIdentifier(key)) !== identifier)
+      await host.rememberIdentifier(key, identifier).catch(log.onFailure("preparing for an offline opening"));
     return identifier;
   };
   const first = await host.firstStore?.(url, name);
@@ -77,12 +81,12 @@ export async function chooseStore(
     // Without an answer, the next opening finds the store by its address.
     const answer = fetchIdentifier(connection, { signal })
       .then((identifier) => remember(url, identifier))
-      .catch(() => undefined);
+      .catch(log.onFailure("identifying the deployment"));
     return { store: first, remember: () => answer.then((identifier) => identifier && remember(first, identifier)) };
   }
   const registryKey = askForRegistryKey(connection);
   // Opening may fail before it looks at the answer.
-  registryKey.catch(() => undefined);
+  void settlementOf(registryKey);
   const identifier = await identify(host, connection, signal);
   const store = await host.defaultStore(identifier, url, name);
   return {

@@ -5,6 +5,8 @@
  * Every tab uses the cache without a lock. The caller checks a file's digest, and no failure here fails a transfer.
  */
 import { ConclaveError } from "../../rules/errors.js";
+import { errorFields } from "../../rules/log/line.js";
+import type { Log } from "../../rules/log/log.js";
 import type { Change, Database, Host, Lookup, Row } from "../host/host.js";
 import type { Bytes } from "../../rules/content/cipher.js";
 
@@ -36,13 +38,15 @@ const writeIndex = (entries: readonly Entry[]): Change => [
 export class FileCache {
   readonly #host: Host;
   readonly #store: string;
+  readonly #log: Log;
   readonly #max: typeof CACHE_MAX;
   /** SQLite refuses a connection's write after that of another. So this tab uses one connection at a time. */
   #previous: Promise<unknown> = Promise.resolve();
 
-  constructor(host: Host, store: string, max = CACHE_MAX) {
+  constructor(host: Host, store: string, log: Log, max = CACHE_MAX) {
     this.#host = host;
     this.#store = store;
+    this.#log = log;
     this.#max = max;
   }
 
@@ -65,6 +69,7 @@ export class FileCache {
 
   /** Caches a ciphertext, unless the signal aborts before the write begins. */
   async write(digest: string, sealed: Bytes, signal: AbortSignal): Promise<void> {
+    // Expected: a TypeError, in an origin without its own storage.
     const { usage, quota } = await this.#host.usage(this.#store).catch(() => ({ usage: null, quota: null }));
     // The store shares this quota, and cannot work without room.
     if ((usage ?? 0) + sealed.length > (quota ?? Infinity) / 2) return;
@@ -100,9 +105,10 @@ export class FileCache {
     this.#previous = this.#previous
       .then(run)
       .catch(async (thrown: unknown) => {
+        this.#log.info("file cache skipped", errorFields(thrown));
         if (thrown instanceof ConclaveError && thrown.code === "corrupt") await this.#host.remove(name);
       })
-      .catch(() => undefined);
+      .catch(this.#log.onFailure("removing the damaged file cache"));
     return this.#previous;
   }
 }

@@ -83,7 +83,7 @@ export class Files {
   constructor(host: Host, store: string, client: EndpointClient, connection: Connection) {
     this.#client = client;
     this.#http = new FileHttp(connection.url, connection.http, host === browser);
-    this.#cache = new FileCache(host, store);
+    this.#cache = new FileCache(host, store, client.log);
     this.#semaphore = new Semaphore(host.fileBytesMax === undefined ? TRANSFERS_AT_ONCE : 1);
     this.#bytesMax = host.fileBytesMax ?? FILE_BYTES_MAX;
     void closingOf(client).then((error) => this.#lifetime.abort(error));

@@ -26,8 +26,10 @@ export async function usersOf(
       const userId = userIdOf(user);
       if (userId !== undefined && (await isDeviceOf(member, userId))) return userId;
     }
-    const userId = await client.call("userId", [member.agent], AbortSignal.timeout(LOOKUP_WAIT_MS)).catch(() => "");
-    return (await isDeviceOf(member, userId)) ? userId : undefined;
+    const userId = await client
+      .call("userId", [member.agent], AbortSignal.timeout(LOOKUP_WAIT_MS))
+      .catch(client.log.onFailure("looking up a user", { device: member.agent }));
+    return userId !== undefined && (await isDeviceOf(member, userId)) ? userId : undefined;
   };
   const devices = [...members].filter(isDevice);
   const found = await abortable(Promise.all(devices.map(find)), signal);

@@ -23,6 +23,7 @@ const storeName = (deployment: string, agent: string) => `conclave ${deployment}
 
 /** The default stores of an agent name, with their keys and backups. `undefined` if the browser does not list databases. */
 async function databasesOf(agent: string): Promise<string[] | undefined> {
+  // Expected: a SecurityError, in a frame that may not store. Taking the lock then reports that.
   const all = await indexedDB.databases?.().catch(() => undefined);
   return all
     ?.map(({ name = "" }) => name)
@@ -65,9 +66,7 @@ export const browser: PlatformHost = {
   },
 
   async rememberIdentifier(url, identifier) {
-    await identifierAt(url)
-      .write(identifier)
-      .catch(() => undefined);
+    await identifierAt(url).write(identifier);
   },
 
   peers(store) {

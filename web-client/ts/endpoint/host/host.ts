@@ -106,7 +106,7 @@ export interface PlatformHost extends Host {
   firstStore?(url: string, name: string): Promise<string | undefined>;
   /** The identifier of the deployment that last answered at `url`, to find a store offline. */
   recallIdentifier(url: string): Promise<string | undefined>;
-  /** Never fails: if the write is lost, the next opening needs the network. */
+  /** If this fails, the next opening needs the network. */
   rememberIdentifier(url: string, identifier: string): Promise<void>;
 }
 

@@ -40,6 +40,7 @@ export function canStore(value: unknown): Promise<boolean> {
       try {
         request.result.createObjectStore("probe").put(value, 0);
       } catch {
+        // Expected: a DataCloneError, which is the answer.
         resolve(false);
       }
       abort(request.transaction as IDBTransaction);
@@ -201,7 +202,7 @@ function abort(transaction: IDBTransaction): void {
   try {
     transaction.abort();
   } catch {
-    // It has already aborted or committed.
+    // Expected: an InvalidStateError, if it has already aborted or committed.
   }
 }
 

@@ -29,6 +29,7 @@ export function onReleased(name: string, signal: AbortSignal, callback: () => vo
     release();
     callback();
   };
+  // Expected: the signal's reason.
   acquireLock(name, signal).then(granted, () => undefined);
 }
 

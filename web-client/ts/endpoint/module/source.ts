@@ -70,6 +70,7 @@ function installedFile(): string | undefined {
   try {
     return node?.getBuiltinModule("node:module").createRequire(String(node.argv[1])).resolve(EXPORTED);
   } catch {
+    // Expected: MODULE_NOT_FOUND, in a bundle.
     return undefined;
   }
 }
@@ -129,6 +130,7 @@ function fromBytes(bytes: BufferSource, place: string): Promise<WebAssembly.Modu
 function isForbidden(): Promise<boolean> {
   return WebAssembly.compile(Uint8Array.from(PREAMBLE)).then(
     () => false,
+    // Expected: the CompileError of a security policy, which is the answer.
     () => true,
   );
 }

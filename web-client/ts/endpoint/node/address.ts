@@ -42,6 +42,7 @@ export function readAddress(file: string): string | undefined {
     const isOurs = isWindows || [path.dirname(address), `${file}.owner`].every((part) => isOwn(fs.lstatSync(part)));
     return lock === lockId(file) && isOurs ? address : undefined;
   } catch {
+    // Expected: ENOENT, if the store has no owner.
     return undefined;
   }
 }
@@ -55,7 +56,7 @@ export function removeAddress(file: string): void {
     fs.rmSync(address, { force: true });
     fs.rmdirSync(path.dirname(address));
   } catch {
-    // Leftovers do no harm.
+    // Expected: EACCES or ENOENT. Leftovers do no harm.
   }
 }
 

@@ -126,7 +126,7 @@ export class SqliteDatabase implements Database {
       try {
         sqlite.exec("ROLLBACK");
       } catch {
-        // After a full disk, SQLite has already rolled back. The first error is the one to report.
+        // Expected: "no transaction is active", because SQLite rolls back by itself on a full disk.
       }
       throw storeError(this.#medium.name, thrown);
     }

@@ -46,13 +46,14 @@ export const files: FileHost = {
   },
 
   async recallIdentifier(url) {
+    // Expected: ENOENT, at the first opening.
     return (await fs.promises.readFile(addressFile(url), "utf8").catch(() => "")) || undefined;
   },
 
   async rememberIdentifier(url, identifier) {
     const file = addressFile(url);
-    const made = fs.promises.mkdir(path.dirname(file), { recursive: true, mode: 0o700 });
-    await made.then(() => fs.promises.writeFile(file, identifier)).catch(() => undefined);
+    await fs.promises.mkdir(path.dirname(file), { recursive: true, mode: 0o700 });
+    await fs.promises.writeFile(file, identifier);
   },
 
   async withLock(store, action, waitMs = 0) {

@@ -47,6 +47,7 @@ export class MemoryPeers implements Peers {
   ownWithin(waitMs: number): Promise<(() => void) | undefined> {
     const deadline = new AbortController();
     const cancel = startTimer(() => deadline.abort(), waitMs);
+    // Expected: the deadline's AbortError.
     return this.own(deadline.signal)
       .catch(() => undefined)
       .finally(cancel);

@@ -23,6 +23,7 @@ export function resolvePath(given: string | URL): string {
   try {
     return fs.realpathSync(file);
   } catch {
+    // Expected: ENOENT, for a new store.
     return file;
   }
 }

@@ -51,7 +51,7 @@ export function closeToOthers(file: string): void {
     try {
       if ((fs.statSync(part).mode & OTHERS) !== 0) fs.chmodSync(part, OWNER_ONLY);
     } catch {
-      // The part is missing, or the disk allows no change. The agent is more useful than the refusal.
+      // Expected: ENOENT for a missing part, or EPERM from a disk without modes. The agent is more useful than a refusal.
     }
   }
 }
@@ -87,7 +87,7 @@ function mountPoints(): string[] {
     const unescape = (_: string, octal: string): string => String.fromCharCode(Number.parseInt(octal, 8));
     return lines.map((line) => (line.split(" ")[4] ?? "").replace(/\\([0-7]{3})/g, unescape));
   } catch {
-    // A sandbox may hide the list.
+    // Expected: EACCES, because a sandbox may hide the list.
     return [];
   }
 }

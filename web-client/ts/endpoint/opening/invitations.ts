@@ -2,6 +2,7 @@
  * Conversations that strangers began, and the options that decide about them. The rules are in the engine. `applyInvitationOptions`
  * runs in the caller's context, because a function cannot be passed to the worker or tab that runs the engine.
  */
+import { errorFields } from "../../rules/log/line.js";
 import type { InvitationOptions, Policy } from "../deployment/open_options.js";
 import { optionCheck } from "../../rules/util/options.js";
 import { ConclaveError } from "../../rules/errors.js";
@@ -62,7 +63,11 @@ function introduce(client: EndpointClient, agents: readonly AgentAddress[]): voi
   const missing = new Set(agents);
   const lookUp = async (wanted: readonly AgentAddress[]): Promise<void> => {
     for (const agent of wanted) {
-      if (missing.delete(agent)) await client.call("choose", ["know", agent]).catch(() => missing.add(agent));
+      if (!missing.delete(agent)) continue;
+      await client.call("choose", ["know", agent]).catch((error: unknown) => {
+        client.log.debug("known agent not found yet", { agent, ...errorFields(error) });
+        missing.add(agent);
+      });
     }
   };
   client.watch((events) => {
@@ -85,8 +90,9 @@ function decideBy(client: EndpointClient, rule: (invitation: Invitation) => bool
       undecided.delete(address);
       try {
         if ((await rule(invitationOf(client, invitation))) === true) await client.call("choose", ["admit", address]);
-      } catch {
+      } catch (error) {
         // The invitation keeps waiting, and `Endpoint.invitations` lists it.
+        client.log.failed("admitting an invitation", error, { conversation: address });
       }
     }
     running -= 1;

@@ -1,4 +1,5 @@
 /** Checks the options of `Endpoint.open`, finds the store, and joins or becomes its owner. */
+import { settlementOf } from "../../rules/util/settlement.js";
 import { createLog } from "../log.js";
 import { loadCore } from "../module/core.js";
 import { ConclaveError } from "../../rules/errors.js";
@@ -90,7 +91,7 @@ async function join<T extends object>(
   void requestPersistence();
   const startWorker = host === browser ? workerStarter({ ...options, onOpening }) : undefined;
   // Preload the module, also for a later takeover. A load failure is reported when the module is needed.
-  if (startWorker === undefined && isPlatform(host)) loadCore(wasm).catch(() => undefined);
+  if (startWorker === undefined && isPlatform(host)) void settlementOf(loadCore(wasm));
   const login = name === undefined ? await findLogin(beforeLogin, user, signal) : undefined;
   const log = beforeLogin.log.child(login?.user ?? String(name));
   const connection = beforeLogin.withLog(log);
@@ -160,6 +161,7 @@ async function requestPersistence(): Promise<boolean> {
   try {
     return await navigator.storage.persist();
   } catch {
+    // Expected: a TypeError, outside a page.
     return false;
   }
 }

@@ -99,7 +99,8 @@ export class SelectedStore implements Store {
   async #requireKnownAddress(host: Host, store: string): Promise<void> {
     const { url, confirmAddress } = this.#options as { url: string | URL; confirmAddress?: boolean };
     if (confirmAddress === true || selectHost(this.#options)[1] !== undefined) return;
-    // `src/endpoint/addresses.rs` writes this row. A damaged store must remain deletable.
+    // `src/endpoint/addresses.rs` writes this row.
+    // Expected: `corrupt`. A damaged store must remain deletable.
     const [row] = (await readValues(host, store, "local", [["addresses"]]).catch(() => undefined)) ?? [];
     const [known, address] = [row && new TextDecoder().decode(row).split("\n"), storedAddress(baseAddress(url))];
     if (known === undefined || known.includes(address)) return;

@@ -6,8 +6,7 @@ import type { EndpointClient } from "../tabs/endpoint_client.js";
 
 /** Wakes the endpoint on each of those events, until it ends. */
 export function watchForWaking(client: EndpointClient): void {
-  // Ignore errors: the endpoint may have ended in the meantime.
-  const wake = () => void client.call("wake", []).catch(() => undefined);
+  const wake = () => void client.call("wake", []).catch(client.log.onFailure("waking the endpoint"));
   const listen = (target: EventTarget | undefined, type: string, listener: () => void): void => {
     // Not the option `signal`: jsdom refuses a signal of Node's.
     target?.addEventListener?.(type, listener);

@@ -1,6 +1,7 @@
 /** Decides whether an endpoint runs in a worker, and in which one. */
 import { errorFields } from "../../rules/log/line.js";
 import type { Log } from "../../rules/log/log.js";
+import { settlementOf } from "../../rules/util/settlement.js";
 import { startDedicated, startShared } from "../../worker_starters.js";
 import { compileCore } from "../module/core.js";
 import { ConclaveError, hasCode } from "../../rules/errors.js";
@@ -56,7 +57,7 @@ function defaultStarter(options: OpenOptions): WorkerStarter | undefined {
     return undefined;
   const http = parseHttpOptions(options);
   // Start the download now. A failure is reported when the module is needed.
-  compileCore(options.wasm).catch(() => undefined);
+  void settlementOf(compileCore(options.wasm));
   return (settings, log) => async (signal) => {
     try {
       const withModule = async () => ({ ...settings, wasm: await compileCore(options.wasm) });

@@ -63,6 +63,7 @@ export class CoreTransport {
   /** Begins everything that the feed and the first proof need. None of it needs the agent, which may still be registering. */
   connect_early(): void {
     const { signal } = this.#closed;
+    // Expected: a `CallFailure`, which the connection has logged. The feed then asks again.
     const ask = (rpc: Rpc, isPublic: boolean) =>
       callOnce(this.connection, rpc, {}, { isPublic, signal }).catch(() => undefined);
     this.#earlyConfiguration = ask(GET_CONFIGURATION, true);

@@ -2,6 +2,7 @@
  * Runs an endpoint in this page or worker: opens the wasm module and passes the tabs' calls to it. Start at `OPERATIONS`.
  */
 import { remoteLogger } from "../../rules/log/logger.js";
+import { settlementOf } from "../../rules/util/settlement.js";
 import type { WasmSource } from "../module/source.js";
 import type { Login } from "../deployment/login.js";
 import type { OpenOptions, Policy } from "../deployment/open_options.js";
@@ -195,7 +196,7 @@ export async function openLocalEndpoint(
   const { name, principalId, store, wasm } = settings;
   const core = await abortable(loadStoreCore(host, wasm), signal);
   const log = connection.log.child(settings.user ?? name);
-  const pool = new CheckerPool(startThreads);
+  const pool = new CheckerPool(startThreads, log);
   const events = new EventHub(host, store, onOpening, pool, log);
   const transport = new CoreTransport(connection.withLog(log), (event) => events.progress(event));
   // Not raced against the signal: the module stops itself, and has closed the store when this rejects.
@@ -235,14 +236,13 @@ export class LocalEndpoint {
       throw error;
     });
     this.#pending.add(result);
-    const forget = (): void => void this.#pending.delete(result);
-    result.then(forget, forget);
+    void settlementOf(result).then(() => this.#pending.delete(result));
     return result;
   }
 
   /** Resolves when every call has settled. An endpoint that has ended settles them all. */
   answered(): Promise<unknown> {
-    return Promise.allSettled(this.#pending);
+    return Promise.all([...this.#pending].map(settlementOf));
   }
 
   /** Returns a function that stops watching. `logLevels` may come from another tab. */

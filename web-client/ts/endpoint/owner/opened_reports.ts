@@ -23,6 +23,7 @@ export async function reportOpened(connection: Connection, signal: AbortSignal):
       failures = 0;
       await sleep(DAY_MS, signal);
     } catch {
+      // Expected: a `CallFailure`, which the connection has logged.
       failures += 1;
       await pause(delayAfter(failures, RETRY_MS_MAX), signal);
     }

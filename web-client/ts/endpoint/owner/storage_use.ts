@@ -39,7 +39,7 @@ export class StorageUse {
       const isHigh = usage !== null && quota !== null && usage >= PRESSURE_HIGH * quota;
       this.#update({ kind: "storage", persisted, usage, quota, pressure: isHigh ? "high" : "none" });
     } catch {
-      // An origin without its own storage has no estimate.
+      // Expected: a TypeError, because an origin without its own storage has no estimate.
     } finally {
       this.#isRefreshing = false;
     }

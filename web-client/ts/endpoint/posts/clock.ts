@@ -13,9 +13,8 @@ export function deploymentClock(client: EndpointClient): () => number {
   let offsetMs = 0;
   const take = (measuredMs: number): void => void (offsetMs = Math.abs(measuredMs) < OFFSET_MS_MIN ? 0 : measuredMs);
   client.watch((events) => {
-    // Ignore errors: the endpoint may have ended in the meantime.
     if (events.some((event) => event.kind === "connection" && event.state === "online"))
-      client.call("clockOffset", []).then(take, () => undefined);
+      client.call("clockOffset", []).then(take, client.log.onFailure("reading the clock offset"));
   });
   return () => Date.now() + offsetMs;
 }

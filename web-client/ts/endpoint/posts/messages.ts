@@ -1,4 +1,5 @@
 /** The async iterator of `Endpoint.messages`, over a tab's subscription to deliveries. */
+import { settlementOf } from "../../rules/util/settlement.js";
 import type { EndpointClient, Subscription } from "../tabs/endpoint_client.js";
 import type { RawDelivery } from "../owner/messages.js";
 import type { Delivery, Message } from "../../rules/types.js";
@@ -46,8 +47,7 @@ export class Messages implements AsyncReader<Delivery> {
     this.#client = client;
     this.#handedOut = readsAhead ? undefined : handedOut;
     this.#takesOver = takeOver === true;
-    // Ignore errors: a failed or closed endpoint has no subscription to cancel.
-    const stop = (): void => void this.return().catch(() => undefined);
+    const stop = (): void => void this.return().catch(client.log.onFailure("unsubscribing"));
     this.#removeAbortListener = () => signal?.removeEventListener("abort", stop);
     if (signal?.aborted === true) this.#ended = true;
     else signal?.addEventListener("abort", stop);
@@ -56,7 +56,7 @@ export class Messages implements AsyncReader<Delivery> {
   /** Calls that overlap run in order, so that the first call gets the first message. */
   next(): Promise<IteratorResult<Delivery, undefined>> {
     const read = (): Promise<IteratorResult<Delivery, undefined>> => this.#read();
-    const reading = (this.#reading?.then(read, read) ?? read()).finally(() => {
+    const reading = (this.#reading === undefined ? read() : settlementOf(this.#reading).then(read)).finally(() => {
       if (this.#reading === reading) this.#reading = undefined;
     });
     this.#reading = reading;
@@ -79,7 +79,7 @@ export class Messages implements AsyncReader<Delivery> {
     } catch (thrown) {
       this.#end();
       // Free the subscription, so that a new iterator can continue after the failure.
-      this.#subscription?.cancel().catch(() => undefined);
+      this.#subscription?.cancel().catch(this.#client.log.onFailure("unsubscribing"));
       throw thrown;
     }
   }

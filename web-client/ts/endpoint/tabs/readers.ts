@@ -4,6 +4,7 @@
  * The reader with the highest rank is active, and the others wait inside `next`. A reader that is handling a delivery stays
  * active until it asks for the next one, so two tabs never handle one message at once.
  */
+import { settlementOf } from "../../rules/util/settlement.js";
 import type { LocalEndpoint } from "../owner/local_endpoint.js";
 import { Deferred } from "../../rules/util/deferred.js";
 
@@ -62,12 +63,13 @@ export class Readers {
     const [active, reader] = [this.#active, this.#readers.at(-1)];
     if (active?.reader === reader || (active?.isHandling === true && this.#readers.includes(active.reader))) return;
     this.#active = reader && { reader, isHandling: false };
-    // A new subscription starts at the oldest unacknowledged delivery. An endpoint that has ended has none to cancel.
+    // A new subscription starts at the oldest unacknowledged delivery.
+    // Expected: `closed`, from an endpoint that has ended and has no subscription to cancel.
     this.#subscription = this.#subscription
       .then((id) => active && this.#endpoint.call("unsubscribe", [id]))
       .catch(() => undefined)
       .then(() => reader && this.#endpoint.call("subscribe", []));
     // `next` reports a failure.
-    this.#subscription.catch(() => undefined);
+    void settlementOf(this.#subscription);
   }
 }

@@ -141,7 +141,8 @@ export class TabClient implements EndpointClient {
     if (takesOver) {
       // These loops end and do not pause: code that a hot reload has replaced must never run again.
       for (const client of this.#neighbours)
-        if (client.#options.store === this.#options.store) client.#subscription?.cancel().catch(nothing);
+        if (client.#options.store === this.#options.store)
+          client.#subscription?.cancel().catch(this.log.onFailure("unsubscribing"));
     } else if (this.#subscription !== undefined) throw alreadyListening();
     const subscription = new TabSubscription(
       () => this.#connected.promise,
@@ -175,7 +176,7 @@ export class TabClient implements EndpointClient {
   /** Leaves the store. The locks, the worker and the database are released in the same event; see `page_lifecycle.ts`. */
   #suspend(): void {
     this.#disconnect();
-    // Ignore a failure to close: `#leave` has already passed it to `giveUp`.
+    // Expected: a failure to close, which `#leave` has already passed to `giveUp`.
     this.#leave(SUSPENDED).catch(nothing);
     // The endpoint may finish closing only after the page has resumed. It must not speak as the owner then.
     this.#epoch = undefined;
@@ -222,6 +223,7 @@ export class TabClient implements EndpointClient {
     // A worker has its own timeout. Until it starts, the store may have no owner.
     const stopped = new Deferred();
     this.#stopOwnerTimer = stopped.resolve;
+    // Expected: the worker's failure, with which `#queueForLock` ends this client.
     starting.then(async (worker) => {
       if (worker !== undefined) return;
       const wait = setTimeout(() => this.#end(locked()), isShared ? OWNER_WAIT_MS : LOCK_WAIT_MS);
@@ -380,6 +382,7 @@ export class TabClient implements EndpointClient {
     try {
       theirs = JSON.parse(agent) as Partial<AgentIdentity> | null;
     } catch {
+      // Expected: a SyntaxError, if the owner runs another release.
       return incompatible();
     }
     const { name, registryKey } = this.#options.agent;

@@ -17,7 +17,7 @@ export function baseAddress(url: string | URL): string {
   try {
     parsed = new URL(String(url), base);
   } catch {
-    // Reported below.
+    // Expected: the TypeError of `URL`. It would show the address, so the error below replaces it.
   }
   if (parsed?.protocol !== "https:" && parsed?.protocol !== "http:")
     throw new TypeError("`url` is not an address that begins with https:// or http://, or in a page with /");

@@ -5,6 +5,7 @@
 import { errorFields } from "../../rules/log/line.js";
 import { Log } from "../../rules/log/log.js";
 import { abortable, linkedController } from "../../rules/util/abort.js";
+import { settlementOf } from "../../rules/util/settlement.js";
 import { sleep, startTimer } from "../time/timer.js";
 import type { ProofSource } from "./agent_proof.js";
 import { type Caller, type Credential, CredentialSource } from "./credential.js";
@@ -342,7 +343,7 @@ export class Connection {
     const abort = new AbortController();
     const response = request(path, body, { ...caller, http: this.#shared.sender, signal: abort.signal });
     // `pull` reports a failure, but a stream may be closed before it is read.
-    response.catch(() => undefined);
+    void settlementOf(response);
     let isPulling = false;
     const pull = async () => {
       if (isPulling) return;

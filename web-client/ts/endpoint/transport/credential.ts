@@ -32,6 +32,7 @@ export function checkToken(token: unknown): string {
     new Headers(fieldsOf({ token }));
     return token;
   } catch {
+    // Expected: the TypeError of `Headers`.
     throw new TypeError("it is not a token: it has a line break or another character that no header can have");
   }
 }

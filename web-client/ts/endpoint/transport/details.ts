@@ -22,6 +22,7 @@ export function detailOf<Detail>(end: End, name: string, table: Table): Detail |
     const detail = details.find(({ typeUrl }) => typeUrl.endsWith(`/${name}`));
     return detail === undefined ? undefined : (decode(table, detail.value) as Detail);
   } catch {
+    // Expected: the error of `decode` for malformed details. The status is reported without them.
     return undefined;
   }
 }

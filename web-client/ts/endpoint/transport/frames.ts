@@ -56,6 +56,7 @@ export function splitHead(bytes: UnsharedBytes): [Headers, UnsharedBytes] | unde
   try {
     return [new Headers([...parseLines(bytes.subarray(HEADER_BYTES, end))]), bytes.subarray(end)];
   } catch {
+    // Expected: the TypeError of `Headers` for a malformed name or value.
     return undefined;
   }
 }

@@ -56,7 +56,7 @@ function parseHeaders(headers: HeadersInit): HttpSettings["headers"] {
     const entries = [...new Headers(headers)];
     return entries.length === 0 ? undefined : Object.fromEntries(entries);
   } catch {
-    // The platform's error is left out: it quotes the value, which may be a secret.
+    // Expected: the TypeError of `Headers`. It quotes the value, which may be a secret.
     throw new TypeError("`headers` has a name or a value that HTTP does not allow");
   }
 }

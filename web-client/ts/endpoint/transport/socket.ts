@@ -47,7 +47,7 @@ export function hasWebSockets(): boolean {
     process?.getBuiltinModule?.("node:perf_hooks").performance.dispatchEvent?.(new Event("conclave"));
     return true;
   } catch {
-    // A window of Electron has Node too, but the browser's WebSocket.
+    // Expected: a TypeError, if `Event` is not Node's. A window of Electron has Node too, but the browser's WebSocket.
     return String(WebSocket).includes("[native code]");
   }
 }
@@ -61,7 +61,7 @@ export function connectEarly(url: string, signal: AbortSignal): () => WebSocket 
   try {
     socket = connect(url, [CALLS_SUBPROTOCOL, SUBPROTOCOL]);
   } catch {
-    // The stream's own attempt reports this.
+    // Expected: a SecurityError, which the stream's own attempt reports.
   }
   const take = () => {
     const taken = socket;

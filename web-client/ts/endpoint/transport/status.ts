@@ -146,6 +146,7 @@ function base64Decoded(text: string): Uint8Array {
   try {
     return Uint8Array.from(atob(text.trim()), (character) => character.charCodeAt(0));
   } catch {
+    // Expected: the InvalidCharacterError of `atob`.
     return new Uint8Array();
   }
 }

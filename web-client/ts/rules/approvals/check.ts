@@ -67,6 +67,7 @@ export function claimsOf(card: GeneralJws): Member | undefined {
       isRegistryTime(issuedAt);
     return isValid ? { agent: `agent:${agentName}`, agentId, principalId, publicKey, issuedAt } : undefined;
   } catch {
+    // Expected: a parser's error for a malformed card.
     return undefined;
   }
 }

@@ -56,6 +56,7 @@ export function editProblem({ editable }: RequestPayload, edit: Edit): string | 
       const problem = compile(editable?.[key])(value, path);
       if (problem !== undefined) return problem;
     } catch {
+      // Expected: the error of `compile` for an unsupported schema.
       return `${path} has a schema that this release does not support`;
     }
   }
@@ -78,6 +79,7 @@ function canBeCarried(request: RequestPayload, { statement }: Decision): boolean
     encodeContent([statement]);
     return canonicalBytes(statement).length <= decisionBytesMax(request);
   } catch {
+    // Expected: `content-invalid`, which is the answer.
     return false;
   }
 }

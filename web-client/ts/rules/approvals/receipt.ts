@@ -66,6 +66,7 @@ export function parseReceipt(text: string): Receipt | "newer-format" | { readonl
   try {
     value = JSON.parse(text);
   } catch {
+    // Expected: a SyntaxError.
     return { malformed: "it is not JSON" };
   }
   // With any other spelling, two readers could see two values, for example where a key occurs twice.

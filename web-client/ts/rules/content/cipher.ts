@@ -23,6 +23,7 @@ export const encrypt = (key: string, plain: Bytes): Promise<Bytes> => run("encry
 
 /** Returns `undefined` if the ciphertext was not made with this key. */
 export const decrypt = (key: string, sealed: Bytes): Promise<Bytes | undefined> =>
+  // Expected: Web Crypto's OperationError, which gives no reason.
   run("decrypt", key, sealed).catch(() => undefined);
 
 /** The SHA-256 in lower-case hexadecimal, as `sha256sum` prints it. */

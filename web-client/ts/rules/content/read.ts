@@ -121,6 +121,7 @@ function isSchema(value: unknown): boolean {
     compile(value);
     return isObject(value);
   } catch {
+    // Expected: the error of `compile` for an unsupported schema.
     return false;
   }
 }

@@ -15,6 +15,7 @@ export function parseJwk(text: string): Ed25519Jwk | undefined {
     const key = JSON.parse(text) as Ed25519Jwk;
     return typeof key.x === "string" ? key : undefined;
   } catch {
+    // Expected: a SyntaxError, for example for a fingerprint.
     return undefined;
   }
 }

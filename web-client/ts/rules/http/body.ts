@@ -67,6 +67,7 @@ function fieldsOf(bytes: Uint8Array, names: readonly string[]): Record<string, u
     text = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true }).decode(bytes);
     value = JSON.parse(text);
   } catch {
+    // Expected: the TypeError of the decoder, or a SyntaxError that would quote the body.
     throw invalidOptions("the body is not JSON in UTF-8");
   }
   if (!isObject(value)) throw invalidOptions("the body is not a JSON object");

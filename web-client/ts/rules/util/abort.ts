@@ -14,7 +14,6 @@ export async function abortable<T>(promise: Promise<T>, signal: AbortSignal | un
     return await Promise.race([promise, aborted]);
   } finally {
     if (stop !== undefined) signal.removeEventListener("abort", stop);
-    promise.catch(() => undefined);
   }
 }
 

@@ -1,3 +1,5 @@
+import { settlementOf } from "./settlement.js";
+
 /** An async task that never runs twice at once. All calls that arrive during a run are coalesced into one further run. */
 export class CoalescingTask<T> {
   readonly #work: () => Promise<T>;
@@ -20,7 +22,7 @@ export class CoalescingTask<T> {
       this.#next = undefined;
       return this.#work();
     });
-    this.#running = this.#next.catch(() => undefined);
+    this.#running = settlementOf(this.#next);
     return this.#next;
   }
 }

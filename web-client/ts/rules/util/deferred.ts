@@ -1,3 +1,5 @@
+import { settlementOf } from "./settlement.js";
+
 /** A promise with the functions that settle it. `Promise.withResolvers` does the same, but only since 2024. */
 export class Deferred<T = void> {
   resolve!: (value: T) => void;
@@ -9,6 +11,6 @@ export class Deferred<T = void> {
 
   constructor() {
     // It may be rejected while nobody waits.
-    this.promise.catch(() => undefined);
+    void settlementOf(this.promise);
   }
 }

@@ -1,3 +1,5 @@
+import { settlementOf } from "./settlement.js";
+
 /** A serial queue for each name, like a keyed mutex: the jobs of one name run in order, and those of different names concurrently. */
 export class KeyedQueue<Name> {
   readonly #last = new Map<Name, Promise<unknown>>();
@@ -7,7 +9,7 @@ export class KeyedQueue<Name> {
   run<T>(name: Name, job: () => Promise<T>): Promise<T> {
     const result = (this.#last.get(name) ?? Promise.resolve()).then(job);
     const forget = (): void => void (this.#last.get(name) === last && this.#last.delete(name));
-    const last = result.then(forget, forget);
+    const last = settlementOf(result).then(forget);
     this.#last.set(name, last);
     return result;
   }

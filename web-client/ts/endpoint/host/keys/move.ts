@@ -150,6 +150,7 @@ function parseAgent({ agent = "" }: Locals): AgentRow | undefined {
     // The name becomes part of a database's name, where a space would select the key or the backup of another store.
     return row.agent_name.match(/^[a-z0-9-]+$/) && typeof row.seed === "string" ? row : undefined;
   } catch {
+    // Expected: a SyntaxError or TypeError for a malformed row, which the caller reports.
     return undefined;
   }
 }

@@ -57,12 +57,14 @@ export async function openFile(file: Blob, passphrase: string): Promise<Page[]> 
     if (checksum.join() !== new Uint8Array(await read(CHECKSUM_BYTES)).join())
       throw new TypeError("its header was changed");
     const decrypt = await frameCipher("decrypt", passphrase, header.slice(MAGIC.length, MAGIC.length + SALT_BYTES));
+    // Expected: Web Crypto's OperationError, which gives no reason.
     await decrypt(header.slice(-TAG_BYTES)).catch(() => {
       throw new ConclaveError("wrong-passphrase", "the passphrase does not open this file");
     });
     const pages: Page[] = [];
     for (;;) {
       const sealed = await read(new DataView(await read(LENGTH_BYTES)).getUint32(0));
+      // Expected: an OperationError again. The key is right, so the bytes are wrong.
       const frame = await decrypt(sealed).catch(() => Promise.reject(new TypeError("its content was changed")));
       if (frame.byteLength === 0) break;
       pages.push(parsePage(new Uint8Array(frame)));

@@ -72,6 +72,7 @@ export function seedVault(host: Host, store: string): SeedVault {
         .decrypt({ name: "AES-GCM", iv: bytes.slice(0, NONCE_BYTES) }, key, bytes.slice(NONCE_BYTES))
         .then(
           (seed) => toBase64url(new Uint8Array(seed)),
+          // Expected: an OperationError, if another key has encrypted the seed.
           () => undefined,
         );
     },

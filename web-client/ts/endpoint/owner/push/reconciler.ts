@@ -5,6 +5,7 @@
  * It runs when the topics change and when a renewal is due, and retries a failure with exponential backoff. `recipient.ts` computes
  * and sends the differences.
  */
+import { settlementOf } from "../../../rules/util/settlement.js";
 import type { Rpc } from "../../backend/calls.js";
 import type { Handle } from "../../../conclave_web_client.js";
 import { type ConclaveError, hasCode } from "../../../rules/errors.js";
@@ -70,7 +71,7 @@ export class PushReconciler {
       return recipient;
     });
     // A row that cannot be read fails the calls for push, and nothing else.
-    this.loaded = this.#free = this.#recipient.catch(() => undefined);
+    this.loaded = this.#free = this.#recipient.catch(events.log.onFailure("reading the push settings"));
     events.topicsChanged = () => this.#changed?.abort();
     void events.ended.promise.then(() => {
       this.#closed.abort();
@@ -107,6 +108,7 @@ export class PushReconciler {
   async flush(): Promise<boolean> {
     await this.loaded;
     if (this.#changed === undefined) return false;
+    // Expected: the failure that `#update` has reported as an event.
     await this.#update().catch(() => undefined);
     return true;
   }
@@ -144,7 +146,7 @@ export class PushReconciler {
         await sleep(RENEW_MS, changed.signal);
         await sleep(GAP_MS, signal);
       } catch {
-        // `#update` has reported it.
+        // Expected: the failure that `#update` has reported as an event.
         failures += 1;
         await pause(delayAfter(failures, RETRY_MS_MAX), signal);
       }
@@ -179,7 +181,7 @@ export class PushReconciler {
       this.#report(recipient.isEnabled, problem);
       return problem;
     });
-    this.#free = result.catch(() => undefined);
+    this.#free = settlementOf(result);
     return result;
   }
 

@@ -1,4 +1,6 @@
 /** A thread pool that verifies batches of one store's records. The rules are in `engine/startup/record_batch.rs`. */
+import { errorFields } from "../../../rules/log/line.js";
+import type { Log } from "../../../rules/log/log.js";
 
 /** Resolves to whether a batch is valid. Rejects if the batch could not be checked. */
 export type Check = (batch: Uint8Array) => Promise<boolean>;
@@ -15,8 +17,10 @@ export class CheckerPool {
   readonly #threads = new Map<Check, number>();
   readonly #closed = new AbortController();
   readonly #startThreads: StartThreads | undefined;
+  readonly #log: Log;
 
-  constructor(startThreads: StartThreads | undefined) {
+  constructor(startThreads: StartThreads | undefined, log: Log) {
+    this.#log = log;
     this.#startThreads = startThreads;
   }
 
@@ -28,7 +32,10 @@ export class CheckerPool {
       return true;
     };
     const starting = this.#startThreads?.(this.#closed.signal) ?? [];
-    return Promise.any(starting.map((thread) => thread.then(add))).catch(() => false);
+    return Promise.any(starting.map((thread) => thread.then(add))).catch((error: unknown) => {
+      if (starting.length > 0) this.#log.info("no verifier thread can start", errorFields(error));
+      return false;
+    });
   }
 
   /** Resolves to `true` if a thread has found the batch valid. Otherwise the caller must check it. Never rejects. */
@@ -51,7 +58,8 @@ export class CheckerPool {
     for (const [thread, running] of this.#threads) {
       for (const job of this.#waiting.splice(0, BATCHES_A_THREAD - running)) {
         this.#count(thread, 1);
-        const giveBack = (): void => {
+        const giveBack = (error: unknown): void => {
+          this.#log.debug("verifier thread ended", errorFields(error));
           this.#threads.delete(thread);
           this.#waiting.unshift(job);
         };

@@ -62,6 +62,7 @@ export function serveChecks(): void {
   addEventListener("message", ({ data }) => {
     answer(data).then(
       (verdict) => postMessage(verdict),
+      // Expected: `module-unavailable`. The pool logs the end of this thread, and its owner verifies the records.
       () => postMessage(null),
     );
   });
@@ -73,6 +74,7 @@ function isClassicWorker(): boolean {
     (globalThis as unknown as { importScripts(): void }).importScripts();
     return true;
   } catch {
+    // Expected: the TypeError of a module worker, which is the answer.
     return false;
   }
 }

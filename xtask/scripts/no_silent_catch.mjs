@@ -1,0 +1,72 @@
+// A plugin for oxlint with one rule, `conclave/no-silent-catch`: no code drops an error in silence.
+//
+// A handler must use its error: log it, test it, or pass it on. Otherwise a comment that begins with "Expected:" must name the
+// error. That comment stands in the handler, or directly above the handler's line or statement.
+
+/** A node of the ESTree, or the rule's context. oxlint exports no types for them. @typedef {any} Node */
+
+const MESSAGE = "This drops an error. Log it, pass it on, or name it in a comment that begins with `Expected:`.";
+
+/** The position of the rejection handler among the arguments of a promise's methods. */
+const HANDLER_INDEX = new Map([
+  ["catch", 0],
+  ["then", 1],
+]);
+
+const isFunction = (/** @type {Node} */ node) => /Function(Expression|Declaration)$/.test(node?.type);
+
+/** @param {Node} context */
+function create(context) {
+  const { sourceCode } = context;
+
+  /** Whether a function or a `catch` clause reads its first parameter. */
+  function usesError(/** @type {Node} */ handler) {
+    const parameter = handler.param ?? handler.params?.[0];
+    if (!parameter) return false;
+    if (parameter.type !== "Identifier") return true;
+    const isRead = (/** @type {Node} */ { name, references }) => name === parameter.name && references.length > 0;
+    return sourceCode.getDeclaredVariables(handler).some(isRead);
+  }
+
+  /** The value of a name that this file defines, such as `const ignore = () => {}`. Any other node is returned as it is. */
+  function resolve(/** @type {Node} */ node) {
+    if (node.type !== "Identifier") return node;
+    for (let scope = sourceCode.getScope(node); scope; scope = scope.upper) {
+      const definition = scope.set.get(node.name)?.defs[0];
+      if (definition) return definition.type === "FunctionName" ? definition.node : definition.node.init;
+    }
+    return node;
+  }
+
+  function reportUnlessExpected(/** @type {Node} */ node) {
+    let statement = node;
+    while (!/(Statement|Declaration|Definition)$/.test(statement.type)) statement = statement.parent;
+    if (statement.parent.type.startsWith("Export")) statement = statement.parent;
+    const isOnLineAbove = (/** @type {Node} */ comment) => comment.loc.end.line === node.loc.start.line - 1;
+    const comments = [
+      ...sourceCode.getCommentsInside(node),
+      ...sourceCode.getCommentsBefore(statement),
+      ...sourceCode.getAllComments().filter(isOnLineAbove),
+    ];
+    if (!comments.some(({ value }) => /^ Expected: \S/.test(value))) context.report({ node, message: MESSAGE });
+  }
+
+  return {
+    CatchClause(/** @type {Node} */ clause) {
+      if (!usesError(clause)) reportUnlessExpected(clause);
+    },
+    CallExpression(/** @type {Node} */ call) {
+      const method = call.callee.property?.name;
+      if (method === "allSettled") {
+        // Its results are read only if they get a name, or if a loop takes them.
+        const { parent } = call.parent.type === "AwaitExpression" ? call.parent : call;
+        if (!["VariableDeclarator", "ForOfStatement"].includes(parent.type)) reportUnlessExpected(call);
+      }
+      const argument = call.arguments[HANDLER_INDEX.get(method) ?? -1];
+      const handler = argument && resolve(argument);
+      if (isFunction(handler) && !usesError(handler)) reportUnlessExpected(argument);
+    },
+  };
+}
+
+export default { meta: { name: "conclave" }, rules: { "no-silent-catch": { create } } };
