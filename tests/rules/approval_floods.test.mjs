@@ -6,6 +6,7 @@ import { PostReader } from "../../target/client-package/dist/app/approvals/post_
 import { checkAuthored } from "../../target/client-package/dist/app/receipt/statements.js";
 import { helloContent } from "../../target/client-package/dist/rules/approvals/format.js";
 import { ConclaveError } from "../../target/client-package/dist/rules/errors.js";
+import { Log } from "../../target/client-package/dist/rules/log/log.js";
 import { KeyedQueue } from "../../target/client-package/dist/rules/util/keyed_queue.js";
 import { ask, registry, shop } from "../support/receipts.mjs";
 
@@ -30,7 +31,7 @@ test("a reader goes on acknowledging after somebody else has come first", async 
     yield { message: hello("a"), acknowledge: () => Promise.reject(new ConclaveError("not-found", "it is gone")) };
     yield { message: hello("b"), acknowledge: async () => acknowledged.push("b") };
   }
-  await readerOf({ inbox }, async () => undefined).acknowledge(new AbortController().signal);
+  await readerOf({ inbox, log: new Log({}) }, async () => undefined).acknowledge(new AbortController().signal);
   assert.deepEqual(acknowledged, ["b"]);
 });
 

@@ -15,6 +15,7 @@ import { type Asked, INDEX, withDecision } from "../../rules/approvals/asked.js"
 import { decisionProblem } from "../../rules/approvals/outcome.js";
 import { sortable } from "../../rules/approvals/times.js";
 import { parseStatement } from "../../rules/content/statement.js";
+import { errorFields } from "../../rules/log/line.js";
 import type { Address, AgentAddress, Post } from "../../rules/types.js";
 import { abortable, linkedController } from "../../rules/util/abort.js";
 import { Deferred } from "../../rules/util/deferred.js";
@@ -25,7 +26,7 @@ import { deviceOf, userOf } from "../users/devices.js";
 import { type CatchingUp, catchingUpOf } from "./catching_up.js";
 import { SentRequests } from "./sent_requests.js";
 import { type Trigger, isPostedTo, Reconciler, type PassResult, type DecisionSource } from "./reconciler.js";
-import { PostReader, type ReadPost } from "./post_reader.js";
+import { idsOfPost, PostReader, type ReadPost } from "./post_reader.js";
 import { timeIn } from "./table.js";
 
 /** How many due approvals are worked on at once. */
@@ -34,11 +35,9 @@ const DUE_AT_ONCE = 8;
 /** The timer's delay for overdue work. A pass is usually running for it already, and a failing store must not cause a busy loop. */
 const OVERDUE_WAIT_MS = 2_000;
 
-const ignore = (): void => undefined;
-
 export class Asker {
   /** Receives the errors of background passes, and the limits that block a post. The failed work is retried automatically. */
-  onFailure: (error: unknown) => void = ignore;
+  onFailure: (error: unknown) => void = (error) => this.#endpoint.log.warn("approval delayed", errorFields(error));
 
   readonly #endpoint: Endpoint;
   readonly #sentRequests: SentRequests;
@@ -55,6 +54,7 @@ export class Asker {
   readonly #failed = new Set<string>();
   readonly #dueWork = new CoalescingTask(() => this.#reconcileDue());
   readonly #timerUpdate = new CoalescingTask(() => this.#setTimer());
+  readonly #logScheduleFailure = (error: unknown): void => this.#endpoint.log.failed("scheduling approvals", error);
   #timer: { readonly dueAt: number; cancel(): void } | undefined;
 
   /** Use `endpoint.part(Asker)`. */
@@ -75,9 +75,9 @@ export class Asker {
       include: (device) => this.#reader.include(device),
     };
     this.#catchingUp.begin();
-    this.#sentRequests.watch(() => void this.#timerUpdate.run().catch(ignore));
-    this.#reader.acknowledge(this.#closed.signal).catch(ignore);
-    this.#dueWork.run().catch(ignore);
+    this.#sentRequests.watch(() => void this.#timerUpdate.run().catch(this.#logScheduleFailure));
+    this.#reader.acknowledge(this.#closed.signal).catch(endpoint.log.onFailure("acknowledging posts"));
+    this.#dueWork.run().catch(this.#logScheduleFailure);
     void this.#watch();
   }
 
@@ -120,9 +120,12 @@ export class Asker {
 
   async #watch(): Promise<void> {
     for await (const event of this.#endpoint.events()) {
-      if (event.kind === "post") this.#reader.take(event, event.stage === "certified").catch(ignore);
+      if (event.kind === "post") void this.#reader.tryTake(event, event.stage === "certified");
       // The hello of a device that waits to be accepted is not read.
-      if (event.kind === "invitation" && event.isWaiting) this.#handleHello(event.from).catch(ignore);
+      if (event.kind === "invitation" && event.isWaiting)
+        this.#handleHello(event.from).catch(
+          this.#endpoint.log.onFailure("handling a hello", { conversation: event.from }),
+        );
       if (event.kind === "missed" || (event.kind === "connection" && event.state === "online")) {
         this.#catchingUp.begin();
         for (const key of this.#failed) void this.#reconcileInBackground(key, { since: Date.now() });
@@ -145,19 +148,27 @@ export class Asker {
    * Verifies a decision, and stores it in its device's `Recipient`. Only a device that was asked has one, so a stranger can store
    * nothing.
    */
-  #takeDecision({ author, hash, reading }: ReadPost): Promise<void> {
+  #takeDecision(post: ReadPost): Promise<void> {
+    const { author, hash, reading } = post;
     return this.#decisionWrites.run(author, async () => {
       const statement = parseStatement(reading.approval?.statement, "decision");
       const recipient = statement && (await this.#sentRequests.findRecipient(statement.payload.request, author));
-      if (statement === undefined || recipient === undefined) return;
+      const ids = { key: recipient?.key, approval: statement?.payload.request, ...idsOfPost(post) };
+      const ignore = (reason: string) => this.#endpoint.log.debug("decision ignored", { ...ids, reason });
+      if (statement === undefined || recipient === undefined) return ignore("the device was not asked");
       const { request, ending } = await this.#sentRequests.get(recipient.key);
-      const decision = ending ? undefined : await checkAuthored(this.#endpoint, statement, author);
-      if (decision === undefined || decisionProblem(request, decision) !== undefined) return;
+      if (ending !== undefined) return ignore("the approval has ended");
+      const decision = await checkAuthored(this.#endpoint, statement, author);
+      if (decision === undefined) return ignore("the post's author has not signed it");
+      const problem = decisionProblem(request, decision);
+      if (problem !== undefined) return ignore(problem);
       // A device that repeats itself must not queue one pass after another.
-      if (withDecision(recipient, decision, hash) === recipient) return;
+      if (withDecision(recipient, decision, hash) === recipient)
+        return ignore("the device has decided before, or is retired");
       const { state } = await this.#sentRequests.changeRecipient(recipient, (stored) =>
         withDecision(stored, decision, hash),
       );
+      this.#endpoint.log.debug("decision received", ids);
       // The stored recipient makes a pass due, so nothing is lost if this one fails.
       if (state.kind === "new") void this.#reconcileInBackground(recipient.key, { since: Date.now() });
     });
@@ -172,7 +183,9 @@ export class Asker {
       const helloFrom = await userOf(endpoint, device, { signal });
       if (helloFrom === undefined) return;
       // If the lookup fails, the passes store their next attempt.
-      const stored = await deviceOf(endpoint, device, { maxAgeMs: Infinity, signal }).catch(ignore);
+      const stored = await deviceOf(endpoint, device, { maxAgeMs: Infinity, signal }).catch(
+        endpoint.log.onFailure("looking up devices", { user: helloFrom }),
+      );
       if (stored && stored.state === "retired") return;
       // One at a time, so that a click on the first request does not wait for the commits of all the others.
       for await (const { target } of this.#sentRequests.scan(INDEX.to(helloFrom), sortable(endpoint.now()))) {
@@ -192,7 +205,7 @@ export class Asker {
         await this.#reconcileInBackground(entry.target, trigger);
       }
     };
-    await Promise.allSettled(Array.from({ length: DUE_AT_ONCE }, work));
+    await Promise.all(Array.from({ length: DUE_AT_ONCE }, () => work().catch(this.#logScheduleFailure)));
     await this.#timerUpdate.run();
   }
 
@@ -204,7 +217,7 @@ export class Asker {
     this.#timer?.cancel();
     const work = (): void => {
       this.#timer = undefined;
-      this.#dueWork.run().catch(ignore);
+      this.#dueWork.run().catch(this.#logScheduleFailure);
     };
     this.#timer = { dueAt, cancel: startTimer(work, dueAt - now) };
   }

@@ -6,6 +6,7 @@
  * endpoints.
  */
 import { sleepOrThrow, type Endpoint, type ConversationCache, withDeadline } from "../../endpoint/index.js";
+import type { Log } from "../../rules/log/log.js";
 import type { AgentAddress } from "../../rules/types.js";
 import { linkedController } from "../../rules/util/abort.js";
 import type { PostReader } from "./post_reader.js";
@@ -27,19 +28,23 @@ export interface CatchingUp {
 
 export const catchingUpOf = (endpoint: Endpoint, reader: PostReader, closed: AbortSignal): CatchingUp =>
   endpoint.conversationCache
-    ? forEachPass(endpoint.conversationCache, reader, closed)
+    ? forEachPass(endpoint.conversationCache, reader, endpoint.log, closed)
     : new AfterAbsence(endpoint, reader, closed);
 
 /** A Durable Object receives nothing for an unloaded conversation, and a webhook may be lost. So every run loads and reads its own. */
-function forEachPass(cache: ConversationCache, reader: PostReader, closed: AbortSignal): CatchingUp {
+function forEachPass(cache: ConversationCache, reader: PostReader, log: Log, closed: AbortSignal): CatchingUp {
   return {
-    begin: () => void reader.catchUp().catch(() => undefined),
+    begin: () => void reader.catchUp().catch(log.onFailure("reading missed decisions")),
     forPass() {
       const progress = {
         isDone: false,
         async wait(devices: readonly AgentAddress[]): Promise<void> {
           await withDeadline({ ms: WAIT_MS_MAX }, closed, (signal) =>
-            Promise.allSettled(devices.map((device) => cache.read(device, signal))),
+            Promise.all(
+              devices.map((conversation) =>
+                cache.read(conversation, signal).catch(log.onFailure("loading a conversation", { conversation })),
+              ),
+            ),
           );
           await reader.takeLoaded((address) => devices.includes(address as AgentAddress));
           progress.isDone = true;
@@ -82,7 +87,7 @@ class AfterAbsence implements CatchingUp, Progress {
     const stop = linkedController(this.#closed);
     const over = this.#read(stop.signal)
       // A store that fails also fails the pass that waits here.
-      .catch(() => undefined)
+      .catch(this.#endpoint.log.onFailure("reading missed decisions"))
       .then(() => {
         stop.abort();
         if (this.#running?.stop === stop) this.#running = undefined;

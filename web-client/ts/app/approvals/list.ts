@@ -90,6 +90,7 @@ export class ApprovalList {
     this.#receiver = new RequestReceiver(endpoint, from);
     void this.#follow();
     this.#live = new LiveValue<ApprovalsState>(
+      endpoint.log,
       { isLoading: true, requests: [], hasOlder: false, loadOlder: this.#loadOlder },
       () => this.#read(),
       (refresh) => this.#watch(refresh),
@@ -121,7 +122,7 @@ export class ApprovalList {
   }
 
   #refresh(): void {
-    if (this.#live.isWatched) this.#live.load().catch(() => undefined);
+    if (this.#live.isWatched) this.#live.refresh();
   }
 
   #watch(refresh: () => void): () => void {

@@ -18,6 +18,9 @@ const TAKEN_MAX = 4_096;
 /** A post that another agent has written in its direct conversation. */
 export type ReadPost = Post & { readonly reading: ContentReading };
 
+/** The fields by which the log names a post in a direct conversation. */
+export const idsOfPost = ({ author, postId }: Post) => ({ conversation: author, post: postId });
+
 /** Selects and processes posts. `Asker` consumes decisions and hellos, and `RequestReceiver` requests and outcomes. */
 export interface PostConsumer {
   /** The key prefix of this consumer's history cursors. */
@@ -67,6 +70,11 @@ export class PostReader {
     return true;
   }
 
+  /** Like {@link take}, but logs a failure, and then resolves with `undefined`. */
+  tryTake(post: Post & { readonly address: Address }, isCertified: boolean): Promise<boolean | undefined> {
+    return this.take(post, isCertified).catch(this.#endpoint.log.onFailure("reading a post", idsOfPost(post)));
+  }
+
   /** Takes every post that the store has now. It needs no network. */
   catchUp(): Promise<void> {
     return this.#catchingUp.run();
@@ -75,7 +83,7 @@ export class PostReader {
   /** Acknowledges the consumer's posts once they are taken, until `signal` aborts. Otherwise they would stay in the inbox for ever. */
   async acknowledge(signal: AbortSignal): Promise<void> {
     for await (const { message, acknowledge } of this.#endpoint.inbox({ follow: true, signal })) {
-      if (!(await this.take(message, true).catch(() => false))) continue;
+      if (!(await this.tryTake(message, true))) continue;
       await acknowledge().catch((thrown: unknown) => {
         // Another tab, a thread or `serve` came first.
         if (!hasCode(thrown, "not-found")) throw thrown;
@@ -87,13 +95,13 @@ export class PostReader {
   async takeLoaded(wanted: (conversation: Address) => boolean): Promise<void> {
     await this.#takeUncertified(wanted);
     for await (const { message } of this.#endpoint.inbox())
-      if (wanted(message.address)) await Promise.allSettled([this.#takeStatement(message, true)]);
+      if (wanted(message.address)) await this.#takeStatement(message, true);
   }
 
   /** Call it first: a post that is certified meanwhile is then found twice, and not lost. */
   async #takeUncertified(wanted: (conversation: Address) => boolean): Promise<void> {
     const posts = this.#endpoint.state.posts.filter(({ address }) => wanted(address));
-    await Promise.allSettled(posts.map((post) => this.#takeStatement(post, false)));
+    await Promise.all(posts.map((post) => this.#takeStatement(post, false)));
   }
 
   async #readStore(): Promise<void> {
@@ -115,14 +123,15 @@ export class PostReader {
   async #readHistory(address: AgentAddress, from: number): Promise<void> {
     let read = from;
     for await (const post of this.#endpoint.history(address, { after: from })) {
-      const [taken] = await Promise.allSettled([this.#takeStatement({ ...post, address }, true)]);
-      if (taken.status === "fulfilled" && post.position === read) read += 1;
+      const isDone = await this.#takeStatement({ ...post, address }, true);
+      if (isDone && post.position === read) read += 1;
     }
     await this.#endpoint.values.update<number>(this.#consumer.cursors + address, (other = 0) => Math.max(other, read));
   }
 
-  /** Skips a hello: handling one waits until this reader has caught up, which would deadlock. */
-  async #takeStatement(post: Post & { readonly address: Address }, isCertified: boolean): Promise<void> {
-    if (post.author === post.address && readContent(post.content).approval) await this.take(post, isCertified);
+  /** Skips a hello: handling one waits until this reader has caught up, which would deadlock. Resolves with `false` after a failure. */
+  async #takeStatement(post: Post & { readonly address: Address }, isCertified: boolean): Promise<boolean> {
+    const isStatement = post.author === post.address && readContent(post.content).approval !== undefined;
+    return !isStatement || (await this.tryTake(post, isCertified)) !== undefined;
   }
 }

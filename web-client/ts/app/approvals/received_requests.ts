@@ -34,7 +34,7 @@ import { KeyedQueue } from "../../rules/util/keyed_queue.js";
 import { CoalescingTask } from "../../rules/util/coalescing_task.js";
 import { checkAuthored, checkStatement, signStatement } from "../receipt/statements.js";
 import { storeOnce } from "../posts/store_once.js";
-import type { ReadPost } from "./post_reader.js";
+import { idsOfPost, type ReadPost } from "./post_reader.js";
 import { scan, Table } from "./table.js";
 
 /** What a person has chosen. */
@@ -94,7 +94,7 @@ export class ReceivedRequests {
     if (!isEqual({ verdict, edit, note }, choice))
       throw new ConclaveError("idempotency-conflict", "this device has already decided the request in another way");
     // The decision is stored. If its post cannot be, it stays `sending`, and `postAll` tries again.
-    await this.#post(stored).catch(() => undefined);
+    await this.#post(stored).catch(endpoint.log.onFailure("posting a decision", { approval: request.hash }));
   }
 
   /** Posts the decisions that a crash or a failure has left without a post. */
@@ -104,7 +104,7 @@ export class ReceivedRequests {
 
   async #postAll(): Promise<void> {
     for await (const { target } of scan(this.#endpoint, RECEIVED_INDEX.unposted))
-      await this.#post(await this.table.find(target)).catch(() => undefined);
+      await this.#post(await this.table.find(target)).catch(this.#endpoint.log.onFailure("posting a decision"));
   }
 
   async #post(received: Received | undefined): Promise<void> {
@@ -116,31 +116,39 @@ export class ReceivedRequests {
       after: delivered?.post ?? null,
     });
     const { postId } = await storeOnce(endpoint, asker, `decision-${id}`, content);
+    endpoint.log.debug("decision posted", { approval: id, conversation: asker, post: postId });
     await this.table.change(nameOf(received), (stored = received) => withOwnPost(stored, postId));
   }
 
-  async #takeRequest({ author, hash: post, reading: { approval, files } }: ReadPost): Promise<void> {
-    const endpoint = this.#endpoint;
-    const statement = parseStatement(approval?.statement, "request");
-    if (!statement?.payload.to.includes(endpoint.user ?? endpoint.address)) return;
+  async #takeRequest(post: ReadPost): Promise<void> {
+    const [endpoint, { author, hash, reading }] = [this.#endpoint, post];
+    const statement = parseStatement(reading.approval?.statement, "request");
+    const ignore = (reason: string) => endpoint.log.debug("request ignored", { ...idsOfPost(post), reason });
+    if (!statement?.payload.to.includes(endpoint.user ?? endpoint.address)) return ignore("it is for somebody else");
     const request = await checkAuthored(endpoint, statement, author);
-    if (request !== undefined)
-      await this.#change(author, request.hash, (received) => withRequest(received, { request, files, post }));
+    if (request === undefined) return ignore("the post's author has not signed it");
+    await this.#change(author, request.hash, (received) =>
+      withRequest(received, { request, files: reading.files, post: hash }),
+    );
+    endpoint.log.debug("request received", { approval: request.hash, ...idsOfPost(post) });
   }
 
-  async #takeOutcome({ author, reading: { approval } }: ReadPost): Promise<void> {
+  async #takeOutcome(post: ReadPost): Promise<void> {
+    const [{ log }, { author }, { approval }] = [this.#endpoint, post, post.reading];
+    const ignore = (reason: string) => log.debug("outcome ignored", { ...idsOfPost(post), reason });
     const statement = parseStatement(approval?.statement, "outcome");
     const outcome = statement && (await checkAuthored(this.#endpoint, statement, author));
-    if (approval === undefined || outcome === undefined) return;
+    if (approval === undefined || outcome === undefined) return ignore("the post's author has not signed it");
     const decisions: Checked<DecisionPayload>[] = [];
     // One at a time, because each false card costs a lookup.
     for (const one of approval.decisions) {
       const decision = await checkStatement(this.#endpoint, one);
-      if (decision === undefined) return;
+      if (decision === undefined) return ignore("one of its decisions does not verify");
       decisions.push(decision);
     }
     const { request } = outcome.statement.payload;
     await this.#change(author, request, (received) => withOutcome(received, { outcome, decisions }));
+    log.debug("outcome received", { approval: request, ...idsOfPost(post) });
   }
 
   async #change(asker: AgentAddress, id: string, change: (received: Received) => Received): Promise<void> {

@@ -8,6 +8,7 @@
 import { type Endpoint, withDeadline } from "../../endpoint/index.js";
 import {
   type Asked,
+  idsOf,
   type Recipient,
   retired,
   markProcessed,
@@ -77,7 +78,9 @@ export async function storeOutcome(
     note,
   });
   const { key } = request.statement.payload;
-  return endpoint.part(SentRequests).change(key, (asked) => withEnding(asked, { outcome, decisions }));
+  const ended = await endpoint.part(SentRequests).change(key, (asked) => withEnding(asked, { outcome, decisions }));
+  endpoint.log.debug("approval ended", { ...idsOf(ended), outcome: ended.ending?.outcome.statement.payload.outcome });
+  return ended;
 }
 
 const postKey = (kind: "request" | "outcome", { request }: Asked): string => `${kind}-${request.hash}`;
@@ -141,6 +144,8 @@ export class Reconciler {
       await withDeadline(STEP_LIMIT, closed, (signal) => this.#execute(step, stored, signal));
       this.#planner.record(step, "done");
     } catch (thrown) {
+      const conversation = step.kind === "post" ? step.device : undefined;
+      this.#endpoint.log.failed("approval step", thrown, { ...idsOf(stored.asked), step: step.kind, conversation });
       this.#failures.push(thrown);
       this.#planner.record(step, "failed");
     }
@@ -155,7 +160,7 @@ export class Reconciler {
       case "end":
         return void (await storeOutcome(this.#endpoint, asked, step.conclusion, null));
       case "find-devices":
-        return this.#planner.found(step.addressee, await this.#devicesOf(step.addressee, signal));
+        return this.#findDevices(asked, step.addressee, signal);
       case "add-recipient":
         await this.#decisions.include(step.recipient.device);
         return void (await this.#sentRequests.changeRecipient(step.recipient, (recipient) => recipient));
@@ -164,16 +169,28 @@ export class Reconciler {
     }
   }
 
-  async #devicesOf(addressee: Party, signal: AbortSignal): Promise<readonly AgentAddress[]> {
+  async #findDevices(asked: Asked, addressee: Party, signal: AbortSignal): Promise<void> {
     const maxAgeMs = Math.max(Date.now() - this.#since, 0) + 1;
-    return isUser(addressee) ? recipientsOf(this.#endpoint, addressee, { maxAgeMs, signal }) : [addressee];
+    const devices = isUser(addressee)
+      ? await recipientsOf(this.#endpoint, addressee, { maxAgeMs, signal })
+      : [addressee];
+    this.#endpoint.log.debug("devices found", { ...idsOf(asked), to: addressee, devices: devices.length });
+    this.#planner.found(addressee, devices);
   }
 
   /** Asks the Registry whether a device is still valid. If not, its decision is discarded. */
   async #check(recipient: Recipient, signal: AbortSignal): Promise<void> {
     if (!isUser(recipient.addressee)) return;
     const device = await deviceOf(this.#endpoint, recipient.device, { maxAgeMs: 0, signal });
-    if (checkDevice(device) !== "ok") await this.#sentRequests.changeRecipient(recipient, retired);
+    const reason = checkDevice(device);
+    if (reason === "ok") return;
+    this.#endpoint.log.debug("decision ignored", {
+      key: recipient.key,
+      approval: recipient.id,
+      conversation: recipient.device,
+      reason,
+    });
+    await this.#sentRequests.changeRecipient(recipient, retired);
   }
 
   async #post(
@@ -189,7 +206,8 @@ export class Reconciler {
       const id = postKey(kind, asked);
       if ((await endpoint.findSent(device, id)) !== undefined) continue;
       const content = approvalContent(statements, isOutcome ? [] : files, { at: endpoint.now(), after: null, id });
-      await storeOnce(endpoint, device, id, content, signal);
+      const { postId } = await storeOnce(endpoint, device, id, content, signal);
+      endpoint.log.debug(`${kind} posted`, { ...idsOf(asked), conversation: device, post: postId });
       for (const recipient of recipients)
         if (recipient.device === device) this.#sentRequests.budget?.chargeAddressee(recipient.addressee, content);
     }

@@ -5,7 +5,7 @@
  * `endpoint.part(Asker)` creates it on first use, so each of these functions also resumes the open approvals after a restart.
  */
 import { type Endpoint, withDeadline } from "../../endpoint/index.js";
-import { type Asked, INDEX } from "../../rules/approvals/asked.js";
+import { type Asked, idsOf, INDEX } from "../../rules/approvals/asked.js";
 import { withdrawal } from "../../rules/approvals/planner.js";
 import { deadlineOf, END_OF_TIME, sortable } from "../../rules/approvals/times.js";
 import { OUTCOMES, type Party } from "../../rules/content/statement.js";
@@ -94,6 +94,7 @@ export async function submitApproval(
   const [terms, sentRequests] = [new Terms(endpoint, to, options), endpoint.part(SentRequests)];
   const { signal } = options;
   signal?.throwIfAborted();
+  endpoint.log.debug("approval requested", { key: terms.key, to: terms.to.join() });
   const sign = async (): Promise<Asked> => {
     // The other approvals resume even if this one is refused.
     endpoint.part(Asker);
@@ -107,6 +108,7 @@ export async function submitApproval(
   const found = await abortable(sentRequests.findOrCreate(terms.key, terms.to, sign), signal);
   const asker = endpoint.part(Asker);
   await terms.requireSame(found);
+  endpoint.log.debug("approval stored", { ...idsOf(found), outcome: found.ending?.outcome.statement.payload.outcome });
   const { asked, permanentError } = await abortable(asker.reconcile(terms.key), signal);
   if (permanentError !== undefined) throw permanentError;
   return resultOf(endpoint, asked, found.ending !== undefined);

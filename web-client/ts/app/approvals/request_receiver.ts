@@ -6,6 +6,7 @@
  */
 import type { Endpoint } from "../../endpoint/index.js";
 import { helloContent } from "../../rules/approvals/format.js";
+import { errorFields } from "../../rules/log/line.js";
 import type { AgentAddress } from "../../rules/types.js";
 import { isAgent } from "../../rules/addresses.js";
 import { DAY_MS } from "../../rules/util/time.js";
@@ -15,8 +16,6 @@ import { PostReader } from "./post_reader.js";
 
 /** A device that was not opened for this long is idle, and gets no requests. So it says hello once in each such period. */
 const HELLO_EVERY_MS = 30 * DAY_MS;
-
-const ignore = (): void => undefined;
 
 export class RequestReceiver {
   readonly #endpoint: Endpoint;
@@ -47,7 +46,7 @@ export class RequestReceiver {
   async catchUp(): Promise<void> {
     if (this.#phase === "current") return;
     if (this.#phase === "behind") this.#phase = "current";
-    this.#receivedRequests.postAll().catch(ignore);
+    this.#receivedRequests.postAll().catch(this.#endpoint.log.onFailure("posting a decision"));
     await this.#reader.catchUp();
   }
 
@@ -56,10 +55,10 @@ export class RequestReceiver {
     const endpoint = this.#endpoint;
     this.#phase = "behind";
     signal.addEventListener("abort", () => (this.#phase = "unwatched"));
-    this.#reader.acknowledge(signal).catch(ignore);
+    this.#reader.acknowledge(signal).catch(endpoint.log.onFailure("acknowledging posts"));
     for await (const event of endpoint.events({ signal })) {
       if (event.kind === "post" && this.includes(event.address)) {
-        this.#reader.take(event, event.stage === "certified").catch(ignore);
+        void this.#reader.tryTake(event, event.stage === "certified");
         if (event.author === endpoint.address) refresh();
       }
       const isOnline = event.kind === "connection" && event.state === "online";
@@ -69,7 +68,9 @@ export class RequestReceiver {
       if (event.kind === "connection" || event.kind === "missed") refresh();
       // An invitation that cannot be accepted now keeps waiting, and `Endpoint.invitations` lists it.
       if (event.kind === "invitation" && event.isWaiting && this.#from && this.includes(event.address))
-        endpoint.accept(event.address).catch(ignore);
+        endpoint
+          .accept(event.address)
+          .catch(endpoint.log.onFailure("accepting an asker", { conversation: event.address }));
     }
   }
 
@@ -79,6 +80,10 @@ export class RequestReceiver {
     if (endpoint.user === undefined) return;
     const now = endpoint.now();
     const key = `approvals hello ${Math.floor(now / HELLO_EVERY_MS)}`;
-    for (const asker of this.#from ?? []) storeOnce(endpoint, asker, key, helloContent(now)).catch(ignore);
+    for (const asker of this.#from ?? []) {
+      storeOnce(endpoint, asker, key, helloContent(now)).catch((error: unknown) =>
+        endpoint.log.debug("hello not sent", { conversation: asker, ...errorFields(error) }),
+      );
+    }
   }
 }

@@ -7,6 +7,7 @@
  */
 import { invalidOptions } from "../../rules/errors.js";
 import { DurableObject } from "cloudflare:workers";
+import { errorFields } from "../../rules/log/line.js";
 import {
   findApproval,
   type ListApprovalsOptions,
@@ -20,17 +21,17 @@ import type { ApprovalOptions } from "../approvals/terms.js";
 import type { Party } from "../../rules/content/statement.js";
 import wasm from "../../conclave_web_client_bg.wasm";
 import {
-  sleepOrThrow,
+  createLog,
   type DeploymentOptions,
   type Endpoint,
   type EndpointOptions,
   openInObject,
   type OpenOptions,
+  sleepOrThrow,
 } from "../../endpoint/index.js";
 import type { Answer } from "../../rules/http/answer.js";
 import type { Call } from "../../rules/http/call.js";
 import type { AgentAddress, Message } from "../../rules/types.js";
-import { describeError } from "../../rules/util/foreign_error.js";
 import { isUrl } from "../../rules/util/kinds.js";
 import type { Reply } from "../serve/reply.js";
 import type { MessageContext } from "../serve/types.js";
@@ -108,6 +109,8 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
   });
   readonly #schedule = new Schedule(this.ctx.storage, () => this.#http.callbacks.dueAt);
   #awake: AwakeAgent | undefined;
+  /** Each opening replaces it with a log on the app's `logger`. */
+  #log = createLog(undefined, this.ctx.id.name);
 
   /**
    * Called at every opening, with the name that was given to `getByName`, or else the object's id. Override it if the backend is
@@ -149,10 +152,10 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
 
   /**
    * Called when an opening or a message fails, which an alarm tries again, when a reply can never be sent, and when a limit keeps the
-   * agent from working. By default it logs the error.
+   * agent from working. By default the error goes to the `logger` of {@link AgentObject.options}.
    */
   protected onError(error: unknown): void {
-    console.error(`the agent in ${this.#identity()?.objectName} failed: ${describeError(error)}`);
+    this.#log.error("agent failed", errorFields(error));
   }
 
   /**
@@ -292,6 +295,7 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
   async #open() {
     const { objectName, signingKey } = this.#identity() ?? this.#createIdentity();
     const given = await this.options(objectName);
+    this.#log = createLog(given.logger, given.name ?? objectName);
     const isOwn = (given.url ?? given.backend ?? given.webhook) === undefined;
     const { webhook: url, ...options } = { ...given, ...(isOwn && ownBackend(this.ctx, given.name ?? objectName)) };
     if (typeof url !== "string" && !isUrl(url)) throw invalidOptions("`webhook` is not an address");

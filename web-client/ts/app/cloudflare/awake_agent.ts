@@ -16,6 +16,7 @@ import { hasCode } from "../../rules/errors.js";
 import { LimitReports } from "../../rules/object/limits.js";
 import { abortable, linkedController } from "../../rules/util/abort.js";
 import { CoalescingTask } from "../../rules/util/coalescing_task.js";
+import { settlementOf } from "../../rules/util/settlement.js";
 import { Server } from "../serve/server.js";
 import type { MessageHandler } from "../serve/types.js";
 import { type ApprovalHandlers, ResultDispatcher } from "./result_dispatcher.js";
@@ -111,6 +112,7 @@ export class AwakeAgent {
 
   /** Runs one time slice of maintenance, if one is due. Resolves with whether it did. Never rejects. */
   async runMaintenance(): Promise<boolean> {
+    // Expected: the failure of the opening or of the store, which `#run` reports.
     const maintenance = await this.#dueMaintenance().catch(() => undefined);
     if (maintenance === undefined || this.isClosing) return false;
     await this.#keptOpen(() => maintenance.slice()).catch(this.#app.onError);
@@ -120,6 +122,7 @@ export class AwakeAgent {
   /** Pending webhooks go before maintenance. If the agent cannot open or subscribe, `#run` reports that. */
   async #dueMaintenance(): Promise<MaintenanceRunner | undefined> {
     const { endpoint, webhook } = await this.#opened;
+    // Expected: the failure of `enablePush`, which `#run` meets and reports too.
     await Promise.allSettled([this.#webhookFlush.idle(), endpoint.enablePush(webhook)]);
     const maintenance = this.#maintenanceOf(endpoint);
     const isDue = endpoint.state.connection.state !== "offline" && (await maintenance.dueAt()) <= Date.now();
@@ -153,7 +156,7 @@ export class AwakeAgent {
       opened = await this.#opened;
       const { endpoint, webhook } = opened;
       // The same call before closing reports a failure. Messages are handled meanwhile.
-      endpoint.enablePush(webhook).catch(() => undefined);
+      void settlementOf(endpoint.enablePush(webhook));
       const results = new ResultDispatcher(
         endpoint,
         app,
@@ -175,7 +178,7 @@ export class AwakeAgent {
       return Math.min(maintenanceAt, await results.dueAt(), await cacheOf(endpoint).unloadAll());
     } finally {
       closing.abort();
-      await Promise.allSettled([serving]);
+      if (serving !== undefined) await settlementOf(serving);
       await opened?.endpoint.close();
     }
   }
@@ -200,7 +203,7 @@ export class AwakeAgent {
   /** A FIFO mutex around the app's handlers. Both loops queue here, so messages and results alternate. */
   #runExclusive<T>(work: () => Promise<T>): Promise<T> {
     const result = this.#lastHandler.then(work);
-    this.#lastHandler = result.catch(() => undefined);
+    this.#lastHandler = settlementOf(result);
     return result;
   }
 

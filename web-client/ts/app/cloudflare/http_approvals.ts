@@ -61,7 +61,10 @@ export class HttpApprovals {
       if ((await sentRequests.find(key))?.ending !== undefined) this.#longPolls.ended(key);
     };
     sentRequests.watch(
-      (key) => key !== undefined && this.#longPolls.has(key) && void endIfDecided(key).catch(() => undefined),
+      (key) =>
+        key !== undefined &&
+        this.#longPolls.has(key) &&
+        void endIfDecided(key).catch(endpoint.log.onFailure("ending a long poll", { key })),
     );
   }
 
@@ -154,5 +157,6 @@ async function read({ format, contentType, bytesMax }: BodyLabel, body: Body): P
   if (bytes === undefined) throw tooLarge("the body", bytesMax);
   if (format === "json") return { json: new Uint8Array(await bytes.arrayBuffer()), files: [] };
   const form = new Response(bytes, { headers: { "content-type": contentType } }).formData();
+  // Expected: the TypeError of `formData`.
   return partsOf(await form.catch(() => Promise.reject(invalidOptions("the body is not a valid form"))));
 }

@@ -6,7 +6,7 @@
  * retry is scheduled before the handler runs and removed after it has succeeded, so a crash loses no result.
  */
 import type { Endpoint } from "../../endpoint/index.js";
-import { type Asked, handingOver, INDEX, OPEN_MAX, partyAt } from "../../rules/approvals/asked.js";
+import { type Asked, idsOf, handingOver, INDEX, OPEN_MAX, partyAt } from "../../rules/approvals/asked.js";
 import { withContext } from "../../rules/content/context.js";
 import { RoundRobin } from "../../rules/object/round_robin.js";
 import type { Content } from "../../rules/types.js";
@@ -94,10 +94,12 @@ export class ResultDispatcher {
     const result = resultOf(endpoint, asked, asked.handOver?.attempts !== 0) as ApprovalResult;
     const reply = await this.#runExclusive(async () => {
       await this.#sentRequests.change(key, (stored) => handingOver(stored, endpoint.now()));
+      endpoint.log.debug("onApproval called", idsOf(asked));
       return withTimeout("onApproval", () => this.#handlers.onApproval(result));
     });
     if (reply !== undefined) await this.#reply(asked, reply);
     await this.#sentRequests.change(key, (stored) => ({ ...stored, handOver: undefined }));
+    endpoint.log.debug("onApproval finished", idsOf(asked));
   }
 
   /** A reply that some device cannot get must not make the app act again. */

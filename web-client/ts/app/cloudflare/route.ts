@@ -2,12 +2,16 @@
  * The router of the approvals' HTTP API, in the app's Worker. It authenticates the caller, parses the call, and forwards it to that
  * agent's Durable Object, where `http_approvals.ts` handles it. Decision 0075 gives the reasons.
  */
+import { createLog } from "../../endpoint/index.js";
 import { ConclaveError, hasCode } from "../../rules/errors.js";
 import { type Answer, failure } from "../../rules/http/answer.js";
 import { type Call, parseCall, resourceOf } from "../../rules/http/call.js";
-import { describeError } from "../../rules/util/foreign_error.js";
+import { errorFields } from "../../rules/log/line.js";
 
 const SECRET_LENGTH_MIN = 32;
+
+/** The agent's `logger` is in its object, which the Worker has just failed to reach. */
+const log = /* @__PURE__ */ createLog(undefined);
 
 /** Who has sent a request, in the form that `routeConclave` takes too. */
 export type Caller = { readonly agent: string } | { readonly user: string } | null | undefined;
@@ -46,7 +50,7 @@ export async function routeApprovals(
   const { status, body } = await answer(request, agents as Agents, options).catch((thrown: unknown) => {
     if (thrown instanceof ConclaveError) return failure(thrown, hasCode(thrown, "unimplemented") ? 405 : undefined);
     // Usually the object was reset. The text may be the app's, so only the log gets it.
-    console.error(`a call for approvals failed: ${describeError(thrown)}`);
+    log.error("call for approvals failed", errorFields(thrown));
     return failure(
       new ConclaveError("unavailable", "the Worker has failed, and its log says why", { retryable: true }),
     );

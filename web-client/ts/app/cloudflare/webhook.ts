@@ -30,6 +30,7 @@ export async function signedBody(signingKey: Uint8Array<ArrayBuffer>, request: R
   const signature = SIGNATURE.exec(signatures ?? "")?.[1];
   const isRecent = Math.abs(Number(seconds) * 1_000 - Date.now()) <= TOLERANCE_MS;
   if (!id || signature === undefined || !isRecent) return undefined;
+  // Expected: a body that breaks off. Anybody can send one, and gets the status 401.
   const body = await readBody(request.body, BODY_BYTES_MAX).catch(() => undefined);
   if (body === undefined) return undefined;
   const signed = await signedBytes(id, seconds ?? "", body);
@@ -44,6 +45,7 @@ export function parsePushed(body: string): Pushed | undefined {
     const isId = typeof sequenceId === "string" && /^\d{1,19}$/.test(sequenceId);
     return isId ? { topic: toBase64url(fromBase64url(topic)), sequenceId } : undefined;
   } catch {
+    // Expected: a parser's error for that other form.
     return undefined;
   }
 }

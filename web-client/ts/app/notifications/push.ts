@@ -152,7 +152,9 @@ async function handle(
     if (endpoint.state.posts.length > 0) await fetchAndShow({ quietMs: UNFINISHED_QUIET_MS });
     await tray.tidy();
     // The push may have been for the user who was logged in before. After a failure, the next push tries again.
-    await abortable(endpoint.followSubscription(scope.registration, true), signal).catch(() => undefined);
+    await abortable(endpoint.followSubscription(scope.registration, true), signal).catch(
+      endpoint.log.onFailure("renewing the push subscription"),
+    );
   } finally {
     await endpoint.close();
   }

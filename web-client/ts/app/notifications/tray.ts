@@ -40,6 +40,7 @@ export class Tray {
 
   /** Shows the plain notification, unless the browser does so itself or the app is visible. Only this one makes a sound. */
   static async open(event: PushMessageEvent): Promise<Tray> {
+    // Expected: an AbortError of the push service. Nothing may keep the notification back.
     const subscription = await scope.registration.pushManager?.getSubscription().catch(() => null);
     // Safari ends a subscription at the third push that shows nothing, even with a visible page.
     const isSafari =
@@ -136,7 +137,7 @@ function plainOf({ notification, data }: PushMessageEvent): Plain {
   try {
     declared = notification ?? JSON.parse(data?.text() ?? "").notification;
   } catch {
-    // A push from the browser's developer tools has any text.
+    // Expected: a SyntaxError, because a push from the browser's developer tools has any text.
   }
   const { title, navigate } = declared ?? {};
   const home = scope.registration.scope;

@@ -40,7 +40,7 @@ function ownDevices(endpoint: Endpoint): Live<Listing> {
       (all) => ({ ...UNKNOWN, devices: all.map((one) => ({ ...one, isCurrent: one.agent === endpoint.address })) }),
       (error: Error) => ({ ...UNKNOWN, error }),
     );
-  return new LiveValue(UNKNOWN, read, (refresh) => {
+  return new LiveValue(endpoint.log, UNKNOWN, read, (refresh) => {
     const timer = setInterval(refresh, LOOKUP_EVERY_MS);
     const stop = watchDevices(endpoint, (user) => user === endpoint.user && refresh());
     return () => {

@@ -67,12 +67,13 @@ export function useThread(
   const actions = useMemo(() => actionsOf(opened, state), [opened, state.rows, initial]);
   const isDue = options.markRead === true && state.unread > 0;
   useEffect(() => {
-    if (!isDue) return undefined;
+    if (!isDue || endpoint === undefined) return undefined;
     // After a failure the rows stay unread, which the app shows.
-    const mark = (): void => void (document.hidden || actions.markRead().catch(() => undefined));
+    const mark = (): void =>
+      void (document.hidden || actions.markRead().catch(endpoint.log.onFailure("marking a thread as read")));
     mark();
     document.addEventListener("visibilitychange", mark);
     return () => document.removeEventListener("visibilitychange", mark);
-  }, [isDue, actions, state.unread]);
+  }, [endpoint, isDue, actions, state.unread]);
   return useMemo(() => ({ ...state, ...actions }), [state, actions]);
 }

@@ -28,6 +28,7 @@ async function textOf(file: Blob): Promise<string | undefined> {
   try {
     return new TextDecoder("utf-8", { fatal: true, ignoreBOM: true }).decode(bytes).replace(/\n$/, "");
   } catch {
+    // Expected: the decoder's TypeError.
     return undefined;
   }
 }

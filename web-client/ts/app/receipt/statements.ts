@@ -84,7 +84,7 @@ export async function checkAuthored<Said extends Payload>(
 
 /** Returns the Registry's timestamp of a text with the rotations that it knows, or `undefined` if it does not answer. */
 async function dateOf(endpoint: Endpoint, text: string) {
-  const line = await endpoint.signatures.timestamp(new Blob([text])).catch(() => undefined);
+  const line = await endpoint.signatures.timestamp(new Blob([text])).catch(endpoint.log.onFailure("dating a receipt"));
   return line === undefined ? undefined : (JSON.parse(line) as Record<"rotations" | "signature" | "time", string>);
 }
 

@@ -101,6 +101,7 @@ function isCut(line: Uint8Array): boolean {
     JSON.parse(text);
     return false;
   } catch {
+    // Expected: a SyntaxError, which is the answer.
     return text.startsWith("{");
   }
 }

@@ -7,13 +7,14 @@
  */
 import { type Endpoint, HandedOut, startTimer } from "../../endpoint/index.js";
 import { hasCode } from "../../rules/errors.js";
+import { errorFields } from "../../rules/log/line.js";
+import type { Level } from "../../rules/log/logger.js";
 import { type Job, type Rank, type Step, FairScheduler } from "../../rules/serve/fair_scheduler.js";
 import type { AgentAddress, Content, Delivery, UserAddress } from "../../rules/types.js";
 import type { PostKind } from "../../rules/users/judgement.js";
 import { looksLikeDevice, userKey } from "../../rules/users/principal.js";
 import { isUser } from "../../rules/addresses.js";
 import { linkedController } from "../../rules/util/abort.js";
-import { describeError } from "../../rules/util/foreign_error.js";
 import { Asker } from "../approvals/asker.js";
 import { userOfKey } from "../users/directory.js";
 import { judgePost } from "../users/judge.js";
@@ -22,6 +23,14 @@ import { Replier } from "./reply.js";
 import type { MessageHandler, ServeEvent, ServeOptions } from "./types.js";
 
 const FIRST_RETRY_MS = 1_000;
+
+const LOG_LEVELS: Record<ServeEvent["kind"], Level> = {
+  acknowledged: "debug",
+  held: "warn",
+  dropped: "warn",
+  "reply-dropped": "error",
+  failed: "error",
+};
 
 const FOR_THE_HANDLER: readonly PostKind[] = ["message", "question", "response"];
 
@@ -43,6 +52,8 @@ interface Hosting {
 /** A queued message. Its content is read again when it is needed, so a long queue takes little memory. */
 interface Work extends Job {
   readonly id: string;
+  /** The post's id, for the log. */
+  readonly post: string;
   readonly sender: AgentAddress;
   from: AgentAddress | UserAddress;
   wasHeld?: true;
@@ -51,10 +62,6 @@ interface Work extends Job {
 }
 
 type Next = Step | "hold" | "done";
-
-function logError(event: ServeEvent): void {
-  if ("error" in event) console.error(`${event.kind}: a message of ${event.sender}: ${describeError(event.error)}`);
-}
 
 export class Server {
   readonly #endpoint: Endpoint;
@@ -88,9 +95,13 @@ export class Server {
     try {
       for await (const delivery of endpoint.messages({ takeOver, signal, readsAhead: true })) {
         const { id, sequence, message } = delivery;
-        const { address: conversation, author: sender } = message;
+        const { address: conversation, author: sender, postId: post } = message;
         const user = await this.#storedUserOf(sender);
-        this.#scheduler.add({ id, sequence, conversation, sender, from: user ?? sender }, this.#rankOf(delivery), user);
+        this.#scheduler.add(
+          { id, sequence, conversation, post, sender, from: user ?? sender },
+          this.#rankOf(delivery),
+          user,
+        );
         this.#startSteps();
       }
     } finally {
@@ -113,7 +124,9 @@ export class Server {
   /** The sender's cached user, so that the scheduler treats all its devices as one party. `#check` reports a failing store. */
   async #storedUserOf(sender: AgentAddress): Promise<UserAddress | undefined> {
     if (!looksLikeDevice(sender)) return undefined;
-    return this.#endpoint.values.get<UserAddress>(userKey(sender)).catch(() => undefined);
+    return this.#endpoint.values
+      .get<UserAddress>(userKey(sender))
+      .catch(this.#endpoint.log.onFailure("reading the stored devices"));
   }
 
   #rankOf({ standing, message }: Delivery): Rank {
@@ -147,10 +160,10 @@ export class Server {
       if (next === "hold") return this.#scheduler.hold(work, Date.now());
       if (next !== "done") return this.#scheduler.advance(work, next, isUser(work.from) ? work.from : undefined);
       this.#scheduler.done(work);
-      this.#emit({ kind: "acknowledged", id, sender });
+      this.#emit(work, { kind: "acknowledged", id, sender });
     } catch (error) {
       const retryInMs = this.#scheduler.fail(work, Date.now());
-      if (!this.#ending.signal.aborted) this.#emit({ kind: "failed", id, sender, error, retryInMs });
+      if (!this.#ending.signal.aborted) this.#emit(work, { kind: "failed", id, sender, error, retryInMs });
     }
   }
 
@@ -178,7 +191,7 @@ export class Server {
       const refusal = this.#options.replies?.refusal(from);
       return refusal === undefined ? "handle" : this.#hold(work, refusal);
     }
-    this.#emit({ kind: "dropped", id, sender, error: new Error(`${sender} is a retired device`) });
+    this.#emit(work, { kind: "dropped", id, sender, error: new Error(`${sender} is a retired device`) });
     return end(work, { acknowledge });
   }
 
@@ -197,6 +210,7 @@ export class Server {
       if (stored?.device === "retired") return "check";
 
       endpoint.part(HandedOut).add(message.address, message.hash);
+      endpoint.log.debug("handler called", { conversation: message.address, post: work.post });
       const handle = (signal: AbortSignal) => this.#handler(message, { id, from, standing, signal });
       const reply = await withTimeout("the handler", handle, timeoutMs, this.#ending.signal);
       return end(
@@ -206,11 +220,12 @@ export class Server {
     });
   }
 
-  async #finish({ id, sender, from, ending }: Work): Promise<Next> {
+  async #finish(work: Work): Promise<Next> {
+    const { id, sender, from, ending } = work;
     await ending?.replier?.send({
       signal: this.#ending.signal,
       onStored: (content) => this.#options.replies?.charge(from, content),
-      onDropped: (error) => this.#emit({ kind: "reply-dropped", id, sender, error }),
+      onDropped: (error) => this.#emit(work, { kind: "reply-dropped", id, sender, error }),
     });
     await ending?.acknowledge().catch((thrown: unknown) => {
       // Another process came first.
@@ -226,17 +241,26 @@ export class Server {
   }
 
   #hold(work: Work, reason: string): Next {
-    if (!work.wasHeld) this.#emit({ kind: "held", id: work.id, sender: work.sender, error: new Error(reason) });
+    if (!work.wasHeld) this.#emit(work, { kind: "held", id: work.id, sender: work.sender, error: new Error(reason) });
     work.wasHeld = true;
     return "hold";
   }
 
   /** An error in the listener must not stop the loop. */
-  #emit(event: ServeEvent): void {
+  #emit({ conversation, post }: Work, event: ServeEvent): void {
+    const [{ log }, { onEvent }] = [this.#endpoint, this.#options];
+    // An app that listens reports the errors itself.
+    const level = onEvent === undefined ? LOG_LEVELS[event.kind] : "debug";
+    log.write(level, `delivery ${event.kind}`, {
+      conversation,
+      post,
+      author: event.sender,
+      ...("error" in event && errorFields(event.error)),
+    });
     try {
-      (this.#options.onEvent ?? logError)(event);
+      onEvent?.(event);
     } catch (thrown) {
-      console.error(`\`onEvent\` has failed: ${describeError(thrown)}`);
+      log.error("onEvent failed", errorFields(thrown));
     }
   }
 }

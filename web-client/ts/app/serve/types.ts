@@ -44,7 +44,7 @@ export interface ServeOptions {
   readonly preferred?: readonly AgentAddress[];
   /** Holds a message back, unacknowledged, while it returns `false`. It is asked again when a contact changes, and at each retry. */
   readonly admits?: (delivery: Pick<Delivery, "message" | "standing">) => boolean;
-  /** Learns what happens to each message. By default, every event with an `error` goes to `console.error`. */
+  /** Learns what happens to each message. By default, every event with an `error` is a warning or an error in the endpoint's log. */
   readonly onEvent?: (event: ServeEvent) => void;
   /** As in `Endpoint.messages`. Pass it in a page. A message that another tab has already read may be handled in both, but gets one reply. */
   readonly takeOver?: boolean;

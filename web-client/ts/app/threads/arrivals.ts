@@ -23,10 +23,10 @@ export class Arrivals {
 
   /** Returns the time by which the list sorts a post. If the post needs an arrival, the first call in any tab fixes it. */
   async timeOf(conversation: Address, post: Dated): Promise<number> {
-    const { values } = this.#endpoint;
+    const { values, log } = this.#endpoint;
     const lists = await (this.#lists ??= values
       .list<ArrivalList>(PREFIX)
-      .catch(() => [])
+      .catch(log.onFailure("reading arrival times"))
       .then((all) => new Map(all)));
     const [key, now] = [keyOf(conversation), this.#endpoint.now()];
     const known = timeOf(post, lists.get(key) ?? [], now);
@@ -34,7 +34,9 @@ export class Arrivals {
     const arrival = (this.#lastTime = Math.max(now, this.#lastTime + 1));
     const add = (list: ArrivalList = []) => withArrival(list, post.hash, arrival);
     // The list must also work on a store that is full, though its order may then change at a reload.
-    const list = (await values.update(key, add).catch(() => undefined)) ?? add(lists.get(key));
+    const list =
+      (await values.update(key, add).catch(log.onFailure("storing an arrival time", { conversation }))) ??
+      add(lists.get(key));
     lists.set(key, list);
     return timeOf(post, list, now) ?? arrival;
   }

@@ -17,7 +17,10 @@ export function threadList(source: Source): Live<readonly ThreadSummary[] | unde
     const tail = tails.get(address) ?? new Tail(source.endpoint, address);
     tails.set(address, tail);
     // One damaged history must not hide the other threads. Its own thread reports the error.
-    return tail.read(posts - LAST_POSTS, posts).catch(() => []);
+    return tail.read(posts - LAST_POSTS, posts).catch((error: unknown) => {
+      source.endpoint.log.failed("reading a history", error, { conversation: address });
+      return [];
+    });
   };
 
   const timeOf = async (
@@ -60,5 +63,7 @@ export function threadList(source: Source): Live<readonly ThreadSummary[] | unde
     return newestFirst(listed);
   };
 
-  return new LiveValue<readonly ThreadSummary[] | undefined>(undefined, read, (refresh) => source.watch(refresh));
+  return new LiveValue<readonly ThreadSummary[] | undefined>(source.endpoint.log, undefined, read, (refresh) =>
+    source.watch(refresh),
+  );
 }

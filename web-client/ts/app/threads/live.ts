@@ -3,6 +3,7 @@
  *
  * Snapshots use structural sharing (`keepUnchanged`), so a view can skip an unchanged part by comparing references.
  */
+import type { Log } from "../../rules/log/log.js";
 import { tagOf } from "../../rules/util/kinds.js";
 import { bindMembers } from "../../rules/util/proxy.js";
 import { CoalescingTask } from "../../rules/util/coalescing_task.js";
@@ -51,13 +52,15 @@ export function keepUnchanged<T>(previous: unknown, next: T): T {
  */
 export class LiveValue<T> implements Live<T> {
   #value: T;
+  readonly #log: Log;
   readonly #reads: CoalescingTask<T>;
   readonly #watch: (refresh: () => void) => () => void;
   readonly #listeners = new Set<() => void>();
   #stopWatching: (() => void) | undefined;
 
-  constructor(initial: T, read: () => Promise<T>, watch: (refresh: () => void) => () => void) {
+  constructor(log: Log, initial: T, read: () => Promise<T>, watch: (refresh: () => void) => () => void) {
     bindMembers(this);
+    this.#log = log;
     this.#value = initial;
     this.#watch = watch;
     this.#reads = new CoalescingTask(async () => this.#take(await read()));
@@ -75,9 +78,8 @@ export class LiveValue<T> implements Live<T> {
     const own = (): void => listener();
     this.#listeners.add(own);
     if (this.#stopWatching === undefined) {
-      const refresh = (): void => void this.load().catch(() => undefined);
-      this.#stopWatching = this.#watch(refresh);
-      refresh();
+      this.#stopWatching = this.#watch(() => this.refresh());
+      this.refresh();
     }
     return () => {
       if (!this.#listeners.delete(own) || this.isWatched) return;
@@ -88,6 +90,11 @@ export class LiveValue<T> implements Live<T> {
 
   load(): Promise<T> {
     return this.#reads.run();
+  }
+
+  /** Like `load`, for a caller that does not wait. */
+  refresh(): void {
+    this.load().catch(this.#log.onFailure("refreshing a list"));
   }
 
   #take(next: T): T {

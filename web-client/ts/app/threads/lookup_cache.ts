@@ -4,6 +4,7 @@
  * Concurrent readers share one lookup. After the timeout they get `undefined`, and `onChange` fires when the late result arrives. A
  * timeout or a failure starts a cooldown.
  */
+import type { Log } from "../../rules/log/log.js";
 import { Deferred } from "../../rules/util/deferred.js";
 import { startTimer } from "../../endpoint/index.js";
 
@@ -15,12 +16,14 @@ const ENTRIES_MAX = 65_536;
 
 export class LookupCache {
   readonly #results = new Map<string, Promise<unknown>>();
+  readonly #log: Log;
   readonly #onChange: () => void;
   readonly #cooldowns = new Set<() => void>();
   #isClosed = false;
 
   /** `onChange` is called when a reader that got `undefined` should read again. */
-  constructor(onChange: () => void) {
+  constructor(log: Log, onChange: () => void) {
+    this.#log = log;
     this.#onChange = onChange;
   }
 
@@ -60,7 +63,8 @@ export class LookupCache {
     const lookup = lookUp().finally(cancel);
     lookup.then(
       (result) => (isLate ? replace(lookup) : resolve(result)),
-      () => {
+      (error: unknown) => {
+        this.#log.failed("looking up a user", error);
         resolve(undefined);
         this.#startCooldown(() => replace(undefined));
       },

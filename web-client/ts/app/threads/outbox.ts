@@ -13,6 +13,7 @@ import type { Address, AgentAddress, Content } from "../../rules/types.js";
 import { CoalescingTask } from "../../rules/util/coalescing_task.js";
 import { isGroup } from "../../rules/threads/address.js";
 import { copyOf, type Outgoing, postFor } from "../../rules/threads/outgoing.js";
+import { settlementOf } from "../../rules/util/settlement.js";
 import { backoffMs } from "../../rules/util/time.js";
 import { storeOnce } from "../posts/store_once.js";
 import type { People } from "./people.js";
@@ -101,7 +102,7 @@ export class Outbox {
       await this.#store(outgoing);
       void this.#queueOf(outgoing.thread).attempts.run();
     });
-    this.#adding = adding.catch(() => undefined);
+    this.#adding = settlementOf(adding);
     return adding;
   }
 
@@ -109,7 +110,7 @@ export class Outbox {
   async flush(): Promise<void> {
     await this.#adding;
     // `resume` begins its attempts after a read.
-    await this.read().catch(() => undefined);
+    await this.read().catch(this.#endpoint.log.onFailure("reading the outbox"));
     await Promise.all([...this.#queues.values()].map(({ attempts }) => attempts.idle()));
   }
 
@@ -154,8 +155,7 @@ export class Outbox {
   #eachWaiting(act: (thread: ThreadAddress) => void): void {
     this.read().then(
       (all) => new Set(all.flatMap(({ thread, refusal }) => (refusal ? [] : [thread]))).forEach(act),
-      // The store has failed, which ends the endpoint.
-      () => undefined,
+      this.#endpoint.log.onFailure("reading the outbox"),
     );
   }
 
@@ -192,8 +192,8 @@ export class Outbox {
       }
       queue.cancelRetry?.();
       Object.assign(queue, { delayMs: 0, cancelRetry: undefined });
-    } catch {
-      // The network, the login or the store is missing. The endpoint reports that, and the message stays.
+    } catch (error) {
+      this.#endpoint.log.failed("sending a message", error, { thread });
       this.#retryLater(thread);
     }
   }
@@ -204,6 +204,7 @@ export class Outbox {
     if (outgoing.refusal !== undefined) return true;
     const { own } = this.#people;
     const devices = isUser(thread) ? await this.#people.recipientsOf(thread, maxAgeMs) : undefined;
+    this.#endpoint.log.debug("sending a message", { thread, message: id, devices: devices?.length });
     if (devices?.length === 0) return false;
     const owns = own === undefined || own === thread || isGroup(thread) ? [] : await this.#people.recipientsOf(own);
     const chosen = await this.#choose(key, [...(devices ?? []), ...owns]);

@@ -31,7 +31,7 @@ export interface People {
 
 /** Calls `onChange` when an answer may have changed. */
 export function peopleOf(endpoint: Endpoint, onChange: () => void): People {
-  const cache = new LookupCache(onChange);
+  const cache = new LookupCache(endpoint.log, onChange);
   const keyOf = (user: UserAddress, ...lookup: unknown[]): string => [JSON.stringify(user), ...lookup].join(" ");
   watchDevices(endpoint, (user) => {
     cache.forget(keyOf(user));
@@ -48,7 +48,7 @@ export function peopleOf(endpoint: Endpoint, onChange: () => void): People {
     devicesOf,
     partyOf,
     // A failure leaves the stored list as it is.
-    lookUp: (user) => void listDevices(endpoint, user).catch(() => undefined),
+    lookUp: (user) => void listDevices(endpoint, user).catch(endpoint.log.onFailure("looking up devices", { user })),
     recipientsOf: (user, maxAgeMs) => recipientsOf(endpoint, user, maxAgeMs === undefined ? {} : { maxAgeMs }),
     accept: (device) => acceptDevice(endpoint, device),
 

@@ -208,7 +208,7 @@ export class Source {
     // If this fails, the next snapshot tries again.
     this.unread
       .acknowledge(unread.deliveries.filter((delivery) => unread.seen.has(delivery.hash) || isCopy(delivery)))
-      .catch(() => undefined);
+      .catch(this.endpoint.log.onFailure("acknowledging posts"));
     return { overview, unread, countedSequence, copies };
   }
 

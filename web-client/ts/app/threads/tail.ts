@@ -1,6 +1,7 @@
 /** A cache of the newest posts in one conversation's history, as a sliding window. Each post is read and verified only once. */
 import { type Endpoint, HISTORY_PAGE_MAX } from "../../endpoint/index.js";
 import type { Address, HistoryEntry } from "../../rules/types.js";
+import { settlementOf } from "../../rules/util/settlement.js";
 
 export class Tail {
   readonly #endpoint: Endpoint;
@@ -27,7 +28,7 @@ export class Tail {
       const [older, newer] = [await this.#fetch(start, first), await this.#fetch(first + kept.length, end)];
       return (this.#entries = [...older, ...kept, ...newer]);
     });
-    this.#reading = reading.catch(() => undefined);
+    this.#reading = settlementOf(reading);
     return reading;
   }
 

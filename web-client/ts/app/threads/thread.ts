@@ -56,6 +56,7 @@ export class OpenThread implements Thread {
     this.address = address;
     this.#source = source;
     this.#live = new LiveValue(
+      source.endpoint.log,
       LOADING,
       () => this.#read().catch((thrown: unknown) => this.#failed(thrown)),
       (refresh) => {
@@ -228,7 +229,10 @@ export class OpenThread implements Thread {
         this.#previews.set(address, contentText(content));
         this.#source.changed();
       };
-      invitation.preview().then(show, () => show(null));
+      invitation.preview().then(show, (error: unknown) => {
+        this.#source.endpoint.log.failed("previewing an invitation", error, { conversation: address });
+        show(null);
+      });
     }
     return { from: overview.partyOf(from), isWaiting, preview: isWaiting ? this.#previews.get(address) : undefined };
   }

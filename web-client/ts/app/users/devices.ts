@@ -153,7 +153,9 @@ export async function acceptDevice(endpoint: Endpoint, agent: AgentAddress): Pro
   if (user === undefined) throw new ConclaveError("unknown-agent", `${agent} is no device`);
   await Directory.of(endpoint).accept(user, agent);
   // An object has the device's held messages only while their conversation is loaded.
-  endpoint.conversationCache?.read(agent).catch(() => undefined);
+  endpoint.conversationCache
+    ?.read(agent)
+    .catch(endpoint.log.onFailure("loading a conversation", { conversation: agent }));
 }
 
 /**
@@ -164,9 +166,9 @@ export function watchDevices(endpoint: Endpoint, listener: (user: UserAddress) =
   // Each lookup writes its time. Reporting that would make a listener that looks the user up call itself for ever.
   const reported = new Map<UserAddress, string>();
   const watching = new AbortController();
+  const logFailure = endpoint.log.onFailure("reading the stored devices");
   const review = async (user: UserAddress): Promise<void> => {
-    // Reading fails only when the endpoint has ended.
-    const devices = await directory.stored(user).then(JSON.stringify, () => undefined);
+    const devices = await directory.stored(user).then(JSON.stringify, logFailure);
     if (watching.signal.aborted || devices === undefined || reported.get(user) === devices) return;
     reported.set(user, devices);
     listener(user);
@@ -176,7 +178,8 @@ export function watchDevices(endpoint: Endpoint, listener: (user: UserAddress) =
       const changed = event.kind === "value" ? userOfKey(event.key) : undefined;
       // A listener that throws must not end the loop.
       if (changed !== undefined) void review(changed);
-      if (event.kind === "missed") for (const user of await directory.users().catch(() => [])) void review(user);
+      if (event.kind === "missed")
+        for (const user of (await directory.users().catch(logFailure)) ?? []) void review(user);
     }
   };
   void follow();

@@ -6,6 +6,7 @@
  */
 import { type Endpoint, type Values, withDeadline } from "../../endpoint/index.js";
 import { idOf, isUserId } from "../../rules/addresses.js";
+import type { Log } from "../../rules/log/log.js";
 import { looksLikeDevice, principalOf, userKey } from "../../rules/users/principal.js";
 import { ConclaveError, hasCode, invalidOptions } from "../../rules/errors.js";
 import type { AgentAddress, UserAddress } from "../../rules/types.js";
@@ -43,6 +44,7 @@ export interface Found {
 
 export class Directory {
   readonly #values: Values;
+  readonly #log: Log;
   readonly #registry: Endpoint["userRegistry"];
   readonly #closed = new AbortController();
   /** The lookups in flight, by the user or device that they ask for. */
@@ -51,6 +53,7 @@ export class Directory {
 
   constructor(endpoint: Endpoint) {
     this.#values = endpoint.values;
+    this.#log = endpoint.log;
     this.#registry = endpoint.userRegistry;
     void endpoint.closed.then(() => this.#closed.abort());
   }
@@ -121,10 +124,7 @@ export class Directory {
   async retire(user: UserAddress, agent: AgentAddress, signal: AbortSignal | undefined): Promise<void> {
     await this.#registry.retire(agent, signal);
     // The device is retired even if this fails. The next lookup then brings the list up to date.
-    await abortable(
-      this.#refresh(user, agent).catch(() => undefined),
-      signal,
-    );
+    await abortable(this.#refresh(user, agent).catch(this.#log.onFailure("looking up devices", { user })), signal);
   }
 
   /** A user's stored devices, without a lookup. */

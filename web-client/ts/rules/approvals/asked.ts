@@ -59,6 +59,9 @@ export interface Recipient {
     | { readonly kind: "new" | "weighed"; readonly decision: Checked<DecisionPayload> };
 }
 
+/** The fields by which the log names an approval. Its devices know it only as `approval`. */
+export const idsOf = ({ request }: Asked) => ({ key: request.statement.payload.key, approval: request.hash });
+
 export const newAsked = (request: Checked<RequestPayload>, files: readonly FilePart[]): Asked => ({
   request,
   files,

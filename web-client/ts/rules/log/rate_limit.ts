@@ -22,12 +22,12 @@ export class RateLimit {
     this.#limits = level === "debug" ? DEBUG_LIMITS : OTHER_LIMITS;
   }
 
-  /** Counts a line. Lines about no conversation count as one conversation. */
+  /** Counts a line. Only the total limits a line that is about no conversation. */
   take(conversation: unknown, nowMs: number): Verdict {
     // The clock can also be set back.
     if (Math.abs(nowMs - this.#window.startMs) >= WINDOW_MS) this.#window = newWindow(nowMs);
     const current = this.#window;
-    const count = current.byConversation.get(conversation) ?? 0;
+    const count = conversation === undefined ? 0 : (current.byConversation.get(conversation) ?? 0);
     if (count >= this.#limits.perConversation || current.written >= this.#limits.total)
       return ++current.suppressed === 1 ? "announce" : "suppress";
     // Only a written line adds an entry, so `total` also bounds the map.
