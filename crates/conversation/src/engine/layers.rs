@@ -4,7 +4,7 @@
 use std::fs;
 use std::path::Path;
 
-/// The folders, from the bottom up. A new part takes its place here and in the table of `mod.rs`.
+/// The folders, from the bottom up. List a new part here and in the table of `mod.rs`.
 const PARTS: [&str; 11] = [
     "io",
     "outbox",
@@ -14,10 +14,13 @@ const PARTS: [&str; 11] = [
     "topics",
     "contacts",
     "feeds",
-    "residence",
+    "lazy/cache",
     "history",
     "startup",
 ];
+
+/// The folders whose own files join the parts, and so may import any of them.
+const JOINING: [&str; 3] = ["handlers", "queries", "lazy"];
 
 /// A reader checks consensus without these, so they appear neither in the code nor in the comments of `protocol`.
 const FOREIGN_TO_PROTOCOL: [&str; 8] = [
@@ -66,14 +69,17 @@ fn conversation_part_violations(path: &str, shipped: &str) -> Vec<String> {
 
 /// Lists the rules that a part's file breaks. `path` is relative to the engine's folder.
 fn violations(path: &str, text: &str) -> Vec<String> {
-    let part = path.split('/').next().unwrap();
-    let Some(row) = PARTS.iter().position(|known| *known == part) else {
+    let (folder, _) = path.rsplit_once('/').unwrap();
+    if JOINING.contains(&folder) {
+        return Vec::new();
+    }
+    let Some(row) = PARTS.iter().position(|part| Path::new(folder).starts_with(part)) else {
         return vec![format!("{path}: its folder is not in PARTS")];
     };
-    let mut found = Vec::new();
+    let (part, mut found) = (PARTS[row], Vec::new());
     // A unit test's `super` is the file itself.
     let shipped = text.split("\nmod tests {").next().unwrap();
-    let depth = path.matches('/').count() - usize::from(path.ends_with("/mod.rs"));
+    let depth = path[part.len()..].matches('/').count() - usize::from(path.ends_with("/mod.rs"));
     for line in shipped
         .lines()
         .filter(|line| !line.trim_start().starts_with("//"))
@@ -155,6 +161,10 @@ fn each_way_around_the_layers_is_found() {
             "struct EarlyRecords(pub(super) Vec<RecordHash>);",
         ),
         ("feeds/pace.rs", "impl crate::engine::Engine {}"),
+        ("startup/mod.rs", "use crate::engine::lazy::Residence;"),
+        ("lazy/cache/mod.rs", "use super::opening::Entry;"),
+        ("lazy/cache/entry.rs", "impl crate::engine::Engine {}"),
+        ("lazy/unlisted/mod.rs", ""),
         ("unlisted/mod.rs", ""),
     ] {
         assert_eq!(violations(path, text).len(), 1, "{path}: {text}");

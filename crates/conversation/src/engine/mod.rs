@@ -25,7 +25,6 @@
 //! | folder | purpose |
 //! | - | - |
 //! | `startup`, [`history`] | build the parts from the store; read verified pages of history |
-//! | `residence` | which conversations a [lazy](Engine::open_lazy) engine has in memory, and when the others are due |
 //! | `feeds` | which feeds the shell reads, how far, how fast for strangers, and who pays for the download |
 //! | `contacts` | who is known or blocked, whose posts may fill the store, and who may wake the agent |
 //! | `topics` | each conversation's secret, its invitations and its announcements |
@@ -35,24 +34,15 @@
 //! | `outbox` | queues messages, joins them into one publish, retries it, and paces a broadcast |
 //! | `io` | inputs, effects, errors, limits and timeouts |
 //!
-//! The files beside this one carry facts and decisions between the parts:
+//! These modules join the parts. No part imports them.
 //!
-//! | file | purpose |
+//! | module | purpose |
 //! | - | - |
 //! | `run` | dispatches each input and timer, and ends the step |
-//! | `connection` | handles connections and restarts of the Router, and wakes conversations |
-//! | `receiving` | opens delivered envelopes, and passes their content on |
-//! | `look_ahead` | finds missed records in the envelopes that are not delivered yet |
-//! | `invitations` | handles invitations, secrets and topic signatures |
-//! | `sends`, `choices` | handle the owner's posts, and its choices about agents and invitations |
-//! | `noticing` | handles notices, and tells `notices` and `nudges` what the protocol did |
-//! | `entries` | stores entries, and opens and closes their feeds |
-//! | `publishing` | starts publishes, and handles their outcomes |
-//! | `loading`, `rounds` | load and unload a lazy engine's conversations, and keep their summaries |
-//! | `debts` | stores what other agents owe a program that sleeps |
-//! | `scrubbing` | makes the pages of old records, and verifies what a lazy engine's loads leave out |
-//! | `queries`, `activity`, `memory_use` | answer the shell's questions |
+//! | `handlers` | handle the inputs: pass facts to the parts, and act on their decisions |
+//! | `queries` | answer the shell's questions |
 //! | `batch` | joins steps into one commit |
+//! | `lazy` | [loads conversations on demand](Engine::open_lazy) in a Durable Object; the protocol does not depend on it |
 
 mod contacts;
 mod feeds;
@@ -62,47 +52,31 @@ mod notices;
 mod nudges;
 mod outbox;
 mod protocol;
-mod residence;
 mod startup;
 mod topics;
 
-mod activity;
 mod batch;
-mod choices;
-mod connection;
-mod debts;
-mod entries;
-mod invitations;
+mod handlers;
 #[cfg(test)]
 mod layers;
-mod loading;
-mod look_ahead;
-mod memory_use;
-mod noticing;
-mod publishing;
+mod lazy;
 mod queries;
-mod receiving;
-mod rounds;
 mod run;
-mod scrubbing;
-mod sends;
 
 use std::collections::VecDeque;
 
 use conclave_crypto::RegistryKeys;
 
 use self::contacts::Contacts;
-use self::debts::StoredDebts;
 use self::feeds::Feeds;
 use self::io::StepBuilder;
+use self::lazy::{Residence, StoredDebts};
 use self::notices::Notices;
 use self::nudges::Nudges;
 use self::outbox::Places;
 use self::protocol::{Conversations, OwnPostIds, Shared};
-use self::residence::Residence;
 use self::topics::{Announcer, Topics};
 
-pub use activity::Activity;
 pub use batch::Batch;
 pub use contacts::{ContactView, PendingInvitation, PushTopic, Sleeper, Standing};
 pub use history::SignedHeads;
@@ -113,10 +87,10 @@ pub use io::{
     SendError, SendKey, SendMode, SendOutcome, SendRequest, SentPost, Stage, Stall, Step, TimerId, Transmit,
     Unread, Use, WaitingFor, limits, timing,
 };
-pub use memory_use::{MemoryUse, Work};
+pub use lazy::ScrubPlace;
 pub use notices::OpenPost;
 pub use protocol::{ConversationView, LockedPost};
-pub use scrubbing::ScrubPlace;
+pub use queries::{Activity, MemoryUse, Work};
 pub use startup::{RecordBatch, RecordChecker, Startup, admit_outbox};
 
 /// One agent's side of all its conversations.

@@ -2,15 +2,13 @@
 //!
 //! Every row is verified before use. One invalid row fails the startup; nothing is repaired, skipped or deleted.
 
-mod lazy;
 mod record_batch;
 mod transport;
 mod watched;
 
 use litemap::LiteMap;
 
-use self::transport::{load_numbers, load_outbox, next_number};
-use self::watched::load_watched;
+use self::transport::{load_numbers, load_outbox};
 use crate::certificates::EvidenceMemory;
 use crate::engine::Engine;
 use crate::engine::feeds::Feeds;
@@ -30,9 +28,10 @@ use crate::store::transition::BindIdentity;
 use crate::store::{Key, KeyPart, Row, Snapshot, Table};
 use crate::values::ConversationId;
 
-pub(super) use self::lazy::Entry;
 pub use self::record_batch::{RecordBatch, RecordChecker};
 pub use self::transport::admit_outbox;
+pub(super) use self::transport::{load_pending, next_number};
+pub(super) use self::watched::load_watched;
 
 impl Engine {
     /// Opens an engine from all rows of a store by running [`Startup`] to the end.
@@ -276,7 +275,11 @@ impl<'a> Startup<'a> {
     }
 
     /// Builds the engine from what is verified.
-    fn build(self, numbers: Numbers, context: Context<'_>) -> Result<(Engine, StepBuilder<'_>), OpenError> {
+    pub(super) fn build(
+        self,
+        numbers: Numbers,
+        context: Context<'_>,
+    ) -> Result<(Engine, StepBuilder<'_>), OpenError> {
         let Startup {
             rows,
             local,
@@ -305,7 +308,7 @@ impl<'a> Startup<'a> {
 }
 
 /// The tables whose keys must begin with the id of a stored conversation.
-const OF_HELD_CONVERSATIONS: [Table; 7] = [
+pub(super) const OF_HELD_CONVERSATIONS: [Table; 7] = [
     Table::ConversationState,
     Table::Anchors,
     Table::ProposalLocks,
@@ -316,7 +319,7 @@ const OF_HELD_CONVERSATIONS: [Table; 7] = [
 ];
 
 /// Checks that every row of those tables belongs to a stored conversation.
-fn require_every_row_held(rows: &Snapshot, ids: &[ConversationId]) -> Result<(), Corruption> {
+pub(super) fn require_every_row_held(rows: &Snapshot, ids: &[ConversationId]) -> Result<(), Corruption> {
     // `ids` come from a table in key order, so their texts are sorted.
     let held: Vec<KeyPart> = ids.iter().map(KeyPart::from).collect();
     for table in OF_HELD_CONVERSATIONS {

@@ -55,7 +55,7 @@ pub(super) fn load_outbox(
 }
 
 /// Verifies one pending envelope, and tells its conversation about the plaintext.
-pub(super) fn load_pending(
+pub(crate) fn load_pending(
     row: &OutboundRow,
     local: &Local,
     conversations: &mut Conversations,
@@ -91,7 +91,7 @@ pub(super) fn load_pending(
 }
 
 /// Loads a sequence's next number.
-pub(super) fn next_number(rows: &Snapshot, sequence: Sequence) -> Result<u64, Corruption> {
+pub(crate) fn next_number(rows: &Snapshot, sequence: Sequence) -> Result<u64, Corruption> {
     Ok(rows
         .row::<SequenceRow>(&sequence.key())?
         .map_or(0, |row| row.next))

@@ -10,7 +10,7 @@ use crate::engine::topics::Watched;
 use crate::store::rows::WatchedConversationRow;
 
 /// Verifies one entry, and tells its conversation about the topic. `conversations` are all stored conversations.
-pub(super) fn load_watched(
+pub(crate) fn load_watched(
     mut row: WatchedConversationRow,
     conversations: &mut Conversations,
     local: &Local,

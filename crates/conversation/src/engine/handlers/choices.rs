@@ -2,15 +2,15 @@
 
 use conclave_crypto::AgentCard;
 
-use super::Engine;
-use super::contacts::{Party, Standing};
-use super::io::{Choice, StepBuilder};
-use super::topics::Watched;
+use crate::engine::Engine;
+use crate::engine::contacts::{Party, Standing};
+use crate::engine::io::{Choice, StepBuilder};
+use crate::engine::topics::Watched;
 use crate::membership::Membership;
 use crate::store::rows::Consent;
 
 impl Engine {
-    pub(super) fn choose(&mut self, choice: Choice, builder: &mut StepBuilder<'_>) {
+    pub(crate) fn choose(&mut self, choice: Choice, builder: &mut StepBuilder<'_>) {
         // The host must not take a choice for stored that is not.
         let loaded = self.need_for(&choice, builder);
         if self.or_stop(loaded).is_err() {

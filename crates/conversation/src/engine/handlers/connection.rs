@@ -5,15 +5,15 @@
 
 use conclave_crypto::RouterInstanceId;
 
-use super::Engine;
-use super::io::limits::STRANGERS_WOKEN_MAX;
-use super::io::{Feed, StepBuilder};
-use super::topics::Watched;
+use crate::engine::Engine;
+use crate::engine::io::limits::STRANGERS_WOKEN_MAX;
+use crate::engine::io::{Feed, StepBuilder};
+use crate::engine::topics::Watched;
 use crate::values::ConversationId;
 
 impl Engine {
     /// Handles a connection to the Router or a change of its instance. Starts recovery where needed.
-    pub(super) fn attach(&mut self, instance: RouterInstanceId, builder: &mut StepBuilder<'_>) {
+    pub(crate) fn attach(&mut self, instance: RouterInstanceId, builder: &mut StepBuilder<'_>) {
         let before = self.shared.connect(instance);
         if before == Some(instance) {
             return self.on_reconnected(builder);
@@ -58,7 +58,7 @@ impl Engine {
 
     /// Wakes a conversation that nobody has written to. A program that sleeps does so at every start, so its entry remembers
     /// that it has asked to catch up.
-    pub(super) fn open_conversation(&mut self, id: &ConversationId, builder: &mut StepBuilder<'_>) {
+    pub(crate) fn open_conversation(&mut self, id: &ConversationId, builder: &mut StepBuilder<'_>) {
         let (Some(conversation), Some(watched)) = (self.conversations.get_mut(id), self.topics.get_mut(id))
         else {
             return;
@@ -82,7 +82,7 @@ impl Engine {
     }
 
     /// Starts recovery because the Router may have dropped messages after the cursor.
-    pub(super) fn on_gap(&mut self, id: &ConversationId, builder: &mut StepBuilder<'_>) {
+    pub(crate) fn on_gap(&mut self, id: &ConversationId, builder: &mut StepBuilder<'_>) {
         if self.shared.instance().is_some()
             && self.topic_keys(id).is_some()
             && let Some(conversation) = self.conversations.get_mut(id)

@@ -9,12 +9,12 @@
 //! The [`Source`] shows only committed rows. So a conversation leaves only at the end of a batch that is committed at once,
 //! and the summaries that the batch changes are read from memory until then.
 
-mod resident;
-mod turns;
+mod due_queue;
+mod entry;
 
 use litemap::LiteMap;
 
-use self::turns::Turns;
+use self::due_queue::Turns;
 use crate::engine::io::limits::RECORDS_PER_PLACE;
 use crate::engine::io::timing::{CROWDED_ROUND_MS, DAY_MS, ROUND_MS};
 use crate::engine::io::{Effect, OpenError, ResidenceEvent, StepBuilder, TimerId};
@@ -23,7 +23,7 @@ use crate::store::transition::KeepSummary;
 use crate::store::{Corruption, Key, Read, Source, Table};
 use crate::values::ConversationId;
 
-pub(crate) use self::resident::{Facts, Pressure, Resident};
+pub(crate) use self::entry::{Facts, Pressure, Resident};
 
 /// A conversation with more tries than this is loaded alone, to learn whether the resets are its fault.
 const TRUSTED_TRIES_MAX: u32 = 2;

@@ -1,18 +1,26 @@
 //! Answers the shell's questions, each from the part that knows. None of them makes a step.
 
+mod activity;
+mod memory_use;
+
 use conclave_crypto::{AgentId, RouterInstanceId};
 
-use super::Engine;
-use super::contacts::{ContactView, PendingInvitation, PushTopic, Sleeper, Standing};
-use super::history::{HistoryError, HistoryPage, HistoryPlan, HistorySnapshot, HistoryStart, SignedHeads};
-use super::io::{Corruption, Delivered, Feed, RecoveryState, SendKey, Stall};
-use super::notices::OpenPost;
-use super::protocol::{Conversation, ConversationView, LockedPost};
-use super::topics::{Verdict, Watched, first_post, has_unknown_signer};
 use crate::binding::{Invitation, TopicContent, TopicKeys, open_invitation};
+use crate::engine::Engine;
+use crate::engine::contacts::{ContactView, PendingInvitation, PushTopic, Sleeper, Standing};
+use crate::engine::history::{
+    HistoryError, HistoryPage, HistoryPlan, HistorySnapshot, HistoryStart, SignedHeads,
+};
+use crate::engine::io::{Corruption, Delivered, Feed, RecoveryState, SendKey, Stall};
+use crate::engine::notices::OpenPost;
+use crate::engine::protocol::{Conversation, ConversationView, LockedPost};
+use crate::engine::topics::{Verdict, Watched, first_post, has_unknown_signer};
 use crate::membership::Membership;
 use crate::store::Snapshot;
 use crate::values::{ConversationId, PostId, PostIntent, PostIntentHash};
+
+pub use self::activity::Activity;
+pub use self::memory_use::{MemoryUse, Work};
 
 impl Engine {
     /// Returns the stored conversations, sorted by id.
@@ -59,7 +67,7 @@ impl Engine {
 
     /// Returns the messages and members that a conversation waits for now, or `None` if it is idle.
     ///
-    /// Waiting is normal while a post is in progress. [`Effect::Stalled`](super::Effect::Stalled) reports a wait that lasts too long.
+    /// Waiting is normal while a post is in progress. [`Effect::Stalled`](crate::engine::Effect::Stalled) reports a wait that lasts too long.
     pub fn stall(&self, conversation_id: &ConversationId) -> Option<Stall> {
         self.conversations.get(conversation_id)?.stall(&self.shared)
     }
@@ -86,7 +94,7 @@ impl Engine {
         self.topics.get(conversation_id)?.keys()
     }
 
-    /// The number of the [`Effect::Watch`](super::Effect::Watch) that is in force for a feed, if the feed is read.
+    /// The number of the [`Effect::Watch`](crate::engine::Effect::Watch) that is in force for a feed, if the feed is read.
     pub fn reading(&self, feed: Feed) -> Option<u64> {
         self.feeds.reading(feed)
     }
@@ -129,7 +137,7 @@ impl Engine {
             .push_topics(sleeper, &self.topics, &self.shared.local().key)
     }
 
-    /// The agent because of whose share a conversation is not read; see [`Effect::Share`](super::Effect::Share).
+    /// The agent because of whose share a conversation is not read; see [`Effect::Share`](crate::engine::Effect::Share).
     pub fn used_up_by(&self, conversation_id: &ConversationId) -> Option<AgentId> {
         match self.topics.get(conversation_id)?.verdict()? {
             Verdict::UsedUp(agent) => Some(agent),
@@ -144,7 +152,7 @@ impl Engine {
         first_post(self.topics.get(conversation_id)?, data, self.shared.local())
     }
 
-    /// Signs a stored conversation's head, and adds the answers to [requests](super::Input::AskForHeads) that were made at
+    /// Signs a stored conversation's head, and adds the answers to [requests](crate::engine::Input::AskForHeads) that were made at
     /// or after `since_ms`. Both times are in milliseconds since the Unix epoch.
     pub fn sign_head(&self, id: &ConversationId, since_ms: u64, now_ms: u64) -> Option<SignedHeads> {
         SignedHeads::of(

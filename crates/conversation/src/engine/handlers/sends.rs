@@ -5,16 +5,16 @@
 
 use conclave_crypto::{AgentId, WireVersion};
 
-use super::Engine;
-use super::io::limits::UNFINISHED_SENDS_MAX;
-use super::io::timing::{ATTACH_WAIT_MS, DELIVERY_WAIT_MS};
-use super::io::{RequestId, SendError, SendRequest, StepBuilder, TimerId};
-use super::protocol::Conversation;
+use crate::engine::Engine;
+use crate::engine::io::limits::UNFINISHED_SENDS_MAX;
+use crate::engine::io::timing::{ATTACH_WAIT_MS, DELIVERY_WAIT_MS};
+use crate::engine::io::{RequestId, SendError, SendRequest, StepBuilder, TimerId};
+use crate::engine::protocol::Conversation;
 use crate::membership::Membership;
 use crate::values::{Content, ConversationId, GROUP_MEMBERS_MIN, PostId, PostIntent, PostIntentKind};
 
 impl Engine {
-    pub(super) fn send(&mut self, request: SendRequest, builder: &mut StepBuilder<'_>) {
+    pub(crate) fn send(&mut self, request: SendRequest, builder: &mut StepBuilder<'_>) {
         if let Err(error) = self.need_members(&request.membership, builder) {
             return builder.sent(request.request_id, Err(SendError::Unloadable(error)));
         }
@@ -39,7 +39,7 @@ impl Engine {
         }
     }
 
-    pub(super) fn give_up_waiting(&mut self, request_id: RequestId, builder: &mut StepBuilder<'_>) {
+    pub(crate) fn give_up_waiting(&mut self, request_id: RequestId, builder: &mut StepBuilder<'_>) {
         let place = self
             .waiting
             .iter()
@@ -52,7 +52,7 @@ impl Engine {
     /// Handles a send's delivery timeout: ends the waits of its conversation if the Router has been silent for that long.
     ///
     /// A post that waits for earlier posts or for the other members is healthy, and its caller keeps waiting too.
-    pub(super) fn give_up_delivery(
+    pub(crate) fn give_up_delivery(
         &mut self,
         id: ConversationId,
         request_id: RequestId,

@@ -2,12 +2,12 @@
 
 use conclave_crypto::{AgentCard, AgentId};
 
-use super::Engine;
-use super::io::limits::UNFINISHED_SENDS_MAX;
-use super::io::{Delivered, Effect, Ignored, RouterKind, StepBuilder};
-use super::notices::Verdict;
-use super::protocol::Fact;
-use super::topics::Watched;
+use crate::engine::Engine;
+use crate::engine::io::limits::UNFINISHED_SENDS_MAX;
+use crate::engine::io::{Delivered, Effect, Ignored, RouterKind, StepBuilder};
+use crate::engine::notices::Verdict;
+use crate::engine::protocol::Fact;
+use crate::engine::topics::Watched;
 use crate::values::{ConversationId, PostId, PostIntent};
 use crate::verification::verify_intent;
 
@@ -91,7 +91,7 @@ impl Engine {
     }
 
     /// Passes on what the protocol did in this step. So a notice is deleted in the commit that certifies its post.
-    pub(super) fn follow_facts(&mut self, builder: &mut StepBuilder<'_>) {
+    pub(crate) fn follow_facts(&mut self, builder: &mut StepBuilder<'_>) {
         while let Some((id, fact)) = self.shared.take_fact() {
             let Some(conversation) = self.conversations.get(&id) else {
                 continue;
@@ -124,14 +124,14 @@ impl Engine {
     }
 
     /// Handles the host's wish to wake the programs that its unfinished conversations wait for.
-    pub(super) fn nudge(&mut self, builder: &mut StepBuilder<'_>) {
+    pub(crate) fn nudge(&mut self, builder: &mut StepBuilder<'_>) {
         for id in self.conversations.keys().copied().collect::<Vec<_>>() {
             self.nudge_one(&id, builder);
         }
     }
 
     /// Wakes the programs in a conversation, if it waits for a member.
-    pub(super) fn nudge_one(&mut self, id: &ConversationId, builder: &mut StepBuilder<'_>) {
+    pub(crate) fn nudge_one(&mut self, id: &ConversationId, builder: &mut StepBuilder<'_>) {
         if self.topics.get(id).is_some_and(|watched| self.may_nudge(watched))
             && let (Some(watched), Some(conversation)) =
                 (self.topics.get_mut(id), self.conversations.get_mut(id))
@@ -143,7 +143,7 @@ impl Engine {
     }
 
     /// No nudge wakes a device, and strangers get none.
-    pub(super) fn may_nudge(&self, watched: &Watched) -> bool {
+    pub(crate) fn may_nudge(&self, watched: &Watched) -> bool {
         let may_be_program =
             |card: &AgentCard| card.agent_id() != self.shared.local_id() && card.user().is_none();
         watched.membership().cards().iter().any(may_be_program)

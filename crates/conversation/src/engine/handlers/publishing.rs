@@ -2,17 +2,19 @@
 
 use conclave_crypto::{AgentId, RouterInstanceId};
 
-use super::Engine;
-use super::io::{AttemptId, Effect, Feed, RouterKind, SendMode, SendOutcome, StepBuilder, TimerId, Transmit};
-use super::outbox::{Drained, NextPublish};
-use super::protocol::Conversation;
-use super::topics::{Announced, Envelopes, Watched};
 use crate::binding::{HeadMessage, PushKey};
+use crate::engine::Engine;
+use crate::engine::io::{
+    AttemptId, Effect, Feed, RouterKind, SendMode, SendOutcome, StepBuilder, TimerId, Transmit,
+};
+use crate::engine::outbox::{Drained, NextPublish};
+use crate::engine::protocol::Conversation;
+use crate::engine::topics::{Announced, Envelopes, Watched};
 use crate::values::ConversationId;
 
 impl Engine {
     /// Sends the due announcements, and starts sending on every outbox queue that is ready.
-    pub(super) fn begin_sending(&mut self, builder: &mut StepBuilder<'_>) {
+    pub(crate) fn begin_sending(&mut self, builder: &mut StepBuilder<'_>) {
         let Some(instance) = self.shared.instance() else {
             return;
         };
@@ -77,7 +79,7 @@ impl Engine {
     }
 
     /// Announces a message about heads at the end of the batch.
-    pub(super) fn send_head_message(&mut self, id: &ConversationId, message: HeadMessage) {
+    pub(crate) fn send_head_message(&mut self, id: &ConversationId, message: HeadMessage) {
         if let Some(watched) = self.topics.get_mut(id) {
             self.announcer.send_head_message(watched, message);
         }
@@ -127,7 +129,7 @@ impl Engine {
         })));
     }
 
-    pub(super) fn on_outcome(
+    pub(crate) fn on_outcome(
         &mut self,
         attempt: AttemptId,
         outcome: &SendOutcome,

@@ -1,14 +1,12 @@
 //! Carries invitations, secrets and topic signatures to `topics`, and tells the conversation what they changed. Start at
 //! `on_invitation`.
 
-use conclave_crypto::base64url;
-
-use super::Engine;
-use super::contacts::{Party, Standing};
-use super::io::{Feed, Ignored, StepBuilder, TimerId};
-use super::protocol::{Conversation, Shared, sealable};
-use super::topics::{Applied, Beginning, News, Watched};
 use crate::binding::{Invitation, InvitationError, TopicSignature};
+use crate::engine::Engine;
+use crate::engine::contacts::{Party, Standing};
+use crate::engine::io::{Feed, Ignored, StepBuilder, TimerId};
+use crate::engine::protocol::{Conversation, Shared, sealable};
+use crate::engine::topics::{Applied, Beginning, News, Watched};
 use crate::store::rows::Index;
 use crate::values::ConversationId;
 
@@ -43,26 +41,6 @@ impl Engine {
             self.save(&id, builder);
         }
         Ok(())
-    }
-
-    /// Anybody can compute a conversation's id, so only a member's invitation may have it loaded.
-    fn require_member(&self, invitation: &Invitation) -> Result<(), InvitationError> {
-        let id = &invitation.conversation_id;
-        let unloaded = self
-            .residence
-            .as_ref()
-            .filter(|residence| residence.get(id).is_none());
-        // The load reports a summary that cannot be read.
-        let Some(Ok(Some(summary))) = unloaded.map(|residence| residence.summary(id)) else {
-            return Ok(());
-        };
-        if !summary
-            .keys
-            .contains(&base64url::encode(invitation.sender_key.as_bytes()))
-        {
-            return Err(InvitationError::NotAMember);
-        }
-        invitation.verify_signature(&self.shared.local_id())
     }
 
     fn on_first_invitation(

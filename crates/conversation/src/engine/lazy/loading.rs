@@ -5,11 +5,12 @@
 
 use conclave_crypto::AgentCard;
 
-use super::io::{Choice, Effect, Fatal, Feed, OpenError, ResidenceEvent, StepBuilder, TimerId};
-use super::notices::Notices;
-use super::residence::Residence;
-use super::startup::Entry;
-use super::{Engine, Standing};
+use super::cache::Residence;
+use super::opening::Entry;
+use crate::engine::io::{Choice, Effect, Fatal, Feed, OpenError, ResidenceEvent, StepBuilder, TimerId};
+use crate::engine::notices::Notices;
+use crate::engine::run::Touched;
+use crate::engine::{Engine, Standing};
 use crate::membership::Membership;
 use crate::store::rows::{Index, IndexRow, Party, SummaryRow, UsageRow};
 use crate::store::transition::KeepPage;
@@ -28,7 +29,7 @@ impl Engine {
 
     /// Loads a conversation, or the fact that there is none. If its rows are refused, it is set aside, and the caller must
     /// leave it alone.
-    pub(super) fn need(
+    pub(crate) fn need(
         &mut self,
         id: &ConversationId,
         builder: &mut StepBuilder<'_>,
@@ -58,7 +59,7 @@ impl Engine {
     }
 
     /// Loads all that accepting a conversation can change: its entry, and the direct entry with each member.
-    pub(super) fn need_members(
+    pub(crate) fn need_members(
         &mut self,
         membership: &Membership,
         builder: &mut StepBuilder<'_>,
@@ -93,7 +94,7 @@ impl Engine {
     }
 
     /// Loads the accounts of these agents' parties.
-    pub(super) fn need_parties(&mut self, cards: &[AgentCard]) -> Result<(), OpenError> {
+    pub(crate) fn need_parties(&mut self, cards: &[AgentCard]) -> Result<(), OpenError> {
         let read = self.read_accounts(self.parties(cards));
         self.or_stop(read)
     }
@@ -106,7 +107,7 @@ impl Engine {
     }
 
     /// Loads all that a choice can change.
-    pub(super) fn need_for(
+    pub(crate) fn need_for(
         &mut self,
         choice: &Choice,
         builder: &mut StepBuilder<'_>,
@@ -137,14 +138,30 @@ impl Engine {
         Ok(())
     }
 
+    /// Does what waited for the Router's instance in the conversations that were just loaded.
+    pub(crate) fn receive_arrivals(&mut self, builder: &mut StepBuilder<'_>) {
+        let (Some(residence), Some(_)) = (&mut self.residence, self.shared.instance()) else {
+            return;
+        };
+        for (id, (has_gap, has_waited)) in residence.take_arrivals(builder.now_ms) {
+            if has_gap {
+                self.on_gap(&id, builder);
+            }
+            if has_waited {
+                self.nudge_one(&id, builder);
+            }
+            self.show_waits(Touched::One(id), builder);
+        }
+    }
+
     /// The rows of an index whose entries are not loaded.
-    pub(super) fn unloaded(&mut self, index: Index<'_>) -> Vec<IndexRow> {
+    pub(crate) fn unloaded(&mut self, index: Index<'_>) -> Vec<IndexRow> {
         let rows = self.residence.as_ref().map(|residence| residence.unloaded(index));
         self.or_stop(rows.transpose()).ok().flatten().unwrap_or_default()
     }
 
     /// Stops the engine if rows cannot be read that all conversations depend on.
-    pub(super) fn or_stop<T>(&mut self, read: Result<T, OpenError>) -> Result<T, OpenError> {
+    pub(crate) fn or_stop<T>(&mut self, read: Result<T, OpenError>) -> Result<T, OpenError> {
         read.inspect_err(|error| self.shared.fail(Fatal::Unloadable(error.clone())))
     }
 

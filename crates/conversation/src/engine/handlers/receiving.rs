@@ -3,21 +3,21 @@
 
 use conclave_crypto::RouterInstanceId;
 
-use super::Engine;
-use super::contacts::full_member;
-use super::feeds::Opened;
-use super::io::{Delivered, Effect, Feed, Ignored, RouterKind, StepBuilder};
-use super::protocol::{Conversation, proves_other_use};
-use super::run::Touched;
-use super::topics::Watched;
 use crate::binding::{
     FullNotice, HeadMessage, Hint, HintedMessage, Invitation, TopicContent, open_invitation,
 };
+use crate::engine::Engine;
+use crate::engine::contacts::full_member;
+use crate::engine::feeds::Opened;
+use crate::engine::io::{Delivered, Effect, Feed, Ignored, RouterKind, StepBuilder};
+use crate::engine::protocol::{Conversation, proves_other_use};
+use crate::engine::run::Touched;
+use crate::engine::topics::Watched;
 use crate::outer_message::OuterMessage;
 use crate::values::{ConversationId, DirectPacket, Plaintext};
 
 impl Engine {
-    pub(super) fn deliver(&mut self, delivered: Delivered, builder: &mut StepBuilder<'_>) {
+    pub(crate) fn deliver(&mut self, delivered: Delivered, builder: &mut StepBuilder<'_>) {
         // A stopped reader may be ahead of the cursor, or on another topic.
         if self.reading(delivered.feed) != Some(delivered.reading) {
             return builder.ignore(Ignored::NotReading);
@@ -57,7 +57,7 @@ impl Engine {
     }
 
     /// Handles the backlog timer: gives one stranger's feed its turn.
-    pub(super) fn take_turn(&mut self, builder: &mut StepBuilder<'_>) {
+    pub(crate) fn take_turn(&mut self, builder: &mut StepBuilder<'_>) {
         if let Some(turn) = self.feeds.take_turn(builder.now_ms) {
             if let Some(delivered) = &turn.envelope {
                 self.take_envelope(delivered, builder);

@@ -4,12 +4,12 @@
 use std::fmt;
 use std::str::FromStr;
 
-use super::Engine;
-use super::io::{Context, Effect, Fatal, Local, OpenError, ResidenceEvent, Step, StepBuilder};
-use super::protocol::stored::{Trust, load_membership, old_pages, page_reads, require, verify_page};
-use super::run::Touched;
-use super::startup::Entry;
+use super::opening::Entry;
 use crate::certificates::EvidenceMemory;
+use crate::engine::Engine;
+use crate::engine::io::{Context, Effect, Fatal, Local, OpenError, ResidenceEvent, Step, StepBuilder};
+use crate::engine::protocol::stored::{Trust, load_membership, old_pages, page_reads, require, verify_page};
+use crate::engine::run::Touched;
 use crate::membership::Membership;
 use crate::store::rows::{MembershipRow, PAGE_RECORDS, RecordFacts, RecordPageRow, SummaryRow};
 use crate::store::transition::{DropPage, KeepPage};
@@ -135,7 +135,7 @@ impl Engine {
 
     /// Makes the page before each one that this step has filled. Otherwise the load after a long stay would have to verify
     /// all records of that stay.
-    pub(super) fn keep_pages(&self, builder: &mut StepBuilder<'_>) {
+    pub(crate) fn keep_pages(&self, builder: &mut StepBuilder<'_>) {
         let Some(residence) = &self.residence else {
             return;
         };
@@ -164,7 +164,7 @@ impl Engine {
 
     /// Why the engine stops, when its key has signed a post that this conversation does not know. Retiring the key is final,
     /// so the old records are verified first: a damaged page may have hidden the post.
-    pub(super) fn blame_unknown_post(&self, id: &ConversationId) -> Fatal {
+    pub(crate) fn blame_unknown_post(&self, id: &ConversationId) -> Fatal {
         let (Some(residence), Some(conversation)) = (&self.residence, self.conversations.get(id)) else {
             return Fatal::KeyUsedElsewhere;
         };

@@ -3,18 +3,18 @@
 //! It moves no cursor. Every envelope is still handled in the Router's order, but its messages about the records that
 //! are applied here are then dropped by their hints.
 
-use super::Engine;
-use super::feeds::Lookout;
-use super::io::limits::{LOOK_AHEAD_BYTES_MAX, LOOK_AHEAD_ENVELOPES_MAX, LOOK_AHEAD_OPENED_MAX};
-use super::io::{Delivered, Feed, StepBuilder, Unread};
-use super::protocol::{Conversation, Shared};
 use crate::binding::{Hint, HintedMessage, TopicContent, TopicKeys};
+use crate::engine::Engine;
+use crate::engine::feeds::Lookout;
+use crate::engine::io::limits::{LOOK_AHEAD_BYTES_MAX, LOOK_AHEAD_ENVELOPES_MAX, LOOK_AHEAD_OPENED_MAX};
+use crate::engine::io::{Delivered, Feed, StepBuilder, Unread};
+use crate::engine::protocol::{Conversation, Shared};
 
 impl Engine {
     /// Applies at most one record from the envelopes behind `delivered`. Call it before `delivered` is handled.
     ///
     /// Strangers get no look-ahead, because their envelopes are paced and their posts counted one by one.
-    pub(super) fn look_ahead(
+    pub(crate) fn look_ahead(
         &mut self,
         delivered: &Delivered,
         unread: &dyn Unread,

@@ -3,9 +3,6 @@
 use conclave_crypto::EncodedSignedMessage;
 use litemap::LiteMap;
 
-use super::transport::{admit_outbox, load_pending, next_number};
-use super::watched::load_watched;
-use super::{OF_HELD_CONVERSATIONS, Startup, require_every_row_held};
 use crate::binding::HintedMessage;
 use crate::certificates::EvidenceMemory;
 use crate::engine::Engine;
@@ -15,6 +12,10 @@ use crate::engine::protocol::stored::{
     Completions, Loading, Trust, Verifier, corrupt, held, old_pages, require,
 };
 use crate::engine::protocol::{Conversation, Numbers};
+use crate::engine::startup::{
+    OF_HELD_CONVERSATIONS, Startup, admit_outbox, load_pending, load_watched, next_number,
+    require_every_row_held,
+};
 use crate::engine::topics::Watched;
 use crate::store::rows::{
     CertifiedRecordRow, NoticeRow, OutboundRow, PAGE_RECORDS, PostIntentRow, RecordPageRow, Sequence,
@@ -67,23 +68,23 @@ impl Engine {
 }
 
 /// The verified rows of one entry.
-pub(crate) struct Entry {
-    pub(crate) watched: Watched,
-    pub(crate) conversation: Option<Conversation>,
-    pub(crate) completions: Completions,
+pub(super) struct Entry {
+    pub(super) watched: Watched,
+    pub(super) conversation: Option<Conversation>,
+    pub(super) completions: Completions,
     /// The pages of the old records that had none. The caller stores them.
-    pub(crate) new_pages: Vec<RecordPageRow>,
-    pub(crate) pending: Vec<(OutboundRow, EncodedSignedMessage, HintedMessage, Purpose)>,
+    pub(super) new_pages: Vec<RecordPageRow>,
+    pub(super) pending: Vec<(OutboundRow, EncodedSignedMessage, HintedMessage, Purpose)>,
     /// They are checked against the outbox, so the caller verifies them.
-    pub(crate) notices: Vec<NoticeRow>,
-    pub(crate) cursor: Option<TransportCursorRow>,
+    pub(super) notices: Vec<NoticeRow>,
+    pub(super) cursor: Option<TransportCursorRow>,
 }
 
 impl Entry {
     /// Reads and verifies a conversation's rows as a whole start does, except for the records that have a page. `None` if the store has no such entry.
     ///
     /// The summary stands in for a whole start's counters: a store that lost a post no longer knows what it signed.
-    pub(crate) fn load(
+    pub(super) fn load(
         source: &dyn Source,
         id: ConversationId,
         summary: Option<&SummaryRow>,

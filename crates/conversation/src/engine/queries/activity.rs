@@ -1,8 +1,8 @@
 //! Tells the shell whether the engine has work left, so that a page or a program knows when it may leave.
 
-use super::Engine;
-use super::io::Feed;
-use super::topics::Watched;
+use crate::engine::Engine;
+use crate::engine::io::Feed;
+use crate::engine::topics::Watched;
 
 /// The state of the invitation feed, or of one conversation and its feed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -49,7 +49,7 @@ impl Engine {
         }
     }
 
-    pub(super) fn is_sending(&self, watched: &Watched) -> bool {
+    pub(crate) fn is_sending(&self, watched: &Watched) -> bool {
         let id = watched.id();
         let has_work = self.conversations.get(&id).is_some_and(|conversation| {
             (self.notices.is_due(&id) && conversation.can_announce())
@@ -58,7 +58,7 @@ impl Engine {
         has_work || self.shared.outbox().is_draining(&id) || self.announcer.has_work(watched)
     }
 
-    pub(super) fn is_behind(&self, watched: &Watched) -> bool {
+    pub(crate) fn is_behind(&self, watched: &Watched) -> bool {
         watched.is_read() && watched.keys().is_some() && self.is_held_up(Feed::Conversation(watched.id()))
     }
 

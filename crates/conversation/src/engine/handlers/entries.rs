@@ -2,17 +2,16 @@
 
 use conclave_crypto::invitation_topic;
 
-use super::Engine;
-use super::feeds::Payer;
-use super::io::{Feed, StepBuilder};
-use super::residence::Residence;
-use super::topics::{Verdict, Watched};
+use crate::engine::Engine;
+use crate::engine::feeds::Payer;
+use crate::engine::io::{Feed, StepBuilder};
+use crate::engine::topics::{Verdict, Watched};
 use crate::store::transition::{UnwatchConversation, WatchConversation};
 use crate::values::ConversationId;
 
 impl Engine {
     /// Decides again which conversations are read, if the step changed an entry, locked a post or certified one.
-    pub(super) fn review(&mut self, builder: &mut StepBuilder<'_>) {
+    pub(crate) fn review(&mut self, builder: &mut StepBuilder<'_>) {
         let advanced = self.shared.take_advanced();
         for id in &advanced {
             self.contacts.on_growth(*id);
@@ -85,7 +84,7 @@ impl Engine {
     }
 
     /// Asks the shell to read a feed after its cursor, if the feed is to be read and its topic is known.
-    pub(super) fn start_reading(&mut self, feed: Feed, builder: &mut StepBuilder<'_>) {
+    pub(crate) fn start_reading(&mut self, feed: Feed, builder: &mut StepBuilder<'_>) {
         let topic = match feed {
             Feed::Invitations => Some(invitation_topic::of(self.shared.local_id()).to_vec()),
             Feed::Conversation(id) => {
@@ -93,8 +92,7 @@ impl Engine {
                 keys.map(|keys| keys.topic().as_bytes().to_vec())
             }
         };
-        let is_resting = self.residence.as_ref().is_some_and(Residence::is_resting);
-        if let (Some(topic), Some(instance), false) = (topic, self.shared.instance(), is_resting) {
+        if let (Some(topic), Some(instance), false) = (topic, self.shared.instance(), self.is_closing()) {
             self.feeds.start(feed, topic, self.payer(feed), instance, builder);
         }
     }

@@ -1,6 +1,6 @@
 //! Reports the memory used because of other agents' messages, and the work done, so that operators and tests can check the limits.
 
-use super::Engine;
+use crate::engine::Engine;
 
 /// Counts of the items in memory because of other agents' messages, excluding certified history.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

@@ -5,15 +5,15 @@
 
 use std::cmp::Reverse;
 
-use super::Engine;
-use super::io::StepBuilder;
-use super::io::limits::{STORED_DEBTS_PER_BUDGET_MAX, UNSTORED_DEBT_MS_MAX};
+use crate::engine::Engine;
+use crate::engine::io::StepBuilder;
+use crate::engine::io::limits::{STORED_DEBTS_PER_BUDGET_MAX, UNSTORED_DEBT_MS_MAX};
 use crate::store::rows::{BucketsRow, StoredBucket};
 use crate::store::transition::KeepBuckets;
 
 /// The debts as the store has them.
 #[derive(Debug, Default)]
-pub(super) struct StoredDebts(BucketsRow);
+pub(crate) struct StoredDebts(BucketsRow);
 
 impl StoredDebts {
     /// Takes all present debts. Returns the row to store, if a debt has outgrown the stored one, or if all are paid.
@@ -57,7 +57,7 @@ impl StoredDebts {
 
 impl Engine {
     /// Charges the budgets with the stored debts. Call this once, before any feed is read.
-    pub(super) fn restore_debts(&mut self, row: BucketsRow) {
+    pub(crate) fn restore_debts(&mut self, row: BucketsRow) {
         for debt in &row.buckets {
             self.shared.restore_debt(debt, row.counted_ms);
             self.feeds.restore_debt(debt, row.counted_ms);
@@ -66,7 +66,7 @@ impl Engine {
     }
 
     /// Stores the debts if that is due. Other agents cannot restart any other endpoint, so its debts stay in memory.
-    pub(super) fn keep_debts(&mut self, builder: &mut StepBuilder<'_>) {
+    pub(crate) fn keep_debts(&mut self, builder: &mut StepBuilder<'_>) {
         if !self.shared.local().sleeps() {
             return;
         }

@@ -1,0 +1,92 @@
+//! Writes each conversation's summary row through to the store. Start at `keep_summaries`.
+//!
+//! A summary has all that the engine must know about a conversation that is not loaded: its address, its topic, its charges
+//! against the quotas, and when it is due. It is written in the same commit as the change that it describes, so a crash
+//! cannot leave it stale.
+
+use conclave_crypto::base64url;
+
+use crate::address::{agent_address, canonical_address};
+use crate::engine::Engine;
+use crate::engine::io::StepBuilder;
+use crate::engine::topics::Watched;
+use crate::store::Transition;
+use crate::store::rows::{Party, ReadTo, SummaryRow};
+use crate::values::ConversationId;
+
+impl Engine {
+    /// Adds the summaries to the step that has changed their conversations.
+    pub(crate) fn keep_summaries(&mut self, builder: &mut StepBuilder<'_>) {
+        let Some(residence) = &mut self.residence else {
+            return;
+        };
+        let mut ids = Vec::new();
+        for transition in &builder.step.transitions {
+            // A conversation that this batch has judged to be done stays if a timer has made a message since.
+            if let Transition::Enqueue(enqueue) = transition
+                && let Some(resident) = residence.get_mut(&enqueue.outbound.conversation_id)
+            {
+                resident.on_use(builder.now_ms);
+            }
+            let Some(id) = transition.changes_summary_of() else {
+                continue;
+            };
+            if let Some(resident) = residence.get_mut(&id) {
+                match transition {
+                    Transition::AcknowledgeDelivery(_) | Transition::CertifyRecord(_) => {
+                        resident.on_progress(builder.now_ms)
+                    }
+                    _ => resident.on_activity(builder.now_ms),
+                }
+            }
+            if !ids.contains(&id) {
+                ids.push(id);
+            }
+        }
+        for id in ids {
+            self.keep_summary(id, builder);
+        }
+    }
+
+    pub(crate) fn keep_summary(&mut self, id: ConversationId, builder: &mut StepBuilder<'_>) {
+        let watched = self.topics.get(&id).filter(|_| self.is_lazy());
+        let summary = watched.and_then(|watched| self.summarize(watched));
+        if let Some(residence) = &mut self.residence {
+            residence.keep(id, summary, builder);
+        }
+    }
+
+    fn summarize(&self, watched: &Watched) -> Option<SummaryRow> {
+        let (id, local_id, membership) = (watched.id(), self.shared.local_id(), watched.membership());
+        let (conversation, beginner) = (
+            self.conversations.get(&id),
+            membership.card(&watched.row().beginner_agent_id)?,
+        );
+        let peer = watched.peer(&local_id).map(Party::of);
+        let is_invitation = conversation.is_none() && !watched.row().consent.is_decided();
+        Some(SummaryRow {
+            conversation_id: id,
+            address: canonical_address(membership, &local_id)?,
+            beginner: agent_address(beginner.agent_name()),
+            keys: membership
+                .cards()
+                .iter()
+                .filter(|card| card.agent_id() != local_id)
+                .map(|card| base64url::encode(card.public_key().as_bytes()))
+                .collect(),
+            beginner_party: Party::of(beginner),
+            topic: watched
+                .keys()
+                .map(|keys| base64url::encode(keys.topic().as_bytes())),
+            peer,
+            payer: (!watched.is_strangers()).then(|| peer.unwrap_or(Party::of(beginner))),
+            records: conversation.map(|stored| stored.records()),
+            unfinished: conversation.map_or(0, |stored| stored.view().unfinished as u64),
+            is_read: watched.is_read(),
+            invitation: is_invitation.then_some(watched.row().watch_sequence),
+            charges: self.contacts.bill(watched, conversation, &self.notices),
+            read_to: ReadTo::default(),
+            due: None,
+        })
+    }
+}
