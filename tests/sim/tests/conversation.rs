@@ -196,7 +196,7 @@ mod thorough {
     }
 
     #[test]
-    fn a_program_with_two_places_loses_no_work_of_a_crowd() {
+    fn a_program_with_two_cache_slots_loses_no_work_of_a_crowd() {
         let options = Options {
             scenario: Some(Scenario::Crowd),
             ..Options::default()

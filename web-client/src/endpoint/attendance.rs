@@ -2,7 +2,7 @@
 
 use std::rc::Rc;
 
-use conclave_conversation::engine::{Input, ResidenceInput};
+use conclave_conversation::engine::{CacheInput, Input};
 use conclave_conversation::store::Key;
 use conclave_conversation::values::ConversationId;
 use conclave_crypto::RouterInstanceId;
@@ -30,7 +30,7 @@ impl Driver {
     pub(super) fn on_connected(&mut self, router_instance_id: RouterInstanceId) {
         let has_gap = self.attendance.find_gap(now_ms());
         let until_ms = self.attendance.gap_until_ms();
-        self.handle(Input::Residence(ResidenceInput::Gap { until_ms }));
+        self.handle(Input::Cache(CacheInput::Gap { until_ms }));
         self.handle(Input::RouterInstance { router_instance_id });
         if has_gap {
             let held: Vec<ConversationId> = self

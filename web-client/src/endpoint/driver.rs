@@ -377,7 +377,7 @@ impl Driver {
             } => self.report_stall(&conversation_id, stall.as_ref()),
             // `report_invitations` reports the start of a wait together with its end.
             Effect::InvitationWaits { .. } => {}
-            Effect::Share {
+            Effect::Quota {
                 conversation_id,
                 used_up_by,
             } => self.report_quota(&conversation_id, used_up_by),
@@ -385,7 +385,7 @@ impl Driver {
                 conversation_id,
                 agent_id,
             } => self.report_full_member(&conversation_id, agent_id),
-            Effect::Residence(event) => self.on_residence_event(event),
+            Effect::Cache(event) => self.on_residence_event(event),
             Effect::Fatal { reason } => return Err(fatal(&reason)),
         }
         Ok(())
@@ -444,7 +444,7 @@ impl Driver {
         for id in self.timers.due(now_ms()) {
             match id {
                 TimerId::Commit => self.batch.hurry(),
-                TimerId::Round => self.make_round(),
+                TimerId::CacheTick => self.tick_cache(),
                 _ => self.handle(Input::Timer(id)),
             }
         }

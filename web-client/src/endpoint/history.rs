@@ -5,7 +5,7 @@
 
 use conclave_conversation::address::Destination;
 use conclave_conversation::engine::history::{
-    HistoryError, HistoryPage, HistoryPlace, HistoryPlan, HistorySnapshot, HistoryStart,
+    HistoryCursor, HistoryError, HistoryPage, HistoryPlan, HistorySnapshot, HistoryStart,
 };
 use conclave_conversation::store::{Read, Snapshot};
 use conclave_conversation::values::{ClosedValue, RecordHash};
@@ -90,9 +90,9 @@ impl Driver {
         author: Option<AgentName>,
     ) -> Result<HistoryPlan, HistoryError> {
         let membership = self.locate(address).ok_or(HistoryError::UnknownConversation)?;
-        let cursor = |[records, reanchors]: [u64; 2]| HistoryPlace { records, reanchors };
+        let cursor = |[records, reanchors]: [u64; 2]| HistoryCursor { records, reanchors };
         let start = match query.start {
-            Start::Cursor(from) => HistoryStart::Place(cursor(from)),
+            Start::Cursor(from) => HistoryStart::Cursor(cursor(from)),
             Start::Position(records) => HistoryStart::AfterRecords(records),
             Start::After(hash) => HistoryStart::After(hash.parse().map_err(|_| HistoryError::UnknownRecord)?),
             Start::Post(post) => {
@@ -117,7 +117,7 @@ fn parse_author(author: &str) -> Result<AgentName, Failure> {
 }
 
 fn lines(page: &HistoryPage) -> Result<String, Failure> {
-    let pair = |cursor: HistoryPlace| [cursor.records, cursor.reanchors];
+    let pair = |cursor: HistoryCursor| [cursor.records, cursor.reanchors];
     let head = json!({
         "end": pair(page.snapshot.end),
         "head": page.snapshot.head.map(|head| head.to_string()),

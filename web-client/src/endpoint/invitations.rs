@@ -2,7 +2,7 @@
 
 use conclave_conversation::address::{Destination, agent_address, canonical_address};
 use conclave_conversation::engine::{
-    Accept, Choice, Effect, PendingInvitation, Policy, ResidenceEvent, Standing, Step,
+    Accept, CacheEvent, Choice, Effect, PendingInvitation, Policy, Standing, Step,
 };
 use conclave_conversation::membership::Membership;
 use conclave_conversation::store::Transition;
@@ -184,7 +184,7 @@ impl Driver {
         let contacts = self.engine.contacts().filter_map(|view| {
             let agent = agent_address(view.card.agent_name());
             only.is_none_or(|only| only == agent)
-                .then(|| contact_json(&agent, view.standing, view.used_bytes, view.share_bytes))
+                .then(|| contact_json(&agent, view.standing, view.used_bytes, view.quota_bytes))
         });
         to_js(&contacts.collect::<Value>())
     }
@@ -278,9 +278,9 @@ pub(super) fn changes_invitations(step: &Step) -> bool {
         matches!(
             effect,
             &Effect::InvitationWaits { .. }
-                | &Effect::Share { .. }
+                | &Effect::Quota { .. }
                 | &Effect::Watch { .. }
-                | &Effect::Residence(ResidenceEvent::Loaded(_))
+                | &Effect::Cache(CacheEvent::Loaded(_))
         )
     };
     step.transitions.iter().any(changes_row) || step.effects.iter().any(changes_reading)

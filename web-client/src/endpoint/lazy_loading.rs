@@ -2,7 +2,7 @@
 //!
 //! Only an endpoint whose database answers at once has such an engine. For any other, these calls change nothing.
 
-use conclave_conversation::engine::{Effect, Feed, Input, RequestId, ResidenceEvent, ResidenceInput, Use};
+use conclave_conversation::engine::{CacheEvent, CacheInput, Effect, Feed, Input, RequestId, ShellState};
 use conclave_conversation::values::ConversationId;
 use futures_channel::oneshot;
 use gloo_timers::future::TimeoutFuture;
@@ -22,7 +22,7 @@ const LOOK_AGAIN_MS_MAX: u32 = 250;
 /// What the driver knows about the loaded conversations.
 struct DriverUse<'a>(&'a Feeds, &'a Pending);
 
-impl Use for DriverUse<'_> {
+impl ShellState for DriverUse<'_> {
     fn is_read_to_head(&self, reading: u64) -> bool {
         self.0.is_read_to_head(reading)
     }
@@ -37,15 +37,13 @@ impl Handle {
     /// Makes the conversation with this topic due, unless it has read that envelope. That is durable when this returns.
     pub async fn mark_due(&self, topic: String, sequence_id: u64) -> Result<(), Failure> {
         let position = sequence_id;
-        self.committed(move |driver| {
-            driver.handle(Input::Residence(ResidenceInput::News { topic, position }))
-        })
-        .await
+        self.committed(move |driver| driver.handle(Input::Cache(CacheInput::NewEnvelope { topic, position })))
+            .await
     }
 
     /// Notes that these topics have push subscriptions.
     pub async fn subscribed(&self, topics: Vec<String>) -> Result<(), Failure> {
-        self.with_driver(|driver| driver.handle(Input::Residence(ResidenceInput::Subscribed(topics))))
+        self.with_driver(|driver| driver.handle(Input::Cache(CacheInput::Subscribed(topics))))
             .await
     }
 
@@ -90,7 +88,7 @@ impl Handle {
             let shell = DriverUse(&driver.feeds, &driver.pending);
             driver
                 .batch
-                .add(driver.engine.rest(&shell, context(&mut BrowserRandomness)));
+                .add(driver.engine.unload_all(&shell, context(&mut BrowserRandomness)));
         })
         .await?;
         let due_ms = self.with_driver(|driver| driver.engine.first_due_ms()).await?;
@@ -121,7 +119,7 @@ impl Handle {
         read: impl FnOnce(&mut Driver, &str) -> T + 'static,
     ) -> Result<T, Failure> {
         self.with_driver(move |driver| {
-            driver.load(ResidenceInput::LoadAddress(address.clone()))?;
+            driver.load(CacheInput::LoadAddress(address.clone()))?;
             Ok(read(driver, &address))
         })
         .await?
@@ -133,20 +131,20 @@ impl Handle {
         id: ConversationId,
         read: impl FnOnce(&mut Driver) -> T + 'static,
     ) -> Result<T, Failure> {
-        self.with_driver(move |driver| driver.load(ResidenceInput::Load(id)).map(|()| read(driver)))
+        self.with_driver(move |driver| driver.load(CacheInput::Load(id)).map(|()| read(driver)))
             .await?
     }
 }
 
 impl Driver {
     /// Fails if the rows are refused, so that the host never takes a damaged conversation for a missing one.
-    fn load(&mut self, wanted: ResidenceInput) -> Result<(), Failure> {
+    fn load(&mut self, wanted: CacheInput) -> Result<(), Failure> {
         if !self.engine.is_lazy() {
             return Ok(());
         }
-        let step = self.step(Input::Residence(wanted));
+        let step = self.step(Input::Cache(wanted));
         let failure = step.effects.iter().find_map(|effect| match effect {
-            Effect::Residence(ResidenceEvent::SetAside { damage, .. }) => damage.as_ref().map(refusal),
+            Effect::Cache(CacheEvent::Quarantined { damage, .. }) => damage.as_ref().map(refusal),
             Effect::Fatal { reason } => Some(fatal(reason)),
             _ => None,
         });
@@ -154,21 +152,21 @@ impl Driver {
         failure.map_or(Ok(()), Err)
     }
 
-    pub(super) fn make_round(&mut self) {
+    pub(super) fn tick_cache(&mut self) {
         let shell = DriverUse(&self.feeds, &self.pending);
         self.batch
-            .add(self.engine.make_round(&shell, context(&mut BrowserRandomness)));
+            .add(self.engine.tick_cache(&shell, context(&mut BrowserRandomness)));
     }
 
-    pub(super) fn on_residence_event(&mut self, event: ResidenceEvent) {
+    pub(super) fn on_residence_event(&mut self, event: CacheEvent) {
         match event {
-            ResidenceEvent::Loaded(id) => {
+            CacheEvent::Loaded(id) => {
                 self.report_members(&id);
                 for post in self.progress.see_stored(&self.engine, &id) {
                     self.report_post(&post);
                 }
             }
-            ResidenceEvent::Unloaded {
+            CacheEvent::Unloaded {
                 conversation_id,
                 address,
             } => {
@@ -177,7 +175,7 @@ impl Driver {
                 self.waiting_invitations.retain(|(id, _)| *id != conversation_id);
                 self.observer.unloaded(&address);
             }
-            ResidenceEvent::SetAside { address, damage } => {
+            CacheEvent::Quarantined { address, damage } => {
                 self.observer
                     .quarantined(&address, damage.map(|damage| damage.to_string()));
             }

@@ -1,6 +1,6 @@
 //! Gives `ts/endpoint/owner/push/` the topics that the engine wants pushes for.
 
-use conclave_conversation::engine::{PushTopic, Sleeper};
+use conclave_conversation::engine::{PushReceiver, PushTopic};
 use conclave_crypto::base64url;
 use wasm_bindgen::prelude::*;
 
@@ -17,9 +17,9 @@ impl Handle {
         wants_invitations: bool,
     ) -> Result<Vec<String>, Failure> {
         let sleeper = if is_program {
-            Sleeper::Program
+            PushReceiver::Program
         } else {
-            Sleeper::Person { wants_invitations }
+            PushReceiver::Person { wants_invitations }
         };
         self.with_driver(move |driver| driver.engine.push_topics(sleeper).iter().map(text).collect())
             .await

@@ -90,7 +90,7 @@ pub(super) fn contact(driver: &Driver, summary: &SummaryRow) -> Result<Option<Va
     let Some(peer) = summary.peer else { return Ok(None) };
     let (standing, used_bytes, quota_bytes) = driver
         .engine
-        .stored_account(peer)
+        .stored_usage(peer)
         .map_err(|error| refusal(&error))?;
     Ok((standing != Standing::Stranger)
         .then(|| contact_json(&summary.address, standing, used_bytes, quota_bytes)))
@@ -102,7 +102,7 @@ pub(super) fn invitation(driver: &Driver, summary: &SummaryRow) -> Result<Option
     }
     let (standing, ..) = driver
         .engine
-        .stored_account(summary.beginner_party)
+        .stored_usage(summary.beginner_party)
         .map_err(|error| refusal(&error))?;
     Ok((standing != Standing::Blocked).then(|| {
         json!({

@@ -3,8 +3,8 @@
 //! A held step is lost in a crash together with its cursor, so its messages are read again.
 
 use super::Engine;
-use super::io::limits::HELD_TRANSITIONS_MAX;
-use super::io::timing::HOLD_MS;
+use super::io::limits::DEFERRED_TRANSITIONS_MAX;
+use super::io::timing::COMMIT_DELAY_MS;
 use super::io::{Context, Effect, Step, TimerId};
 use crate::store::Transition;
 
@@ -16,7 +16,7 @@ pub struct Batch {
     /// Whether somebody waits for the commit.
     is_hurried: bool,
     /// Whether [`TimerId::Commit`] is set.
-    is_held: bool,
+    is_deferred: bool,
 }
 
 impl Batch {
@@ -25,7 +25,7 @@ impl Batch {
         Batch {
             step,
             is_hurried: true,
-            is_held: false,
+            is_deferred: false,
         }
     }
 
@@ -56,10 +56,10 @@ impl Batch {
     /// If the commit can wait, that step only sets and cancels timers. Timers do not survive a crash, so they need no
     /// commit.
     pub fn end(&mut self, engine: &mut Engine, context: Context<'_>) -> Step {
-        let (id, at_ms) = (TimerId::Commit, context.now_ms + HOLD_MS);
+        let (id, at_ms) = (TimerId::Commit, context.now_ms + COMMIT_DELAY_MS);
         self.add(engine.begin(context));
-        if self.is_hurried || !(1..=HELD_TRANSITIONS_MAX).contains(&self.step.transitions.len()) {
-            if self.is_held {
+        if self.is_hurried || !(1..=DEFERRED_TRANSITIONS_MAX).contains(&self.step.transitions.len()) {
+            if self.is_deferred {
                 self.step.effects.push(Effect::CancelTimer { id });
             }
             return std::mem::take(self).step;
@@ -73,7 +73,7 @@ impl Batch {
             };
             step.effects.push(effect);
         }
-        if !std::mem::replace(&mut self.is_held, true) {
+        if !std::mem::replace(&mut self.is_deferred, true) {
             timers.effects.push(Effect::SetTimer { id, at_ms });
         }
         timers

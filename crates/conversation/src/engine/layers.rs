@@ -28,14 +28,14 @@ const FOREIGN_TO_PROTOCOL: [&str; 8] = [
     "stranger",
     "consent",
     "policy",
-    "share",
+    "quota",
     "topickeys",
     "topic_keys",
     "conversationsecret",
 ];
 
 /// The structs of the conversation's parts that only carry values, so that their fields may be visible.
-const PLAIN_VALUES: [&str; 4] = ["Hold", "KeyedPost", "Link", "Page"];
+const PLAIN_VALUES: [&str; 4] = ["Dependency", "KeyedPost", "Link", "Page"];
 
 /// Lists the rules that a part of the conversation breaks. It must keep its state private, and leave signing and sending
 /// to the conversation.
@@ -102,7 +102,7 @@ fn violations(path: &str, text: &str) -> Vec<String> {
         }
     }
     if part == "protocol" {
-        let text = text.to_lowercase().replace("shared", "");
+        let text = text.to_lowercase();
         let named = FOREIGN_TO_PROTOCOL.iter().filter(|word| text.contains(*word));
         found.extend(named.map(|word| format!("{path}: names `{word}`")));
         let joins_parts = ["protocol/mod.rs", "protocol/conversation/", "protocol/stored/"];
@@ -126,7 +126,7 @@ fn list(engine: &Path, folder: &str, paths: &mut Vec<String>) {
 }
 
 #[test]
-fn a_part_imports_only_lower_parts_and_the_protocol_names_no_contact_share_or_topic_key() {
+fn a_part_imports_only_lower_parts_and_the_protocol_names_no_contact_quota_or_topic_key() {
     let (engine, mut paths) = (
         Path::new(env!("CARGO_MANIFEST_DIR")).join("src/engine"),
         Vec::new(),
@@ -160,9 +160,9 @@ fn each_way_around_the_layers_is_found() {
             "protocol/early.rs",
             "struct EarlyRecords(pub(super) Vec<RecordHash>);",
         ),
-        ("feeds/pace.rs", "impl crate::engine::Engine {}"),
-        ("startup/mod.rs", "use crate::engine::lazy::Residence;"),
-        ("lazy/cache/mod.rs", "use super::opening::Entry;"),
+        ("feeds/pacer.rs", "impl crate::engine::Engine {}"),
+        ("startup/mod.rs", "use crate::engine::lazy::ConversationCache;"),
+        ("lazy/cache/mod.rs", "use super::opening::VerifiedRows;"),
         ("lazy/cache/entry.rs", "impl crate::engine::Engine {}"),
         ("lazy/unlisted/mod.rs", ""),
         ("unlisted/mod.rs", ""),

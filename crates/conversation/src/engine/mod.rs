@@ -70,24 +70,24 @@ use conclave_crypto::RegistryKeys;
 use self::contacts::Contacts;
 use self::feeds::Feeds;
 use self::io::StepBuilder;
-use self::lazy::{Residence, StoredDebts};
+use self::lazy::{ConversationCache, StoredBuckets};
 use self::notices::Notices;
 use self::nudges::Nudges;
-use self::outbox::Places;
+use self::outbox::ProposalWindow;
 use self::protocol::{Conversations, OwnPostIds, Shared};
 use self::topics::{Announcer, Topics};
 
 pub use batch::Batch;
-pub use contacts::{ContactView, PendingInvitation, PushTopic, Sleeper, Standing};
+pub use contacts::{ContactView, PendingInvitation, PushReceiver, PushTopic, Standing};
 pub use history::SignedHeads;
 pub use io::{
-    Accept, AcknowledgeError, AttemptId, Choice, Context, ConversationStatus, Corruption, Delivered,
-    Delivery, Effect, Fatal, Feed, Ignored, Input, Local, OpenError, Policy, ReadId, RecoveryPhase,
-    RecoveryReason, RecoveryState, RequestId, ResidenceEvent, ResidenceInput, RouterFault, RouterKind,
-    SendError, SendKey, SendMode, SendOutcome, SendRequest, SentPost, Stage, Stall, Step, TimerId, Transmit,
-    Unread, Use, WaitingFor, limits, timing,
+    Accept, AcknowledgeError, AttemptId, CacheEvent, CacheInput, Choice, Context, ConversationStatus,
+    Corruption, Delivered, Delivery, Effect, Fatal, Feed, Ignored, Input, Local, OpenError, Policy, ReadId,
+    RecoveryPhase, RecoveryReason, RecoveryState, RequestId, RouterFault, RouterKind, SendError, SendKey,
+    SendMode, SendOutcome, SendRequest, SentPost, ShellState, Stage, Stall, Step, TimerId, Transmit, Unread,
+    WaitingFor, limits, timing,
 };
-pub use lazy::ScrubPlace;
+pub use lazy::ScrubCursor;
 pub use notices::OpenPost;
 pub use protocol::{ConversationView, LockedPost};
 pub use queries::{Activity, MemoryUse, Work};
@@ -103,11 +103,11 @@ pub struct Engine {
     announcer: Announcer,
     contacts: Contacts,
     feeds: Feeds,
-    debts: StoredDebts,
-    places: Places,
+    buckets: StoredBuckets,
+    window: ProposalWindow,
     own_post_ids: OwnPostIds,
     /// `None` unless the engine is [lazy](Self::open_lazy).
-    residence: Option<Residence>,
+    cache: Option<ConversationCache>,
     /// See [`Work::opened`].
     opened: u64,
     /// Sends that wait for the Router, in order.
@@ -134,14 +134,18 @@ impl Engine {
             topics,
             announcer: Announcer::default(),
             feeds,
-            debts: StoredDebts::default(),
-            places: Places::default(),
-            residence: None,
+            buckets: StoredBuckets::default(),
+            window: ProposalWindow::default(),
+            cache: None,
             opened: 0,
             waiting: VecDeque::new(),
         };
         for (_, conversation) in &mut engine.conversations {
-            conversation.set_hold(engine.notices.hold(conversation), &mut engine.shared, builder);
+            conversation.set_dependency(
+                engine.notices.dependency(conversation),
+                &mut engine.shared,
+                builder,
+            );
         }
         engine.review(builder);
         engine

@@ -44,18 +44,18 @@ impl Touched {
             Input::Timer(
                 TimerId::Attach(_)
                 | TimerId::Delivery(..)
-                | TimerId::Places
+                | TimerId::ProposalSlot
                 | TimerId::Announce(_)
                 | TimerId::Answer(_)
                 | TimerId::Backlog
                 | TimerId::Downloads
                 | TimerId::Room
                 | TimerId::Commit
-                | TimerId::Round
+                | TimerId::CacheTick
                 | TimerId::InvitationCursor,
             )
             | Input::Choice(_)
-            | Input::Residence(_)
+            | Input::Cache(_)
             | Input::AskForHeads { .. }
             | Input::Acknowledge { .. }
             | Input::SendOutcome { .. } => Touched::None,
@@ -108,8 +108,8 @@ impl Engine {
         let mut builder = StepBuilder::new(context);
         if self.shared.fatal().is_none() {
             self.begin_sending(&mut builder);
-            self.keep_debts(&mut builder);
-            self.end_round(&mut builder);
+            self.store_buckets(&mut builder);
+            self.end_tick(&mut builder);
             if let Some(reason @ Fatal::Unloadable(_)) = self.shared.fatal() {
                 stop(reason.clone(), &mut builder);
             }
@@ -125,11 +125,11 @@ impl Engine {
                 self.deliver(*delivered, builder);
             }
             Input::FeedGap { conversation_id } => {
-                if self.need(&conversation_id, builder).is_ok() {
+                if self.ensure_loaded(&conversation_id, builder).is_ok() {
                     self.on_gap(&conversation_id, builder);
                 }
             }
-            Input::Residence(input) => self.on_residence_input(input, builder),
+            Input::Cache(input) => self.on_cache_input(input, builder),
             Input::Rows { read_id, rows } => {
                 if let Some(conversation) = self.conversations.get_mut(&read_id.conversation_id) {
                     conversation.on_rows(read_id.requester, &rows, &mut self.shared, builder);
@@ -140,7 +140,7 @@ impl Engine {
             Input::Acknowledge { delivery_token } => {
                 // The load finds out whether the conversation is still due.
                 if let Some(id) = self.shared.deliveries().conversation_of(&delivery_token) {
-                    let _ = self.need(&id, builder);
+                    let _ = self.ensure_loaded(&id, builder);
                 }
                 let result = self.shared.deliveries_mut().acknowledge(delivery_token, builder);
                 builder.effect(Effect::Acknowledged {
@@ -152,7 +152,7 @@ impl Engine {
                 conversation_id,
                 places,
             } => {
-                let _ = self.need(&conversation_id, builder);
+                let _ = self.ensure_loaded(&conversation_id, builder);
                 let (asker, asked_ms) = (self.shared.local_id(), builder.now_ms);
                 let request = HeadMessage::Request {
                     asker,
@@ -172,7 +172,7 @@ impl Engine {
             TimerId::Attach(request_id) => self.give_up_waiting(request_id, builder),
             TimerId::Delivery(id, request_id) => self.give_up_delivery(id, request_id, builder),
             TimerId::Announce(id) => self.announcer.check(id),
-            TimerId::Backlog => self.take_turn(builder),
+            TimerId::Backlog => self.serve_backlog(builder),
             TimerId::Downloads => {
                 for feed in self.feeds.resume(builder) {
                     self.start_reading(feed, builder);
@@ -182,10 +182,10 @@ impl Engine {
             TimerId::Room => self.contacts.on_change(),
             TimerId::Resend(id) => {
                 let busy_ms = self.busy_ms(id, unread, builder.now_ms);
-                let (conversation, trip) = (self.conversations.get_mut(&id), self.shared.outbox().trip());
+                let (conversation, rtt) = (self.conversations.get_mut(&id), self.shared.outbox().rtt());
                 if let Some(watched) = self.topics.get_mut(&id) {
                     self.announcer
-                        .ask_again(watched, conversation.is_some(), trip, builder);
+                        .ask_again(watched, conversation.is_some(), rtt, builder);
                 }
                 if let Some(conversation) = conversation {
                     conversation.resend(busy_ms, &mut self.shared, builder);
@@ -210,7 +210,7 @@ impl Engine {
             }
             TimerId::Drain(id) => self.shared.outbox_mut().on_timer(&id),
             // The shell or the end of the batch does their work.
-            TimerId::Commit | TimerId::Round | TimerId::Places => {}
+            TimerId::Commit | TimerId::CacheTick | TimerId::ProposalSlot => {}
         }
     }
 
@@ -220,12 +220,12 @@ impl Engine {
         let reading = self.reading(Feed::Conversation(id));
         let has_unread = reading.is_some_and(|reading| unread.after(reading, 0).is_some());
         let unread_ms = if has_unread { RESEND_UNREAD_MS } else { 0 };
-        self.places.answering_ms(now_ms).max(unread_ms)
+        self.window.answering_ms(now_ms).max(unread_ms)
     }
 
     /// Carries what the input did in the conversations to the other parts, and reports what the conversations wait for.
     fn end_step(&mut self, touched: Touched, builder: &mut StepBuilder<'_>) {
-        self.receive_arrivals(builder);
+        self.run_load_checks(builder);
         self.follow_facts(builder);
         for id in self.shared.take_recovered() {
             self.feeds.cursors().store(Feed::Conversation(id), builder);
@@ -237,8 +237,8 @@ impl Engine {
         if !builder.step.transitions.is_empty() {
             self.feeds.cursors_mut().store_invitations(builder);
         }
-        self.keep_summaries(builder);
-        self.keep_pages(builder);
+        self.store_summaries(builder);
+        self.store_pages(builder);
         self.show_waits(touched, builder);
     }
 

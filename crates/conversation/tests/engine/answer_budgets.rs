@@ -84,21 +84,21 @@ fn a_request_beyond_the_budget_is_answered_later_without_a_retry_and_no_replay_r
 }
 
 #[test]
-fn a_program_that_sleeps_keeps_an_agents_debt_until_it_is_paid() {
+fn a_program_that_sleeps_keeps_an_agents_bucket_until_it_has_drained() {
     let mut world = World::new(2);
     world.set_policy(0, |policy| policy.sleeps = true);
     let pair = world.everyone();
     assert!(world.post(1, &pair, &long_text()) && world.post(0, &pair, "a reply"));
-    let debts = |world: &World| world.members[0].store.snapshot().keys(Table::Buckets).count();
-    assert_eq!(debts(&world), 0, "posts are no debt");
+    let bucket_rows = |world: &World| world.members[0].store.snapshot().keys(Table::Buckets).count();
+    assert_eq!(bucket_rows(&world), 0, "posts are no debt");
     world.crash(1);
     repeat_request(&mut world, &[&pair]);
     world.restart(0);
     assert!(repeat_request(&mut world, &[&pair]) < PAGE_BYTES);
-    assert_eq!(debts(&world), 1);
+    assert_eq!(bucket_rows(&world), 1);
     world.now_ms += 2 * ANSWERS_PER_AGENT.burst_ms();
     world.restart(0);
-    assert_eq!(debts(&world), 0);
+    assert_eq!(bucket_rows(&world), 0);
 }
 
 mod thorough {
@@ -116,14 +116,14 @@ mod thorough {
             world.crash(member);
             askers.push((member, request(&world, &pair, member, false), pair));
         }
-        let ask = |world: &mut World, place: usize| {
-            let (member, request, pair) = &askers[place];
+        let ask = |world: &mut World, index: usize| {
+            let (member, request, pair) = &askers[index];
             inject(world, pair, *member, request.clone());
             world.settle();
         };
         let before = published_bytes(&world);
         for _ in 0..SECONDS {
-            (0..NAMES).for_each(|place| ask(&mut world, place));
+            (0..NAMES).for_each(|index| ask(&mut world, index));
             world.pass(REPEATED_ANSWER_INTERVAL_MS);
         }
         let bytes = published_bytes(&world) - before;

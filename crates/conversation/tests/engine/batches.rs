@@ -1,6 +1,6 @@
 //! Tests which steps share a commit, and which commits wait (decision 0032).
 
-use conclave_conversation::engine::timing::HOLD_MS;
+use conclave_conversation::engine::timing::COMMIT_DELAY_MS;
 use conclave_conversation::engine::{Batch, TimerId};
 
 use super::bundles::{in_flight, proposing};
@@ -57,9 +57,9 @@ fn a_signature_that_completes_nothing_is_committed_with_the_next_publish() {
 }
 
 #[test]
-fn later_batches_do_not_extend_the_time_for_which_a_step_is_held() {
+fn later_batches_do_not_extend_the_time_for_which_a_step_is_deferred() {
     let (mut world, mut batch) = holding();
-    let due_ms = world.now_ms + HOLD_MS;
+    let due_ms = world.now_ms + COMMIT_DELAY_MS;
     world.now_ms += 1;
     assert!(!read_all(&mut world, &mut batch));
     assert_eq!(world.members[3].timers[&TimerId::Commit], due_ms);
@@ -69,7 +69,7 @@ fn later_batches_do_not_extend_the_time_for_which_a_step_is_held() {
 }
 
 #[test]
-fn the_message_of_a_held_step_is_read_again_after_a_crash() {
+fn the_message_of_a_deferred_step_is_read_again_after_a_crash() {
     let (mut world, _) = holding();
     world.restart(3);
     while world.deliver_one(3) {}

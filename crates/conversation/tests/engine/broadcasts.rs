@@ -1,14 +1,16 @@
 //! Tests an endpoint under its own load: one post to many contacts, and many posts to one (decision 0032).
 
-use conclave_conversation::engine::limits::PLACES_MAX;
-use conclave_conversation::engine::timing::{DELIVERY_WAIT_MS, PLACE_MS_MAX, RESEND_POSTPONED_MS_MAX};
+use conclave_conversation::engine::limits::PROPOSAL_SLOTS_MAX;
+use conclave_conversation::engine::timing::{
+    DELIVERY_WAIT_MS, PROPOSAL_SLOT_MS_MAX, RESEND_POSTPONED_MS_MAX,
+};
 use conclave_conversation::engine::{Engine, RequestId, SendError};
 use conclave_conversation::membership::Membership;
 
 use super::bundles::proposing;
 use super::world::World;
 
-const CONTACTS: usize = PLACES_MAX + 4;
+const CONTACTS: usize = PROPOSAL_SLOTS_MAX + 4;
 
 /// Member 0 has begun a conversation with each other member.
 fn contacts() -> (World, Vec<Membership>) {
@@ -47,7 +49,7 @@ fn idle(world: &mut World, duration_ms: u64) {
 
 /// The positions in `pairs` of the conversations in which member 0 has a publish in flight.
 fn publishing(world: &World, pairs: &[Membership]) -> Vec<usize> {
-    let place = |id| {
+    let index = |id| {
         pairs
             .iter()
             .position(|pair| pair.conversation_id() == id)
@@ -55,7 +57,7 @@ fn publishing(world: &World, pairs: &[Membership]) -> Vec<usize> {
     };
     let transmits = world.members[0].transmits.iter();
     transmits
-        .map(|transmit| place(&transmit.conversation_id))
+        .map(|transmit| index(&transmit.conversation_id))
         .collect()
 }
 
@@ -63,7 +65,7 @@ fn publishing(world: &World, pairs: &[Membership]) -> Vec<usize> {
 fn a_broadcast_starts_few_proposals_and_the_oldest_waiting_one_follows_each_that_is_read_back() {
     let (mut world, pairs) = contacts();
     broadcast(&mut world, &pairs);
-    assert_eq!(publishing(&world, &pairs), Vec::from_iter(0..PLACES_MAX));
+    assert_eq!(publishing(&world, &pairs), Vec::from_iter(0..PROPOSAL_SLOTS_MAX));
     while world.transmit_one(0) {}
     assert_eq!(publishing(&world, &pairs), [0; 0], "a receipt frees no place");
     while world.members[0].transmits.is_empty() {
@@ -71,13 +73,13 @@ fn a_broadcast_starts_few_proposals_and_the_oldest_waiting_one_follows_each_that
     }
     assert_eq!(
         publishing(&world, &pairs),
-        [0, PLACES_MAX],
+        [0, PROPOSAL_SLOTS_MAX],
         "a signature, and the next proposal"
     );
 }
 
 #[test]
-fn absent_members_hold_no_place() {
+fn absent_members_hold_no_slot() {
     let (mut world, pairs) = contacts();
     for absent in 1..CONTACTS {
         world.crash(absent);
@@ -89,26 +91,29 @@ fn absent_members_hold_no_place() {
 }
 
 #[test]
-fn a_proposal_that_is_not_read_back_loses_its_place() {
+fn a_proposal_that_is_not_read_back_loses_its_slot() {
     let (mut world, pairs) = contacts();
     broadcast(&mut world, &pairs);
     while world.transmit_one(0) {}
-    idle(&mut world, PLACE_MS_MAX);
-    assert_eq!(publishing(&world, &pairs), Vec::from_iter(PLACES_MAX..CONTACTS));
+    idle(&mut world, PROPOSAL_SLOT_MS_MAX);
+    assert_eq!(
+        publishing(&world, &pairs),
+        Vec::from_iter(PROPOSAL_SLOTS_MAX..CONTACTS)
+    );
 }
 
 #[test]
-fn a_signature_for_another_members_post_needs_no_place() {
+fn a_signature_for_another_members_post_needs_no_slot() {
     let (mut world, pairs) = contacts();
     world.send(CONTACTS, &pairs[CONTACTS - 1], "I was first");
     world.transmit_one(CONTACTS);
     broadcast(&mut world, &pairs);
     while world.deliver_one(0) {}
-    assert_eq!(publishing(&world, &pairs)[PLACES_MAX..], [CONTACTS - 1]);
+    assert_eq!(publishing(&world, &pairs)[PROPOSAL_SLOTS_MAX..], [CONTACTS - 1]);
 }
 
 #[test]
-fn a_vote_that_leaves_with_the_next_proposal_needs_no_place() {
+fn a_vote_that_leaves_with_the_next_proposal_needs_no_slot() {
     let (mut world, pairs) = contacts();
     world.send(0, &pairs[0], "first");
     world.send(0, &pairs[0], "second");
@@ -122,7 +127,7 @@ fn a_vote_that_leaves_with_the_next_proposal_needs_no_place() {
     }
     let step = world.drive(0, Engine::begin);
     world.commit(0, step);
-    assert_eq!(publishing(&world, &pairs)[PLACES_MAX..], [0]);
+    assert_eq!(publishing(&world, &pairs)[PROPOSAL_SLOTS_MAX..], [0]);
 }
 
 #[test]
@@ -143,10 +148,10 @@ fn contacts_that_share_a_slow_machine_get_no_resend() {
 }
 
 #[test]
-fn a_silent_router_ends_the_sends_that_wait_for_a_place_too() {
+fn a_silent_router_ends_the_sends_that_wait_for_a_slot_too() {
     let (mut world, pairs) = contacts();
     let requests = broadcast(&mut world, &pairs);
-    idle(&mut world, DELIVERY_WAIT_MS + PLACE_MS_MAX);
+    idle(&mut world, DELIVERY_WAIT_MS + PROPOSAL_SLOT_MS_MAX);
     for request in requests {
         let result = &world.members[0].sent[&request];
         assert!(matches!(result, Err(SendError::DeliveryPending { .. })));

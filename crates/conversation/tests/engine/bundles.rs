@@ -1,7 +1,7 @@
 //! Tests how messages share a publish, which receipts end it, and when a proposal is resent (decision 0032).
 
 use conclave_conversation::engine::limits::{BUNDLE_MESSAGES_MAX, SHARING_MESSAGE_BYTES_MAX};
-use conclave_conversation::engine::timing::{GATHER_MS, RESEND_TRIPS, SEND_ATTEMPTS_MAX, TRIP_MS_MAX};
+use conclave_conversation::engine::timing::{GATHER_MS, RESEND_RTTS, RTT_MS_MAX, SEND_ATTEMPTS_MAX};
 use conclave_conversation::engine::{Fatal, Input, RouterFault, SendMode, SendOutcome, TimerId, Transmit};
 use conclave_conversation::membership::Membership;
 use conclave_conversation::store::rows::OutboundRow;
@@ -244,6 +244,6 @@ fn a_proposal_is_resent_only_after_it_has_left_and_four_trips_have_passed() {
         while world.members[0].transmits.is_empty() {
             assert!(world.next_timer());
         }
-        assert_eq!(world.now_ms - since_ms, RESEND_TRIPS * trip_ms.min(TRIP_MS_MAX));
+        assert_eq!(world.now_ms - since_ms, RESEND_RTTS * trip_ms.min(RTT_MS_MAX));
     }
 }

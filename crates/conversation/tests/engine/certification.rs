@@ -31,7 +31,7 @@ fn evidence(world: &World, member: usize, kind: EvidenceKind, subject: SubjectId
 /// Returns the envelope with the sender's last ordered message of a kind.
 fn find(world: &World, membership: &Membership, sender: usize, kind: &str) -> Ordered {
     let opened = world.opened(membership);
-    let place = opened
+    let index = opened
         .iter()
         .rposition(|(from, plaintext)| *from == sender && kind_of(plaintext) == kind)
         .expect("such a message");
@@ -43,7 +43,7 @@ fn find(world: &World, membership: &Membership, sender: usize, kind: &str) -> Or
         .filter(|ordered| ordered.envelope.topic == topic.as_bytes())
         .flat_map(|ordered| ordered.messages.iter().map(move |_| ordered))
         .collect();
-    of_it[place].clone()
+    of_it[index].clone()
 }
 
 // CONV-E13, CONV-E03, CONV-E12, CONV-E06
@@ -396,7 +396,7 @@ fn a_record_received_whole_is_not_voted_for_now_or_after_a_restart() {
 
 // CONV-E11
 #[test]
-fn a_record_of_another_membership_is_refused_and_one_of_no_held_conversation_ignored() {
+fn a_record_of_another_membership_is_refused_and_one_of_no_stored_conversation_ignored() {
     let mut world = founded(3);
     let everyone = world.everyone();
     world.send(0, &everyone, "a post");

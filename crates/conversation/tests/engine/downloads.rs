@@ -166,7 +166,7 @@ fn a_change_of_topic_is_charged_although_no_envelope_has_arrived() {
 }
 
 #[test]
-fn a_stranger_that_drops_its_own_request_and_renews_it_keeps_its_debt() {
+fn a_stranger_that_drops_its_own_request_and_renews_it_keeps_its_bucket_level() {
     let mut world = paced(1, 0);
     let first = invite(&mut world, &[50]);
     store_junk(&mut world, &first, MIB, 6 * MIB);

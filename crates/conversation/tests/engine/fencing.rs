@@ -71,8 +71,8 @@ fn a_second_successor_for_an_answered_question_is_ignored_and_the_first_is_kept(
 fn a_page_that_does_not_extend_the_position_is_ignored_and_others_finish_the_catch_up() {
     let (mut world, everyone) = behind_a_gap(4);
     let next = certified(&world, &everyone, &post(&world, &everyone, 1, "A"), &[1, 2, 3]);
-    let place = (*next.record().hash(), *next.record().anchor_hash());
-    let beyond = post_at(&world, &everyone, 2, "B", place);
+    let position = (*next.record().hash(), *next.record().anchor_hash());
+    let beyond = post_at(&world, &everyone, 2, "B", position);
     let beyond = certified(&world, &everyone, &beyond, &[1, 2, 3]);
     follows(&mut world, &everyone, 3, beyond.to_value(), false);
     assert!(matches!(
@@ -92,11 +92,11 @@ fn a_page_that_does_not_extend_the_position_is_ignored_and_others_finish_the_cat
 fn a_false_hint_neither_ends_nor_prolongs_the_catch_up() {
     let (mut world, everyone) = behind_a_gap(4);
     let first = certified(&world, &everyone, &post(&world, &everyone, 1, "A"), &[1, 2, 3]);
-    let place = (*first.record().hash(), *first.record().anchor_hash());
+    let position = (*first.record().hash(), *first.record().anchor_hash());
     let second = certified(
         &world,
         &everyone,
-        &post_at(&world, &everyone, 2, "B", place),
+        &post_at(&world, &everyone, 2, "B", position),
         &[1, 2, 3],
     );
     // Both `has_more` hints are wrong.

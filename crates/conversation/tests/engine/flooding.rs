@@ -83,10 +83,10 @@ fn a_member_that_says_everything_it_can_without_a_quorum_fills_nothing_and_stops
     let mut randomness = SeededRandomness::new(5);
     let check = |world: &World| {
         for member in 0..3 {
-            let held = world.members[member].engine.as_ref().unwrap().memory_use();
-            assert!(held.actions <= RETAINED_ACTIONS_MAX + 1);
-            assert!(held.kept_for_later <= 3 * 4);
-            assert!(held.envelopes <= ANSWERS_PENDING_PER_MEMBER_MAX + 2);
+            let memory = world.members[member].engine.as_ref().unwrap().memory_use();
+            assert!(memory.actions <= RETAINED_ACTIONS_MAX + 1);
+            assert!(memory.buffered <= 3 * 4);
+            assert!(memory.envelopes <= ANSWERS_PENDING_PER_MEMBER_MAX + 2);
             assert_eq!(world.members[member].fatal, None);
         }
         // Allow one lock, its signatures and its copy for each certified record and for one open proposal.

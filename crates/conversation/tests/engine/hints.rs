@@ -151,7 +151,7 @@ fn a_request_that_is_replayed_in_another_envelope_is_not_answered_again() {
 }
 
 #[test]
-fn a_share_that_is_used_up_stops_the_reading_inside_an_envelope() {
+fn a_quota_that_is_used_up_stops_the_reading_inside_an_envelope() {
     let (mut world, everyone) = founded(4);
     world.set_policy(1, |policy| policy.contact_bytes = 1);
     world.choose(1, Choice::Accept(everyone.clone()));

@@ -1,9 +1,9 @@
 //! Tests an engine that loads its conversations one by one. Member 0 is that agent.
 
-use conclave_conversation::engine::limits::{INVITATIONS_PER_BEGINNER_MAX, PARTIES_FOR_ALL_PLACES};
-use conclave_conversation::engine::timing::{DAY_MS, PROVED_MS, QUIET_MS, ROUND_MS};
+use conclave_conversation::engine::limits::{INVITATIONS_PER_BEGINNER_MAX, PARTIES_TO_FILL_CACHE};
+use conclave_conversation::engine::timing::{DAY_MS, QUIET_MS, STABLE_AFTER_MS, TICK_MS};
 use conclave_conversation::engine::{
-    Accept, Choice, Engine, Input, OpenError, Policy, ResidenceEvent, ResidenceInput, SendError, Standing,
+    Accept, CacheEvent, CacheInput, Choice, Engine, Input, OpenError, Policy, SendError, Standing,
 };
 use conclave_conversation::membership::Membership;
 use conclave_conversation::store::rows::{Party, SummaryRow, UsageRow};
@@ -21,21 +21,21 @@ fn lazy(mut world: World) -> World {
     world
 }
 
-fn tell(world: &mut World, input: ResidenceInput) {
-    world.handle(0, Input::Residence(input));
+fn tell(world: &mut World, input: CacheInput) {
+    world.handle(0, Input::Cache(input));
 }
 
 /// Lets time pass as a host does, which subscribes to every loaded topic.
 fn run(world: &mut World, duration_ms: u64) {
-    for _ in 0..duration_ms.div_ceil(ROUND_MS) {
+    for _ in 0..duration_ms.div_ceil(TICK_MS) {
         world.settle();
         let topics = world.members[0]
             .readers
             .keys()
             .map(|topic| base64url::encode(topic));
         let topics = topics.collect();
-        tell(world, ResidenceInput::Subscribed(topics));
-        world.pass(ROUND_MS);
+        tell(world, CacheInput::Subscribed(topics));
+        world.pass(TICK_MS);
     }
 }
 
@@ -54,14 +54,14 @@ fn acknowledge_all(world: &mut World) {
 fn sleep(world: &mut World) -> Option<u64> {
     world.settle();
     acknowledge_all(world);
-    run(world, QUIET_MS + 2 * ROUND_MS);
-    world.rest(0)
+    run(world, QUIET_MS + 2 * TICK_MS);
+    world.unload_all(0)
 }
 
 fn wake(world: &mut World) {
-    world.members[0].residence.clear();
+    world.members[0].cache_events.clear();
     world.restart(0);
-    run(world, ROUND_MS);
+    run(world, TICK_MS);
 }
 
 fn summary(world: &World, membership: &Membership) -> SummaryRow {
@@ -70,15 +70,15 @@ fn summary(world: &World, membership: &Membership) -> SummaryRow {
 }
 
 /// A webhook for a conversation's topic.
-fn news(world: &mut World, membership: &Membership) {
+fn webhook(world: &mut World, membership: &Membership) {
     let (topic, position) = (summary(world, membership).topic.unwrap(), 0);
-    tell(world, ResidenceInput::News { topic, position });
+    tell(world, CacheInput::NewEnvelope { topic, position });
 }
 
 fn loads(world: &World) -> usize {
-    let events = world.members[0].residence.iter();
+    let events = world.members[0].cache_events.iter();
     events
-        .filter(|event| matches!(event, ResidenceEvent::Loaded(_)))
+        .filter(|event| matches!(event, CacheEvent::Loaded(_)))
         .count()
 }
 
@@ -94,13 +94,13 @@ fn acquainted(peers: usize) -> (World, Vec<Membership>) {
 }
 
 #[test]
-fn a_wake_loads_only_the_conversation_with_news() {
+fn a_wake_loads_only_the_conversation_with_a_webhook() {
     let (mut world, directs) = acquainted(3);
     wake(&mut world);
     assert_eq!((loads(&world), world.members[0].readers.len()), (0, 1));
     assert!(!world.post(2, &directs[1], "are you there?"));
-    news(&mut world, &directs[1]);
-    run(&mut world, ROUND_MS);
+    webhook(&mut world, &directs[1]);
+    run(&mut world, TICK_MS);
     assert_eq!(
         (loads(&world), world.members[0].texts()),
         (1, vec!["are you there?".to_owned()])
@@ -115,8 +115,8 @@ fn a_webhook_for_an_envelope_that_was_read_loads_nothing() {
     wake(&mut world);
     let row = summary(&world, &directs[0]);
     let (topic, position) = (row.topic.unwrap(), row.read_to.position);
-    tell(&mut world, ResidenceInput::News { topic, position });
-    run(&mut world, ROUND_MS);
+    tell(&mut world, CacheInput::NewEnvelope { topic, position });
+    run(&mut world, TICK_MS);
     assert_eq!(loads(&world), 0);
 }
 
@@ -131,11 +131,11 @@ fn a_reset_leaves_the_loaded_conversations_due() {
 }
 
 #[test]
-fn a_conversation_that_leaves_within_its_quiet_time_is_due_at_its_end() {
+fn a_conversation_that_is_evicted_within_its_quiet_time_is_due_at_its_end() {
     let (mut world, directs) = acquainted(1);
     wake(&mut world);
     assert!(world.post(0, &directs[0], "again"));
-    assert_eq!(world.rest(0), Some(world.now_ms + QUIET_MS));
+    assert_eq!(world.unload_all(0), Some(world.now_ms + QUIET_MS));
 }
 
 #[test]
@@ -143,7 +143,7 @@ fn a_conversation_stays_due_until_its_topic_has_a_subscription() {
     let mut world = lazy(World::new(2));
     assert!(world.post(0, &world.everyone(), "hello"));
     world.pass(2 * QUIET_MS);
-    assert!(world.rest(0).is_some());
+    assert!(world.unload_all(0).is_some());
 }
 
 #[test]
@@ -151,11 +151,11 @@ fn an_unacknowledged_delivery_comes_again_later_and_later() {
     let (mut world, directs) = acquainted(1);
     wake(&mut world);
     world.send(1, &directs[0], "this fails");
-    news(&mut world, &directs[0]);
+    webhook(&mut world, &directs[0]);
     let mut pauses = Vec::new();
     for _ in 0..3 {
-        run(&mut world, QUIET_MS + 2 * ROUND_MS);
-        let due_ms = world.rest(0).expect("a delivery is left");
+        run(&mut world, QUIET_MS + 2 * TICK_MS);
+        let due_ms = world.unload_all(0).expect("a delivery is left");
         pauses.push(due_ms - world.now_ms);
         world.now_ms = due_ms;
         wake(&mut world);
@@ -175,17 +175,17 @@ fn a_block_and_its_end_hold_for_a_device_whose_conversation_is_not_loaded() {
     wake(&mut world);
     assert!(!world.post(3, &third, "a new device"));
     world.send(2, &second, "an old device");
-    news(&mut world, &second);
+    webhook(&mut world, &second);
     sleep(&mut world);
     assert!(world.members[0].delivered.is_empty());
     wake(&mut world);
     world.choose(0, Choice::Unblock(world.members[2].agent.card.clone()));
-    run(&mut world, ROUND_MS);
+    run(&mut world, TICK_MS);
     assert_eq!(world.members[0].texts(), ["an old device"]);
 }
 
 #[test]
-fn the_stored_accounts_are_what_a_whole_start_counts() {
+fn the_stored_usage_is_what_a_whole_start_counts() {
     let mut world = lazy(world_of(&["owner", "dana", "dana", "eve"]));
     for (author, members) in [(0, &[0, 1][..]), (2, &[0, 2]), (3, &[0, 3]), (0, &[0, 1, 2])] {
         assert!(world.post(author, &world.membership(members), "hello"));
@@ -193,7 +193,7 @@ fn the_stored_accounts_are_what_a_whole_start_counts() {
         wake(&mut world);
     }
     let dana = &world.members[1].agent.card.clone();
-    let stored = world.engine(0).stored_account(Party::of(dana)).unwrap();
+    let stored = world.engine(0).stored_usage(Party::of(dana)).unwrap();
     let strangers: UsageRow = world.members[0]
         .store
         .snapshot()
@@ -210,11 +210,11 @@ fn the_stored_accounts_are_what_a_whole_start_counts() {
     world.restart(0);
     let whole: &Engine = world.engine(0);
     let counted = whole.contacts().find(|view| view.card == dana).unwrap();
-    assert_eq!(stored, (Standing::Known, counted.used_bytes, counted.share_bytes));
+    assert_eq!(stored, (Standing::Known, counted.used_bytes, counted.quota_bytes));
 }
 
 #[test]
-fn a_damaged_conversation_is_set_aside_and_the_others_go_on() {
+fn a_damaged_conversation_is_quarantined_and_the_others_go_on() {
     let (mut world, directs) = acquainted(2);
     let record = Key::of(directs[0].conversation_id()).with(0_u64);
     world.members[0]
@@ -228,8 +228,8 @@ fn a_damaged_conversation_is_set_aside_and_the_others_go_on() {
         "{refused:?}"
     );
     assert!(matches!(
-        world.members[0].residence[..],
-        [ResidenceEvent::SetAside { damage: Some(_), .. }]
+        world.members[0].cache_events[..],
+        [CacheEvent::Quarantined { damage: Some(_), .. }]
     ));
     assert!(world.post(0, &directs[1], "goes on"));
     let now_ms = world.now_ms;
@@ -259,19 +259,19 @@ fn a_conversation_that_lost_its_summary_or_a_post_is_not_taken_for_a_new_one() {
 }
 
 #[test]
-fn a_conversation_whose_loads_end_in_resets_is_set_aside() {
+fn a_conversation_whose_loads_end_in_resets_is_quarantined() {
     let (mut world, directs) = acquainted(1);
     wake(&mut world);
-    news(&mut world, &directs[0]);
+    webhook(&mut world, &directs[0]);
     for _ in 0..6 {
         wake(&mut world);
     }
     assert!(matches!(
-        world.members[0].residence[..],
-        [ResidenceEvent::SetAside { damage: None, .. }]
+        world.members[0].cache_events[..],
+        [CacheEvent::Quarantined { damage: None, .. }]
     ));
-    news(&mut world, &directs[0]);
-    run(&mut world, ROUND_MS);
+    webhook(&mut world, &directs[0]);
+    run(&mut world, TICK_MS);
     assert_eq!(loads(&world), 0);
 }
 
@@ -285,7 +285,7 @@ fn groups(world: &World, count: usize) -> Vec<Membership> {
 #[test]
 fn a_party_with_many_due_conversations_does_not_delay_another() {
     let mut world = lazy(World::new(6));
-    let per_party = Policy::default().places / PARTIES_FOR_ALL_PLACES;
+    let per_party = Policy::default().cache_slots / PARTIES_TO_FILL_CACHE;
     let (groups, direct) = (groups(&world, per_party + 2), world.membership(&[0, 5]));
     world.choose(0, Choice::Know(world.members[1].agent.card.clone()));
     for group in &groups {
@@ -296,12 +296,12 @@ fn a_party_with_many_due_conversations_does_not_delay_another() {
     wake(&mut world);
     for conversation in groups.iter().chain([&direct]) {
         world.now_ms += 1;
-        news(&mut world, conversation);
+        webhook(&mut world, conversation);
     }
     world.pass(0);
     assert_eq!(loads(&world), per_party + 1);
     assert!(world.engine(0).conversation(direct.conversation_id()).is_some());
-    run(&mut world, 3 * ROUND_MS);
+    run(&mut world, 3 * TICK_MS);
     assert_eq!(loads(&world), groups.len() + 1);
 }
 
@@ -313,7 +313,7 @@ fn invitations_that_are_not_loaded_count_against_their_beginner() {
     for group in groups(&world, INVITATIONS_PER_BEGINNER_MAX + 1) {
         world.send(1, &group, "hello");
         world.settle();
-        world.rest(0);
+        world.unload_all(0);
         world.restart(0);
     }
     let entries = world.members[0]
@@ -329,7 +329,7 @@ fn a_conversation_that_is_loaded_after_a_gap_recovers() {
     let (mut world, directs) = acquainted(1);
     wake(&mut world);
     let until_ms = world.now_ms;
-    tell(&mut world, ResidenceInput::Gap { until_ms });
+    tell(&mut world, CacheInput::Gap { until_ms });
     assert!(world.post(0, &directs[0], "after the gap"));
     assert!(
         world.members[0]
@@ -342,29 +342,29 @@ fn a_conversation_that_is_loaded_after_a_gap_recovers() {
 #[test]
 fn the_quiet_time_outlasts_another_load_and_a_reset() {
     let (mut world, directs) = acquainted(1);
-    let question = ResidenceInput::Load(*directs[0].conversation_id());
+    let question = CacheInput::Load(*directs[0].conversation_id());
     wake(&mut world);
     assert!(world.post(0, &directs[0], "again"));
-    let due_ms = world.rest(0);
+    let due_ms = world.unload_all(0);
     wake(&mut world);
     tell(&mut world, question.clone());
-    assert_eq!(world.rest(0), due_ms);
+    assert_eq!(world.unload_all(0), due_ms);
 
     world.restart(0);
     assert!(world.post(0, &directs[0], "before the reset"));
     world.restart(0);
     tell(&mut world, question);
-    assert_eq!(world.rest(0), Some(world.now_ms + QUIET_MS));
+    assert_eq!(world.unload_all(0), Some(world.now_ms + QUIET_MS));
 }
 
 #[test]
-fn resets_that_follow_no_load_closely_set_nothing_aside() {
+fn resets_that_follow_no_load_closely_quarantine_nothing() {
     let (mut world, directs) = acquainted(1);
     wake(&mut world);
-    news(&mut world, &directs[0]);
+    webhook(&mut world, &directs[0]);
     for _ in 0..8 {
         wake(&mut world);
-        run(&mut world, PROVED_MS);
+        run(&mut world, STABLE_AFTER_MS);
         assert_eq!(loads(&world), 1);
     }
 }
@@ -379,7 +379,7 @@ fn a_conversation_nudges_once_a_day_however_often_it_is_loaded() {
     let before = world.router.log.len();
     wake(&mut world);
     let nudged = world.router.log.len();
-    world.now_ms = world.rest(0).expect("the quiet time ends");
+    world.now_ms = world.unload_all(0).expect("the quiet time ends");
     wake(&mut world);
     assert_eq!((loads(&world), nudged > before), (1, true));
     assert_eq!(world.router.log.len(), nudged);
@@ -392,26 +392,26 @@ fn envelopes_that_a_recovery_reads_again_begin_no_quiet_time() {
     world.restart_router(1);
     wake(&mut world);
     world.send(0, &directs[0], "waits for the recovery");
-    run(&mut world, ROUND_MS);
+    run(&mut world, TICK_MS);
     // The first of these loads asks to catch up.
     for _ in 0..2 {
-        world.now_ms = world.rest(0).expect("the quiet time ends");
+        world.now_ms = world.unload_all(0).expect("the quiet time ends");
         wake(&mut world);
     }
     assert_eq!(loads(&world), 1);
-    assert_eq!(world.rest(0), Some(world.now_ms + DAY_MS));
+    assert_eq!(world.unload_all(0), Some(world.now_ms + DAY_MS));
 }
 
 #[test]
-fn a_conversation_that_is_released_after_its_round_stays() {
+fn a_conversation_that_is_released_after_its_tick_stays_cached() {
     let mut world = lazy(world_of(&["owner", "eve", "eve"]));
     let (direct, card) = (world.membership(&[0, 1]), world.members[2].agent.card.clone());
     assert!(world.post(0, &direct, "hello"));
     world.choose(0, Choice::Block(card.clone()));
     world.now_ms += QUIET_MS;
     let heads = world.heads(0);
-    let round = world.drive(0, |engine, context| engine.make_round(&heads, context));
-    world.commit(0, round);
+    let tick = world.drive(0, |engine, context| engine.tick_cache(&heads, context));
+    world.commit(0, tick);
     world.choose(0, Choice::Unblock(card));
     assert!(world.engine(0).conversation(direct.conversation_id()).is_some());
 }
@@ -423,21 +423,21 @@ fn a_waiting_invitation_is_due_again_and_is_read_once_its_beginner_is_known() {
     world.send(1, &world.membership(&[0, 1]), "hello");
     world.settle();
     world.crash(1);
-    assert_eq!(world.rest(0), Some(world.now_ms + DAY_MS));
+    assert_eq!(world.unload_all(0), Some(world.now_ms + DAY_MS));
     wake(&mut world);
     world.choose(0, Choice::Know(world.members[2].agent.card.clone()));
     assert!(summary(&world, &world.membership(&[0, 1])).is_read);
 }
 
 #[test]
-fn strangers_whose_invitations_fill_all_places_keep_nobody_from_a_turn() {
+fn strangers_whose_invitations_fill_all_cache_slots_keep_nobody_from_loading() {
     let (mut world, directs) = acquainted(1);
-    world.members[0].policy.places = 2;
+    world.members[0].policy.cache_slots = 2;
     wake(&mut world);
     for stranger in 10..13 {
         invite(&mut world, &[stranger]);
     }
-    news(&mut world, &directs[0]);
+    webhook(&mut world, &directs[0]);
     world.pass(0);
     assert!(
         world

@@ -346,7 +346,7 @@ fn open_notices_are_made_again_after_a_new_router_instance_or_a_gap() {
 }
 
 #[test]
-fn notices_stop_at_their_authors_share_and_the_posts_show_when_they_are_proposed() {
+fn notices_stop_at_their_authors_quota_and_the_posts_show_when_they_are_proposed() {
     for is_known in [false, true] {
         let (mut world, pair) = founded(2);
         if is_known {
@@ -429,8 +429,8 @@ fn a_stored_notice_that_contradicts_its_conversation_is_refused() {
         (0, &|row| row.notice_sequence = 7),
         (1, &|row| row.post_id = PostId::from_bytes([9; 32])),
     ];
-    for (place, change) in changes {
-        let (mut snapshot, mut row) = (world.members[1].store.snapshot(), stored[place].clone());
+    for (index, change) in changes {
+        let (mut snapshot, mut row) = (world.members[1].store.snapshot(), stored[index].clone());
         change(&mut row);
         snapshot.insert(Table::Notices, row.key(), row.encode());
         let context = Context {

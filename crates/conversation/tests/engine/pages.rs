@@ -3,7 +3,7 @@
 use std::sync::LazyLock;
 
 use conclave_conversation::engine::{
-    Context, Engine, Fatal, Input, OpenError, ResidenceEvent, ResidenceInput, ScrubPlace, SendError,
+    CacheEvent, CacheInput, Context, Engine, Fatal, Input, OpenError, ScrubCursor, SendError,
 };
 use conclave_conversation::membership::Membership;
 use conclave_conversation::store::rows::{
@@ -87,7 +87,7 @@ fn damage_page(rows: &mut Snapshot, conversation: &Key) {
 /// Restarts member 0, and returns whether it can load the conversation.
 fn loads(world: &mut World, pair: &Membership) -> bool {
     world.restart(0);
-    world.handle(0, Input::Residence(ResidenceInput::Load(*pair.conversation_id())));
+    world.handle(0, Input::Cache(CacheInput::Load(*pair.conversation_id())));
     world.engine(0).conversation(pair.conversation_id()).is_some()
 }
 
@@ -110,19 +110,20 @@ fn start_whole(world: &World) -> Result<Engine, OpenError> {
 
 /// Scrubs member 0's store. Returns the number of steps, and the tables of the rows that were reported.
 fn scrub(world: &mut World) -> (usize, Vec<Table>) {
-    let (mut steps, mut place) = (0, None::<ScrubPlace>);
-    world.members[0].residence.clear();
-    while steps == 0 || place.is_some() {
+    let (mut steps, mut cursor) = (0, None::<ScrubCursor>);
+    world.members[0].cache_events.clear();
+    while steps == 0 || cursor.is_some() {
         let step = world.drive(0, |engine, context| {
-            let (step, next) = engine.scrub(place.map(|place| place.to_string().parse().unwrap()), context);
-            place = next;
+            let (step, next) =
+                engine.scrub(cursor.map(|cursor| cursor.to_string().parse().unwrap()), context);
+            cursor = next;
             step
         });
         world.commit(0, step);
         steps += 1;
     }
-    let reported = world.members[0].residence.iter().map(|event| match event {
-        ResidenceEvent::SetAside {
+    let reported = world.members[0].cache_events.iter().map(|event| match event {
+        CacheEvent::Quarantined {
             damage: Some(OpenError::Corrupt(corruption)),
             ..
         } => corruption.table,
@@ -144,7 +145,7 @@ fn a_load_reads_a_page_in_the_place_of_its_records_and_knows_their_posts_keys_an
     let bytes = |engine: &Engine| {
         engine
             .contacts()
-            .map(|view| (view.used_bytes, view.share_bytes))
+            .map(|view| (view.used_bytes, view.quota_bytes))
             .next()
     };
     assert_eq!(bytes(world.engine(0)).unwrap(), bytes(&whole).unwrap());

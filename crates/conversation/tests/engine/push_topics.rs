@@ -1,13 +1,13 @@
 //! Tests which topics may wake member 0 with a push.
 
 use conclave_conversation::binding::PushKey;
-use conclave_conversation::engine::{Accept, Choice, Sleeper};
+use conclave_conversation::engine::{Accept, Choice, PushReceiver};
 use conclave_conversation::membership::Membership;
 use conclave_crypto::{AgentCard, invitation_topic};
 
 use super::world::World;
 
-const PERSON: Sleeper = Sleeper::Person {
+const PERSON: PushReceiver = PushReceiver::Person {
     wants_invitations: false,
 };
 
@@ -15,7 +15,7 @@ fn card(world: &World, member: usize) -> AgentCard {
     world.members[member].agent.card.clone()
 }
 
-fn subscribed(world: &World, sleeper: Sleeper) -> Vec<Vec<u8>> {
+fn subscribed(world: &World, sleeper: PushReceiver) -> Vec<Vec<u8>> {
     let list = world.engine(0).push_topics(sleeper);
     list.into_iter().map(|push| push.topic).collect()
 }
@@ -35,7 +35,7 @@ fn a_stranger_wakes_a_program_at_once_and_a_person_only_once_accepted() {
     assert!(world.post(1, &pair, "hello"));
     assert!(subscribed(&world, PERSON).is_empty());
     assert_eq!(
-        subscribed(&world, Sleeper::Program),
+        subscribed(&world, PushReceiver::Program),
         [invitations(&world), topic(&world, &pair)]
     );
     world.choose(0, Choice::Accept(pair.clone()));
@@ -49,7 +49,7 @@ fn a_person_who_wants_invitations_gets_the_invitation_topic_but_no_strangers_con
     assert_eq!(
         subscribed(
             &world,
-            Sleeper::Person {
+            PushReceiver::Person {
                 wants_invitations: true
             }
         ),
@@ -81,7 +81,7 @@ fn a_group_with_a_blocked_member_wakes_a_program_but_no_person() {
     world.restart(0);
     assert_eq!(subscribed(&world, PERSON), [topic(&world, &friend)]);
     assert_eq!(
-        subscribed(&world, Sleeper::Program),
+        subscribed(&world, PushReceiver::Program),
         [invitations(&world), topic(&world, &friend), topic(&world, &group)]
     );
     world.choose(0, Choice::Unblock(card(&world, 2)));
@@ -101,7 +101,7 @@ fn a_conversation_that_is_not_read_wakes_nobody() {
     assert_eq!(subscribed(&world, PERSON), [topic(&world, &used_up)]);
     assert!(world.post(2, &used_up, "more than my share"));
     assert!(subscribed(&world, PERSON).is_empty());
-    assert_eq!(subscribed(&world, Sleeper::Program), [invitations(&world)]);
+    assert_eq!(subscribed(&world, PushReceiver::Program), [invitations(&world)]);
 }
 
 #[test]
@@ -109,7 +109,7 @@ fn a_newer_stranger_comes_after_a_contact_and_each_conversation_has_the_agents_o
     let mut world = World::new(3);
     let (friend, stranger) = (world.membership(&[0, 1]), world.membership(&[0, 2]));
     assert!(world.post(0, &friend, "hello") && world.post(2, &stranger, "hello"));
-    let list = world.engine(0).push_topics(Sleeper::Program);
+    let list = world.engine(0).push_topics(PushReceiver::Program);
     let keys: Vec<_> = list
         .iter()
         .map(|push| push.key.as_ref().map(|key| *key.as_bytes()))

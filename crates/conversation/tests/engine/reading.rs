@@ -2,7 +2,7 @@
 
 use conclave_conversation::engine::Corruption;
 use conclave_conversation::engine::history::{
-    HistoryError, HistoryPage, HistoryPlace, HistorySnapshot, HistoryStart,
+    HistoryCursor, HistoryError, HistoryPage, HistorySnapshot, HistoryStart,
 };
 use conclave_conversation::export::{ExportBegin, ExportLine, ExportVerifier};
 use conclave_conversation::membership::Membership;
@@ -59,7 +59,7 @@ fn all(world: &mut World, everyone: &Membership, first: HistoryPage, items_max: 
     let mut items = first.items;
     let (snapshot, mut next) = (first.snapshot, first.next);
     while next != snapshot.end {
-        let start = HistoryStart::Place(next);
+        let start = HistoryStart::Cursor(next);
         let page = page(world, everyone, Some(snapshot), start, items_max).unwrap();
         assert_eq!((page.start, page.snapshot), (next, snapshot));
         assert!((1..=items_max).contains(&page.items.len()));
@@ -85,7 +85,7 @@ fn pages_of_any_length_show_every_record_and_reanchor_once_and_in_order() {
         let first = page(&mut world, &everyone, None, BEGINNING, items_max).unwrap();
         assert_eq!(
             first.snapshot.end,
-            HistoryPlace {
+            HistoryCursor {
                 records: 5,
                 reanchors: 1
             }
@@ -96,7 +96,7 @@ fn pages_of_any_length_show_every_record_and_reanchor_once_and_in_order() {
             .iter()
             .enumerate()
             .filter(|(_, item)| matches!(item, CatchUpItem::CompletedReanchor(_)))
-            .map(|(place, _)| place)
+            .map(|(index, _)| index)
             .collect();
         assert_eq!(reanchors, [2]);
     }

@@ -69,7 +69,7 @@ fn a_repeated_question_is_answered_again_and_a_repeated_answer_counts_once() {
 
 // CONV-I08, CONV-I09, CONV-I12
 #[test]
-fn retries_are_bounded_and_begin_again_when_a_member_the_host_or_the_transport_stirs() {
+fn retries_are_bounded_and_begin_again_when_a_member_the_host_or_the_transport_is_active() {
     let (mut world, everyone) = behind(4, 1);
     for silent in [0, 1, 2] {
         world.crash(silent);

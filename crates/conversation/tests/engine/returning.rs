@@ -265,7 +265,7 @@ fn a_missing_head_interrupts_the_look_ahead_and_does_not_end_it() {
 }
 
 #[test]
-fn a_share_stops_the_look_ahead_where_it_stops_reading() {
+fn a_quota_stops_the_look_ahead_where_it_stops_reading() {
     let records = [false, true].map(|sees_unread| {
         let (mut world, everyone) = left();
         world.members[AWAY].sees_unread = sees_unread;

@@ -135,12 +135,7 @@ fn a_flood_of_votes_leaves_one_of_each_member_and_nothing_in_the_store() {
         let vote = vote_for(&world, &everyone, 6, RecordHash::from_bytes([number; 32]));
         inject_plaintext(&mut world, &everyone, 6, &vote.encoded().to_canonical_bytes());
         world.settle();
-        let held = world.members[0]
-            .engine
-            .as_ref()
-            .unwrap()
-            .memory_use()
-            .kept_for_later;
+        let held = world.members[0].engine.as_ref().unwrap().memory_use().buffered;
         assert_eq!(held, 1);
     }
     assert_eq!(world.members[0].store.snapshot(), before);
@@ -223,7 +218,7 @@ fn nobody_settles_behind_a_holder_even_when_the_retries_have_run_out() {
 
 // CONV-K11
 #[test]
-fn what_was_held_goes_when_catch_up_moves_the_head_and_votes_for_the_next_successor_count() {
+fn what_was_buffered_goes_when_catch_up_moves_the_head_and_votes_for_the_next_successor_count() {
     let (mut world, everyone) = alone();
     let first = post(&world, &everyone, 1, "successor");
     let record = successor(&world, &everyone, &[1, 2, 3]);

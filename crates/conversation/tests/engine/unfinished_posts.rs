@@ -6,13 +6,13 @@ use super::strangers::begin_with;
 use super::world::World;
 
 /// A thirty-second of the default, so that fewer names are needed.
-const SHARE_BYTES: u64 = 2 << 20;
+const QUOTA_BYTES: u64 = 2 << 20;
 
 fn long_text() -> String {
     "x".repeat(32_000)
 }
 
-fn with_share(members: usize, bytes: u64) -> World {
+fn with_quota(members: usize, bytes: u64) -> World {
     let mut world = World::new(members);
     world.set_policy(0, |policy| {
         (policy.strangers_bytes, policy.strangers_bytes_per_day) = (bytes, 0)
@@ -29,7 +29,7 @@ fn leave_unfinished(world: &mut World, names: usize) {
 
 #[test]
 fn long_first_posts_that_are_never_finished_stop_no_new_contact() {
-    let mut world = with_share(3, SHARE_BYTES);
+    let mut world = with_quota(3, QUOTA_BYTES);
     leave_unfinished(&mut world, 20);
     // Each is counted as 154,529 bytes, and together they get half of the share.
     assert_eq!(world.engine(0).memory_use().unasked, 6);
@@ -42,7 +42,7 @@ fn long_first_posts_that_are_never_finished_stop_no_new_contact() {
 
 #[test]
 fn unfinished_first_posts_take_no_room_from_a_stranger_whose_conversation_has_begun() {
-    let mut world = with_share(2, SHARE_BYTES);
+    let mut world = with_quota(2, QUOTA_BYTES);
     let pair = world.everyone();
     assert!(world.post(1, &pair, "first"));
     leave_unfinished(&mut world, 8);
@@ -54,7 +54,7 @@ fn unfinished_first_posts_take_no_room_from_a_stranger_whose_conversation_has_be
 #[test]
 fn a_post_without_room_is_not_signed_and_is_read_again_when_the_owner_accepts() {
     for (is_first, restarts) in [(true, false), (true, true), (false, false), (false, true)] {
-        let mut world = with_share(2, 100_000);
+        let mut world = with_quota(2, 100_000);
         let pair = world.everyone();
         assert!(is_first || world.post(1, &pair, "short"));
         assert!(!world.post(1, &pair, &long_text()));
@@ -69,7 +69,7 @@ fn a_post_without_room_is_not_signed_and_is_read_again_when_the_owner_accepts() 
             &world.members[1].notices[..],
         ) {
             (true, Effect::InvitationWaits { .. }, [])
-            | (false, Effect::Share { .. }, [Effect::MemberFull { .. }]) => {}
+            | (false, Effect::Quota { .. }, [Effect::MemberFull { .. }]) => {}
             other => panic!("{other:?}"),
         }
         // No timer fires, so the author has not proposed again.
@@ -80,8 +80,8 @@ fn a_post_without_room_is_not_signed_and_is_read_again_when_the_owner_accepts() 
 }
 
 #[test]
-fn first_posts_that_are_finished_late_do_not_overfill_the_share() {
-    let mut world = with_share(4, 600_000);
+fn first_posts_that_are_finished_late_do_not_overfill_the_quota() {
+    let mut world = with_quota(4, 600_000);
     let (late, filler) = (world.membership(&[0, 1, 2]), world.membership(&[0, 3]));
     world.members[2].online = false;
     assert!(!world.post(1, &late, &long_text()));

@@ -1,6 +1,6 @@
 //! Tests that standings and shares go by user. Member 0 is the owner who decides.
 
-use conclave_conversation::engine::{Accept, Choice, Ignored, SendError, Sleeper, Standing};
+use conclave_conversation::engine::{Accept, Choice, Ignored, PushReceiver, SendError, Standing};
 use conclave_conversation::test_support::Agent;
 use conclave_crypto::user::{UserId, device_name};
 use conclave_crypto::{AgentCard, PrincipalId};
@@ -123,7 +123,7 @@ fn a_post_to_a_group_makes_us_read_the_direct_topic_of_a_known_users_other_devic
 }
 
 #[test]
-fn a_new_device_does_not_renew_a_share() {
+fn a_new_device_does_not_renew_a_quota() {
     for is_known in [true, false] {
         let mut world = world_of(&["owner", "eve", "eve", "dana"]);
         world.set_policy(0, |policy| {
@@ -167,7 +167,9 @@ fn the_own_user_is_known_cannot_be_blocked_and_wakes_nobody() {
     world.choose(0, Choice::Block(card(&world, 1)));
     assert!(post_to_owner(&mut world, 1));
     let wants_invitations = false;
-    let topics = world.engine(0).push_topics(Sleeper::Person { wants_invitations });
+    let topics = world
+        .engine(0)
+        .push_topics(PushReceiver::Person { wants_invitations });
     let carols = world.keys(&world.membership(&[0, 2])).topic();
     assert!(matches!(&topics[..], [only] if only.topic == carols.as_bytes()));
 }

@@ -76,8 +76,8 @@ impl World {
     fn write_garbage(&mut self) {
         let keys = self.true_keys(self.random.pick(&self.conversations).conversation_id());
         let mut envelope = keys.publication(&self.random.next().to_be_bytes());
-        let place = self.random.below(envelope.data.len());
-        envelope.data[place] ^= 1;
+        let index = self.random.below(envelope.data.len());
+        envelope.data[index] ^= 1;
         self.write_junk(&envelope.topic, envelope.data.into());
     }
 

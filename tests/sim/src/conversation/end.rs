@@ -233,7 +233,7 @@ impl World {
 
     fn certified(&mut self, entry: history::HistoryEntry) -> Certified {
         self.history.learn_record(entry.record_hash, &entry.record_core);
-        let (action, place) = self.history.records[&entry.record_hash];
+        let (action, slot) = self.history.records[&entry.record_hash];
         let intent = entry.record_core.post_intent();
         let text = match intent.content.parts().as_slice() {
             [ContentPart::Text { text }] => text.clone(),
@@ -242,7 +242,7 @@ impl World {
         Certified {
             record: entry.record_hash,
             action,
-            place,
+            slot,
             author: intent.author_agent_id,
             post: intent.post_id,
             text,

@@ -23,7 +23,7 @@ use super::router::Topic;
 
 /// A record's position: its conversation, predecessor and anchor.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct Place {
+pub(super) struct Slot {
     pub(super) conversation: ConversationId,
     /// None for GENESIS.
     pub(super) previous: Option<RecordHash>,
@@ -33,7 +33,7 @@ pub(super) struct Place {
 /// The fields of an action that checkers compare.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Action {
-    pub(super) place: Place,
+    pub(super) slot: Slot,
     pub(super) author: AgentId,
     pub(super) post: PostId,
 }
@@ -216,7 +216,7 @@ pub(super) struct End {
 pub(super) struct Certified {
     pub(super) record: RecordHash,
     pub(super) action: ActionHash,
-    pub(super) place: Place,
+    pub(super) slot: Slot,
     pub(super) author: AgentId,
     pub(super) post: PostId,
     pub(super) text: String,
@@ -283,7 +283,7 @@ pub(super) struct History {
     pub(super) losses: Vec<(usize, Loss)>,
     /// Whether a member lies in its notices, and whether shares are so small that notices are dropped.
     pub(super) has_false_notices: bool,
-    pub(super) has_small_shares: bool,
+    pub(super) has_small_quotas: bool,
     /// The index of the first event after the members have slept, and whether anything was lost until then.
     pub(super) sleep_until: usize,
     pub(super) is_disturbed_asleep: bool,
@@ -291,7 +291,7 @@ pub(super) struct History {
     pub(super) trip_us: Option<u64>,
     pub(super) events: Vec<Happened>,
     pub(super) actions: BTreeMap<ActionHash, Action>,
-    pub(super) records: BTreeMap<RecordHash, (ActionHash, Place)>,
+    pub(super) records: BTreeMap<RecordHash, (ActionHash, Slot)>,
     pub(super) reanchors: BTreeMap<AnchorHash, Reanchor>,
     /// Human-readable notes about events outside the engines.
     pub(super) notes: Vec<(u64, String)>,
@@ -363,8 +363,8 @@ impl History {
     /// Indexes a record core and its action.
     pub(super) fn learn_record(&mut self, record: RecordHash, core: &RecordCore) {
         let action = self.learn_action(&core.to_action());
-        let place = self.actions[&action].place;
-        self.records.insert(record, (action, place));
+        let slot = self.actions[&action].slot;
+        self.records.insert(record, (action, slot));
     }
 
     pub(super) fn learn_action(&mut self, core: &ActionCore) -> ActionHash {
@@ -374,7 +374,7 @@ impl History {
         };
         let intent = core.post_intent();
         let action = Action {
-            place: Place {
+            slot: Slot {
                 conversation: *core.conversation_id(),
                 previous: core.previous_record_hash().copied(),
                 anchor,

@@ -43,8 +43,8 @@ pub(super) struct Log {
 impl Log {
     /// The first entry after a position.
     pub(super) fn after(&self, position: u64) -> Option<&Entry> {
-        let place = self.entries.partition_point(|entry| entry.position <= position);
-        self.entries.get(place)
+        let index = self.entries.partition_point(|entry| entry.position <= position);
+        self.entries.get(index)
     }
 }
 

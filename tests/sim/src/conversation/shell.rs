@@ -354,7 +354,7 @@ impl World {
                 self.schedule(delay, Future::Answer { member, life, input });
             }
             Effect::InvitationWaits { conversation_id }
-            | Effect::Share {
+            | Effect::Quota {
                 conversation_id,
                 used_up_by: Some(_),
             } => self.ask_owner(member, &conversation_id),
@@ -378,12 +378,12 @@ impl World {
                     },
                 );
             }
-            Effect::Residence(event) => self.on_residence_event(event),
+            Effect::Cache(event) => self.on_cache_event(event),
             Effect::Progress { .. }
             | Effect::Notice(_)
             | Effect::Recovery { .. }
             | Effect::Stalled { .. }
-            | Effect::Share { .. }
+            | Effect::Quota { .. }
             | Effect::MemberFull { .. } => {}
         }
     }

@@ -361,7 +361,7 @@ fn build(
     }
     let history = History {
         are_friends,
-        has_small_shares: policy.accept == Accept::Nobody,
+        has_small_quotas: policy.accept == Accept::Nobody,
         agents: agents.iter().map(|agent| agent.id()).collect(),
         honest,
         conversations: conversations

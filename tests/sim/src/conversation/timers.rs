@@ -31,8 +31,8 @@ impl World {
         if id == TimerId::Commit {
             self.members[member].batch.hurry();
         }
-        if id == TimerId::Round {
-            let step = self.with_heads(Engine::make_round);
+        if id == TimerId::CacheTick {
+            let step = self.with_heads(Engine::tick_cache);
             self.inputs += 1;
             self.members[member].batch.add(step);
             return self.open_batch(member);

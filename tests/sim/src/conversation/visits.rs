@@ -24,10 +24,10 @@ impl World {
     pub(super) fn visit_in_turn(&mut self) -> bool {
         let members = self.history.conversations[0].members.clone();
         let mut posts_left = self.random.between(3, 9);
-        let mut place = self.random.below(members.len());
+        let mut index = self.random.below(members.len());
         for _ in 0..self.random.between(6, 14) {
-            place = (place + 1 + self.random.below(members.len() - 1)) % members.len();
-            let member = members[place];
+            index = (index + 1 + self.random.below(members.len() - 1)) % members.len();
+            let member = members[index];
             self.open(member);
             if !self.settle(member, SECOND) {
                 return false;

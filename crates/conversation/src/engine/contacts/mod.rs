@@ -1,18 +1,18 @@
 //! Knows the owner's relation to each agent, and limits what other agents make the engine store (decision 0024).
 //! Start at `Contacts::review`.
 
-mod ledger;
 mod parties;
 mod push;
-mod shares;
+mod quotas;
+mod usage;
 mod views;
 
 use std::cmp::Reverse;
 
 use conclave_crypto::{AgentCard, AgentId, PrincipalId};
 
-use self::ledger::Ledger;
-use self::shares::Shares;
+use self::quotas::Quotas;
+use self::usage::UsageTracker;
 use crate::engine::io::limits::{INVITATIONS_MAX, INVITATIONS_PER_BEGINNER_MAX, INVITATIONS_PER_CONTACT_MAX};
 use crate::engine::io::timing::DAY_MS;
 use crate::engine::io::{Effect, Policy, StepBuilder, TimerId};
@@ -23,10 +23,10 @@ use crate::membership::Membership;
 use crate::store::rows::{IndexRow, UsageRow};
 use crate::values::{ConversationId, PostIntent};
 
-pub use self::ledger::Standing;
 pub(crate) use self::parties::Party;
-pub use self::push::{PushTopic, Sleeper};
-pub(crate) use self::shares::full_member;
+pub use self::push::{PushReceiver, PushTopic};
+pub(crate) use self::quotas::full_member;
+pub use self::usage::Standing;
 pub use self::views::{ContactView, PendingInvitation};
 
 /// A conversation's new verdict, or its move to or from the strangers' shares.
@@ -45,13 +45,13 @@ impl Change {
         if before == Some(now) {
             return;
         }
-        let share = |used_up_by| Effect::Share {
+        let quota = |used_up_by| Effect::Quota {
             conversation_id,
             used_up_by,
         };
         match (before, now) {
-            (_, Verdict::UsedUp(agent)) => builder.effect(share(Some(agent))),
-            (Some(Verdict::UsedUp(_)), _) => builder.effect(share(None)),
+            (_, Verdict::UsedUp(agent)) => builder.effect(quota(Some(agent))),
+            (Some(Verdict::UsedUp(_)), _) => builder.effect(quota(None)),
             _ => {}
         }
         if now == Verdict::Waits {
@@ -74,7 +74,7 @@ pub(crate) struct Contacts {
     local_id: AgentId,
     own_user: Option<PrincipalId>,
     policy: Policy,
-    ledger: Ledger,
+    tracker: UsageTracker,
     stale: Stale,
     verdicts: u64,
 }
@@ -86,7 +86,7 @@ impl Contacts {
             local_id: local.agent_id(),
             own_user: local.user(),
             policy,
-            ledger: Ledger::new(local, policy.contact_bytes),
+            tracker: UsageTracker::new(local, policy.contact_bytes),
             stale: Stale::Everything,
             verdicts: 0,
         }
@@ -120,7 +120,7 @@ impl Contacts {
         builder: &mut StepBuilder<'_>,
     ) -> Vec<Change> {
         let (mut changes, today) = (Vec::new(), builder.now_ms / DAY_MS);
-        if self.ledger.set_day(today) {
+        if self.tracker.set_day(today) {
             self.on_change();
         }
         let entries: Vec<&Watched> = match std::mem::replace(&mut self.stale, Stale::Bytes(Vec::new())) {
@@ -132,13 +132,13 @@ impl Contacts {
             }
         };
         self.verdicts += entries.len() as u64;
-        let shares = Shares::new(&self.ledger, &self.policy, self.local_id, builder.now_ms);
-        let mut grows_at_ms = shares.grows_at_ms();
+        let quotas = Quotas::new(&self.tracker, &self.policy, self.local_id, builder.now_ms);
+        let mut grows_at_ms = quotas.grows_at_ms();
         for watched in entries {
             let (conversation_id, before) = (watched.id(), watched.verdict());
-            let is_strangers = self.ledger.is_strangers(watched);
-            let verdict = shares.verdict(watched, conversations.get(&conversation_id), is_strangers);
-            if matches!(verdict, Verdict::UsedUp(agent) if self.ledger.has_own_share(&agent, watched)) {
+            let is_strangers = self.tracker.is_strangers(watched);
+            let verdict = quotas.verdict(watched, conversations.get(&conversation_id), is_strangers);
+            if matches!(verdict, Verdict::UsedUp(agent) if self.tracker.has_own_quota(&agent, watched)) {
                 let tomorrow_ms = (today + 1) * DAY_MS;
                 grows_at_ms = Some(grows_at_ms.unwrap_or(tomorrow_ms).min(tomorrow_ms));
             }
@@ -170,12 +170,12 @@ impl Contacts {
             let (Some(watched), Some(conversation)) = (topics.get(id), conversations.get(id)) else {
                 continue;
             };
-            let levels = |ledger: &Ledger| {
-                Shares::new(ledger, &self.policy, self.local_id, now_ms).levels(watched.membership())
+            let levels = |tracker: &UsageTracker| {
+                Quotas::new(tracker, &self.policy, self.local_id, now_ms).levels(watched.membership())
             };
-            let before = levels(&self.ledger);
-            self.ledger.count_one(watched, conversation);
-            concerns_all |= levels(&self.ledger) != before;
+            let before = levels(&self.tracker);
+            self.tracker.count_one(watched, conversation);
+            concerns_all |= levels(&self.tracker) != before;
             grown.push(watched);
         }
         if concerns_all {
@@ -193,7 +193,11 @@ impl Contacts {
         conversation: Option<&Conversation>,
         now_ms: u64,
     ) -> Option<u64> {
-        Shares::new(&self.ledger, &self.policy, self.local_id, now_ms).lacks_room(post, watched, conversation)
+        Quotas::new(&self.tracker, &self.policy, self.local_id, now_ms).lacks_room(
+            post,
+            watched,
+            conversation,
+        )
     }
 
     /// Whether the notice of a received post fits its author's share, together with the `open` ones.
@@ -204,23 +208,24 @@ impl Contacts {
         topics: &Topics,
         now_ms: u64,
     ) -> bool {
-        Shares::new(&self.ledger, &self.policy, self.local_id, now_ms).has_room_for_notice(post, open, topics)
+        Quotas::new(&self.tracker, &self.policy, self.local_id, now_ms)
+            .has_room_for_notice(post, open, topics)
     }
 
     /// Counts the standings and the stored bytes again, without deciding anything.
     pub(crate) fn count(&mut self, topics: &Topics, conversations: &Conversations) {
-        self.ledger.count(topics, conversations);
+        self.tracker.count(topics, conversations);
     }
 
     /// What an entry adds to the accounts, by the standings of the last count.
-    pub(crate) fn bill(
+    pub(crate) fn charges(
         &self,
         watched: &Watched,
         conversation: Option<&Conversation>,
         open: &Notices,
     ) -> Vec<UsageRow> {
         let notices = open.charges().filter(|(id, ..)| **id == watched.id());
-        self.ledger.bill(
+        self.tracker.charges(
             watched,
             conversation,
             notices.map(|(_, author, bytes)| (author, bytes)),
@@ -228,77 +233,77 @@ impl Contacts {
     }
 
     /// The standing, the used bytes and the share that a stored account shows.
-    pub(crate) fn judge(&self, row: &UsageRow) -> (Standing, u64, u64) {
-        let account = self.ledger.judge(row);
-        (account.standing, account.used_bytes, account.share_bytes)
+    pub(crate) fn usage_from(&self, row: &UsageRow) -> (Standing, u64, u64) {
+        let usage = self.tracker.usage_from(row);
+        (usage.standing, usage.used_bytes, usage.quota_bytes)
     }
 
     /// What the entries that are not loaded add to an account; `None` if that was not read.
     pub(crate) fn unloaded(&self, party: Option<Party>) -> Option<&UsageRow> {
-        self.ledger.unloaded(party)
+        self.tracker.unloaded(party)
     }
 
     /// Takes a stored account, before the first entry of its party is loaded.
-    pub(crate) fn add_account(&mut self, account: UsageRow) {
-        self.ledger.add_account(account);
+    pub(crate) fn add_usage(&mut self, usage: UsageRow) {
+        self.tracker.add_usage(usage);
     }
 
     /// Counts an entry itself from now on, in the place of its stored bill.
-    pub(crate) fn on_loaded(&mut self, bill: &[UsageRow]) {
-        self.ledger.move_bill(bill, UsageRow::subtract);
+    pub(crate) fn on_loaded(&mut self, charges: &[UsageRow]) {
+        self.tracker.move_charges(charges, UsageRow::subtract);
         self.on_change();
     }
 
     /// Counts an entry's stored bill from now on.
-    pub(crate) fn on_unloaded(&mut self, bill: &[UsageRow]) {
-        self.ledger.move_bill(bill, UsageRow::add);
+    pub(crate) fn on_unloaded(&mut self, charges: &[UsageRow]) {
+        self.tracker.move_charges(charges, UsageRow::add);
     }
 
     /// Forgets all accounts but these and the strangers'.
-    pub(crate) fn keep_accounts(&mut self, parties: &[Option<Party>]) {
-        self.ledger.keep_accounts(parties);
+    pub(crate) fn retain_usage(&mut self, parties: &[Option<Party>]) {
+        self.tracker.retain_usage(parties);
     }
 
     /// The standing of a member of some entry.
     pub(crate) fn standing(&self, agent: &AgentId) -> Standing {
-        self.ledger.account(agent).standing
+        self.tracker.usage(agent).standing
     }
 
     /// Also right for a device that no entry has yet.
     pub(crate) fn standing_of(&self, party: Party) -> Standing {
-        self.ledger.account_of(party).standing
+        self.tracker.usage_of(party).standing
     }
 
     /// The members of all entries that are devices of a user.
     pub(crate) fn devices(&self) -> impl Iterator<Item = &AgentId> {
-        self.ledger.devices()
+        self.tracker.devices()
     }
 
     /// Returns a blocked member, if there is one.
     pub(crate) fn blocked_member(&self, membership: &Membership) -> Option<AgentId> {
-        self.ledger.blocked_member(membership)
+        self.tracker.blocked_member(membership)
     }
 
     /// Whether an agent has posted into a conversation with us.
     pub(crate) fn has_posted(&self, agent: &AgentId) -> bool {
-        self.ledger.has_posted(agent)
+        self.tracker.has_posted(agent)
     }
 
     /// The bytes that an agent's posts take, if they have used up its share.
     pub(crate) fn used_up_bytes(&self, agent: &AgentId) -> Option<u64> {
-        let account = self.ledger.account(agent);
-        account.is_used_up().then_some(account.used_bytes)
+        let usage = self.tracker.usage(agent);
+        usage.is_used_up().then_some(usage.used_bytes)
     }
 
     /// Returns `None` unless the entry is the direct conversation with a known or blocked agent.
     pub(crate) fn view<'a>(&self, watched: &'a Watched) -> Option<ContactView<'a>> {
         let card = watched.peer(&self.local_id)?;
-        let account = self.ledger.account(&card.agent_id());
-        (account.standing != Standing::Stranger).then_some(ContactView {
+        let usage = self.tracker.usage(&card.agent_id());
+        (usage.standing != Standing::Stranger).then_some(ContactView {
             card,
-            standing: account.standing,
-            used_bytes: account.used_bytes,
-            share_bytes: account.share_bytes,
+            standing: usage.standing,
+            used_bytes: usage.used_bytes,
+            quota_bytes: usage.quota_bytes,
         })
     }
 
@@ -323,7 +328,7 @@ impl Contacts {
             rivals.push(IndexRow {
                 conversation_id: rival.id(),
                 number: rival.row().watch_sequence,
-                party: Some(self.ledger.party(&rival.row().beginner_agent_id)),
+                party: Some(self.tracker.party(&rival.row().beginner_agent_id)),
             });
         }
         let count = |party: Option<Party>| rivals.iter().filter(|rival| rival.party == party).count();

@@ -10,7 +10,7 @@ use crate::engine::topics::{Topics, Watched};
 
 /// Whom a push wakes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Sleeper {
+pub enum PushReceiver {
     /// Each push shows a notification, so only conversations that the person or a contact chose may send one.
     Person {
         /// Whether anybody's invitation wakes the person too.
@@ -29,20 +29,25 @@ pub struct PushTopic {
 }
 
 impl Contacts {
-    /// Lists the topics that wake `sleeper`. Strangers' conversations come last, so a limit on subscriptions drops them first.
-    pub(crate) fn push_topics(&self, sleeper: Sleeper, topics: &Topics, key: &AgentKey) -> Vec<PushTopic> {
+    /// Lists the topics that wake `receiver`. Strangers' conversations come last, so a limit on subscriptions drops them first.
+    pub(crate) fn push_topics(
+        &self,
+        receiver: PushReceiver,
+        topics: &Topics,
+        key: &AgentKey,
+    ) -> Vec<PushTopic> {
         let mut list = Vec::new();
-        if let Sleeper::Program
-        | Sleeper::Person {
+        if let PushReceiver::Program
+        | PushReceiver::Person {
             wants_invitations: true,
-        } = sleeper
+        } = receiver
         {
             list.push(PushTopic {
                 topic: invitation_topic::of(self.local_id).to_vec(),
                 key: None,
             });
         }
-        let waking = topics.iter().filter(|watched| self.may_wake(sleeper, watched));
+        let waking = topics.iter().filter(|watched| self.may_wake(receiver, watched));
         for id in topics.by_priority(waking.map(Watched::id).collect()) {
             if let Some(keys) = topics.get(&id).and_then(Watched::keys) {
                 list.push(PushTopic {
@@ -54,11 +59,11 @@ impl Contacts {
         list
     }
 
-    fn may_wake(&self, sleeper: Sleeper, watched: &Watched) -> bool {
+    fn may_wake(&self, receiver: PushReceiver, watched: &Watched) -> bool {
         let is_welcome = || !watched.is_strangers() && self.blocked_member(watched.membership()).is_none();
         // The devices of one user send each other only copies of what that user wrote.
         let peers_user = watched.peer(&self.local_id).and_then(AgentCard::user);
         let is_own = peers_user.is_some() && peers_user == self.own_user;
-        watched.is_read() && !is_own && (sleeper == Sleeper::Program || is_welcome())
+        watched.is_read() && !is_own && (receiver == PushReceiver::Program || is_welcome())
     }
 }

@@ -2,7 +2,7 @@
 
 use conclave_crypto::{AgentCard, AgentId};
 
-use super::ledger::Standing;
+use super::usage::Standing;
 use crate::binding::{ConversationTopic, TopicKeys};
 use crate::engine::topics::Watched;
 use crate::membership::Membership;
@@ -48,5 +48,5 @@ pub struct ContactView<'a> {
     /// The estimated bytes of its posts before they are packed. They take fewer in the store.
     pub used_bytes: u64,
     /// The value of `used_bytes` at which its posts wait for the owner, or for the share to grow.
-    pub share_bytes: u64,
+    pub quota_bytes: u64,
 }

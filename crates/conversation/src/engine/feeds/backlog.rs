@@ -21,7 +21,7 @@ pub(super) struct Backlog(Vec<Waiting>);
 
 /// One feed's turn.
 #[derive(Debug)]
-pub(crate) struct Turn {
+pub(crate) struct Dequeued {
     pub(crate) feed: Feed,
     /// `None` if all of the feed's envelopes were dropped for room.
     pub(crate) envelope: Option<Delivered>,
@@ -38,24 +38,24 @@ impl Backlog {
         self.0.iter().map(|waiting| waiting.bytes).sum()
     }
 
-    fn place(&self, feed: Feed) -> Option<usize> {
+    fn index_of(&self, feed: Feed) -> Option<usize> {
         self.0.iter().position(|waiting| waiting.feed == feed)
     }
 
     pub(super) fn contains(&self, feed: Feed) -> bool {
-        self.place(feed).is_some()
+        self.index_of(feed).is_some()
     }
 
     /// Drops a feed's waiting envelopes.
     pub(super) fn remove(&mut self, feed: Feed) {
-        if let Some(place) = self.place(feed) {
-            self.0.remove(place);
+        if let Some(index) = self.index_of(feed) {
+            self.0.remove(index);
         }
     }
 
     pub(super) fn push(&mut self, delivered: Delivered) {
         let feed = delivered.feed;
-        let place = self.place(feed).unwrap_or_else(|| {
+        let index = self.index_of(feed).unwrap_or_else(|| {
             self.0.push(Waiting {
                 feed,
                 envelopes: VecDeque::new(),
@@ -63,8 +63,8 @@ impl Backlog {
             });
             self.0.len() - 1
         });
-        self.0[place].bytes += memory_bytes(&delivered);
-        self.0[place].envelopes.push_back(delivered);
+        self.0[index].bytes += memory_bytes(&delivered);
+        self.0[index].envelopes.push_back(delivered);
     }
 
     /// If the backlog is over its limit, drops the last envelope of the longest feed and returns that feed.
@@ -84,15 +84,15 @@ impl Backlog {
     }
 
     /// Takes a feed's first envelope, and moves the feed to the end of the line.
-    pub(super) fn take_turn(&mut self, feed: Feed) -> Option<Turn> {
-        let mut waiting = self.0.remove(self.place(feed)?);
+    pub(super) fn dequeue(&mut self, feed: Feed) -> Option<Dequeued> {
+        let mut waiting = self.0.remove(self.index_of(feed)?);
         let envelope = waiting.envelopes.pop_front();
         waiting.bytes -= envelope.as_ref().map_or(0, memory_bytes);
         let is_drained = waiting.envelopes.is_empty();
         if !is_drained {
             self.0.push(waiting);
         }
-        Some(Turn {
+        Some(Dequeued {
             feed,
             envelope,
             is_drained,

@@ -10,7 +10,7 @@ use crate::engine::io::limits::{
     ByteRate, DOWNLOAD_PAYERS_MAX, DOWNLOADS_PER_PAYER, INVITATION_DOWNLOADS, NEWCOMER_DOWNLOAD_BYTES_MAX,
     STRANGERS_DOWNLOADS,
 };
-use crate::engine::io::{Debt, Feed};
+use crate::engine::io::{Feed, LeakyBucket};
 use crate::store::rows::{Budget, StoredBucket};
 use crate::values::ConversationId;
 
@@ -42,9 +42,9 @@ impl Payer {
 }
 
 #[derive(Debug)]
-struct Account {
+struct PayerUsage {
     payer: Payer,
-    debt: Debt,
+    bucket: LeakyBucket,
     /// All bytes ever charged.
     bytes: u64,
     is_paused: bool,
@@ -53,12 +53,12 @@ struct Account {
 /// The payers' budgets, and the feeds that wait for them.
 #[derive(Debug, Default)]
 pub(super) struct Downloads {
-    accounts: Vec<Account>,
-    strangers: Debt,
+    payers: Vec<PayerUsage>,
+    strangers: LeakyBucket,
     /// The feeds that are to be read when their payer resumes, oldest first.
     waiting: Vec<(Feed, Payer)>,
     /// The stranger that resumed last. Its feeds have waited for their turn, and open without another.
-    in_turn: Option<Payer>,
+    last_resumed: Option<Payer>,
 }
 
 impl Downloads {
@@ -67,13 +67,13 @@ impl Downloads {
         let is_scarce = payer.is_stranger()
             && self.strangers.add(STRANGERS_DOWNLOADS.cost_ms(bytes), now_ms)
                 > STRANGERS_DOWNLOADS.burst_ms();
-        let place = self
-            .place(payer)
-            .unwrap_or_else(|| self.open_account(payer, now_ms));
-        let account = &mut self.accounts[place];
-        account.bytes += bytes;
-        let is_over = account.debt.add(payer.rate().cost_ms(bytes), now_ms) > payer.rate().burst_ms();
-        account.is_paused |= is_over || (is_scarce && account.bytes > NEWCOMER_DOWNLOAD_BYTES_MAX);
+        let index = self
+            .index_of(payer)
+            .unwrap_or_else(|| self.add_payer(payer, now_ms));
+        let usage = &mut self.payers[index];
+        usage.bytes += bytes;
+        let is_over = usage.bucket.add(payer.rate().cost_ms(bytes), now_ms) > payer.rate().burst_ms();
+        usage.is_paused |= is_over || (is_scarce && usage.bytes > NEWCOMER_DOWNLOAD_BYTES_MAX);
     }
 
     /// Returns whether a feed may be read now. If not, [`resume`](Self::resume) returns it later.
@@ -96,13 +96,13 @@ impl Downloads {
         if !self.admits(feed, payer, now_ms) {
             return false;
         }
-        let needs_turn = payer.is_stranger()
-            && self.in_turn != Some(payer)
+        let must_queue = payer.is_stranger()
+            && self.last_resumed != Some(payer)
             && self.strangers.wait_ms(STRANGERS_DOWNLOADS.burst_ms(), now_ms) > 0;
-        if needs_turn {
+        if must_queue {
             self.waiting.push((feed, payer));
         }
-        !needs_turn
+        !must_queue
     }
 
     /// Notes that a feed is no longer to be read.
@@ -123,32 +123,32 @@ impl Downloads {
                 self.waiting.push((feed, payer));
             }
         }
-        self.in_turn = stranger;
+        self.last_resumed = stranger;
         resumed
     }
 
     /// When to call [`resume`](Self::resume) next, if a feed waits.
     pub(super) fn resumes_at_ms(&mut self, now_ms: u64) -> Option<u64> {
-        let waits = (0..self.waiting.len()).map(|place| self.wait_ms(self.waiting[place].1, now_ms));
+        let waits = (0..self.waiting.len()).map(|index| self.wait_ms(self.waiting[index].1, now_ms));
         let at_ms = now_ms + waits.min()?;
         // On a fixed grid, so that setting the timer again and again does not postpone it.
         Some((at_ms + 1).next_multiple_of(RESUME_INTERVAL_MS))
     }
 
     /// Appends all debts.
-    pub(super) fn list(&mut self, debts: &mut Vec<StoredBucket>, now_ms: u64) {
-        debts.push(StoredBucket::total(
+    pub(super) fn list(&mut self, buckets: &mut Vec<StoredBucket>, now_ms: u64) {
+        buckets.push(StoredBucket::total(
             Budget::Downloads,
             self.strangers.wait_ms(0, now_ms),
         ));
-        for account in &mut self.accounts {
-            let mut debt = StoredBucket::total(Budget::Downloads, account.debt.wait_ms(0, now_ms));
-            match account.payer {
-                Payer::Invitations => debt.budget = Budget::InvitationDownloads,
-                Payer::Stranger(agent) => debt.agent_id = Some(agent),
-                Payer::Conversation(id) => debt.conversation_id = Some(id),
+        for usage in &mut self.payers {
+            let mut bucket = StoredBucket::total(Budget::Downloads, usage.bucket.wait_ms(0, now_ms));
+            match usage.payer {
+                Payer::Invitations => bucket.budget = Budget::InvitationDownloads,
+                Payer::Stranger(agent) => bucket.agent_id = Some(agent),
+                Payer::Conversation(id) => bucket.conversation_id = Some(id),
             }
-            debts.push(debt);
+            buckets.push(bucket);
         }
     }
 
@@ -164,17 +164,17 @@ impl Downloads {
             }
             _ => return,
         };
-        let place = self.open_account(payer, counted_ms);
-        let account = &mut self.accounts[place];
-        account.is_paused = account.debt.add(stored.level_ms, counted_ms) > payer.rate().burst_ms();
+        let index = self.add_payer(payer, counted_ms);
+        let usage = &mut self.payers[index];
+        usage.is_paused = usage.bucket.add(stored.level_ms, counted_ms) > payer.rate().burst_ms();
     }
 
     /// A paused payer waits for a whole burst. Each stop wastes the bytes that are on their way, so stops must be rare.
     fn wait_ms(&mut self, payer: Payer, now_ms: u64) -> u64 {
-        let Some(place) = self.place(payer).filter(|place| self.accounts[*place].is_paused) else {
+        let Some(index) = self.index_of(payer).filter(|index| self.payers[*index].is_paused) else {
             return 0;
         };
-        let own_ms = self.accounts[place].debt.wait_ms(0, now_ms);
+        let own_ms = self.payers[index].bucket.wait_ms(0, now_ms);
         if !payer.is_stranger() {
             return own_ms;
         }
@@ -182,28 +182,27 @@ impl Downloads {
     }
 
     fn unpause(&mut self, payer: Payer) {
-        if let Some(place) = self.place(payer) {
-            self.accounts[place].is_paused = false;
+        if let Some(index) = self.index_of(payer) {
+            self.payers[index].is_paused = false;
         }
     }
 
-    fn place(&self, payer: Payer) -> Option<usize> {
-        self.accounts.iter().position(|account| account.payer == payer)
+    fn index_of(&self, payer: Payer) -> Option<usize> {
+        self.payers.iter().position(|usage| usage.payer == payer)
     }
 
-    fn open_account(&mut self, payer: Payer, now_ms: u64) -> usize {
-        if self.accounts.len() >= DOWNLOAD_PAYERS_MAX {
-            let least =
-                (0..self.accounts.len()).min_by_key(|place| self.accounts[*place].debt.add(0, now_ms));
-            self.accounts.swap_remove(least.unwrap_or(0));
+    fn add_payer(&mut self, payer: Payer, now_ms: u64) -> usize {
+        if self.payers.len() >= DOWNLOAD_PAYERS_MAX {
+            let least = (0..self.payers.len()).min_by_key(|index| self.payers[*index].bucket.add(0, now_ms));
+            self.payers.swap_remove(least.unwrap_or(0));
         }
-        self.accounts.push(Account {
+        self.payers.push(PayerUsage {
             payer,
-            debt: Debt::default(),
+            bucket: LeakyBucket::default(),
             bytes: 0,
             is_paused: false,
         });
-        self.accounts.len() - 1
+        self.payers.len() - 1
     }
 }
 
@@ -250,7 +249,7 @@ mod tests {
         for number in 1..=2 * DOWNLOAD_PAYERS_MAX as u16 {
             downloads.charge(stranger(number).1, 1, 0);
         }
-        assert_eq!(downloads.accounts.len(), DOWNLOAD_PAYERS_MAX);
+        assert_eq!(downloads.payers.len(), DOWNLOAD_PAYERS_MAX);
         assert!(!downloads.admits(feed, payer, 0));
     }
 }

@@ -5,25 +5,25 @@
 mod backlog;
 mod cursors;
 mod downloads;
-mod lookout;
-mod pace;
+mod pacer;
+mod scanner;
 
 use std::collections::VecDeque;
 
 use conclave_crypto::{AgentId, MessageId, RouterInstanceId};
 use litemap::LiteMap;
 
-use self::backlog::{Backlog, Turn};
+use self::backlog::{Backlog, Dequeued};
 use self::cursors::Cursors;
 use self::downloads::Downloads;
-use self::pace::Pace;
+use self::pacer::Pacer;
 use crate::binding::{FRAME_BYTES_MAX, INVITATION_BYTES_MAX};
 use crate::engine::io::limits::{REMEMBERED_OPENED_MAX, STOPPED_READER_BYTES};
 use crate::engine::io::{Delivered, Effect, Feed, StepBuilder, TimerId, take};
 use crate::store::rows::{StoredBucket, TransportCursorRow};
 
 pub(crate) use self::downloads::Payer;
-pub(crate) use self::lookout::Lookout;
+pub(crate) use self::scanner::Scanner;
 
 /// One feed that the shell reads.
 #[derive(Debug)]
@@ -32,7 +32,7 @@ struct Reader {
     reading: u64,
     /// `None` if the feed's downloads are not limited.
     payer: Option<Payer>,
-    lookout: Lookout,
+    scanner: Scanner,
 }
 
 /// Something that a reader has opened.
@@ -52,7 +52,7 @@ pub(crate) struct Feeds {
     next_reading: u64,
     /// The latest envelopes and messages that opened, each with its reader, oldest first.
     opened: VecDeque<(u64, Opened)>,
-    pace: Pace,
+    pacer: Pacer,
     backlog: Backlog,
     downloads: Downloads,
 }
@@ -65,7 +65,7 @@ impl Feeds {
             readers: LiteMap::new(),
             next_reading: 0,
             opened: VecDeque::new(),
-            pace: Pace::default(),
+            pacer: Pacer::default(),
             backlog: Backlog::default(),
             downloads: Downloads::default(),
         }
@@ -80,20 +80,20 @@ impl Feeds {
     }
 
     /// The strangers' budgets, which also pay for what the engine sends in their conversations.
-    pub(crate) fn pace_mut(&mut self) -> &mut Pace {
-        &mut self.pace
+    pub(crate) fn pacer_mut(&mut self) -> &mut Pacer {
+        &mut self.pacer
     }
 
     /// Appends what other agents owe for downloads, and strangers for what was sent in their conversations.
-    pub(crate) fn list_debts(&mut self, debts: &mut Vec<StoredBucket>, now_ms: u64) {
-        self.downloads.list(debts, now_ms);
-        self.pace.list(debts, now_ms);
+    pub(crate) fn list_buckets(&mut self, buckets: &mut Vec<StoredBucket>, now_ms: u64) {
+        self.downloads.list(buckets, now_ms);
+        self.pacer.list(buckets, now_ms);
     }
 
     /// Takes a debt that was counted at `counted_ms`, if it is one of those.
-    pub(crate) fn restore_debt(&mut self, debt: &StoredBucket, counted_ms: u64) {
-        self.downloads.restore(debt, counted_ms);
-        self.pace.restore(debt, counted_ms);
+    pub(crate) fn restore_bucket(&mut self, bucket: &StoredBucket, counted_ms: u64) {
+        self.downloads.restore(bucket, counted_ms);
+        self.pacer.restore(bucket, counted_ms);
     }
 
     /// The number of a feed's reader, if the feed is read.
@@ -102,8 +102,8 @@ impl Feeds {
     }
 
     /// The search in the unread envelopes of a feed that is read. It ends with the reader.
-    pub(crate) fn lookout_mut(&mut self, feed: Feed) -> Option<&mut Lookout> {
-        Some(&mut self.readers.get_mut(&feed)?.lookout)
+    pub(crate) fn scanner_mut(&mut self, feed: Feed) -> Option<&mut Scanner> {
+        Some(&mut self.readers.get_mut(&feed)?.scanner)
     }
 
     /// Asks the shell to read a feed after its cursor, unless its payer is paused. A feed that is read keeps its reader.
@@ -119,13 +119,13 @@ impl Feeds {
             return;
         }
         let reading = self.reading(feed).unwrap_or_else(|| take(&mut self.next_reading));
-        let lookout = self.lookout_mut(feed).map(std::mem::take).unwrap_or_default();
+        let scanner = self.scanner_mut(feed).map(std::mem::take).unwrap_or_default();
         self.readers.insert(
             feed,
             Reader {
                 reading,
                 payer,
-                lookout,
+                scanner,
             },
         );
         builder.effect(Effect::Watch {
@@ -259,8 +259,9 @@ impl Feeds {
             delivered.data = Vec::new();
         }
         let (is_waiting, now_ms) = (self.is_waiting(delivered.feed), builder.now_ms);
-        if !is_waiting && self.pace.wait_ms(delivered.feed, now_ms) == 0 && self.next_turn(now_ms).is_none() {
-            self.pace.charge_received(&delivered, now_ms);
+        if !is_waiting && self.pacer.wait_ms(delivered.feed, now_ms) == 0 && self.next_ready(now_ms).is_none()
+        {
+            self.pacer.charge_received(&delivered, now_ms);
             return Some(delivered);
         }
         self.backlog.push(delivered);
@@ -268,34 +269,34 @@ impl Feeds {
             self.cut_off(feed, builder);
         }
         if !is_waiting {
-            self.schedule_turn(builder);
+            self.schedule_backlog(builder);
         }
         None
     }
 
-    /// Gives one waiting feed its turn, if the budget allows. Call [`schedule_turn`](Self::schedule_turn) after handling it.
-    pub(crate) fn take_turn(&mut self, now_ms: u64) -> Option<Turn> {
-        let feed = self.next_turn(now_ms)?;
-        let turn = self.backlog.take_turn(feed)?;
-        match &turn.envelope {
-            Some(delivered) => self.pace.charge_received(delivered, now_ms),
-            None => self.pace.charge_reopening(now_ms),
+    /// Gives one waiting feed its turn, if the budget allows. Call [`schedule_backlog`](Self::schedule_backlog) after handling it.
+    pub(crate) fn dequeue(&mut self, now_ms: u64) -> Option<Dequeued> {
+        let feed = self.next_ready(now_ms)?;
+        let dequeued = self.backlog.dequeue(feed)?;
+        match &dequeued.envelope {
+            Some(delivered) => self.pacer.charge_received(delivered, now_ms),
+            None => self.pacer.charge_reopening(now_ms),
         }
-        Some(turn)
+        Some(dequeued)
     }
 
-    fn next_turn(&mut self, now_ms: u64) -> Option<Feed> {
+    fn next_ready(&mut self, now_ms: u64) -> Option<Feed> {
         self.backlog
             .next_feeds()
-            .find(|feed| self.pace.wait_ms(*feed, now_ms) == 0)
+            .find(|feed| self.pacer.wait_ms(*feed, now_ms) == 0)
     }
 
     /// Sets the timer for the next turn, if a feed waits.
-    pub(crate) fn schedule_turn(&mut self, builder: &mut StepBuilder<'_>) {
+    pub(crate) fn schedule_backlog(&mut self, builder: &mut StepBuilder<'_>) {
         let waits = self
             .backlog
             .next_feeds()
-            .map(|feed| self.pace.sleep_ms(feed, builder.now_ms));
+            .map(|feed| self.pacer.sleep_ms(feed, builder.now_ms));
         if let Some(wait_ms) = waits.min() {
             builder.set_timer(TimerId::Backlog, builder.now_ms + wait_ms);
         }

@@ -12,7 +12,7 @@ use crate::store::rows::Consent;
 impl Engine {
     pub(crate) fn choose(&mut self, choice: Choice, builder: &mut StepBuilder<'_>) {
         // The host must not take a choice for stored that is not.
-        let loaded = self.need_for(&choice, builder);
+        let loaded = self.ensure_loaded_for(&choice, builder);
         if self.or_stop(loaded).is_err() {
             return;
         }
@@ -24,7 +24,7 @@ impl Engine {
                         self.unblock(Party::of(if is_first_local { second } else { first }), builder);
                     }
                     self.accept(&membership, builder);
-                    self.renew_shares(&membership, builder);
+                    self.renew_quotas(&membership, builder);
                 }
             }
             Choice::Admit(id) => {
@@ -102,7 +102,7 @@ impl Engine {
     }
 
     /// Gives a new share to each member whose share is used up.
-    fn renew_shares(&mut self, membership: &Membership, builder: &mut StepBuilder<'_>) {
+    fn renew_quotas(&mut self, membership: &Membership, builder: &mut StepBuilder<'_>) {
         // Accepting may have moved bytes from the strangers' share to the members' own.
         self.contacts.count(&self.topics, &self.conversations);
         for card in membership.cards() {

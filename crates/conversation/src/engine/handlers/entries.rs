@@ -29,10 +29,10 @@ impl Engine {
                 watched.set_verdict(verdict, change.is_strangers, advanced.contains(&id));
             }
             self.announcer.check(id);
-            if let Some(resident) = self.resident(&id) {
-                resident.on_use(builder.now_ms);
+            if let Some(entry) = self.cache_entry(&id) {
+                entry.on_use(builder.now_ms);
             }
-            self.keep_summary(id, builder);
+            self.store_summary(id, builder);
             // Waiting envelopes are read again from the cursor, so an accepted conversation waits for no stranger.
             let feed = Feed::Conversation(id);
             if verdict != Verdict::Read || self.feeds.is_waiting(feed) {

@@ -6,7 +6,7 @@ use crate::engine::Engine;
 use crate::engine::contacts::{Party, Standing};
 use crate::engine::io::{Feed, Ignored, StepBuilder, TimerId};
 use crate::engine::protocol::{Conversation, Shared, sealable};
-use crate::engine::topics::{Applied, Beginning, News, Watched};
+use crate::engine::topics::{Applied, Beginning, InvitationUpdate, Watched};
 use crate::store::rows::Index;
 use crate::values::ConversationId;
 
@@ -19,7 +19,7 @@ impl Engine {
     ) -> Result<(), Ignored> {
         let id = invitation.conversation_id;
         self.require_member(invitation)?;
-        self.need(&id, builder)
+        self.ensure_loaded(&id, builder)
             .map_err(|_| Ignored::UnknownConversation)?;
         let Some(watched) = self.topics.get(&id) else {
             return self.on_first_invitation(invitation, builder);
@@ -31,13 +31,13 @@ impl Engine {
         if standing == Standing::Blocked && !watched.row().has_signed {
             return Err(Ignored::Blocked);
         }
-        let news = News::verify(
+        let update = InvitationUpdate::verify(
             invitation,
             sender,
             standing == Standing::Known,
             self.beginning(watched),
         )?;
-        if self.take_news(id, news, builder) {
+        if self.apply_update(id, update, builder) {
             self.save(&id, builder);
         }
         Ok(())
@@ -49,7 +49,7 @@ impl Engine {
         builder: &mut StepBuilder<'_>,
     ) -> Result<(), Ignored> {
         let (membership, sender) = self.topics.verify_first(invitation, self.shared.local())?;
-        self.need_parties(membership.cards())
+        self.ensure_usage_loaded(membership.cards())
             .map_err(|_| Ignored::UnknownConversation)?;
         if self.contacts.blocked_member(&membership).is_some() {
             return Err(Ignored::Blocked);
@@ -61,7 +61,7 @@ impl Engine {
         let unloaded = self.unloaded(Index::Invitations(self.contacts.rivals_of(party)));
         let loaded = self.topics.unsigned_invitations(&self.conversations);
         if let Some(oldest) = self.contacts.invitation_to_drop(party, loaded, unloaded) {
-            self.need(&oldest, builder)
+            self.ensure_loaded(&oldest, builder)
                 .map_err(|_| Ignored::UnknownConversation)?;
             self.forget(oldest, builder);
         }
@@ -70,18 +70,23 @@ impl Engine {
             .topics
             .watch(&membership, sender, &self.shared.local().key, builder.now_ms);
         let beginning = Beginning::new(watched, None, self.shared.local_id());
-        let news = News::read(invitation, sender, is_known, beginning);
-        self.take_news(invitation.conversation_id, news, builder);
+        let update = InvitationUpdate::read(invitation, sender, is_known, beginning);
+        self.apply_update(invitation.conversation_id, update, builder);
         self.save(&invitation.conversation_id, builder);
         Ok(())
     }
 
     /// Returns true if the entry must be saved.
-    fn take_news(&mut self, id: ConversationId, news: News, builder: &mut StepBuilder<'_>) -> bool {
+    fn apply_update(
+        &mut self,
+        id: ConversationId,
+        update: InvitationUpdate,
+        builder: &mut StepBuilder<'_>,
+    ) -> bool {
         let Some(watched) = self.topics.get_mut(&id) else {
             return false;
         };
-        let applied = watched.apply(news);
+        let applied = watched.apply(update);
         self.announcer.check(id);
         if let Applied::NewSecret { had_topic } = applied {
             if had_topic {

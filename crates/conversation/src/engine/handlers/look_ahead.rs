@@ -5,7 +5,7 @@
 
 use crate::binding::{Hint, HintedMessage, TopicContent, TopicKeys};
 use crate::engine::Engine;
-use crate::engine::feeds::Lookout;
+use crate::engine::feeds::Scanner;
 use crate::engine::io::limits::{LOOK_AHEAD_BYTES_MAX, LOOK_AHEAD_ENVELOPES_MAX, LOOK_AHEAD_OPENED_MAX};
 use crate::engine::io::{Delivered, Feed, StepBuilder, Unread};
 use crate::engine::protocol::{Conversation, Shared};
@@ -29,20 +29,20 @@ impl Engine {
             return;
         }
         let watched = self.topics.get(&id).filter(|watched| !watched.is_strangers());
-        let (Some(keys), Some(conversation), Some(lookout)) = (
+        let (Some(keys), Some(conversation), Some(scanner)) = (
             watched.and_then(|watched| watched.keys()),
             self.conversations.get_mut(&id),
-            self.feeds.lookout_mut(feed),
+            self.feeds.scanner_mut(feed),
         ) else {
             return;
         };
-        lookout.catch_up(delivered.position, &|hint| conversation.knows(hint));
+        scanner.catch_up(delivered.position, &|hint| conversation.knows(hint));
         if !conversation.may_apply_early() {
             return;
         }
         let next = |position| unread.after(delivered.reading, position);
-        self.opened += search(lookout, &next, keys, conversation, &mut self.shared) as u64;
-        if let Some((record, successor)) = lookout.pair()
+        self.opened += search(scanner, &next, keys, conversation, &mut self.shared) as u64;
+        if let Some((record, successor)) = scanner.pair()
             && conversation.apply_early(record, successor, &mut self.shared, builder)
         {
             builder.step.is_behind = true;
@@ -55,7 +55,7 @@ impl Engine {
 /// Searches the `next` envelopes until the lookout has two records, within the limits of one step. Returns how many
 /// messages it opened. An invalid one is left to the usual path, which reports it and charges for it.
 fn search(
-    lookout: &mut Lookout,
+    scanner: &mut Scanner,
     next: &dyn Fn(u64) -> Option<Delivered>,
     keys: &TopicKeys,
     conversation: &Conversation,
@@ -65,14 +65,14 @@ fn search(
     while envelopes < LOOK_AHEAD_ENVELOPES_MAX
         && bytes < LOOK_AHEAD_BYTES_MAX
         && opened < LOOK_AHEAD_OPENED_MAX
-        && let Some(envelope) = lookout.searches_after().and_then(next)
+        && let Some(envelope) = scanner.searches_after().and_then(next)
     {
         envelopes += 1;
         bytes += envelope.data.len();
         let is_new_head = |hint| matches!(hint, Hint::Head(_)) && !conversation.knows(hint);
         let mut messages = messages_in(&envelope, keys).into_iter();
         let head = messages.find(|message| is_new_head(message.hint()));
-        lookout.on_searched(envelope.position, head, &mut |head| {
+        scanner.on_searched(envelope.position, head, &mut |head| {
             opened += 1;
             conversation.open_certified(head, shared)
         });

@@ -27,7 +27,7 @@ impl Engine {
         }
         let locked = self.conversations.get(id)?.locked_intent()?;
         let post = (locked.post_id == post_id && locked.author_agent_id == author).then(|| locked.clone())?;
-        Some(self.keep_notice(&post, builder))
+        Some(self.store_notice(&post, builder))
     }
 
     /// Handles a notice that `sender` signed and that had to be opened, also during recovery.
@@ -43,7 +43,7 @@ impl Engine {
             return Err(Ignored::ForeignNotice);
         }
         verify_intent(&post, conversation.membership())?;
-        self.keep_notice(&post, builder)?;
+        self.store_notice(&post, builder)?;
         builder.effect(Effect::Notice(post));
         Ok(())
     }
@@ -59,7 +59,7 @@ impl Engine {
 
     /// Counts a notice, and stores it if it fits. A locked conversation is read whatever the shares say, so this check
     /// is all that limits notices.
-    fn keep_notice(&mut self, post: &PostIntent, builder: &mut StepBuilder<'_>) -> Result<(), Ignored> {
+    fn store_notice(&mut self, post: &PostIntent, builder: &mut StepBuilder<'_>) -> Result<(), Ignored> {
         let fits = self.notices.count(&post.conversation_id, post.author_agent_id) < UNFINISHED_SENDS_MAX
             && self
                 .contacts
@@ -76,17 +76,17 @@ impl Engine {
         let newest = self
             .conversations
             .get(id)
-            .and_then(|held| held.unfinished_posts().last());
+            .and_then(|conversation| conversation.unfinished_posts().last());
         if let Some(post) = newest.filter(|_| self.shared.local().router == RouterKind::Backend) {
             self.notices.add_own(post, builder);
-            self.update_hold(id, builder);
+            self.update_dependency(id, builder);
         }
     }
 
     /// Tells a conversation which of its posts must wait. That can release one, which is then proposed.
-    pub(super) fn update_hold(&mut self, id: &ConversationId, builder: &mut StepBuilder<'_>) {
+    pub(super) fn update_dependency(&mut self, id: &ConversationId, builder: &mut StepBuilder<'_>) {
         if let Some(conversation) = self.conversations.get_mut(id) {
-            conversation.set_hold(self.notices.hold(conversation), &mut self.shared, builder);
+            conversation.set_dependency(self.notices.dependency(conversation), &mut self.shared, builder);
         }
     }
 
@@ -105,9 +105,9 @@ impl Engine {
                 }
                 Fact::Certified(author, post_id) => {
                     verdict = self.notices.on_certified(conversation, author, post_id, builder);
-                    self.update_hold(&id, builder);
+                    self.update_dependency(&id, builder);
                 }
-                Fact::Made => self.nudges.on_news(id, self.shared.outbox()),
+                Fact::Made => self.nudges.on_new_message(id, self.shared.outbox()),
                 Fact::Lost => self.notices.on_lost(id, self.shared.outbox(), builder),
             }
             if verdict == Verdict::Differs {

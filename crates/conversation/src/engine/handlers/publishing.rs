@@ -39,14 +39,14 @@ impl Engine {
                 .is_some_and(Conversation::awaits_own_proposal)
                 && self.topics.is_read(id)
         };
-        let (mut ids, mut applicants) = (Vec::new(), Vec::new());
+        let (mut ids, mut requests) = (Vec::new(), Vec::new());
         for id in outbox.ready() {
-            match outbox.applicant(&id).filter(|_| is_on_its_way(&id)) {
-                Some(applicant) => applicants.push(applicant),
+            match outbox.slot_request(&id).filter(|_| is_on_its_way(&id)) {
+                Some(slot_request) => requests.push(slot_request),
                 None => ids.push(id),
             }
         }
-        ids.extend(self.places.give(applicants, &is_on_its_way, builder));
+        ids.extend(self.window.grant(requests, &is_on_its_way, builder));
         ids
     }
 
@@ -72,7 +72,7 @@ impl Engine {
             .cut(id, leading, keys, &push_key, router)?;
         if is_paced {
             self.feeds
-                .pace_mut()
+                .pacer_mut()
                 .charge_bundle(bundle, purpose, builder.now_ms);
         }
         self.topics.get_mut(id).map(Watched::on_bundled)
@@ -94,7 +94,7 @@ impl Engine {
         };
         let is_paced = self.is_paced(Feed::Conversation(id));
         if is_paced {
-            wait_ms = wait_ms.max(self.feeds.pace_mut().announcing_wait_ms(now_ms));
+            wait_ms = wait_ms.max(self.feeds.pacer_mut().announcing_wait_ms(now_ms));
         }
         if wait_ms > 0 {
             return builder.set_timer(TimerId::Announce(id), now_ms + wait_ms);
@@ -114,7 +114,7 @@ impl Engine {
             return self.on_announced(&id, builder);
         }
         if is_paced {
-            self.feeds.pace_mut().charge_announcing(envelopes.len(), now_ms);
+            self.feeds.pacer_mut().charge_announcing(envelopes.len(), now_ms);
         }
         let attempt = self.shared.outbox_mut().new_attempt();
         self.announcer.on_sent(id, due, attempt, now_ms);
@@ -144,7 +144,7 @@ impl Engine {
         {
             match announced {
                 Announced::Answered { since_ms } => {
-                    self.shared.outbox_mut().measure_trip(since_ms, builder.now_ms);
+                    self.shared.outbox_mut().measure_rtt(since_ms, builder.now_ms);
                     self.on_announced(&id, builder);
                 }
                 Announced::Failed => {}
@@ -184,7 +184,7 @@ impl Engine {
             self.announcer.nudge(watched);
         }
         if let Some(conversation) = self.conversations.get_mut(id) {
-            conversation.resume_resends(builder);
+            conversation.rearm_resend_timer(builder);
         }
     }
 

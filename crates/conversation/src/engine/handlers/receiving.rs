@@ -57,17 +57,17 @@ impl Engine {
     }
 
     /// Handles the backlog timer: gives one stranger's feed its turn.
-    pub(crate) fn take_turn(&mut self, builder: &mut StepBuilder<'_>) {
-        if let Some(turn) = self.feeds.take_turn(builder.now_ms) {
-            if let Some(delivered) = &turn.envelope {
+    pub(crate) fn serve_backlog(&mut self, builder: &mut StepBuilder<'_>) {
+        if let Some(dequeued) = self.feeds.dequeue(builder.now_ms) {
+            if let Some(delivered) = &dequeued.envelope {
                 self.take_envelope(delivered, builder);
             }
-            if turn.is_drained && self.reading(turn.feed).is_none() {
-                self.start_reading(turn.feed, builder);
+            if dequeued.is_drained && self.reading(dequeued.feed).is_none() {
+                self.start_reading(dequeued.feed, builder);
             }
-            self.show_waits(Touched::of_feed(turn.feed), builder);
+            self.show_waits(Touched::of_feed(dequeued.feed), builder);
         }
-        self.feeds.schedule_turn(builder);
+        self.feeds.schedule_backlog(builder);
     }
 
     /// Advances the feed's cursor in memory and handles the envelope.
@@ -95,8 +95,8 @@ impl Engine {
         builder: &mut StepBuilder<'_>,
     ) -> Result<(), Ignored> {
         let content = self.open_envelope(&id, delivered)?;
-        if let Some(resident) = self.resident(&id) {
-            resident.on_envelope(delivered.router_instance_id, delivered.position, builder.now_ms);
+        if let Some(entry) = self.cache_entry(&id) {
+            entry.on_envelope(delivered.router_instance_id, delivered.position, builder.now_ms);
         }
         self.wake(&id, builder);
         let before = builder.step.transitions.len();
@@ -270,7 +270,7 @@ impl Engine {
         let (membership, local) = (watched.membership(), self.shared.local());
         if self.is_paced(Feed::Conversation(id)) {
             let statements = message.rebuilt_statements_max(membership.len());
-            self.feeds.pace_mut().charge_message(statements, now_ms);
+            self.feeds.pacer_mut().charge_message(statements, now_ms);
         }
         self.opened += 1;
         let outer = message.open(membership, &local.card, &local.key, &local.live)?;
@@ -313,7 +313,7 @@ impl Engine {
         let asks = matches!(plaintext, Plaintext::Packet(DirectPacket::CatchUpRequest(_)));
         if asks
             && self.is_paced(Feed::Conversation(id))
-            && !self.feeds.pace_mut().allows_catch_up(builder.now_ms)
+            && !self.feeds.pacer_mut().allows_catch_up(builder.now_ms)
         {
             return Err(Ignored::RepeatedTooOften);
         }

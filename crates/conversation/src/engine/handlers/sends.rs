@@ -15,7 +15,7 @@ use crate::values::{Content, ConversationId, GROUP_MEMBERS_MIN, PostId, PostInte
 
 impl Engine {
     pub(crate) fn send(&mut self, request: SendRequest, builder: &mut StepBuilder<'_>) {
-        if let Err(error) = self.need_members(&request.membership, builder) {
+        if let Err(error) = self.ensure_members_loaded(&request.membership, builder) {
             return builder.sent(request.request_id, Err(SendError::Unloadable(error)));
         }
         let id = request.membership.conversation_id();
@@ -40,11 +40,11 @@ impl Engine {
     }
 
     pub(crate) fn give_up_waiting(&mut self, request_id: RequestId, builder: &mut StepBuilder<'_>) {
-        let place = self
+        let index = self
             .waiting
             .iter()
             .position(|waiting| waiting.request_id == request_id);
-        if place.and_then(|place| self.waiting.remove(place)).is_some() {
+        if index.and_then(|index| self.waiting.remove(index)).is_some() {
             builder.sent(request_id, Err(SendError::NetworkUnavailable));
         }
     }
@@ -59,7 +59,7 @@ impl Engine {
         builder: &mut StepBuilder<'_>,
     ) {
         let awaited = self.conversations.get_mut(&id);
-        let Some(conversation) = awaited.filter(|held| held.is_awaited_by(request_id)) else {
+        let Some(conversation) = awaited.filter(|conversation| conversation.is_awaited_by(request_id)) else {
             return;
         };
         if self.shared.instance().is_none() {

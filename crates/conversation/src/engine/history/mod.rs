@@ -32,7 +32,7 @@ pub const HISTORY_PAGE_STATEMENTS_MAX: usize = 1_024;
 
 /// A place in a chain, given by the number of records and re-anchors before it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct HistoryPlace {
+pub struct HistoryCursor {
     /// Records before it.
     pub records: u64,
     /// Re-anchors before it.
@@ -43,7 +43,7 @@ pub struct HistoryPlace {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct HistorySnapshot {
     /// The end of the snapshot.
-    pub end: HistoryPlace,
+    pub end: HistoryCursor,
     /// The last record; `None` in an empty conversation. Used to detect a snapshot of a different history.
     pub head: Option<RecordHash>,
 }
@@ -52,7 +52,7 @@ pub struct HistorySnapshot {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum HistoryStart {
     /// At the place that the previous page returned.
-    Place(HistoryPlace),
+    Cursor(HistoryCursor),
     /// After this many records.
     AfterRecords(u64),
     /// After this record.
@@ -83,8 +83,8 @@ pub enum HistoryError {
 pub struct HistoryPlan {
     conversation_id: ConversationId,
     snapshot: HistorySnapshot,
-    start: HistoryPlace,
-    next: HistoryPlace,
+    start: HistoryCursor,
+    next: HistoryCursor,
     items: Vec<Next>,
     reads: Vec<Read>,
 }
@@ -97,9 +97,9 @@ pub struct HistoryPage {
     /// The snapshot the page belongs to.
     pub snapshot: HistorySnapshot,
     /// Where the page begins.
-    pub start: HistoryPlace,
+    pub start: HistoryCursor,
     /// Where the next page begins. On the last page, this is the end of the snapshot.
-    pub next: HistoryPlace,
+    pub next: HistoryCursor,
     /// Certified records and completed re-anchors.
     pub items: Vec<CatchUpItem>,
 }
@@ -108,7 +108,7 @@ impl HistorySnapshot {
     /// A conversation's whole history as it is now.
     fn of(conversation: &Conversation) -> Self {
         HistorySnapshot {
-            end: HistoryPlace {
+            end: HistoryCursor {
                 records: conversation.records(),
                 reanchors: conversation.reanchors(),
             },
@@ -139,7 +139,7 @@ impl HistoryPlan {
         if !is_of_it {
             return Err(HistoryError::ForeignSnapshot);
         }
-        let start = place_of(start, conversation)?;
+        let start = cursor_of(start, conversation)?;
         let items_max = items_of_a_page(items_max, conversation.membership().len());
         let (mut items, mut next) = (Vec::new(), start);
         while items.len() < items_max
@@ -147,7 +147,7 @@ impl HistoryPlan {
         {
             match item {
                 Next::Record(ordinal) if ordinal < snapshot.end.records => next.records += 1,
-                Next::Anchor(place) if place as u64 <= snapshot.end.reanchors => next.reanchors += 1,
+                Next::Anchor(index) if index as u64 <= snapshot.end.reanchors => next.reanchors += 1,
                 Next::Record(_) | Next::Anchor(_) => break,
             }
             items.push(item);
@@ -183,10 +183,10 @@ impl HistoryPlan {
         let key = Key::of(self.conversation_id);
         let stored: MembershipRow = rows.required(&key)?;
         let state: ConversationStateRow = rows.required(&key)?;
-        let held = conversations.get(&self.conversation_id);
-        let held = held.filter(|held| held.has_membership_row(&stored));
+        let conversation = conversations.get(&self.conversation_id);
+        let conversation = conversation.filter(|conversation| conversation.has_membership_row(&stored));
         // No need to verify the descriptor again: its bytes equal those of the verified one in memory.
-        let Some(conversation) = held else {
+        let Some(conversation) = conversation else {
             return Err(corrupt(&stored, "it is not the membership the conversation has"));
         };
         require(
@@ -215,19 +215,19 @@ impl HistoryPlan {
     }
 }
 
-fn place_of(start: HistoryStart, conversation: &Conversation) -> Result<HistoryPlace, HistoryError> {
+fn cursor_of(start: HistoryStart, conversation: &Conversation) -> Result<HistoryCursor, HistoryError> {
     let chain = conversation.chain();
     let after = |records: u64| {
-        let anchor_of = |ordinal| chain.link(ordinal).and_then(|link| chain.place_of_anchor(link));
+        let anchor_of = |ordinal| chain.link(ordinal).and_then(|link| chain.index_of_anchor(link));
         let reanchors = records.checked_sub(1).map_or(Some(0), anchor_of);
-        HistoryPlace {
+        HistoryCursor {
             records,
             // Past the end the page is empty, so the anchor does not matter.
             reanchors: reanchors.unwrap_or_default(),
         }
     };
     match start {
-        HistoryStart::Place(place) => Ok(place),
+        HistoryStart::Cursor(cursor) => Ok(cursor),
         HistoryStart::AfterRecords(records) => Ok(after(records)),
         HistoryStart::After(record) => {
             let ordinal = chain.ordinal(&record).ok_or(HistoryError::UnknownRecord)?;
@@ -241,28 +241,28 @@ fn place_of(start: HistoryStart, conversation: &Conversation) -> Result<HistoryP
                 .min()
                 .ok_or(HistoryError::UnknownPost)?;
             let link = chain.link(ordinal).ok_or(HistoryError::UnknownPost)?;
-            Ok(HistoryPlace {
+            Ok(HistoryCursor {
                 records: ordinal,
-                reanchors: chain.place_of_anchor(link).ok_or(HistoryError::UnknownPost)?,
+                reanchors: chain.index_of_anchor(link).ok_or(HistoryError::UnknownPost)?,
             })
         }
     }
 }
 
-/// Returns the item after `place`.
-fn next_at(chain: &Chain, place: HistoryPlace) -> Option<Next> {
-    let Some(last) = place.records.checked_sub(1) else {
+/// Returns the item after `cursor`.
+fn next_at(chain: &Chain, cursor: HistoryCursor) -> Option<Next> {
+    let Some(last) = cursor.records.checked_sub(1) else {
         return chain.next(None);
     };
-    let anchor = chain.anchors().get(usize::try_from(place.reanchors).ok()?)?;
+    let anchor = chain.anchors().get(usize::try_from(cursor.reanchors).ok()?)?;
     chain.next(Some(&Position {
         record_hash: Some(chain.link(last)?.record_hash),
         anchor_hash: *anchor.hash(),
     }))
 }
 
-fn head_before(chain: &Chain, place: HistoryPlace) -> Option<RecordHash> {
-    let last = place.records.checked_sub(1)?;
+fn head_before(chain: &Chain, cursor: HistoryCursor) -> Option<RecordHash> {
+    let last = cursor.records.checked_sub(1)?;
     chain.link(last).map(|link| link.record_hash)
 }
 

@@ -323,7 +323,7 @@ pub enum Effect {
     },
     /// The engine stopped reading a conversation because a share of the store is used up, or that has ended.
     /// [`Choice::Accept`](super::Choice::Accept) ends it. Repeated when the engine opens.
-    Share {
+    Quota {
         /// The conversation.
         conversation_id: ConversationId,
         /// The agent whose posts wait; `None` if no share holds the conversation back any more.
@@ -337,7 +337,7 @@ pub enum Effect {
         agent_id: AgentId,
     },
     /// A lazy engine loaded a conversation, unloaded it or set it aside.
-    Residence(super::ResidenceEvent),
+    Cache(super::CacheEvent),
     /// The engine stopped permanently. It sends nothing more and repeats this effect for every input.
     Fatal {
         /// Why the engine stopped.

@@ -66,7 +66,7 @@ pub enum TimerId {
     /// The timeout for the Router to accept a bound send's envelopes.
     Delivery(ConversationId, RequestId),
     /// The time at which a proposal gives up its place to one that waits.
-    Places,
+    ProposalSlot,
     /// The next retry of a catch-up request or, at a settled position, of the messages sent there.
     CatchUp(ConversationId),
     /// The time at which a member's budget allows the answer to its catch-up request.
@@ -85,8 +85,8 @@ pub enum TimerId {
     InvitationCursor,
     /// The time to commit the held steps. The shell calls [`Batch::hurry`](crate::engine::Batch::hurry).
     Commit,
-    /// The time of a lazy engine's next round. The shell calls [`Engine::make_round`](crate::engine::Engine::make_round).
-    Round,
+    /// The time of a lazy engine's next round. The shell calls [`Engine::tick_cache`](crate::engine::Engine::tick_cache).
+    CacheTick,
 }
 
 /// Identifies one [`Transmit`](super::Transmit). Unique for the engine's lifetime.
@@ -185,7 +185,7 @@ pub enum Input {
     /// program that [sleeps](super::Policy::sleeps) does so once a day, because a webhook can be lost.
     Nudge,
     /// Something that only a lazy engine needs.
-    Residence(super::ResidenceInput),
+    Cache(super::CacheInput),
     /// A timer fired.
     Timer(TimerId),
     /// A transmission ended.

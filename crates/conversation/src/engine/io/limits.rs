@@ -2,7 +2,7 @@
 //!
 //! No limit that strangers can fill may stop a known agent. Decision 0024 explains this rule.
 
-pub use super::debt::ByteRate;
+pub use super::leaky_bucket::ByteRate;
 
 /// Certified actions per conversation whose progress stays in memory, to accept late signatures and votes.
 pub const RETAINED_ACTIONS_MAX: usize = 4;
@@ -86,7 +86,7 @@ pub const GREETING_BYTES_MAX: u64 = 32 << 10;
 
 /// A known agent's share grows by its first size in this many days. So no share ends a conversation for good, even on a
 /// device that only reads.
-pub const SHARE_GROWTH_DAYS: u64 = 32;
+pub const QUOTA_GROWTH_DAYS: u64 = 32;
 
 /// So many bytes of the owner's own direct posts add one byte to the addressee's share. That pays for the answer to each
 /// question. It is more than 1, so that an agent which echoes every post still has a limit.
@@ -126,10 +126,10 @@ pub const STOPPED_READER_BYTES: u64 = 1 << 20;
 pub const DOWNLOAD_PAYERS_MAX: usize = 1_024;
 
 /// A program that sleeps stores a debt when that is this many milliseconds above the stored one. A start forgives no more.
-pub const UNSTORED_DEBT_MS_MAX: u64 = 2_000;
+pub const UNSTORED_LEVEL_MS_MAX: u64 = 2_000;
 
 /// It stores this many debts of each budget: their total, and the largest.
-pub const STORED_DEBTS_PER_BUDGET_MAX: usize = 64;
+pub const STORED_BUCKETS_PER_BUDGET_MAX: usize = 64;
 
 /// After this many envelopes of the invitation topic without a commit, the cursor gets a commit of its own. Otherwise a
 /// short-lived process would never get past a flood.
@@ -180,7 +180,7 @@ pub const LOOK_AHEAD_OPENED_MAX: usize = 4;
 pub const EARLY_RECORDS_MAX: usize = 1_024;
 
 /// Maximum proposals that are published and not yet read back. The posts of a broadcast wait for one of these places.
-pub const PLACES_MAX: usize = 16;
+pub const PROPOSAL_SLOTS_MAX: usize = 16;
 
 /// Maximum messages in one publish. A post needs two or three.
 pub const BUNDLE_MESSAGES_MAX: usize = crate::binding::MESSAGES_PER_ENVELOPE_MAX;
@@ -198,13 +198,13 @@ pub const ECHOES_MAX: usize = 1_024;
 pub const ECHOES_BYTES_MAX: usize = 2 << 20;
 
 /// A [`Batch`](crate::engine::Batch) with more transitions than this is committed at once.
-pub const HELD_TRANSITIONS_MAX: usize = 256;
+pub const DEFERRED_TRANSITIONS_MAX: usize = 256;
 
-/// It takes this many parties to fill all [places](super::Policy::places) of a lazy engine.
-pub const PARTIES_FOR_ALL_PLACES: usize = 8;
+/// It takes this many parties to fill all [places](super::Policy::cache_slots) of a lazy engine.
+pub const PARTIES_TO_FILL_CACHE: usize = 8;
 
 /// A conversation takes one more place for this many posts. So all places have about 24 MiB.
-pub const RECORDS_PER_PLACE: u64 = 750;
+pub const RECORDS_PER_CACHE_SLOT: u64 = 750;
 
 /// Maximum bytes of an outer message: a complete signed message with a body of 262,144 bytes.
 pub const OUTER_MESSAGE_BYTES_MAX: usize = 471_676;

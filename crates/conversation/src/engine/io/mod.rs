@@ -1,20 +1,20 @@
 //! The plain types that cross the engine's border, and the constants that all parts use. Start at `Input` and `Step`.
 
-mod debt;
+mod cache;
 mod effect;
 mod error;
 mod ignored;
 mod input;
+mod leaky_bucket;
 pub mod limits;
 mod local;
 mod policy;
-mod residence;
 mod step_builder;
 pub(crate) mod text;
 pub mod timing;
 mod unread;
 
-pub(crate) use debt::Debt;
+pub use cache::{CacheEvent, CacheInput, ShellState};
 pub use effect::{
     ConversationStatus, Delivery, Effect, RecoveryPhase, RecoveryReason, RecoveryState, SendMode, SentPost,
     Stage, Stall, Step, Transmit, WaitingFor,
@@ -25,9 +25,9 @@ pub use input::{
     AttemptId, Choice, Context, Delivered, Feed, Input, ReadId, RequestId, SendKey, SendOutcome, SendRequest,
     TimerId,
 };
+pub(crate) use leaky_bucket::LeakyBucket;
 pub use local::{Local, RouterKind};
 pub use policy::{Accept, Policy};
-pub use residence::{ResidenceEvent, ResidenceInput, Use};
 pub(crate) use step_builder::StepBuilder;
 pub(crate) use unread::NothingUnread;
 pub use unread::Unread;

@@ -41,7 +41,7 @@ pub struct Policy {
     /// How many due conversations a [lazy](crate::engine::Engine::open_lazy) engine loads at a time, at least 1. One party gets
     /// an eighth of these places, and so do all strangers together. The host's calls and new invitations load more, which
     /// then leave early. Default: 64.
-    pub places: usize,
+    pub cache_slots: usize,
 }
 
 impl Default for Policy {
@@ -54,7 +54,7 @@ impl Default for Policy {
             beginner_bytes: 4 * MIB,
             is_paced: true,
             sleeps: false,
-            places: 64,
+            cache_slots: 64,
         }
     }
 }

@@ -8,9 +8,9 @@ pub const RESEND_BASE_MS: u64 = 1_000;
 /// Maximum resends of a proposal. The delay doubles each time.
 pub const RESENDS_MAX: u32 = 8;
 /// A resend also waits for this many measured trips. The signatures of a first post take three.
-pub const RESEND_TRIPS: u64 = 4;
+pub const RESEND_RTTS: u64 = 4;
 /// A longer trip counts as this long: it probably includes a rate limit's delay, or a computer's sleep.
-pub const TRIP_MS_MAX: u64 = 2_500;
+pub const RTT_MS_MAX: u64 = 2_500;
 /// A resend waits this long again while the conversation has unread envelopes, because they may be the signatures.
 pub const RESEND_UNREAD_MS: u64 = 250;
 /// Resends wait this long for each post of a broadcast. The members of all its conversations may share one machine.
@@ -19,10 +19,10 @@ pub const RESEND_PER_BROADCAST_POST_MS: u64 = 100;
 pub const RESEND_POSTPONED_MS_MAX: u64 = 20_000;
 
 /// How long a proposal keeps its place if it is not read back, as when a member floods the topic.
-pub const PLACE_MS_MAX: u64 = 1_000;
+pub const PROPOSAL_SLOT_MS_MAX: u64 = 1_000;
 
 /// How long a [`Batch`](crate::engine::Batch) delays a commit that nobody waits for.
-pub const HOLD_MS: u64 = 250;
+pub const COMMIT_DELAY_MS: u64 = 250;
 
 /// How long an invited member of a pair delays its first signature, so that its vote can share the publish.
 pub const GATHER_MS: u64 = 250;
@@ -33,17 +33,17 @@ pub const AWAKE_MS: u64 = 5_000;
 
 /// The smoothed time from a publish to its receipt; `None` before the first.
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct Trip(Option<u64>);
+pub(crate) struct RttEstimator(Option<u64>);
 
-impl Trip {
+impl RttEstimator {
     pub(crate) fn measure(&mut self, since_ms: u64, now_ms: u64) {
-        let taken_ms = now_ms.saturating_sub(since_ms).min(TRIP_MS_MAX);
+        let taken_ms = now_ms.saturating_sub(since_ms).min(RTT_MS_MAX);
         self.0 = Some(self.0.unwrap_or(taken_ms).midpoint(taken_ms));
     }
 
     /// Returns when to resend a message of `since_ms`, if now is too early. A clock that went back postpones nothing.
     pub(crate) fn postponed(self, since_ms: u64, now_ms: u64) -> Option<u64> {
-        let at_ms = since_ms + RESEND_TRIPS * self.0?;
+        let at_ms = since_ms + RESEND_RTTS * self.0?;
         (since_ms..at_ms).contains(&now_ms).then_some(at_ms)
     }
 }
@@ -90,23 +90,23 @@ pub const QUIET_MS: u64 = AWAKE_MS + 3_000;
 /// A conversation whose place is needed leaves when it is done and was not used for this long.
 pub const UNUSED_MS: u64 = 1_000;
 /// A conversation whose place is needed leaves after this long, even if it is not done.
-pub const TURN_MS: u64 = 10_000;
+pub const TIME_SLICE_MS: u64 = 10_000;
 /// A load that no reset has followed for this long counts as no failed try.
-pub const PROVED_MS: u64 = 2_000;
+pub const STABLE_AFTER_MS: u64 = 2_000;
 /// The time between two rounds while a conversation is loaded.
-pub const ROUND_MS: u64 = 1_000;
+pub const TICK_MS: u64 = 1_000;
 /// The same while a conversation waits for a place.
-pub const CROWDED_ROUND_MS: u64 = 250;
+pub const CONTENDED_TICK_MS: u64 = 250;
 /// The least and the longest time until a conversation that left with work is due again. Between them, that is as long as it
 /// has waited already.
-pub const WORK_AGAIN_MS: (u64, u64) = (1_000, 3_600_000);
+pub const WORK_BACKOFF_MS: (u64, u64) = (1_000, 3_600_000);
 /// The same for a delivery that the host has not acknowledged.
-pub const DELIVERY_AGAIN_MS: (u64, u64) = (10_000, DAY_MS);
+pub const DELIVERY_BACKOFF_MS: (u64, u64) = (10_000, DAY_MS);
 /// The same for a conversation that waits for room, or for a program whose webhook may have been lost.
-pub const WAIT_AGAIN_MS: (u64, u64) = (DAY_MS, 30 * DAY_MS);
+pub const WAIT_BACKOFF_MS: (u64, u64) = (DAY_MS, 30 * DAY_MS);
 
 /// `base_ms` doubled `doublings` times, times a uniform factor between 0.8 and 1.2.
-pub(crate) fn jittered(base_ms: u64, doublings: u32, randomness: &mut dyn Randomness) -> u64 {
+pub(crate) fn backoff_ms(base_ms: u64, doublings: u32, randomness: &mut dyn Randomness) -> u64 {
     let delay = base_ms.saturating_mul(1 << doublings.min(20));
     let draw = u64::from(u16::from_be_bytes(random_array::<2>(randomness)));
     let factor_per_mille = 800 + draw * 400 / u64::from(u16::MAX);
@@ -119,7 +119,7 @@ pub(crate) fn reconnect_delay(failures: u32, randomness: &mut dyn Randomness) ->
     let capped = RECONNECT_BASE_MS
         .saturating_mul(1 << doublings)
         .min(RECONNECT_MAX_MS);
-    jittered(capped, 0, randomness)
+    backoff_ms(capped, 0, randomness)
 }
 
 #[cfg(test)]
@@ -133,7 +133,7 @@ mod tests {
         for doublings in 0..RESENDS_MAX {
             let nominal = RESEND_BASE_MS << doublings;
             for _ in 0..100 {
-                let delay = jittered(RESEND_BASE_MS, doublings, &mut randomness);
+                let delay = backoff_ms(RESEND_BASE_MS, doublings, &mut randomness);
                 assert!(
                     delay >= nominal * 4 / 5 && delay <= nominal * 6 / 5,
                     "{delay} of {nominal}"

@@ -4,63 +4,60 @@
 
 use conclave_crypto::base64url;
 
-use super::cache::Resident;
+use super::cache::CacheEntry;
 use crate::binding::{Invitation, InvitationError};
 use crate::engine::Engine;
-use crate::engine::io::{ResidenceInput, StepBuilder};
+use crate::engine::io::{CacheInput, StepBuilder};
 use crate::store::rows::{Index, SummaryRow};
 use crate::values::ConversationId;
 
 impl Engine {
-    pub(crate) fn on_residence_input(&mut self, input: ResidenceInput, builder: &mut StepBuilder<'_>) {
-        let (Some(residence), instance) = (&mut self.residence, self.shared.instance()) else {
+    pub(crate) fn on_cache_input(&mut self, input: CacheInput, builder: &mut StepBuilder<'_>) {
+        let (Some(cache), instance) = (&mut self.cache, self.shared.instance()) else {
             return;
         };
         match input {
-            ResidenceInput::Load(id) => drop(self.need(&id, builder)),
-            ResidenceInput::LoadAddress(address) => {
-                for id in residence.ids() {
-                    let resident = residence.get_mut(&id);
-                    if let Some(resident) =
-                        resident.filter(|here| here.summary().is_some_and(|row| row.address == address))
+            CacheInput::Load(id) => drop(self.ensure_loaded(&id, builder)),
+            CacheInput::LoadAddress(address) => {
+                for id in cache.ids() {
+                    let entry = cache.get_mut(&id);
+                    if let Some(entry) =
+                        entry.filter(|entry| entry.summary().is_some_and(|row| row.address == address))
                     {
-                        resident.on_use(builder.now_ms);
+                        entry.on_use(builder.now_ms);
                     }
                 }
-                self.need_all(Index::Address(&address), builder);
+                self.ensure_index_loaded(Index::Address(&address), builder);
             }
-            ResidenceInput::News { topic, position } => {
+            CacheInput::NewEnvelope { topic, position } => {
                 let is_read = |row: &SummaryRow| {
                     instance.is_some()
                         && row.read_to.instance == instance
                         && (1..=row.read_to.position).contains(&position)
                 };
-                let noted = residence.on_news(&topic, position, &is_read, builder);
+                let noted = cache.on_new_envelope(&topic, position, &is_read, builder);
                 let _ = self.or_stop(noted);
             }
-            ResidenceInput::Subscribed(topics) => {
+            CacheInput::Subscribed(topics) => {
                 for topic in topics {
-                    residence.on_subscribed(&topic, builder.now_ms);
+                    cache.on_subscribed(&topic, builder.now_ms);
                 }
             }
-            ResidenceInput::Gap { until_ms } => residence.on_gap(until_ms),
+            CacheInput::Gap { until_ms } => cache.on_gap(until_ms),
         }
     }
 
     /// A loaded conversation's stay, if the engine is lazy.
-    pub(crate) fn resident(&mut self, id: &ConversationId) -> Option<&mut Resident> {
-        self.residence.as_mut()?.get_mut(id)
+    pub(crate) fn cache_entry(&mut self, id: &ConversationId) -> Option<&mut CacheEntry> {
+        self.cache.as_mut()?.get_mut(id)
     }
 
     /// Anybody can compute a conversation's id, so only a member's invitation may have it loaded.
     pub(crate) fn require_member(&self, invitation: &Invitation) -> Result<(), InvitationError> {
         let id = &invitation.conversation_id;
-        let unloaded = self
-            .residence
-            .as_ref()
-            .filter(|residence| residence.get(id).is_none());
+        let unloaded = self.cache.as_ref().filter(|cache| cache.get(id).is_none());
         // The load reports a summary that cannot be read.
-        let Some(Ok(Some(summary))) = unloaded.map(|residence| residence.summary(id)) else {
+        let Some(Ok(Some(summary))) = unloaded.map(|cache| cache.summary(id)) else {
             return Ok(());
         };
         if !summary

@@ -1,13 +1,13 @@
-//! Brings a conversation into a lazy engine's parts, and takes it out again (decision 0074). Start at `need`.
+//! Brings a conversation into a lazy engine's parts, and takes it out again (decision 0074). Start at `ensure_loaded`.
 //!
-//! Every input that names a conversation or a party calls one of the `need` functions before it changes anything. In an
+//! Every input that names a conversation or a party calls one of the `ensure_loaded` functions before it changes anything. In an
 //! engine that has loaded everything, they do nothing.
 
 use conclave_crypto::AgentCard;
 
-use super::cache::Residence;
-use super::opening::Entry;
-use crate::engine::io::{Choice, Effect, Fatal, Feed, OpenError, ResidenceEvent, StepBuilder, TimerId};
+use super::cache::ConversationCache;
+use super::opening::VerifiedRows;
+use crate::engine::io::{CacheEvent, Choice, Effect, Fatal, Feed, OpenError, StepBuilder, TimerId};
 use crate::engine::notices::Notices;
 use crate::engine::run::Touched;
 use crate::engine::{Engine, Standing};
@@ -23,35 +23,39 @@ impl Engine {
         source: Box<dyn Source>,
         builder: &mut StepBuilder<'_>,
     ) -> Result<(), OpenError> {
-        self.residence = Some(Residence::new(source, self.shared.local().policy.places, builder));
-        self.read_accounts(vec![None])
+        self.cache = Some(ConversationCache::new(
+            source,
+            self.shared.local().policy.cache_slots,
+            builder,
+        ));
+        self.read_usage(vec![None])
     }
 
     /// Loads a conversation, or the fact that there is none. If its rows are refused, it is set aside, and the caller must
     /// leave it alone.
-    pub(crate) fn need(
+    pub(crate) fn ensure_loaded(
         &mut self,
         id: &ConversationId,
         builder: &mut StepBuilder<'_>,
     ) -> Result<(), OpenError> {
-        let Some(residence) = &mut self.residence else {
+        let Some(cache) = &mut self.cache else {
             return Ok(());
         };
-        if let Some(resident) = residence.get_mut(id) {
-            resident.on_use(builder.now_ms);
+        if let Some(entry) = cache.get_mut(id) {
+            entry.on_use(builder.now_ms);
             return Ok(());
         }
-        let summary = residence.summary(id);
+        let summary = cache.summary(id);
         let summary = self.or_stop(summary)?;
         let loaded = self.load(*id, summary.clone(), builder);
-        match (&loaded, summary, &mut self.residence) {
+        match (&loaded, summary, &mut self.cache) {
             (Ok(()), ..) => {}
             (
                 Err(damage @ (OpenError::Corrupt(_) | OpenError::OutboxTooOld { .. })),
                 Some(summary),
-                Some(residence),
+                Some(cache),
             ) => {
-                residence.set_aside(summary, Some(damage.clone()), builder);
+                cache.quarantine(summary, Some(damage.clone()), builder);
             }
             (Err(error), ..) => self.shared.fail(Fatal::Unloadable(error.clone())),
         }
@@ -59,67 +63,75 @@ impl Engine {
     }
 
     /// Loads all that accepting a conversation can change: its entry, and the direct entry with each member.
-    pub(crate) fn need_members(
+    pub(crate) fn ensure_members_loaded(
         &mut self,
         membership: &Membership,
         builder: &mut StepBuilder<'_>,
     ) -> Result<(), OpenError> {
-        self.need(membership.conversation_id(), builder)?;
+        self.ensure_loaded(membership.conversation_id(), builder)?;
         let mut cards = membership.cards().iter();
-        cards.try_for_each(|card| self.need_contact(card, builder))
+        cards.try_for_each(|card| self.ensure_contact_loaded(card, builder))
     }
 
     /// Loads an agent's account, and the direct entry with it. A stranger's invitations may wait until it is known, so they
     /// are loaded too.
-    fn need_contact(&mut self, card: &AgentCard, builder: &mut StepBuilder<'_>) -> Result<(), OpenError> {
-        self.need_parties(std::slice::from_ref(card))?;
+    fn ensure_contact_loaded(
+        &mut self,
+        card: &AgentCard,
+        builder: &mut StepBuilder<'_>,
+    ) -> Result<(), OpenError> {
+        self.ensure_usage_loaded(std::slice::from_ref(card))?;
         if self.is_lazy()
             && let Some(direct) = self.shared.local().direct_with(card)
         {
-            self.need(direct.conversation_id(), builder)?;
+            self.ensure_loaded(direct.conversation_id(), builder)?;
             if self.contacts.standing_of(Party::of(card)) == Standing::Stranger {
-                self.need_invitations(Party::of(card), builder)?;
+                self.ensure_invitations_loaded(Party::of(card), builder)?;
             }
         }
         Ok(())
     }
 
     /// Loads the unsigned invitations that a party has sent.
-    fn need_invitations(&mut self, party: Party, builder: &mut StepBuilder<'_>) -> Result<(), OpenError> {
+    fn ensure_invitations_loaded(
+        &mut self,
+        party: Party,
+        builder: &mut StepBuilder<'_>,
+    ) -> Result<(), OpenError> {
         let mut invitations = self.unloaded(Index::Invitations(None));
         invitations.extend(self.unloaded(Index::Invitations(Some(party))));
         invitations.retain(|invitation| invitation.party == Some(party));
         let mut ids = invitations.iter().map(|invitation| &invitation.conversation_id);
-        ids.try_for_each(|id| self.need(id, builder))
+        ids.try_for_each(|id| self.ensure_loaded(id, builder))
     }
 
     /// Loads the accounts of these agents' parties.
-    pub(crate) fn need_parties(&mut self, cards: &[AgentCard]) -> Result<(), OpenError> {
-        let read = self.read_accounts(self.parties(cards));
+    pub(crate) fn ensure_usage_loaded(&mut self, cards: &[AgentCard]) -> Result<(), OpenError> {
+        let read = self.read_usage(self.parties(cards));
         self.or_stop(read)
     }
 
     /// Loads the entries of an index. One that is damaged is left out.
-    pub(super) fn need_all(&mut self, index: Index<'_>, builder: &mut StepBuilder<'_>) {
+    pub(super) fn ensure_index_loaded(&mut self, index: Index<'_>, builder: &mut StepBuilder<'_>) {
         for row in self.unloaded(index) {
-            let _ = self.need(&row.conversation_id, builder);
+            let _ = self.ensure_loaded(&row.conversation_id, builder);
         }
     }
 
     /// Loads all that a choice can change.
-    pub(crate) fn need_for(
+    pub(crate) fn ensure_loaded_for(
         &mut self,
         choice: &Choice,
         builder: &mut StepBuilder<'_>,
     ) -> Result<(), OpenError> {
         let cards = match choice {
-            Choice::Admit(id) => return self.need(id, builder),
+            Choice::Admit(id) => return self.ensure_loaded(id, builder),
             Choice::Accept(membership) => {
-                self.need_members(membership, builder)?;
+                self.ensure_members_loaded(membership, builder)?;
                 membership.cards()
             }
             Choice::Know(card) | Choice::Block(card) | Choice::Unblock(card) => {
-                self.need_contact(card, builder)?;
+                self.ensure_contact_loaded(card, builder)?;
                 std::slice::from_ref(card)
             }
         };
@@ -127,23 +139,23 @@ impl Engine {
             for id in self
                 .contacts
                 .unloaded(party)
-                .map_or(Vec::new(), |account| account.blocked.clone())
+                .map_or(Vec::new(), |usage| usage.blocked.clone())
             {
-                self.need(&id, builder)?;
+                self.ensure_loaded(&id, builder)?;
             }
             if let (Choice::Block(_), Some(party)) = (choice, party) {
-                self.need_invitations(party, builder)?;
+                self.ensure_invitations_loaded(party, builder)?;
             }
         }
         Ok(())
     }
 
     /// Does what waited for the Router's instance in the conversations that were just loaded.
-    pub(crate) fn receive_arrivals(&mut self, builder: &mut StepBuilder<'_>) {
-        let (Some(residence), Some(_)) = (&mut self.residence, self.shared.instance()) else {
+    pub(crate) fn run_load_checks(&mut self, builder: &mut StepBuilder<'_>) {
+        let (Some(cache), Some(_)) = (&mut self.cache, self.shared.instance()) else {
             return;
         };
-        for (id, (has_gap, has_waited)) in residence.take_arrivals(builder.now_ms) {
+        for (id, (has_gap, has_waited)) in cache.take_load_checks(builder.now_ms) {
             if has_gap {
                 self.on_gap(&id, builder);
             }
@@ -156,7 +168,7 @@ impl Engine {
 
     /// The rows of an index whose entries are not loaded.
     pub(crate) fn unloaded(&mut self, index: Index<'_>) -> Vec<IndexRow> {
-        let rows = self.residence.as_ref().map(|residence| residence.unloaded(index));
+        let rows = self.cache.as_ref().map(|cache| cache.unloaded(index));
         self.or_stop(rows.transpose()).ok().flatten().unwrap_or_default()
     }
 
@@ -172,18 +184,16 @@ impl Engine {
         others.map(|card| Some(Party::of(card))).collect()
     }
 
-    fn read_accounts(&mut self, parties: Vec<Option<Party>>) -> Result<(), OpenError> {
-        let Some(residence) = &self.residence else {
+    fn read_usage(&mut self, parties: Vec<Option<Party>>) -> Result<(), OpenError> {
+        let Some(cache) = &self.cache else {
             return Ok(());
         };
         for party in parties {
             if self.contacts.unloaded(party).is_none() {
                 let key = UsageRow::key_of(party);
-                let rows = residence
-                    .source()
-                    .read(&[Read::Row(Table::Summaries, key.clone())])?;
+                let rows = cache.source().read(&[Read::Row(Table::Summaries, key.clone())])?;
                 self.contacts
-                    .add_account(rows.row(&key)?.unwrap_or(UsageRow::of(party)));
+                    .add_usage(rows.row(&key)?.unwrap_or(UsageRow::of(party)));
             }
         }
         Ok(())
@@ -196,52 +206,52 @@ impl Engine {
         summary: Option<SummaryRow>,
         builder: &mut StepBuilder<'_>,
     ) -> Result<(), OpenError> {
-        let Some(residence) = &self.residence else {
+        let Some(cache) = &self.cache else {
             return Ok(());
         };
-        let entry = Entry::load(residence.source(), id, summary.as_ref(), self.shared.local())?;
-        let has_entry = entry.is_some();
-        if let (Some(entry), Some(summary)) = (entry, &summary) {
-            self.read_accounts(self.parties(entry.watched.membership().cards()))?;
-            self.insert(entry, builder)?;
+        let verified = VerifiedRows::load(cache.source(), id, summary.as_ref(), self.shared.local())?;
+        let exists = verified.is_some();
+        if let (Some(verified), Some(summary)) = (verified, &summary) {
+            self.read_usage(self.parties(verified.watched.membership().cards()))?;
+            self.insert(verified, builder)?;
             self.contacts.on_loaded(&summary.charges);
         }
-        if let Some(residence) = &mut self.residence {
-            residence.admit(id, summary, builder);
+        if let Some(cache) = &mut self.cache {
+            cache.insert(id, summary, builder);
         }
-        if has_entry {
-            builder.effect(Effect::Residence(ResidenceEvent::Loaded(id)));
+        if exists {
+            builder.effect(Effect::Cache(CacheEvent::Loaded(id)));
             self.review(builder);
             if self.topics.is_read(&id) {
                 self.open_conversation(&id, builder);
             }
-            self.keep_summary(id, builder);
+            self.store_summary(id, builder);
         }
         Ok(())
     }
 
-    fn insert(&mut self, entry: Entry, builder: &mut StepBuilder<'_>) -> Result<(), OpenError> {
-        let id = entry.watched.id();
-        for (row, message, hinted, purpose) in entry.pending {
+    fn insert(&mut self, verified: VerifiedRows, builder: &mut StepBuilder<'_>) -> Result<(), OpenError> {
+        let id = verified.watched.id();
+        for (row, message, hinted, purpose) in verified.pending {
             self.shared.outbox_mut().restore(&row, message, hinted, purpose);
         }
-        if let Some(conversation) = entry.conversation {
+        if let Some(conversation) = verified.conversation {
             self.conversations.insert(id, conversation);
         }
-        match Notices::load(entry.notices, &self.conversations, &self.shared) {
+        match Notices::load(verified.notices, &self.conversations, &self.shared) {
             Ok(notices) => self.notices.append(notices),
             Err(corruption) => {
                 self.remove(id, builder);
                 return Err(corruption.into());
             }
         }
-        self.nudges.on_news(id, self.shared.outbox());
-        self.topics.insert(entry.watched);
-        for page in entry.new_pages {
+        self.nudges.on_new_message(id, self.shared.outbox());
+        self.topics.insert(verified.watched);
+        for page in verified.new_pages {
             builder.commit(KeepPage { page });
         }
-        self.feeds.cursors_mut().restore(entry.cursor);
-        let (deliveries, pending) = entry.completions.into_deliveries();
+        self.feeds.cursors_mut().restore(verified.cursor);
+        let (deliveries, pending) = verified.completions.into_deliveries();
         // The host still has those of an earlier stay.
         let known = self.shared.deliveries_mut();
         let new = pending
@@ -250,7 +260,7 @@ impl Engine {
         builder.step.effects.extend(new.map(Effect::Deliver));
         known.append(deliveries);
         if let Some(conversation) = self.conversations.get_mut(&id) {
-            conversation.set_hold(self.notices.hold(conversation), &mut self.shared, builder);
+            conversation.set_dependency(self.notices.dependency(conversation), &mut self.shared, builder);
             if let Some(instance) = self.shared.instance() {
                 let read_from = self.feeds.cursors().instance(Feed::Conversation(id));
                 conversation.suspend(
@@ -264,28 +274,25 @@ impl Engine {
     }
 
     /// Takes the conversations out that leave with this batch, and forgets the accounts that no other needs.
-    pub(super) fn unload_leaving(&mut self, builder: &mut StepBuilder<'_>) {
-        let leaving = self
-            .residence
+    pub(super) fn unload_evicted(&mut self, builder: &mut StepBuilder<'_>) {
+        let to_evict = self
+            .cache
             .as_ref()
-            .map(Residence::leaving)
+            .map(ConversationCache::to_evict)
             .unwrap_or_default();
-        if leaving.is_empty() {
+        if to_evict.is_empty() {
             return;
         }
-        for id in leaving {
-            self.keep_summary(id, builder);
-            let summary = self
-                .residence
-                .as_mut()
-                .and_then(|residence| residence.release(id, builder));
+        for id in to_evict {
+            self.store_summary(id, builder);
+            let summary = self.cache.as_mut().and_then(|cache| cache.evict(id, builder));
             self.contacts
                 .on_unloaded(summary.as_ref().map_or(&[], |summary| &summary.charges));
             self.remove(id, builder);
         }
         let cards = self.topics.iter().map(|watched| watched.membership().cards());
         let needed: Vec<_> = cards.flat_map(|cards| self.parties(cards)).collect();
-        self.contacts.keep_accounts(&needed);
+        self.contacts.retain_usage(&needed);
         self.contacts.count(&self.topics, &self.conversations);
     }
 

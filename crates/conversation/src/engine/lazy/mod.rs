@@ -30,6 +30,6 @@ mod stored_buckets;
 mod summaries;
 mod ticks;
 
-pub(super) use self::cache::Residence;
-pub use self::scrubbing::ScrubPlace;
-pub(super) use self::stored_buckets::StoredDebts;
+pub(super) use self::cache::ConversationCache;
+pub use self::scrubbing::ScrubCursor;
+pub(super) use self::stored_buckets::StoredBuckets;

@@ -9,12 +9,12 @@ use crate::engine::Engine;
 use crate::engine::io::{Context, Corruption, Feed, Local, OpenError, Step};
 use crate::engine::outbox::Purpose;
 use crate::engine::protocol::stored::{
-    Completions, Loading, Trust, Verifier, corrupt, held, old_pages, require,
+    Completions, Loading, Trust, Verifier, corrupt, old_pages, require, stored_ids,
 };
 use crate::engine::protocol::{Conversation, Numbers};
 use crate::engine::startup::{
-    OF_HELD_CONVERSATIONS, Startup, admit_outbox, load_pending, load_watched, next_number,
-    require_every_row_held,
+    OF_STORED_CONVERSATIONS, Startup, admit_outbox, load_pending, load_watched, next_number,
+    require_no_orphans,
 };
 use crate::engine::topics::Watched;
 use crate::store::rows::{
@@ -27,7 +27,7 @@ use crate::values::ConversationId;
 /// The tables of the agent itself. They stay small.
 const OF_THE_AGENT: [Table; 3] = [Table::IdentityBinding, Table::Sequences, Table::Buckets];
 
-/// The tables of one conversation, besides [`OF_HELD_CONVERSATIONS`] and its records.
+/// The tables of one conversation, besides [`OF_STORED_CONVERSATIONS`] and its records.
 const OF_AN_ENTRY: [Table; 6] = [
     Table::WatchedConversations,
     Table::Memberships,
@@ -41,8 +41,8 @@ impl Engine {
     /// Opens a *lazy* engine. It reads only the agent's own rows now, and each conversation when an input needs it or when
     /// it is due. The store must never have been written by another kind of engine.
     ///
-    /// The shell has three more duties: it calls [`make_round`](Self::make_round) for that timer, passes on
-    /// [news and subscriptions](crate::engine::ResidenceInput), and calls [`rest`](Self::rest) before it closes.
+    /// The shell has three more duties: it calls [`tick_cache`](Self::tick_cache) for that timer, passes on
+    /// [news and subscriptions](crate::engine::CacheInput), and calls [`unload_all`](Self::unload_all) before it closes.
     ///
     /// # Errors
     /// [`OpenError`] if the agent's own rows are refused, or cannot be read.
@@ -68,7 +68,7 @@ impl Engine {
 }
 
 /// The verified rows of one entry.
-pub(super) struct Entry {
+pub(super) struct VerifiedRows {
     pub(super) watched: Watched,
     pub(super) conversation: Option<Conversation>,
     pub(super) completions: Completions,
@@ -80,7 +80,7 @@ pub(super) struct Entry {
     pub(super) cursor: Option<TransportCursorRow>,
 }
 
-impl Entry {
+impl VerifiedRows {
     /// Reads and verifies a conversation's rows as a whole start does, except for the records that have a page. `None` if the store has no such entry.
     ///
     /// The summary stands in for a whole start's counters: a store that lost a post no longer knows what it signed.
@@ -91,7 +91,7 @@ impl Entry {
         local: &Local,
     ) -> Result<Option<Self>, OpenError> {
         let key = Key::of(id);
-        let tables = OF_AN_ENTRY.into_iter().chain(OF_HELD_CONVERSATIONS);
+        let tables = OF_AN_ENTRY.into_iter().chain(OF_STORED_CONVERSATIONS);
         let rows = source.read(
             &tables
                 .map(|table| Read::Prefix(table, key.clone()))
@@ -107,8 +107,8 @@ impl Entry {
             }
         };
         admit_outbox(&rows, &local.live)?;
-        let ids = held(&rows)?;
-        require_every_row_held(&rows, &ids)?;
+        let ids = stored_ids(&rows)?;
+        require_no_orphans(&rows, &ids)?;
         let (mut memory, mut conversations) = (EvidenceMemory::new(0), LiteMap::new());
         let mut trust = Trust::new(local, &mut memory);
         let mut completions = Completions::new(local.card.agent_id());
@@ -133,7 +133,7 @@ impl Entry {
             let (message, hinted, purpose) = load_pending(&row, local, &mut conversations)?;
             pending.push((row, message, hinted, purpose));
         }
-        Ok(Some(Entry {
+        Ok(Some(VerifiedRows {
             watched,
             conversation: conversations.remove(&id),
             completions,

@@ -1,6 +1,6 @@
 //! Answers the shell's questions about a lazy engine from the summary and usage rows, without loading a conversation.
 
-use super::cache::Residence;
+use super::cache::ConversationCache;
 use crate::binding::{ConversationTopic, PushKey};
 use crate::engine::io::OpenError;
 use crate::engine::{Engine, Standing};
@@ -10,13 +10,13 @@ use crate::store::{Key, Read, Table};
 impl Engine {
     /// Whether the engine loads its conversations one by one. Its other questions then see only the loaded ones.
     pub fn is_lazy(&self) -> bool {
-        self.residence.is_some()
+        self.cache.is_some()
     }
 
     /// Whether a conversation is due and not loaded yet.
     pub fn has_due_work(&self, with_strangers: bool, now_ms: u64) -> bool {
-        let residence = self.residence.as_ref();
-        residence.is_some_and(|residence| residence.has_waiting(with_strangers, now_ms))
+        let cache = self.cache.as_ref();
+        cache.is_some_and(|cache| cache.has_waiting(with_strangers, now_ms))
     }
 
     /// The earliest time at which a conversation is due, as far as that is committed.
@@ -24,7 +24,9 @@ impl Engine {
     /// # Errors
     /// [`OpenError`] if the list of work is damaged or cannot be read.
     pub fn first_due_ms(&self) -> Result<Option<u64>, OpenError> {
-        self.residence.as_ref().map_or(Ok(None), Residence::first_due_ms)
+        self.cache
+            .as_ref()
+            .map_or(Ok(None), ConversationCache::first_due_ms)
     }
 
     /// Goes through an [index](crate::store::rows::Index) after a key. Returns about `rows_max` summaries, and the key after which the index goes on.
@@ -32,25 +34,25 @@ impl Engine {
     /// # Errors
     /// [`OpenError`] if a summary is damaged or cannot be read.
     pub fn summaries(&self, after: &Key, rows_max: u32) -> Result<(Vec<SummaryRow>, Option<Key>), OpenError> {
-        let residence = self.residence.as_ref();
-        residence.map_or(Ok(Default::default()), |residence| {
-            residence.page(after, rows_max)
-        })
+        let cache = self.cache.as_ref();
+        cache.map_or(Ok(Default::default()), |cache| cache.page(after, rows_max))
     }
 
     /// A party's committed standing, its used bytes and its share.
     ///
     /// # Errors
     /// [`OpenError`] if the account is damaged or cannot be read.
-    pub fn stored_account(&self, party: Party) -> Result<(Standing, u64, u64), OpenError> {
+    pub fn stored_usage(&self, party: Party) -> Result<(Standing, u64, u64), OpenError> {
         let (key, mut row) = (UsageRow::key_of(Some(party)), None);
-        if let Some(residence) = &self.residence {
-            row = residence
+        if let Some(cache) = &self.cache {
+            row = cache
                 .source()
                 .read(&[Read::Row(Table::Summaries, key.clone())])?
                 .row(&key)?;
         }
-        Ok(self.contacts.judge(&row.unwrap_or(UsageRow::of(Some(party)))))
+        Ok(self
+            .contacts
+            .usage_from(&row.unwrap_or(UsageRow::of(Some(party)))))
     }
 
     /// The key of a push subscription to a conversation's topic.

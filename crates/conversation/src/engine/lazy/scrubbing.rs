@@ -4,10 +4,10 @@
 use std::fmt;
 use std::str::FromStr;
 
-use super::opening::Entry;
+use super::opening::VerifiedRows;
 use crate::certificates::EvidenceMemory;
 use crate::engine::Engine;
-use crate::engine::io::{Context, Effect, Fatal, Local, OpenError, ResidenceEvent, Step, StepBuilder};
+use crate::engine::io::{CacheEvent, Context, Effect, Fatal, Local, OpenError, Step, StepBuilder};
 use crate::engine::protocol::stored::{Trust, load_membership, old_pages, page_reads, require, verify_page};
 use crate::engine::run::Touched;
 use crate::membership::Membership;
@@ -18,24 +18,24 @@ use crate::values::ConversationId;
 
 /// Where a scrub goes on. The host keeps its text between two steps.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct ScrubPlace {
+pub struct ScrubCursor {
     conversation_id: ConversationId,
     /// The next page. The conversation's other rows come after its last one.
     page: u32,
 }
 
-impl fmt::Display for ScrubPlace {
+impl fmt::Display for ScrubCursor {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(formatter, "{}/{}", self.conversation_id, self.page)
     }
 }
 
-impl FromStr for ScrubPlace {
+impl FromStr for ScrubCursor {
     type Err = ();
 
     fn from_str(text: &str) -> Result<Self, ()> {
         let (id, page) = text.split_once('/').ok_or(())?;
-        Ok(ScrubPlace {
+        Ok(ScrubCursor {
             conversation_id: id.parse().map_err(drop)?,
             page: page.parse().map_err(drop)?,
         })
@@ -46,14 +46,18 @@ impl Engine {
     /// Verifies one page with its 64 records, or the other rows of one conversation. It loads and publishes nothing. `None`
     /// begins a scrub. Returns the next place, or `None` after the last.
     ///
-    /// A damaged conversation is [set aside](ResidenceEvent::SetAside), and loses the page in question. So its next load
+    /// A damaged conversation is [set aside](CacheEvent::Quarantined), and loses the page in question. So its next load
     /// verifies those records: it fails if one of them is damaged, and otherwise makes the page again.
-    pub fn scrub(&mut self, place: Option<ScrubPlace>, context: Context<'_>) -> (Step, Option<ScrubPlace>) {
+    pub fn scrub(
+        &mut self,
+        cursor: Option<ScrubCursor>,
+        context: Context<'_>,
+    ) -> (Step, Option<ScrubCursor>) {
         let mut next = None;
         let step = self.step(Touched::None, context, |engine, builder| {
-            let scrubbed = match place {
-                Some(place) => engine.scrub_at(place, builder),
-                None => engine.place_after(None),
+            let scrubbed = match cursor {
+                Some(cursor) => engine.scrub_at(cursor, builder),
+                None => engine.cursor_after(None),
             };
             next = engine.or_stop(scrubbed).ok().flatten();
         });
@@ -62,18 +66,18 @@ impl Engine {
 
     fn scrub_at(
         &mut self,
-        place: ScrubPlace,
+        cursor: ScrubCursor,
         builder: &mut StepBuilder<'_>,
-    ) -> Result<Option<ScrubPlace>, OpenError> {
-        let (conversation_id, number) = (place.conversation_id, u64::from(place.page));
-        let Some(residence) = &mut self.residence else {
+    ) -> Result<Option<ScrubCursor>, OpenError> {
+        let (conversation_id, number) = (cursor.conversation_id, u64::from(cursor.page));
+        let Some(cache) = &mut self.cache else {
             return Ok(None);
         };
-        let Some(summary) = residence.summary(&conversation_id)? else {
-            return self.place_after(Some(conversation_id));
+        let Some(summary) = cache.summary(&conversation_id)? else {
+            return self.cursor_after(Some(conversation_id));
         };
-        let (source, local) = (residence.source(), self.shared.local());
-        let is_loaded = residence.get(&conversation_id).is_some();
+        let (source, local) = (cache.source(), self.shared.local());
+        let is_loaded = cache.get(&conversation_id).is_some();
         // A loaded conversation may have records that are not committed yet.
         let key = SummaryRow::key_of(conversation_id);
         let committed: Option<SummaryRow> = source
@@ -87,12 +91,12 @@ impl Engine {
             // Its load has verified these rows, and the latest ones may not be committed yet.
             Ok(())
         } else {
-            Entry::load(source, conversation_id, Some(&summary), local).map(drop)
+            VerifiedRows::load(source, conversation_id, Some(&summary), local).map(drop)
         };
         match verified {
             Ok(()) if is_page => {
-                let page = place.page.saturating_add(1);
-                return Ok(Some(ScrubPlace { page, ..place }));
+                let page = cursor.page.saturating_add(1);
+                return Ok(Some(ScrubCursor { page, ..cursor }));
             }
             Ok(()) => {}
             Err(damage @ (OpenError::Corrupt(_) | OpenError::OutboxTooOld { .. })) => {
@@ -104,26 +108,26 @@ impl Engine {
                 }
                 if is_loaded {
                     let (address, damage) = (summary.address, Some(damage));
-                    builder.effect(Effect::Residence(ResidenceEvent::SetAside { address, damage }));
+                    builder.effect(Effect::Cache(CacheEvent::Quarantined { address, damage }));
                 } else {
-                    residence.set_aside(summary, Some(damage), builder);
+                    cache.quarantine(summary, Some(damage), builder);
                 }
             }
             Err(error) => return Err(error),
         }
-        self.place_after(Some(conversation_id))
+        self.cursor_after(Some(conversation_id))
     }
 
     /// The start of the conversation after this one, or of the first.
-    fn place_after(&self, id: Option<ConversationId>) -> Result<Option<ScrubPlace>, OpenError> {
+    fn cursor_after(&self, id: Option<ConversationId>) -> Result<Option<ScrubCursor>, OpenError> {
         let mut after = Some(id.map_or_else(SummaryRow::prefix, SummaryRow::key_of));
-        while let (Some(key), Some(residence)) = (after, &self.residence) {
-            let page = residence.source().page(Table::Summaries, &key, 1)?;
+        while let (Some(key), Some(cache)) = (after, &self.cache) {
+            let page = cache.source().page(Table::Summaries, &key, 1)?;
             if let Some((key, bytes)) = page.rows.first() {
                 let summary = key
                     .starts_with(&SummaryRow::prefix())
                     .then(|| SummaryRow::decode(key, bytes));
-                return Ok(summary.transpose()?.map(|summary| ScrubPlace {
+                return Ok(summary.transpose()?.map(|summary| ScrubCursor {
                     conversation_id: summary.conversation_id,
                     page: 0,
                 }));
@@ -135,8 +139,8 @@ impl Engine {
 
     /// Makes the page before each one that this step has filled. Otherwise the load after a long stay would have to verify
     /// all records of that stay.
-    pub(crate) fn keep_pages(&self, builder: &mut StepBuilder<'_>) {
-        let Some(residence) = &self.residence else {
+    pub(crate) fn store_pages(&self, builder: &mut StepBuilder<'_>) {
+        let Some(cache) = &self.cache else {
             return;
         };
         let filled = builder
@@ -155,7 +159,7 @@ impl Engine {
         for (id, number) in filled.collect::<Vec<_>>() {
             // A page that fails here is left to the next load. Its records may not be committed yet.
             if let Some(membership) = self.membership(&id)
-                && let Ok(Some(page)) = read_page(residence.source(), membership, number, self.shared.local())
+                && let Ok(Some(page)) = read_page(cache.source(), membership, number, self.shared.local())
             {
                 builder.commit(KeepPage { page });
             }
@@ -165,13 +169,13 @@ impl Engine {
     /// Why the engine stops, when its key has signed a post that this conversation does not know. Retiring the key is final,
     /// so the old records are verified first: a damaged page may have hidden the post.
     pub(crate) fn blame_unknown_post(&self, id: &ConversationId) -> Fatal {
-        let (Some(residence), Some(conversation)) = (&self.residence, self.conversations.get(id)) else {
+        let (Some(cache), Some(conversation)) = (&self.cache, self.conversations.get(id)) else {
             return Fatal::KeyUsedElsewhere;
         };
         let verify = |number| -> Result<(), OpenError> {
             // Without a page, the load has read the records themselves.
             if let Some(page) = read_page(
-                residence.source(),
+                cache.source(),
                 conversation.membership(),
                 number,
                 self.shared.local(),

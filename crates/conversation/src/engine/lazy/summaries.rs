@@ -1,4 +1,4 @@
-//! Writes each conversation's summary row through to the store. Start at `keep_summaries`.
+//! Writes each conversation's summary row through to the store. Start at `store_summaries`.
 //!
 //! A summary has all that the engine must know about a conversation that is not loaded: its address, its topic, its charges
 //! against the quotas, and when it is due. It is written in the same commit as the change that it describes, so a crash
@@ -16,27 +16,27 @@ use crate::values::ConversationId;
 
 impl Engine {
     /// Adds the summaries to the step that has changed their conversations.
-    pub(crate) fn keep_summaries(&mut self, builder: &mut StepBuilder<'_>) {
-        let Some(residence) = &mut self.residence else {
+    pub(crate) fn store_summaries(&mut self, builder: &mut StepBuilder<'_>) {
+        let Some(cache) = &mut self.cache else {
             return;
         };
         let mut ids = Vec::new();
         for transition in &builder.step.transitions {
             // A conversation that this batch has judged to be done stays if a timer has made a message since.
             if let Transition::Enqueue(enqueue) = transition
-                && let Some(resident) = residence.get_mut(&enqueue.outbound.conversation_id)
+                && let Some(entry) = cache.get_mut(&enqueue.outbound.conversation_id)
             {
-                resident.on_use(builder.now_ms);
+                entry.on_use(builder.now_ms);
             }
             let Some(id) = transition.changes_summary_of() else {
                 continue;
             };
-            if let Some(resident) = residence.get_mut(&id) {
+            if let Some(entry) = cache.get_mut(&id) {
                 match transition {
                     Transition::AcknowledgeDelivery(_) | Transition::CertifyRecord(_) => {
-                        resident.on_progress(builder.now_ms)
+                        entry.on_progress(builder.now_ms)
                     }
-                    _ => resident.on_activity(builder.now_ms),
+                    _ => entry.on_activity(builder.now_ms),
                 }
             }
             if !ids.contains(&id) {
@@ -44,15 +44,15 @@ impl Engine {
             }
         }
         for id in ids {
-            self.keep_summary(id, builder);
+            self.store_summary(id, builder);
         }
     }
 
-    pub(crate) fn keep_summary(&mut self, id: ConversationId, builder: &mut StepBuilder<'_>) {
+    pub(crate) fn store_summary(&mut self, id: ConversationId, builder: &mut StepBuilder<'_>) {
         let watched = self.topics.get(&id).filter(|_| self.is_lazy());
         let summary = watched.and_then(|watched| self.summarize(watched));
-        if let Some(residence) = &mut self.residence {
-            residence.keep(id, summary, builder);
+        if let Some(cache) = &mut self.cache {
+            cache.store_summary(id, summary, builder);
         }
     }
 
@@ -84,7 +84,7 @@ impl Engine {
             unfinished: conversation.map_or(0, |stored| stored.view().unfinished as u64),
             is_read: watched.is_read(),
             invitation: is_invitation.then_some(watched.row().watch_sequence),
-            charges: self.contacts.bill(watched, conversation, &self.notices),
+            charges: self.contacts.charges(watched, conversation, &self.notices),
             read_to: ReadTo::default(),
             due: None,
         })

@@ -1,86 +1,88 @@
-//! Carries facts between `residence` and the other parts of a lazy engine (decision 0074). Start at `Engine::make_round`.
+//! Carries facts between `cache` and the other parts of a lazy engine (decision 0074). Start at `Engine::tick_cache`.
 
-use super::cache::{Facts, Residence};
+use super::cache::{ConversationCache, ConversationFacts};
 use crate::engine::Engine;
-use crate::engine::io::{Context, Feed, Step, StepBuilder, Use};
+use crate::engine::io::{Context, Feed, ShellState, Step, StepBuilder};
 use crate::engine::run::Touched;
 use crate::engine::topics::{Verdict, Watched};
 
 impl Engine {
-    /// Handles [`TimerId::Round`](crate::engine::TimerId::Round): loads the conversations whose turn it is, and decides which leave at
+    /// Handles [`TimerId::CacheTick`](crate::engine::TimerId::CacheTick): loads the conversations whose turn it is, and decides which leave at
     /// the end of the batch.
-    pub fn make_round(&mut self, shell: &dyn Use, context: Context<'_>) -> Step {
+    pub fn tick_cache(&mut self, shell: &dyn ShellState, context: Context<'_>) -> Step {
         self.step(Touched::None, context, |engine, builder| {
-            engine.prove_residents(builder);
-            engine.judge_residents(shell, builder.now_ms);
+            engine.clear_stable_tries(builder);
+            engine.plan_evictions(shell, builder.now_ms);
             for id in engine
-                .residence
+                .cache
                 .as_mut()
-                .map(Residence::begin_round)
+                .map(ConversationCache::begin_tick)
                 .unwrap_or_default()
             {
-                let _ = engine.need(&id, builder);
+                let _ = engine.ensure_loaded(&id, builder);
             }
         })
     }
 
     /// Stops reading, and lets every conversation leave at the end of the batch. When that is committed,
     /// [`first_due_ms`](Self::first_due_ms) says when to open the engine again.
-    pub fn rest(&mut self, shell: &dyn Use, context: Context<'_>) -> Step {
+    pub fn unload_all(&mut self, shell: &dyn ShellState, context: Context<'_>) -> Step {
         self.step(Touched::None, context, |engine, builder| {
-            let Some(residence) = &mut engine.residence else {
+            let Some(cache) = &mut engine.cache else {
                 return;
             };
-            let rested = residence.rest(builder);
-            let _ = engine.or_stop(rested);
-            engine.judge_residents(shell, builder.now_ms);
+            let closed = cache.close(builder);
+            let _ = engine.or_stop(closed);
+            engine.plan_evictions(shell, builder.now_ms);
             engine.feeds.cursors_mut().store_invitations(builder);
             engine.feeds.stop_all(builder);
         })
     }
 
-    /// Whether [`rest`](Self::rest) was called, so that no feed may be opened any more.
+    /// Whether [`unload_all`](Self::unload_all) was called, so that no feed may be opened any more.
     pub(crate) fn is_closing(&self) -> bool {
-        self.residence.as_ref().is_some_and(Residence::is_resting)
+        self.cache.as_ref().is_some_and(ConversationCache::is_closing)
     }
 
     /// Lets the conversations leave that a round has judged, and gives their places to others.
-    pub(crate) fn end_round(&mut self, builder: &mut StepBuilder<'_>) {
-        self.unload_leaving(builder);
-        let ended = self
-            .residence
-            .as_mut()
-            .map(|residence| residence.end_batch(builder));
+    pub(crate) fn end_tick(&mut self, builder: &mut StepBuilder<'_>) {
+        self.unload_evicted(builder);
+        let ended = self.cache.as_mut().map(|cache| cache.end_batch(builder));
         let _ = self.or_stop(ended.transpose());
     }
 
-    fn prove_residents(&mut self, builder: &mut StepBuilder<'_>) {
-        for id in self.residence.as_ref().map(Residence::ids).unwrap_or_default() {
+    fn clear_stable_tries(&mut self, builder: &mut StepBuilder<'_>) {
+        for id in self
+            .cache
+            .as_ref()
+            .map(ConversationCache::ids)
+            .unwrap_or_default()
+        {
             if self
-                .resident(&id)
-                .is_some_and(|resident| resident.prove(builder.now_ms))
+                .cache_entry(&id)
+                .is_some_and(|entry| entry.clear_tries_if_stable(builder.now_ms))
             {
-                self.keep_summary(id, builder);
+                self.store_summary(id, builder);
             }
         }
     }
 
-    fn judge_residents(&mut self, shell: &dyn Use, now_ms: u64) {
-        let Some(mut residence) = self.residence.take() else {
+    fn plan_evictions(&mut self, shell: &dyn ShellState, now_ms: u64) {
+        let Some(mut cache) = self.cache.take() else {
             return;
         };
-        let taken = residence.places_needed();
-        for id in residence.ids() {
+        let taken = cache.slots_needed();
+        for id in cache.ids() {
             let facts = self.topics.get(&id).map(|watched| self.facts(watched, shell));
-            let pressure = residence.pressure(&id, taken);
-            if let Some(resident) = residence.get_mut(&id) {
-                resident.judge(facts.unwrap_or_default(), pressure, now_ms);
+            let pressure = cache.pressure(&id, taken);
+            if let Some(entry) = cache.get_mut(&id) {
+                entry.plan_eviction(facts.unwrap_or_default(), pressure, now_ms);
             }
         }
-        self.residence = Some(residence);
+        self.cache = Some(cache);
     }
 
-    fn facts(&self, watched: &Watched, shell: &dyn Use) -> Facts {
+    fn facts(&self, watched: &Watched, shell: &dyn ShellState) -> ConversationFacts {
         let (id, feed) = (watched.id(), Feed::Conversation(watched.id()));
         let conversation = self.conversations.get(&id);
         let is_at_head = !self.is_behind(watched)
@@ -90,9 +92,9 @@ impl Engine {
         let instance = self.shared.instance().filter(|_| is_at_head);
         let is_waiting = conversation
             .is_some_and(|stored| stored.view().unfinished > 0 || stored.stall(&self.shared).is_some());
-        Facts {
+        ConversationFacts {
             is_pinned: conversation.is_some_and(|stored| {
-                stored.held_items().answers > 0 || stored.senders().any(|send| shell.awaits(send))
+                stored.item_counts().answers > 0 || stored.senders().any(|send| shell.awaits(send))
             }) || self
                 .waiting
                 .iter()

@@ -1,4 +1,4 @@
-//! One conversation's open notices, in the order in which this store met them. Start at `List::hold`.
+//! One conversation's open notices, in the order in which this store met them. Start at `List::dependency`.
 
 use conclave_crypto::AgentId;
 use litemap::LiteMap;
@@ -7,7 +7,7 @@ use super::notice::{Notice, State, notice_bytes};
 use crate::engine::io::limits::QUEUED_NOTICES_MAX;
 use crate::engine::io::{Effect, Stage, StepBuilder};
 use crate::engine::outbox::Outbox;
-use crate::engine::protocol::{Conversation, Hold, Shared};
+use crate::engine::protocol::{Conversation, Dependency, Shared};
 use crate::store::transition::{CloseNotice, KeepNotice};
 use crate::values::{ConversationId, PostId, PostIntent, PostIntentHash};
 
@@ -51,10 +51,10 @@ impl List {
     }
 
     pub(super) fn has(&self, author: AgentId, post_id: PostId) -> bool {
-        self.place(author, post_id).is_some()
+        self.index_of(author, post_id).is_some()
     }
 
-    fn place(&self, author: AgentId, post_id: PostId) -> Option<usize> {
+    fn index_of(&self, author: AgentId, post_id: PostId) -> Option<usize> {
         self.notices
             .iter()
             .position(|notice| notice.is_of(author, post_id))
@@ -91,11 +91,11 @@ impl List {
     /// "yes" could be certified before the question that it answers.
     ///
     /// A post waits only for posts that existed before it, so nobody waits in a circle.
-    pub(super) fn hold(&self) -> Option<Hold> {
+    pub(super) fn dependency(&self) -> Option<Dependency> {
         let mut notices = self.notices.iter();
-        let earlier = notices.find(|notice| notice.holds_back())?;
+        let earlier = notices.find(|notice| notice.delays_later_posts())?;
         let own = notices.find(|notice| notice.received_post().is_none())?;
-        Some(Hold {
+        Some(Dependency {
             post_id: own.post_id,
             behind: earlier.author,
         })
@@ -118,15 +118,15 @@ impl List {
         self.push(notice);
     }
 
-    fn insert(&mut self, place: usize, notice: Notice) {
+    fn insert(&mut self, index: usize, notice: Notice) {
         if let Some(post) = notice.received_post() {
             *self.bytes.entry(notice.author).or_default() += notice_bytes(post);
         }
-        self.notices.insert(place, notice);
+        self.notices.insert(index, notice);
     }
 
-    fn remove(&mut self, place: usize) -> Notice {
-        let notice = self.notices.remove(place);
+    fn remove(&mut self, index: usize) -> Notice {
+        let notice = self.notices.remove(index);
         if let Some(post) = notice.received_post() {
             *self.bytes.entry(notice.author).or_default() -= notice_bytes(post);
         }
@@ -135,17 +135,20 @@ impl List {
 
     /// Gives a notice the content of its locked post.
     pub(super) fn correct(&mut self, locked: &PostIntent, builder: &mut StepBuilder<'_>) -> Verdict {
-        let differs = |place: &usize| {
-            self.notices[*place]
+        let differs = |index: &usize| {
+            self.notices[*index]
                 .received_post()
                 .is_some_and(|post| post != locked)
         };
-        let Some(place) = self.place(locked.author_agent_id, locked.post_id).filter(differs) else {
+        let Some(index) = self
+            .index_of(locked.author_agent_id, locked.post_id)
+            .filter(differs)
+        else {
             return Verdict::Agrees;
         };
-        let corrected = Notice::received(self.remove(place).sequence, locked);
+        let corrected = Notice::received(self.remove(index).sequence, locked);
         store(self.id, &corrected, builder);
-        self.insert(place, corrected);
+        self.insert(index, corrected);
         Verdict::Differs
     }
 
@@ -161,9 +164,9 @@ impl List {
         builder: &mut StepBuilder<'_>,
     ) -> Verdict {
         let first = self.notices.iter().position(|notice| notice.author == author);
-        let place = self.place(author, post_id);
-        let closed = place.map(|place| self.remove(place));
-        if place != first {
+        let index = self.index_of(author, post_id);
+        let closed = index.map(|index| self.remove(index));
+        if index != first {
             self.pass_over(author, builder);
         }
         let Some(closed) = closed else {

@@ -21,7 +21,7 @@ use self::notice::Notice;
 use crate::engine::io::{Corruption, StepBuilder};
 use crate::engine::outbox::Outbox;
 use crate::engine::protocol::stored::corrupt;
-use crate::engine::protocol::{Conversation, Conversations, Hold, Shared};
+use crate::engine::protocol::{Conversation, Conversations, Dependency, Shared};
 use crate::store::rows::NoticeRow;
 use crate::values::{ConversationId, PostId, PostIntent};
 
@@ -103,11 +103,11 @@ impl Notices {
     ///
     /// Only conversations in which every post needs every member wait. A larger group can go on without an absent
     /// author, whose notice would stop it.
-    pub(crate) fn hold(&self, conversation: &Conversation) -> Option<Hold> {
+    pub(crate) fn dependency(&self, conversation: &Conversation) -> Option<Dependency> {
         let membership = conversation.membership();
         let needs_everybody = membership.quorum() == membership.len();
         let list = self.lists.get(membership.conversation_id());
-        list.filter(|_| needs_everybody)?.hold()
+        list.filter(|_| needs_everybody)?.dependency()
     }
 
     /// Stores the notice of a new local post. [`queue`](Self::queue) sends it.

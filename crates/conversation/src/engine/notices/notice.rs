@@ -112,7 +112,7 @@ impl Notice {
     }
 
     /// Whether the local posts behind this notice wait for it.
-    pub(super) fn holds_back(&self) -> bool {
+    pub(super) fn delays_later_posts(&self) -> bool {
         matches!(self.state, State::Received { is_passed_over, .. } if !is_passed_over)
     }
 
@@ -136,7 +136,7 @@ impl Notice {
                 State::Queued(number) => Some(number),
                 _ => None,
             },
-            is_passed_over: self.received_post().is_some() && !self.holds_back(),
+            is_passed_over: self.received_post().is_some() && !self.delays_later_posts(),
         }
     }
 }

@@ -17,7 +17,7 @@ struct Topic {
     /// When the Router last stored an envelope that woke the programs, on the context's clock.
     woken_ms: Option<u64>,
     /// The latest new message has a lower number in the outbox than this.
-    news_below: u64,
+    new_below: u64,
     /// The nudges without a new message, since the latest new one.
     repeats: u32,
     /// When the current bundle was cut, if it has a new message and got no nudge because the programs were awake.
@@ -59,9 +59,9 @@ impl Nudges {
     }
 
     /// Notes that the outbox has a proposal, signature or vote that the local agent made for the first time.
-    pub(crate) fn on_news(&mut self, id: ConversationId, outbox: &Outbox) {
+    pub(crate) fn on_new_message(&mut self, id: ConversationId, outbox: &Outbox) {
         let topic = self.topic(id);
-        (topic.news_below, topic.repeats) = (outbox.next_sequence(), 0);
+        (topic.new_below, topic.repeats) = (outbox.next_sequence(), 0);
     }
 
     /// Decides whether a conversation's next bundle gets a nudge.
@@ -72,12 +72,12 @@ impl Nudges {
         if outbox.has_notice(&id) {
             return false;
         }
-        let has_news = outbox.has_below(&id, topic.news_below);
+        let has_new_message = outbox.has_below(&id, topic.new_below);
         if topic.is_awake(now_ms) {
-            topic.spared_ms = has_news.then_some(now_ms);
+            topic.spared_ms = has_new_message.then_some(now_ms);
             return false;
         }
-        if !has_news {
+        if !has_new_message {
             // A woken program's catch-up request restarts our retries, so these nudges need a bound too.
             if sleeps || topic.repeats >= NUDGED_REPEATS_MAX {
                 return false;
@@ -111,7 +111,7 @@ impl Nudges {
     fn topic(&mut self, id: ConversationId) -> &mut Topic {
         self.topics.entry(id).or_insert(Topic {
             woken_ms: None,
-            news_below: self.restored_below,
+            new_below: self.restored_below,
             repeats: 0,
             spared_ms: None,
         })

@@ -34,12 +34,12 @@ impl Echoes {
 
     pub(super) fn take(&mut self, message: &HintedMessage) -> Option<OuterMessage> {
         let mut echoes = self.oldest_first.iter();
-        let place = echoes.position(|echo| echo.published == *message)?;
-        self.remove(place)
+        let index = echoes.position(|echo| echo.published == *message)?;
+        self.remove(index)
     }
 
-    fn remove(&mut self, place: usize) -> Option<OuterMessage> {
-        let echo = self.oldest_first.remove(place)?;
+    fn remove(&mut self, index: usize) -> Option<OuterMessage> {
+        let echo = self.oldest_first.remove(index)?;
         self.bytes -= echo.published.form().len();
         Some(echo.opened)
     }

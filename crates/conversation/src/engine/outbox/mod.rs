@@ -1,13 +1,13 @@
 //! Keeps the messages that the Router has not confirmed, and sends them. Start at `Outbox::enqueue` and `Outbox::next`.
 //!
 //! Each conversation has its own queue, in stored order, with at most one bundle in flight. So a conversation's
-//! messages stay in order. Only a new proposal waits for other conversations, in `places`.
+//! messages stay in order. Only a new proposal waits for other conversations, in `window`.
 
 mod bundle;
 mod drain;
 mod echoes;
 mod message;
-mod places;
+mod window;
 
 use std::collections::VecDeque;
 
@@ -19,7 +19,7 @@ use self::echoes::Echoes;
 use self::message::Message;
 use crate::binding::{Hint, HintedMessage, Publication, PushKey, TopicKeys};
 use crate::engine::io::limits::BUNDLE_MESSAGES_MAX;
-use crate::engine::io::timing::Trip;
+use crate::engine::io::timing::RttEstimator;
 use crate::engine::io::{AttemptId, Fatal, RouterKind, SendOutcome, StepBuilder, take};
 use crate::outer_message::OuterMessage;
 use crate::store::rows::OutboundRow;
@@ -29,7 +29,7 @@ use crate::values::{ConversationId, Plaintext};
 pub(crate) use self::bundle::Bundle;
 pub(crate) use self::drain::Drained;
 pub(crate) use self::message::Purpose;
-pub(crate) use self::places::{Applicant, Places};
+pub(crate) use self::window::{ProposalWindow, SlotRequest};
 
 /// What a conversation publishes next.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -53,7 +53,7 @@ pub(crate) struct Outbox {
     next_sequence: u64,
     next_attempt: u64,
     echoes: Echoes,
-    trip: Trip,
+    rtt: RttEstimator,
     /// The first attempt since the Router last confirmed any bundle.
     unconfirmed_since_ms: Option<u64>,
 }
@@ -156,13 +156,13 @@ impl Outbox {
     }
 
     /// Returns a conversation's claim to a place. It needs none for a retry, or for a message about an earlier post.
-    pub(crate) fn applicant(&self, conversation: &ConversationId) -> Option<Applicant> {
+    pub(crate) fn slot_request(&self, conversation: &ConversationId) -> Option<SlotRequest> {
         let first = self.queued(conversation).next()?;
         let is_earlier = matches!(
             first.hinted().hint(),
             Hint::Signature(_) | Hint::Copy(_) | Hint::Vote(_)
         );
-        (!first.is_attempted() && !is_earlier).then_some(Applicant {
+        (!first.is_attempted() && !is_earlier).then_some(SlotRequest {
             conversation_id: *conversation,
             sequence: first.sequence(),
         })
@@ -258,7 +258,7 @@ impl Outbox {
         let is_free = |message: &&Message| {
             self.interrupted
                 .iter()
-                .all(|(_, held)| *held != message.sequence())
+                .all(|(_, sequence)| *sequence != message.sequence())
         };
         self.queued(conversation)
             .take(BUNDLE_MESSAGES_MAX)
@@ -329,7 +329,7 @@ impl Outbox {
             return;
         };
         if let Some(flight) = queue.flight() {
-            self.trip.measure(flight.since_ms, builder.now_ms);
+            self.rtt.measure(flight.since_ms, builder.now_ms);
         }
         queue.complete(builder);
         if queue.pending().is_empty() {
@@ -344,12 +344,12 @@ impl Outbox {
     }
 
     /// How long publishes have recently taken.
-    pub(crate) fn trip(&self) -> Trip {
-        self.trip
+    pub(crate) fn rtt(&self) -> RttEstimator {
+        self.rtt
     }
 
     /// Counts the duration of a publish that bypassed the queues.
-    pub(crate) fn measure_trip(&mut self, since_ms: u64, now_ms: u64) {
-        self.trip.measure(since_ms, now_ms);
+    pub(crate) fn measure_rtt(&mut self, since_ms: u64, now_ms: u64) {
+        self.rtt.measure(since_ms, now_ms);
     }
 }

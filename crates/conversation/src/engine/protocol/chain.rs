@@ -71,8 +71,8 @@ impl Chain {
             (facts.author_agent_id, facts.post_id),
             CertifiedPost { intent, ordinal },
         );
-        if let Some(place) = membership.index_of(&facts.author_agent_id) {
-            self.stored_bytes[place] += record_bytes(facts.content_bytes as usize, membership.len());
+        if let Some(index) = membership.index_of(&facts.author_agent_id) {
+            self.stored_bytes[index] += record_bytes(facts.content_bytes as usize, membership.len());
         }
     }
 
@@ -148,7 +148,7 @@ impl Chain {
     }
 
     /// The index of an anchor.
-    fn place(&self, hash: &AnchorHash) -> Option<usize> {
+    fn anchor_index(&self, hash: &AnchorHash) -> Option<usize> {
         self.anchors.iter().position(|anchor| anchor.hash() == hash)
     }
 
@@ -162,9 +162,9 @@ impl Chain {
     }
 
     /// Returns the index of the anchor that a record was certified under.
-    pub(crate) fn place_of_anchor(&self, link: &Link) -> Option<u64> {
-        let place = self.place(&link.anchor_hash)?;
-        Some(place as u64)
+    pub(crate) fn index_of_anchor(&self, link: &Link) -> Option<u64> {
+        let index = self.anchor_index(&link.anchor_hash)?;
+        Some(index as u64)
     }
 
     /// Returns the record's index in the chain.
@@ -173,7 +173,7 @@ impl Chain {
     }
 
     /// Whether the record is on the chain.
-    pub(super) fn holds(&self, record: &RecordHash) -> bool {
+    pub(super) fn contains(&self, record: &RecordHash) -> bool {
         self.ordinals.contains_key(record)
     }
 
@@ -184,12 +184,12 @@ impl Chain {
         };
         let record = position.record_hash.as_ref()?;
         let ordinal = *self.ordinals.get(record)?;
-        let place = self.place(&position.anchor_hash)?;
-        if self.selected(place).is_some_and(|selected| selected > ordinal) {
+        let index = self.anchor_index(&position.anchor_hash)?;
+        if self.selected(index).is_some_and(|selected| selected > ordinal) {
             return None;
         }
-        match self.selected(place + 1) {
-            Some(selected) if selected == ordinal => return Some(Next::Anchor(place + 1)),
+        match self.selected(index + 1) {
+            Some(selected) if selected == ordinal => return Some(Next::Anchor(index + 1)),
             Some(selected) if selected < ordinal => return None,
             _ => {}
         }
@@ -200,8 +200,8 @@ impl Chain {
     pub(super) fn items_before(&self, position: Option<&Position>) -> Option<u64> {
         let Some(position) = position else { return Some(0) };
         let ordinal = *self.ordinals.get(position.record_hash.as_ref()?)?;
-        let place = self.place(&position.anchor_hash)?;
-        Some(ordinal + 1 + place as u64)
+        let index = self.anchor_index(&position.anchor_hash)?;
+        Some(ordinal + 1 + index as u64)
     }
 
     /// The position after an item.
@@ -214,19 +214,19 @@ impl Chain {
                     anchor_hash: link.anchor_hash,
                 }
             }
-            Next::Anchor(place) => Position {
+            Next::Anchor(index) => Position {
                 record_hash: self
-                    .selected(place)
+                    .selected(index)
                     .and_then(|ordinal| self.link(ordinal))
                     .map(|link| link.record_hash),
-                anchor_hash: *self.anchors.get(place)?.hash(),
+                anchor_hash: *self.anchors.get(index)?.hash(),
             },
         })
     }
 
-    /// Returns the ordinal of the record that anchor `place` selects; `None` for the genesis anchor or a bad index.
-    fn selected(&self, place: usize) -> Option<u64> {
-        match self.anchors.get(place)?.value() {
+    /// Returns the ordinal of the record that anchor `index` selects; `None` for the genesis anchor or a bad index.
+    fn selected(&self, index: usize) -> Option<u64> {
+        match self.anchors.get(index)?.value() {
             RouterAnchor::Genesis(_) => None,
             RouterAnchor::Completed(completed) => self
                 .ordinals

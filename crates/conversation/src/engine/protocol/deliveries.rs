@@ -9,7 +9,7 @@ use crate::values::{ConversationId, DeliveryToken};
 
 /// One delivery.
 #[derive(Debug)]
-struct Handed {
+struct DeliveryEntry {
     conversation_id: ConversationId,
     /// The record's index in the chain, until the host acknowledges it.
     pending: Option<u64>,
@@ -17,7 +17,7 @@ struct Handed {
 
 /// Every delivery, by its token.
 #[derive(Debug, Default)]
-pub(crate) struct Deliveries(BTreeMap<DeliveryToken, Handed>);
+pub(crate) struct Deliveries(BTreeMap<DeliveryToken, DeliveryEntry>);
 
 impl Deliveries {
     /// Adds the delivery of the record at `ordinal`. Returns false if another delivery had its token.
@@ -31,7 +31,7 @@ impl Deliveries {
         self.0
             .insert(
                 state.delivery_token,
-                Handed {
+                DeliveryEntry {
                     conversation_id,
                     pending,
                 },
@@ -41,15 +41,15 @@ impl Deliveries {
 
     /// Adds the deliveries of a conversation that was just loaded.
     pub(crate) fn append(&mut self, loaded: Deliveries) {
-        for (token, handed) in loaded.0 {
-            self.0.entry(token).or_insert(handed);
+        for (token, entry) in loaded.0 {
+            self.0.entry(token).or_insert(entry);
         }
     }
 
     /// Forgets the acknowledged deliveries of a conversation that is unloaded. The host still has the others.
     pub(crate) fn forget_acknowledged(&mut self, id: &ConversationId) {
         self.0
-            .retain(|_, handed| handed.conversation_id != *id || handed.pending.is_some());
+            .retain(|_, entry| entry.conversation_id != *id || entry.pending.is_some());
     }
 
     pub(crate) fn conversation_of(&self, token: &DeliveryToken) -> Option<ConversationId> {
@@ -60,7 +60,7 @@ impl Deliveries {
     pub(crate) fn has_pending(&self, id: &ConversationId) -> bool {
         self.0
             .values()
-            .any(|handed| handed.pending.is_some() && handed.conversation_id == *id)
+            .any(|entry| entry.pending.is_some() && entry.conversation_id == *id)
     }
 
     /// Stores the host's acknowledgment, unless it is a repetition.
@@ -69,13 +69,13 @@ impl Deliveries {
         delivery_token: DeliveryToken,
         builder: &mut StepBuilder<'_>,
     ) -> Result<(), AcknowledgeError> {
-        let handed = self
+        let entry = self
             .0
             .get_mut(&delivery_token)
             .ok_or(AcknowledgeError::UnknownDelivery)?;
-        if let Some(ordinal) = handed.pending.take() {
+        if let Some(ordinal) = entry.pending.take() {
             builder.commit(AcknowledgeDelivery {
-                conversation_id: handed.conversation_id,
+                conversation_id: entry.conversation_id,
                 ordinal,
                 delivery_token,
             });

@@ -56,9 +56,9 @@ impl Heads {
                 Ok(Reply::Nothing)
             }
             HeadMessage::Request { places, .. } => {
-                let own_place = membership.index_of(&local_id);
-                own_place
-                    .filter(|place| (places >> place) & 1 == 1)
+                let own_index = membership.index_of(&local_id);
+                own_index
+                    .filter(|index| (places >> index) & 1 == 1)
                     .ok_or(Ignored::NotAsked)?;
                 self.mark(builder)
             }

@@ -89,11 +89,11 @@ impl Voting {
             }
         }
         let locked = self.locked_mut().ok_or(Ignored::NoSubject)?;
-        let mut has_news = !locked.is_staged();
+        let mut is_new = !locked.is_staged();
         for signature in signatures.iter() {
-            has_news |= locked.add_and_keep(signature, builder);
+            is_new |= locked.add_and_store(signature, builder);
         }
-        if has_news { Ok(()) } else { Err(Ignored::Duplicate) }
+        if is_new { Ok(()) } else { Err(Ignored::Duplicate) }
     }
 
     fn lock(&mut self, record: VerifiedRecordCore, builder: &mut StepBuilder<'_>) {

@@ -22,7 +22,7 @@ impl Engine {
         let invitations = Activity {
             feed: Feed::Invitations,
             is_strangers: true,
-            is_busy: self.is_held_up(Feed::Invitations),
+            is_busy: self.is_throttled(Feed::Invitations),
         };
         std::iter::once(invitations).chain(self.topics.iter().map(|watched| Activity {
             feed: Feed::Conversation(watched.id()),
@@ -59,11 +59,11 @@ impl Engine {
     }
 
     pub(crate) fn is_behind(&self, watched: &Watched) -> bool {
-        watched.is_read() && watched.keys().is_some() && self.is_held_up(Feed::Conversation(watched.id()))
+        watched.is_read() && watched.keys().is_some() && self.is_throttled(Feed::Conversation(watched.id()))
     }
 
     /// Whether a feed that should be read waits for its turn or for its budget.
-    fn is_held_up(&self, feed: Feed) -> bool {
+    fn is_throttled(&self, feed: Feed) -> bool {
         self.reading(feed).is_none() || self.feeds.is_waiting(feed)
     }
 }

@@ -14,7 +14,7 @@ pub struct MemoryUse {
     /// Actions with their signatures and votes.
     pub actions: usize,
     /// Votes and proposals that recovering conversations keep for later.
-    pub kept_for_later: usize,
+    pub buffered: usize,
     /// Envelopes in the outbox.
     pub envelopes: usize,
     /// Catch-up answers that wait for a store read, each with its request.
@@ -57,11 +57,11 @@ impl Engine {
             ..MemoryUse::default()
         };
         for (conversation_id, conversation) in &self.conversations {
-            let held = conversation.held_items();
-            memory_use.actions += held.actions;
-            memory_use.kept_for_later += held.kept_for_later;
+            let counts = conversation.item_counts();
+            memory_use.actions += counts.actions;
+            memory_use.buffered += counts.buffered;
             memory_use.envelopes += self.shared.outbox().pending(conversation_id);
-            memory_use.answers += held.answers;
+            memory_use.answers += counts.answers;
         }
         memory_use
     }

@@ -7,7 +7,7 @@ use conclave_crypto::{AgentId, RouterInstanceId};
 
 use crate::binding::{Invitation, TopicContent, TopicKeys, open_invitation};
 use crate::engine::Engine;
-use crate::engine::contacts::{ContactView, PendingInvitation, PushTopic, Sleeper, Standing};
+use crate::engine::contacts::{ContactView, PendingInvitation, PushReceiver, PushTopic, Standing};
 use crate::engine::history::{
     HistoryError, HistoryPage, HistoryPlan, HistorySnapshot, HistoryStart, SignedHeads,
 };
@@ -132,12 +132,12 @@ impl Engine {
     }
 
     /// Returns the topics whose pushes should wake the agent, the most important first.
-    pub fn push_topics(&self, sleeper: Sleeper) -> Vec<PushTopic> {
+    pub fn push_topics(&self, receiver: PushReceiver) -> Vec<PushTopic> {
         self.contacts
-            .push_topics(sleeper, &self.topics, &self.shared.local().key)
+            .push_topics(receiver, &self.topics, &self.shared.local().key)
     }
 
-    /// The agent because of whose share a conversation is not read; see [`Effect::Share`](crate::engine::Effect::Share).
+    /// The agent because of whose share a conversation is not read; see [`Effect::Quota`](crate::engine::Effect::Quota).
     pub fn used_up_by(&self, conversation_id: &ConversationId) -> Option<AgentId> {
         match self.topics.get(conversation_id)?.verdict()? {
             Verdict::UsedUp(agent) => Some(agent),

@@ -16,7 +16,7 @@ use crate::engine::io::text::utf8;
 use crate::engine::io::{Context, Corruption, Effect, Local, OpenError, Step, StepBuilder};
 use crate::engine::notices::Notices;
 use crate::engine::protocol::stored::{
-    Completions, Loading, Trust, Verifier, corrupt, held, posts_by_conversation, require_on_page,
+    Completions, Loading, Trust, Verifier, corrupt, posts_by_conversation, require_on_page, stored_ids,
 };
 use crate::engine::protocol::{Conversations, Numbers, Shared};
 use crate::engine::topics::{Topics, Watched};
@@ -102,8 +102,8 @@ impl<'a> Startup<'a> {
             None => {}
         }
         admit_outbox(rows, &local.live)?;
-        let ids = held(rows)?;
-        require_every_row_held(rows, &ids)?;
+        let ids = stored_ids(rows)?;
+        require_no_orphans(rows, &ids)?;
         Ok(Startup {
             rows,
             // Each stored statement is verified only once, so a cache would not help.
@@ -191,11 +191,11 @@ impl<'a> Startup<'a> {
                 }
                 return Ok(());
             }
-            let is_held = self
+            let is_stored = self
                 .rows
                 .bytes(Table::Memberships, &Key::of(row.conversation_id))
                 .is_some();
-            if !is_held || !self.next_conversation()? {
+            if !is_stored || !self.next_conversation()? {
                 return Err(corrupt(row, "the conversation is not held").into());
             }
         }
@@ -302,13 +302,13 @@ impl<'a> Startup<'a> {
         let feeds = Feeds::new(rows.rows()?);
         let notices = Notices::load(rows.rows()?, &conversations, &shared)?;
         let mut engine = Engine::new(shared, conversations, notices, topics, feeds, &mut builder);
-        engine.restore_debts(rows.row(&BucketsRow::singleton_key())?.unwrap_or_default());
+        engine.restore_buckets(rows.row(&BucketsRow::singleton_key())?.unwrap_or_default());
         Ok((engine, builder))
     }
 }
 
 /// The tables whose keys must begin with the id of a stored conversation.
-pub(super) const OF_HELD_CONVERSATIONS: [Table; 7] = [
+pub(super) const OF_STORED_CONVERSATIONS: [Table; 7] = [
     Table::ConversationState,
     Table::Anchors,
     Table::ProposalLocks,
@@ -319,15 +319,15 @@ pub(super) const OF_HELD_CONVERSATIONS: [Table; 7] = [
 ];
 
 /// Checks that every row of those tables belongs to a stored conversation.
-pub(super) fn require_every_row_held(rows: &Snapshot, ids: &[ConversationId]) -> Result<(), Corruption> {
+pub(super) fn require_no_orphans(rows: &Snapshot, ids: &[ConversationId]) -> Result<(), Corruption> {
     // `ids` come from a table in key order, so their texts are sorted.
-    let held: Vec<KeyPart> = ids.iter().map(KeyPart::from).collect();
-    for table in OF_HELD_CONVERSATIONS {
+    let stored: Vec<KeyPart> = ids.iter().map(KeyPart::from).collect();
+    for table in OF_STORED_CONVERSATIONS {
         for key in rows.keys(table) {
             if key
                 .parts()
                 .first()
-                .is_none_or(|first| held.binary_search(first).is_err())
+                .is_none_or(|first| stored.binary_search(first).is_err())
             {
                 return Err(Corruption::at(table, key, "the conversation is not held"));
             }

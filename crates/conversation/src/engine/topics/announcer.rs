@@ -8,7 +8,7 @@ use super::Topics;
 use super::announcing::Due;
 use super::watched::Watched;
 use crate::binding::HeadMessage;
-use crate::engine::io::timing::{RESEND_BASE_MS, Trip, jittered};
+use crate::engine::io::timing::{RESEND_BASE_MS, RttEstimator, backoff_ms};
 use crate::engine::io::{AttemptId, SendOutcome, StepBuilder, TimerId};
 use crate::values::ConversationId;
 
@@ -88,19 +88,19 @@ impl Announcer {
         }
     }
 
-    /// Handles the resend timer: asks again for a missing secret, unless the answer may still be on its `trip`.
+    /// Handles the resend timer: asks again for a missing secret, unless the answer may still be on its `rtt`.
     pub(crate) fn ask_again(
         &mut self,
         watched: &mut Watched,
         is_stored: bool,
-        trip: Trip,
+        rtt: RttEstimator,
         builder: &mut StepBuilder<'_>,
     ) {
         if watched.keys().is_some() {
             return;
         }
         let asked_ms = watched.announcing().asked_ms();
-        match asked_ms.and_then(|asked_ms| trip.postponed(asked_ms, builder.now_ms)) {
+        match asked_ms.and_then(|asked_ms| rtt.postponed(asked_ms, builder.now_ms)) {
             Some(at_ms) => builder.set_timer(TimerId::Resend(watched.id()), at_ms),
             None => self.ask_for_secret(watched, is_stored, builder),
         }
@@ -164,11 +164,11 @@ impl Announcer {
         topics: &mut Topics,
         builder: &mut StepBuilder<'_>,
     ) -> Option<(ConversationId, Announced)> {
-        let place = self
+        let index = self
             .announcements
             .iter()
             .position(|sent| sent.attempt == attempt)?;
-        let sent = self.announcements.swap_remove(place);
+        let sent = self.announcements.swap_remove(index);
         let id = sent.conversation_id;
         // Repeating a refused announcement cannot help, and no promise of the protocol depends on one.
         if let SendOutcome::Accepted { .. } | SendOutcome::MessageInvalid = outcome {
@@ -192,6 +192,6 @@ impl Announcer {
 }
 
 fn schedule_ask(id: ConversationId, doublings: u32, builder: &mut StepBuilder<'_>) {
-    let at_ms = builder.now_ms + jittered(RESEND_BASE_MS, doublings, builder.randomness);
+    let at_ms = builder.now_ms + backoff_ms(RESEND_BASE_MS, doublings, builder.randomness);
     builder.set_timer(TimerId::Resend(id), at_ms);
 }

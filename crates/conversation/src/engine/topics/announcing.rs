@@ -173,12 +173,12 @@ impl Announcing {
 
     /// Makes a failed announcement due again.
     pub(super) fn on_failure(&mut self, due: Due, randomness: &mut dyn Randomness) -> Retry {
-        let (holds_posts, delay_ms) = (due.ask, reconnect_delay(self.failures, randomness));
+        let (delays_posts, delay_ms) = (due.ask, reconnect_delay(self.failures, randomness));
         self.due.merge(due);
         self.failures = self.failures.saturating_add(1);
         Retry {
             delay_ms,
-            delays_posts: holds_posts && self.failures >= SEND_ATTEMPTS_MAX,
+            delays_posts: delays_posts && self.failures >= SEND_ATTEMPTS_MAX,
         }
     }
 }

@@ -1,4 +1,4 @@
-//! Decides what a received invitation changes. Nothing is stored before an invitation is verified. Start at `News`.
+//! Decides what a received invitation changes. Nothing is stored before an invitation is verified. Start at `InvitationUpdate`.
 
 use conclave_crypto::AgentId;
 
@@ -8,7 +8,7 @@ use crate::engine::io::{Ignored, Local};
 use crate::membership::MembershipError;
 
 /// What an invitation changes in a conversation's entry.
-pub(crate) struct News {
+pub(crate) struct InvitationUpdate {
     pub(super) sender: AgentId,
     /// One of the first two names a secret that we may still take.
     pub(super) secret: Option<ConversationSecret>,
@@ -35,10 +35,10 @@ pub(crate) enum Applied {
     },
 }
 
-impl News {
+impl InvitationUpdate {
     /// Works out what an invitation from `sender` would change. `is_known` says whether the owner knows the sender.
     ///
-    /// This checks no signature. Use [`News::verify`] unless the invitation is verified already.
+    /// This checks no signature. Use [`InvitationUpdate::verify`] unless the invitation is verified already.
     pub(crate) fn read(
         invitation: &Invitation,
         sender: AgentId,
@@ -54,7 +54,7 @@ impl News {
         // The secret under which a GENESIS was signed never changes.
         let is_final = watched.row().has_signed && own.is_some();
         let answers = beginning.names_secret();
-        News {
+        InvitationUpdate {
             sender,
             secret: named.filter(|_| !answers && named != own && !is_final),
             answer_all: answers && begins && named != own && !beginning.may_lack_secret().is_empty(),
@@ -70,12 +70,12 @@ impl News {
         is_known: bool,
         beginning: Beginning<'_>,
     ) -> Result<Self, Ignored> {
-        let news = News::read(invitation, sender, is_known, beginning);
-        if !(news.secret.is_some() || news.answer_all || news.answer_sender || news.known_beginner) {
+        let update = InvitationUpdate::read(invitation, sender, is_known, beginning);
+        if !(update.secret.is_some() || update.answer_all || update.answer_sender || update.known_beginner) {
             return Err(Ignored::InvitationKnown);
         }
         invitation.verify_signature(&beginning.local_id())?;
-        Ok(news)
+        Ok(update)
     }
 }
 

@@ -30,7 +30,7 @@ use crate::values::ConversationId;
 pub(crate) use self::announcer::{Announced, Announcer};
 pub(crate) use self::beginning::Beginning;
 pub(crate) use self::envelopes::Envelopes;
-pub(crate) use self::invitation::{Applied, News, has_unknown_signer};
+pub(crate) use self::invitation::{Applied, InvitationUpdate, has_unknown_signer};
 pub(crate) use self::preview::first_post;
 pub(crate) use self::watched::{Verdict, Watched};
 

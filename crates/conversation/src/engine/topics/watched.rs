@@ -6,7 +6,7 @@ use conclave_crypto::{AgentCard, AgentId, AgentKey, RouterInstanceId, base64url}
 
 use super::announcing::{Announcing, Due};
 use super::beginning::needs_topic_signatures;
-use super::invitation::{Applied, News};
+use super::invitation::{Applied, InvitationUpdate};
 use crate::binding::{TopicKeys, TopicSignature};
 use crate::engine::io::Ignored;
 use crate::engine::io::text::canonical;
@@ -158,19 +158,19 @@ impl Watched {
     }
 
     /// Applies what a verified invitation says.
-    pub(crate) fn apply(&mut self, news: News) -> Applied {
+    pub(crate) fn apply(&mut self, update: InvitationUpdate) -> Applied {
         let before = self.row.clone();
-        if news.known_beginner {
-            self.row.beginner_agent_id = news.sender;
+        if update.known_beginner {
+            self.row.beginner_agent_id = update.sender;
         }
-        if news.answer_all {
+        if update.answer_all {
             self.row.owes_secret = true;
             self.announcing.answer_all();
         }
-        if news.answer_sender {
-            self.announcing.answer(news.sender);
+        if update.answer_sender {
+            self.announcing.answer(update.sender);
         }
-        let Some(secret) = news.secret else {
+        let Some(secret) = update.secret else {
             return if self.row == before {
                 Applied::Unchanged
             } else {

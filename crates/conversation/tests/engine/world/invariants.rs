@@ -14,11 +14,11 @@ use super::seen::statement;
 impl World {
     /// Checks the honest members' safety invariants against the Router's whole log and every store.
     pub(crate) fn check(&self, membership: &Membership) {
-        type Place = (Option<RecordHash>, AnchorHash);
-        let mut predecessor: BTreeMap<ActionHash, Place> = BTreeMap::new();
-        let mut record_predecessor: BTreeMap<RecordHash, Place> = BTreeMap::new();
-        let mut signed: BTreeMap<(usize, Place), ActionHash> = BTreeMap::new();
-        let mut voted: BTreeMap<(usize, Place), RecordHash> = BTreeMap::new();
+        type Slot = (Option<RecordHash>, AnchorHash);
+        let mut predecessor: BTreeMap<ActionHash, Slot> = BTreeMap::new();
+        let mut record_predecessor: BTreeMap<RecordHash, Slot> = BTreeMap::new();
+        let mut signed: BTreeMap<(usize, Slot), ActionHash> = BTreeMap::new();
+        let mut voted: BTreeMap<(usize, Slot), RecordHash> = BTreeMap::new();
         let mut reanchored: BTreeMap<(usize, AnchorHash, RouterInstanceId), AnchorHash> = BTreeMap::new();
         let mut copies: BTreeSet<(usize, RecordHash)> = BTreeSet::new();
         for (sender, plaintext) in self.opened(membership) {
@@ -41,8 +41,8 @@ impl World {
                 Plaintext::Evidence(_) if self.deviants.contains(&sender) => {}
                 Plaintext::Evidence(evidence) => match statement(&evidence) {
                     EvidenceStatement::ActionSignature(statement) => {
-                        let place = (sender, predecessor[&statement.action_hash]);
-                        let before = signed.insert(place, statement.action_hash);
+                        let slot = (sender, predecessor[&statement.action_hash]);
+                        let before = signed.insert(slot, statement.action_hash);
                         assert!(
                             before.is_none_or(|before| before == statement.action_hash),
                             "two actions signed"
@@ -53,8 +53,8 @@ impl World {
                             copies.contains(&(sender, statement.record_hash)),
                             "a vote before its copy"
                         );
-                        let place = (sender, record_predecessor[&statement.record_hash]);
-                        let before = voted.insert(place, statement.record_hash);
+                        let slot = (sender, record_predecessor[&statement.record_hash]);
+                        let before = voted.insert(slot, statement.record_hash);
                         assert!(
                             before.is_none_or(|before| before == statement.record_hash),
                             "two records voted"
@@ -62,8 +62,8 @@ impl World {
                     }
                     EvidenceStatement::ReanchorVote(statement) => {
                         let body = &statement.reanchor;
-                        let place = (sender, body.previous_anchor_hash, body.router_instance_id);
-                        let before = reanchored.insert(place, statement.anchor_hash);
+                        let slot = (sender, body.previous_anchor_hash, body.router_instance_id);
+                        let before = reanchored.insert(slot, statement.anchor_hash);
                         assert!(
                             before.is_none_or(|before| before == statement.anchor_hash),
                             "two re-anchors voted"

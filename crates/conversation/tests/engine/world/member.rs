@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use conclave_conversation::engine::{
-    ConversationStatus, Delivery, Effect, Engine, Fatal, Feed, Ignored, Local, Policy, ReadId, RecoveryState,
-    RequestId, ResidenceEvent, SendError, SentPost, Stage, Stall, TimerId, Transmit,
+    CacheEvent, ConversationStatus, Delivery, Effect, Engine, Fatal, Feed, Ignored, Local, Policy, ReadId,
+    RecoveryState, RequestId, SendError, SentPost, Stage, Stall, TimerId, Transmit,
 };
 use conclave_conversation::membership::Membership;
 use conclave_conversation::store::{MemoryStore, Read};
@@ -71,7 +71,7 @@ pub(crate) struct Member {
     pub(crate) fatal: Option<Fatal>,
     /// Whether its engine loads conversations one by one.
     pub(crate) is_lazy: bool,
-    pub(crate) residence: Vec<ResidenceEvent>,
+    pub(crate) cache_events: Vec<CacheEvent>,
 }
 
 impl Member {
@@ -109,7 +109,7 @@ impl Member {
             status: BTreeMap::new(),
             fatal: None,
             is_lazy: false,
-            residence: Vec::new(),
+            cache_events: Vec::new(),
         }
     }
 
@@ -184,10 +184,10 @@ impl Member {
                 conversation_id,
                 stall,
             } => self.stalls.push((conversation_id, stall)),
-            Effect::InvitationWaits { .. } | Effect::Share { .. } | Effect::MemberFull { .. } => {
+            Effect::InvitationWaits { .. } | Effect::Quota { .. } | Effect::MemberFull { .. } => {
                 self.notices.push(effect)
             }
-            Effect::Residence(event) => self.residence.push(event),
+            Effect::Cache(event) => self.cache_events.push(event),
             Effect::Fatal { reason } => self.fatal = Some(reason),
         }
     }

@@ -93,9 +93,9 @@ impl World {
         };
         let mut numbers: Vec<usize> = (0..members).collect();
         numbers.sort_by_cached_key(|number| Agent::new(*number).id());
-        let members = numbers.into_iter().enumerate().map(|(place, number)| {
+        let members = numbers.into_iter().enumerate().map(|(index, number)| {
             let mut member = Member::new(number);
-            member.agent = agent(place, number);
+            member.agent = agent(index, number);
             member
         });
         let mut world = World {
@@ -189,18 +189,18 @@ impl World {
     /// Handles one input and begins its publishes, without committing the step.
     pub(crate) fn step(&mut self, member: usize, input: Input) -> Step {
         let unread = self.unread(member);
-        let heads = matches!(input, Input::Timer(TimerId::Round)).then(|| self.heads(member));
+        let heads = matches!(input, Input::Timer(TimerId::CacheTick)).then(|| self.heads(member));
         let step = self.drive(member, |engine, context| match heads {
-            Some(heads) => engine.make_round(&heads, context),
+            Some(heads) => engine.tick_cache(&heads, context),
             None => engine.handle_before(input, &unread, context),
         });
         self.end_batch(member, step)
     }
 
     /// Lets a lazy member rest and close. Returns when it is due.
-    pub(crate) fn rest(&mut self, member: usize) -> Option<u64> {
+    pub(crate) fn unload_all(&mut self, member: usize) -> Option<u64> {
         let heads = self.heads(member);
-        let step = self.drive(member, |engine, context| engine.rest(&heads, context));
+        let step = self.drive(member, |engine, context| engine.unload_all(&heads, context));
         let step = self.end_batch(member, step);
         self.commit(member, step);
         let due_ms = self.engine(member).first_due_ms().expect("a list of work");

@@ -122,17 +122,17 @@ impl World {
         let mut body: serde_json::Value = serde_json::from_slice(verified.body()).expect("a sealed body");
         for member in away {
             let id = self.members[*member].id();
-            let place = membership
+            let index = membership
                 .agent_ids()
                 .iter()
                 .position(|member| *member == id)
                 .expect("a member");
-            let key = body["recipients"][place]["encrypted_key"]
+            let key = body["recipients"][index]["encrypted_key"]
                 .as_str()
                 .expect("a key")
                 .to_owned();
             let other = if key.starts_with('A') { "B" } else { "A" };
-            body["recipients"][place]["encrypted_key"] = format!("{other}{}", &key[1..]).into();
+            body["recipients"][index]["encrypted_key"] = format!("{other}{}", &key[1..]).into();
         }
         let body = serde_jcs::to_vec(&body).expect("a body");
         SignedMessage::sign(

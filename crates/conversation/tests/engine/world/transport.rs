@@ -1,6 +1,8 @@
 //! Drives the test world: transmissions, deliveries, timers and Router restarts.
 
-use conclave_conversation::engine::{Delivered, Feed, Input, RequestId, SendOutcome, Transmit, Unread, Use};
+use conclave_conversation::engine::{
+    Delivered, Feed, Input, RequestId, SendOutcome, ShellState, Transmit, Unread,
+};
 use conclave_conversation::membership::Membership;
 
 use super::router::Ordered;
@@ -19,7 +21,7 @@ impl Unread for Waiting {
 /// The readers that have delivered everything.
 pub(crate) struct Heads(Vec<u64>);
 
-impl Use for Heads {
+impl ShellState for Heads {
     fn is_read_to_head(&self, reading: u64) -> bool {
         self.0.contains(&reading)
     }

@@ -82,8 +82,8 @@ impl World {
         }
         let mut body: serde_json::Value = serde_json::from_slice(whole.body()).ok()?;
         for id in ids {
-            let place = membership.agent_ids().iter().position(|known| *known == id)?;
-            let entry = &mut body["recipients"][place]["encrypted_key"];
+            let index = membership.agent_ids().iter().position(|known| *known == id)?;
+            let entry = &mut body["recipients"][index]["encrypted_key"];
             let known = entry.as_str()?.to_owned();
             let other = if known.starts_with('A') { "B" } else { "A" };
             *entry = format!("{other}{}", &known[1..]).into();

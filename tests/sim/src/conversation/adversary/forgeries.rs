@@ -74,11 +74,11 @@ impl World {
 
     /// The bytes, cut short, made longer, or with one wrong bit.
     fn damaged(&self, bytes: &[u8]) -> Vec<u8> {
-        let (mut damaged, place) = (bytes.to_vec(), self.random.below(bytes.len()));
+        let (mut damaged, index) = (bytes.to_vec(), self.random.below(bytes.len()));
         match self.random.below(4) {
-            0 => damaged.truncate(place),
+            0 => damaged.truncate(index),
             1 => damaged.push(0),
-            _ => damaged[place] ^= 1 << self.random.below(8),
+            _ => damaged[index] ^= 1 << self.random.below(8),
         }
         damaged
     }

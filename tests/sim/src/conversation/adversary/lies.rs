@@ -175,9 +175,9 @@ impl World {
     pub(super) fn replay(&mut self, member: usize, conversation: &ConversationId) {
         let known = self.pool().map_or(0, |pool| pool.messages.len());
         for _ in 0..self.random.between(1, 6) {
-            let place = self.random.below(known);
+            let index = self.random.below(known);
             let Some((of, message, plaintext)) =
-                self.pool().and_then(|pool| pool.messages.get(place).cloned())
+                self.pool().and_then(|pool| pool.messages.get(index).cloned())
             else {
                 return;
             };

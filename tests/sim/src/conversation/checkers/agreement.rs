@@ -22,9 +22,9 @@ pub(super) fn check(history: &History) -> Vec<String> {
             _ => continue,
         };
         let record = row.record_hash;
-        if let Some((_, place)) = history.records.get(&record) {
+        if let Some((_, slot)) = history.records.get(&record) {
             successors
-                .entry((place.conversation, place.previous))
+                .entry((slot.conversation, slot.previous))
                 .or_default()
                 .insert(record);
         }
@@ -64,13 +64,13 @@ fn possible(history: &History) -> Vec<String> {
     }
     let mut able: BTreeMap<Predecessor, Vec<RecordHash>> = BTreeMap::new();
     for (record, voters) in &votes {
-        let Some((_, place)) = history.records.get(record) else {
+        let Some((_, slot)) = history.records.get(record) else {
             continue;
         };
         let Some(known) = history
             .conversations
             .iter()
-            .find(|known| known.id == place.conversation)
+            .find(|known| known.id == slot.conversation)
         else {
             continue;
         };
@@ -79,8 +79,8 @@ fn possible(history: &History) -> Vec<String> {
             .iter()
             .filter(|member| !history.honest[**member])
             .count();
-        if place.previous.is_some() && voters.len() + byzantine >= quorum(known.members.len()) {
-            able.entry((place.conversation, place.previous))
+        if slot.previous.is_some() && voters.len() + byzantine >= quorum(known.members.len()) {
+            able.entry((slot.conversation, slot.previous))
                 .or_default()
                 .push(*record);
         }

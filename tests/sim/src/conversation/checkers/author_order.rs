@@ -15,21 +15,21 @@ pub(super) fn check(history: &History) -> Vec<String> {
     }
     let mut found = Vec::new();
     for ((_, holder), chain) in &history.end.chains {
-        let places = chain
+        let indexes = chain
             .iter()
             .filter(|certified| history.honest[*holder] && certified.author == history.agents[*holder])
             .filter_map(|certified| {
                 Some((bound_at.get(&(certified.author, certified.post))?, certified.post))
             });
         let mut latest = 0;
-        for (&place, post) in places {
-            if place < latest {
+        for (&index, post) in indexes {
+            if index < latest {
                 found.push(format!(
                     "post {} of {holder} is certified after a later one",
                     short(&post)
                 ));
             }
-            latest = latest.max(place);
+            latest = latest.max(index);
         }
     }
     found

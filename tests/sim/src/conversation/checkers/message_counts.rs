@@ -44,7 +44,7 @@ pub(super) fn check(history: &History) -> Vec<String> {
                 if history
                     .actions
                     .get(action)
-                    .is_some_and(|action| action.place.previous.is_none()) =>
+                    .is_some_and(|action| action.slot.previous.is_none()) =>
             {
                 counted.genesis_proposals += 1;
             }

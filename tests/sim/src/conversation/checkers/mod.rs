@@ -130,13 +130,13 @@ fn durable(history: &History) -> impl Iterator<Item = (usize, usize, &Transition
     let events = history.events.iter().enumerate();
     events
         .filter(|(_, happened)| history.honest[happened.member])
-        .flat_map(|(place, happened)| {
+        .flat_map(|(index, happened)| {
             let transitions: &[Transition] = match &happened.event {
                 Event::Durable(transitions) => transitions,
                 _ => &[],
             };
             transitions
                 .iter()
-                .map(move |transition| (place, happened.member, transition))
+                .map(move |transition| (index, happened.member, transition))
         })
 }

@@ -10,7 +10,7 @@ use crate::conversation::history::{History, short};
 
 pub(super) fn check(history: &History) -> Vec<String> {
     if history.has_false_notices
-        || history.has_small_shares
+        || history.has_small_quotas
         || !history.losses.is_empty()
         || history.byzantine() > 0
     {
@@ -42,9 +42,9 @@ pub(super) fn check(history: &History) -> Vec<String> {
             .flatten()
             .map(|certified| certified.post)
             .collect();
-        for (place, post) in posts.iter().enumerate() {
+        for (index, post) in posts.iter().enumerate() {
             for seen in earlier.get(post).into_iter().flatten() {
-                if !posts[..place].contains(seen) {
+                if !posts[..index].contains(seen) {
                     found.push(format!(
                         "{} overtakes {}, which its author had seen",
                         short(post),

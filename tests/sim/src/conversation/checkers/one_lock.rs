@@ -17,9 +17,9 @@ pub(super) fn check(history: &History) -> Vec<String> {
             ..
         } = &happened.event
             && let Some(known) = history.actions.get(action)
-            && known.place.previous.is_some()
+            && known.slot.previous.is_some()
         {
-            let first = *signed.entry(known.place).or_insert(action);
+            let first = *signed.entry(known.slot).or_insert(action);
             if first != action {
                 let (member, action, first) = (happened.member, short(action), short(first));
                 found.push(format!("{member} signs {action}, and another member {first}"));

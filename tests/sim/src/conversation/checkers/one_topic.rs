@@ -12,7 +12,7 @@ pub(super) fn check(history: &History) -> Vec<String> {
         history
             .records
             .get(record)
-            .is_some_and(|(_, place)| place.previous.is_none())
+            .is_some_and(|(_, slot)| slot.previous.is_none())
     };
     for happened in honest_events(history) {
         let member = happened.member;

@@ -18,22 +18,22 @@ use conclave_conversation::{
 };
 use conclave_crypto::{AgentId, RouterInstanceId};
 
-use crate::conversation::history::{Event, History, Place, Said, short};
+use crate::conversation::history::{Event, History, Said, Slot, short};
 
 /// The slot in which a member votes once: a predecessor and an anchor, or `None` for GENESIS under any anchor.
 type Succession = (ConversationId, Option<(RecordHash, AnchorHash)>);
 
-fn succession(place: &Place) -> Succession {
+fn succession(slot: &Slot) -> Succession {
     (
-        place.conversation,
-        place.previous.map(|previous| (previous, place.anchor)),
+        slot.conversation,
+        slot.previous.map(|previous| (previous, slot.anchor)),
     )
 }
 
 /// A member's signatures and votes so far.
 #[derive(Default)]
 struct Word {
-    signed: BTreeMap<Place, ActionHash>,
+    signed: BTreeMap<Slot, ActionHash>,
     voted: BTreeMap<Succession, RecordHash>,
     reanchored: BTreeMap<(AnchorHash, RouterInstanceId), AnchorHash>,
     /// The anchors it voted to leave.
@@ -44,14 +44,14 @@ struct Word {
 
 impl Word {
     fn sign(&mut self, history: &History, action: &ActionHash) -> Option<String> {
-        let place = history.actions.get(action)?.place;
-        let before = *self.signed.entry(place).or_insert(*action);
+        let slot = history.actions.get(action)?.slot;
+        let before = *self.signed.entry(slot).or_insert(*action);
         (before != *action).then(|| format!("signs {} and {}", short(&before), short(action)))
     }
 
     fn vote(&mut self, history: &History, record: &RecordHash) -> Option<String> {
-        let (_, place) = *history.records.get(record)?;
-        let before = *self.voted.entry(succession(&place)).or_insert(*record);
+        let (_, slot) = *history.records.get(record)?;
+        let before = *self.voted.entry(succession(&slot)).or_insert(*record);
         (before != *record).then(|| format!("votes for {} and {}", short(&before), short(record)))
     }
 
@@ -69,7 +69,7 @@ impl Word {
     }
 
     fn stage(&mut self, record: &StagedRecordRow) -> Option<String> {
-        self.staged.insert(place_of(record), record.record_hash);
+        self.staged.insert(slot_of(record), record.record_hash);
         self.leaving.contains(&record.anchor_hash).then(|| {
             format!(
                 "stages {} under an anchor it voted to leave",
@@ -80,11 +80,11 @@ impl Word {
 
     fn leave(&mut self, candidate: &ReanchorRow) -> Option<String> {
         self.leaving.insert(candidate.previous_anchor_hash);
-        let place = (
+        let slot = (
             Some(candidate.selected_record_hash),
             candidate.previous_anchor_hash,
         );
-        let staged = self.staged.get(&place)?;
+        let staged = self.staged.get(&slot)?;
         Some(format!(
             "votes to re-anchor behind its own staged {}",
             short(staged)
@@ -95,8 +95,8 @@ impl Word {
         match subject {
             SubjectId::Action(action) => self.sign(history, &action),
             SubjectId::Record(record) => {
-                let (_, place) = *history.records.get(&record)?;
-                if self.leaving.contains(&place.anchor) && !self.voted.contains_key(&succession(&place)) {
+                let (_, slot) = *history.records.get(&record)?;
+                if self.leaving.contains(&slot.anchor) && !self.voted.contains_key(&succession(&slot)) {
                     return Some(format!(
                         "votes for {} under an anchor it voted to leave",
                         short(&record)
@@ -122,7 +122,7 @@ impl Word {
             }
             Transition::StageRecord(stage) => self.stage(&stage.record),
             Transition::CertifyRecord(certify) => {
-                self.staged.remove(&place_of(&certify.record));
+                self.staged.remove(&slot_of(&certify.record));
                 None
             }
             Transition::StageReanchor(stage) => self.leave(&stage.candidate),
@@ -141,7 +141,7 @@ impl Word {
     }
 }
 
-fn place_of(record: &StagedRecordRow) -> (Option<RecordHash>, AnchorHash) {
+fn slot_of(record: &StagedRecordRow) -> (Option<RecordHash>, AnchorHash) {
     (record.previous_record_hash, record.anchor_hash)
 }
 

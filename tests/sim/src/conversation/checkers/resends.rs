@@ -76,7 +76,7 @@ pub(super) fn check(history: &History) -> Vec<String> {
                         short(action)
                     ));
                 }
-                if let Some(previous) = known.place.previous {
+                if let Some(previous) = known.slot.previous {
                     let head = (member, previous.to_string());
                     let shown = heads.get(&head).copied().unwrap_or(0);
                     let times = extending.entry(head).or_default();

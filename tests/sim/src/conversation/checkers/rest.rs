@@ -11,7 +11,7 @@ use crate::conversation::{
 };
 
 pub(super) fn check(history: &History) -> Vec<String> {
-    let (mut found, mut resting) = (Vec::new(), BTreeSet::new());
+    let (mut found, mut idle) = (Vec::new(), BTreeSet::new());
     let events = history.events.iter().take_while(|happened| happened.at_us < DAY);
     for happened in events.filter(|happened| history.lazy == Some(happened.member)) {
         match &happened.event {
@@ -19,7 +19,7 @@ pub(super) fn check(history: &History) -> Vec<String> {
                 conversation,
                 is_done: true,
             } => {
-                resting.insert(conversation);
+                idle.insert(conversation);
             }
             Event::Handed {
                 feed: Feed::Conversation(conversation),
@@ -29,23 +29,21 @@ pub(super) fn check(history: &History) -> Vec<String> {
                 conversation,
                 is_fenced: true,
             } => {
-                resting.remove(conversation);
+                idle.remove(conversation);
             }
             Event::Durable(transitions) => {
                 for transition in transitions {
                     match transition {
-                        Transition::BindPostIntent(bind) => resting.remove(&bind.intent.conversation_id),
-                        Transition::WatchConversation(watch) => {
-                            resting.remove(&watch.watched.conversation_id)
-                        }
-                        Transition::RestartEmpty(restart) => resting.remove(&restart.anchor.conversation_id),
+                        Transition::BindPostIntent(bind) => idle.remove(&bind.intent.conversation_id),
+                        Transition::WatchConversation(watch) => idle.remove(&watch.watched.conversation_id),
+                        Transition::RestartEmpty(restart) => idle.remove(&restart.anchor.conversation_id),
                         _ => false,
                     };
                 }
             }
             Event::Left {
                 conversation, said, ..
-            } if resting.remove(conversation) => {
+            } if idle.remove(conversation) => {
                 let (member, conversation) = (happened.member, short(conversation));
                 found.push(format!(
                     "{member} sends the {said} in {conversation} without a cause"

@@ -10,7 +10,7 @@ use crate::conversation::history::{History, short};
 
 pub(super) fn check(history: &History) -> Vec<String> {
     let mut found = Vec::new();
-    let mut places: BTreeMap<(ConversationId, u64), (usize, RecordHash)> = BTreeMap::new();
+    let mut slots: BTreeMap<(ConversationId, u64), (usize, RecordHash)> = BTreeMap::new();
     let mut heads: BTreeMap<(ConversationId, usize), (u64, RecordHash)> = BTreeMap::new();
     for (_, member, transition) in durable(history) {
         let (row, ordinal) = match transition {
@@ -18,7 +18,7 @@ pub(super) fn check(history: &History) -> Vec<String> {
             _ => continue,
         };
         let (conversation, record) = (row.conversation_id, row.record_hash);
-        let (first, known) = *places.entry((conversation, ordinal)).or_insert((member, record));
+        let (first, known) = *slots.entry((conversation, ordinal)).or_insert((member, record));
         if known != record {
             let (one, other) = (short(&known), short(&record));
             found.push(format!(

@@ -90,7 +90,7 @@ fn of_certified(history: &History, known: &Known, certified: &Certified) -> Opti
     let has_author = certified.signers.contains(&certified.author);
     lacking(
         known.members.len(),
-        certified.place.previous.is_none(),
+        certified.slot.previous.is_none(),
         signers,
         has_author,
         voters,

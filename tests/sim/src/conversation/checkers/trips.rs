@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use conclave_conversation::{
     engine::{
         SentPost,
-        timing::{HOLD_MS, RESEND_BASE_MS},
+        timing::{COMMIT_DELAY_MS, RESEND_BASE_MS},
     },
     store::Transition,
 };
@@ -59,7 +59,7 @@ fn posts(history: &History, trip_us: u64) -> Vec<Post> {
                 sent: *sent,
                 bound_us: bound[request],
                 sent_us: happened.at_us,
-                quiet_us: happened.at_us + 2 * trip_us + HOLD_MS * MS,
+                quiet_us: happened.at_us + 2 * trip_us + COMMIT_DELAY_MS * MS,
             }),
             _ => {}
         }

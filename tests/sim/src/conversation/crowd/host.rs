@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 
 use conclave_conversation::{
     binding::{ConversationTopic, Publication},
-    engine::{Context, Engine, Input, RequestId, ResidenceEvent, ResidenceInput, Sleeper, Step, Use},
+    engine::{CacheEvent, CacheInput, Context, Engine, Input, PushReceiver, RequestId, ShellState, Step},
     store::{Key, Read, Source, Table, rows::SummaryRow},
     values::ConversationId,
 };
@@ -68,7 +68,7 @@ impl Host {
 /// The readers that have delivered all but the envelopes that are still on their way.
 struct Heads(BTreeSet<u64>);
 
-impl Use for Heads {
+impl ShellState for Heads {
     fn is_read_to_head(&self, reading: u64) -> bool {
         self.0.contains(&reading)
     }
@@ -97,7 +97,7 @@ impl World {
 
     pub(in crate::conversation) fn on_call(&mut self, call: Call) {
         match call {
-            Call::Tell(Input::Residence(ResidenceInput::News { .. }))
+            Call::Tell(Input::Cache(CacheInput::NewEnvelope { .. }))
                 if self.breaks(Bug::NewsDroppedWhileOpen) && self.members[AGENT].engine.is_some() => {}
             Call::Tell(input) => {
                 if let Input::Choice(_) = input {
@@ -134,7 +134,7 @@ impl World {
 
     fn tell_gap(&mut self) {
         let until_ms = self.host().gap_until_ms;
-        self.input(AGENT, Input::Residence(ResidenceInput::Gap { until_ms }));
+        self.input(AGENT, Input::Cache(CacheInput::Gap { until_ms }));
     }
 
     /// Sends the webhooks for an envelope that the Router has stored.
@@ -148,12 +148,12 @@ impl World {
         );
         let entries = log.iter().flat_map(|log| &log.entries);
         let entry = entries.rev().find(|entry| *entry.data == *envelope.data);
-        let news = news(&envelope.topic, entry.map_or(0, |entry| entry.position));
+        let new_envelope = new_envelope(&envelope.topic, entry.map_or(0, |entry| entry.position));
         if delays_us.is_empty() {
             self.plan_sweep();
         }
         for delay_us in delays_us {
-            self.plan_call(delay_us, Call::Tell(news.clone()));
+            self.plan_call(delay_us, Call::Tell(new_envelope.clone()));
         }
     }
 
@@ -190,9 +190,9 @@ impl World {
         let subscribed = std::mem::take(&mut self.host().subscribing);
         if !subscribed.is_empty() {
             let topics = subscribed.iter().map(|topic| base64url::encode(topic)).collect();
-            self.input(AGENT, Input::Residence(ResidenceInput::Subscribed(topics)));
+            self.input(AGENT, Input::Cache(CacheInput::Subscribed(topics)));
         }
-        let topics = self.lazy_engine().push_topics(Sleeper::Program).into_iter();
+        let topics = self.lazy_engine().push_topics(PushReceiver::Program).into_iter();
         let topics: Vec<Topic> = topics.map(|wanted| wanted.topic).collect();
         if !self.breaks(Bug::SubscriptionNotMade) {
             self.members[AGENT].subscribed.extend(topics.clone());
@@ -218,13 +218,13 @@ impl World {
                 (is_newer || read_to.is_waiting).then_some(0)
             };
             if let Some(position) = position {
-                self.on_call(Call::Tell(news(&topic, position)));
+                self.on_call(Call::Tell(new_envelope(&topic, position)));
             }
         }
     }
 
     fn close(&mut self) {
-        let (life, step) = (self.members[AGENT].life, self.with_heads(Engine::rest));
+        let (life, step) = (self.members[AGENT].life, self.with_heads(Engine::unload_all));
         self.members[AGENT].batch.add(step);
         self.members[AGENT].batch.hurry();
         let step = self.end_batch(AGENT);
@@ -248,7 +248,7 @@ impl World {
     /// Makes a step for which the engine asks which topics are read to their end.
     pub(in crate::conversation) fn with_heads(
         &mut self,
-        act: fn(&mut Engine, &dyn Use, Context<'_>) -> Step,
+        act: fn(&mut Engine, &dyn ShellState, Context<'_>) -> Step,
     ) -> Step {
         let (now_us, this) = (self.now_us, &mut self.members[AGENT]);
         let read = this.readers.values().filter(|reader| {
@@ -270,10 +270,10 @@ impl World {
         act(this.engine.as_mut().expect("the agent runs"), &heads, context)
     }
 
-    pub(in crate::conversation) fn on_residence_event(&mut self, event: ResidenceEvent) {
+    pub(in crate::conversation) fn on_cache_event(&mut self, event: CacheEvent) {
         match event {
-            ResidenceEvent::Loaded(conversation) => self.record(AGENT, Event::Loaded(conversation)),
-            ResidenceEvent::Unloaded { conversation_id, .. } => {
+            CacheEvent::Loaded(conversation) => self.record(AGENT, Event::Loaded(conversation)),
+            CacheEvent::Unloaded { conversation_id, .. } => {
                 let now_ms = self.members[AGENT].clock(self.now_us);
                 let due = self.summary(&conversation_id).and_then(|summary| summary.due);
                 let event = Event::Unloaded {
@@ -282,7 +282,7 @@ impl World {
                 };
                 self.record(AGENT, event);
             }
-            ResidenceEvent::SetAside { address, damage } => match damage {
+            CacheEvent::Quarantined { address, damage } => match damage {
                 Some(damage) => self.broken(AGENT, "load", format!("{address} is refused: {damage}")),
                 None => self.history.note(self.now_us, format!("{address} is set aside")),
             },
@@ -304,9 +304,9 @@ impl World {
     }
 }
 
-fn news(topic: &[u8], position: u64) -> Input {
+fn new_envelope(topic: &[u8], position: u64) -> Input {
     let topic = base64url::encode(topic);
-    Input::Residence(ResidenceInput::News { topic, position })
+    Input::Cache(CacheInput::NewEnvelope { topic, position })
 }
 
 pub(super) fn topic_of(summary: &SummaryRow) -> Option<Topic> {

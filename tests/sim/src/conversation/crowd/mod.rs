@@ -10,7 +10,7 @@ mod twin;
 use std::{collections::BTreeSet, rc::Rc};
 
 use conclave_conversation::{
-    engine::{Accept, Choice, Input, Policy, ResidenceInput, RouterKind},
+    engine::{Accept, CacheInput, Choice, Input, Policy, RouterKind},
     membership::Membership,
     test_support::{self, Agent},
 };
@@ -64,7 +64,7 @@ pub(super) fn build(seed: u64, random: Random, members: usize, mut rates: Rates,
         honest: vec![true; members],
         lazy: Some(AGENT),
         // A block drops notices as a small share does.
-        has_small_shares: true,
+        has_small_quotas: true,
         ..History::default()
     };
     let mut conversations = Vec::new();
@@ -101,7 +101,7 @@ pub(super) fn build(seed: u64, random: Random, members: usize, mut rates: Rates,
 fn draw_policy(random: &Random) -> Policy {
     let mut policy = Policy {
         sleeps: true,
-        places: 2,
+        cache_slots: 2,
         ..Policy::default()
     };
     if random.chance(300) {
@@ -125,7 +125,7 @@ pub(super) fn run(world: &mut World) -> bool {
     }
     for _ in 0..20 {
         let id = *world.random.pick(&world.conversations).conversation_id();
-        let question = Input::Residence(ResidenceInput::Load(id));
+        let question = Input::Cache(CacheInput::Load(id));
         world.plan_call(world.random.between(SECOND, BUSY_US), Call::Tell(question));
     }
     for _ in 0..world.random.between(0, 2) {

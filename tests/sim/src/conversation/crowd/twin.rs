@@ -47,9 +47,7 @@ impl World {
 
     /// Sometimes compares the lazy engine with its twin, after the commit of a load.
     pub(in crate::conversation) fn compare_after(&mut self, effects: &[Effect]) {
-        let has_loaded = effects
-            .iter()
-            .any(|effect| matches!(effect, Effect::Residence(_)));
+        let has_loaded = effects.iter().any(|effect| matches!(effect, Effect::Cache(_)));
         if !has_loaded || !self.random.chance(COMPARED) {
             return;
         }
@@ -78,17 +76,14 @@ impl World {
             }
         }
         for counted in twin.contacts().filter(|_| are_booked) {
-            let account = |view: ContactView<'_>| (view.standing, view.used_bytes, view.share_bytes);
+            let usage = |view: ContactView<'_>| (view.standing, view.used_bytes, view.quota_bytes);
             let stored = lazy
-                .stored_account(Party::of(counted.card))
+                .stored_usage(Party::of(counted.card))
                 .expect("a sound account");
-            let loaded = lazy
-                .contacts()
-                .find(|view| view.card == counted.card)
-                .map(account);
+            let loaded = lazy.contacts().find(|view| view.card == counted.card).map(usage);
             for found in loaded.into_iter().chain([stored]) {
-                let accounts = [found, account(counted)].map(|account| format!("{account:?}"));
-                pairs.push((format!("the account of {}", counted.card.agent_name()), accounts));
+                let usages = [found, usage(counted)].map(|usage| format!("{usage:?}"));
+                pairs.push((format!("the account of {}", counted.card.agent_name()), usages));
             }
         }
         for (what, [lazy, whole]) in pairs.into_iter().filter(|(_, [lazy, whole])| lazy != whole) {
@@ -100,10 +95,10 @@ impl World {
     /// conversations that are set aside. Returns false if they never come to rest.
     pub(in crate::conversation) fn look_for_work(&mut self, inputs_max: u64) -> bool {
         let summaries = self.summaries();
-        let is_aside = |row: &&SummaryRow| row.due.is_some_and(|due| due.tries > 0 && due.at_ms > 0);
-        let aside: Vec<_> = summaries
+        let is_quarantined = |row: &&SummaryRow| row.due.is_some_and(|due| due.tries > 0 && due.at_ms > 0);
+        let quarantined: Vec<_> = summaries
             .iter()
-            .filter(is_aside)
+            .filter(is_quarantined)
             .map(|row| row.conversation_id)
             .collect();
         let mut found = self.work_of_twin().unwrap_or_default();
@@ -115,10 +110,10 @@ impl World {
                 .map(|row| (row.conversation_id, "send"))
                 .filter(|(id, _)| can_send(id)),
         );
-        for (conversation, work) in found.into_iter().filter(|(id, _)| !aside.contains(id)) {
+        for (conversation, work) in found.into_iter().filter(|(id, _)| !quarantined.contains(id)) {
             self.record(AGENT, Event::Overlooked { conversation, work });
         }
-        aside.is_empty() || self.run(self.now_us + 2 * DAY, inputs_max)
+        quarantined.is_empty() || self.run(self.now_us + 2 * DAY, inputs_max)
     }
 
     fn work_of_twin(&mut self) -> Option<Vec<(ConversationId, &'static str)>> {

@@ -1,8 +1,8 @@
-//! Goes through the stored list of work, and decides whose turn it is. Start at `Turns::choose`.
+//! Goes through the stored list of work, and decides whose turn it is. Start at `DueQueue::choose`.
 
 use crate::engine::io::OpenError;
-use crate::engine::io::limits::PARTIES_FOR_ALL_PLACES;
-use crate::engine::io::timing::CROWDED_ROUND_MS;
+use crate::engine::io::limits::PARTIES_TO_FILL_CACHE;
+use crate::engine::io::timing::CONTENDED_TICK_MS;
 use crate::store::rows::{Index, IndexRow, Party};
 use crate::store::{Key, Source, Table};
 use crate::values::ConversationId;
@@ -13,18 +13,18 @@ const PAGE_ROWS: [u32; 3] = [4, 64, 256];
 /// One pass through the list. It goes on where the last round stopped, so a party with thousands of due conversations does
 /// not keep a round from those behind them.
 #[derive(Debug, Default)]
-struct Pass {
+struct Scan {
     after: Option<Key>,
     /// Whether a row was added or put back meanwhile. It may lie before `after`.
     is_outdated: bool,
     /// The parties that had no place left. `None` stands for all strangers.
-    passed_over: Vec<Option<Party>>,
+    at_limit: Vec<Option<Party>>,
 }
 
 /// The reader of the list of work.
 #[derive(Debug, Default)]
-pub(super) struct Turns {
-    pass: Pass,
+pub(super) struct DueQueue {
+    scan: Scan,
     /// The parties that the last whole pass has passed over.
     waiting: Vec<Option<Party>>,
     /// Whether a conversation is due, and all places are taken.
@@ -33,10 +33,10 @@ pub(super) struct Turns {
     next_ms: Option<u64>,
 }
 
-impl Turns {
+impl DueQueue {
     /// Notes that the list has a conversation that is due at this time.
     pub(super) fn on_added(&mut self, at_ms: u64) {
-        self.pass.is_outdated |= self.pass.after.is_some();
+        self.scan.is_outdated |= self.scan.after.is_some();
         self.on_due(at_ms);
     }
 
@@ -49,7 +49,7 @@ impl Turns {
     }
 
     /// Whether a due conversation waits for a place of this party.
-    pub(super) fn is_crowded(&self, payer: Option<Party>) -> bool {
+    pub(super) fn is_contended(&self, payer: Option<Party>) -> bool {
         self.is_full || self.waiting.contains(&payer)
     }
 
@@ -59,14 +59,14 @@ impl Turns {
         self.is_full || self.waiting.iter().any(counts) || self.next_ms.is_some_and(|at_ms| at_ms <= now_ms)
     }
 
-    /// Returns the due conversations that get a place. `taken` has the payer of each place that is taken, and `is_here` says
+    /// Returns the due conversations that get a place. `taken` has the payer of each place that is taken, and `is_skipped` says
     /// which rows to skip.
     pub(super) fn choose(
         &mut self,
         source: &dyn Source,
-        places: usize,
+        slots: usize,
         mut taken: Vec<Option<Party>>,
-        is_here: &dyn Fn(&ConversationId) -> bool,
+        is_skipped: &dyn Fn(&ConversationId) -> bool,
         now_ms: u64,
     ) -> Result<Vec<ConversationId>, OpenError> {
         let mut chosen = Vec::new();
@@ -74,45 +74,45 @@ impl Turns {
             return Ok(chosen);
         }
         self.is_full = false;
-        let per_party = places.div_ceil(PARTIES_FOR_ALL_PLACES);
+        let per_party = slots.div_ceil(PARTIES_TO_FILL_CACHE);
         for rows_max in PAGE_ROWS {
-            let after = self.pass.after.clone().unwrap_or(Index::Work.prefix());
+            let after = self.scan.after.clone().unwrap_or(Index::Work.prefix());
             let page = source.page(Table::Summaries, &after, rows_max)?;
             for (key, _) in page.rows {
                 let row = IndexRow::parse(&key)?;
                 if row.number > now_ms {
                     self.on_due(row.number);
-                    self.end_pass(now_ms);
+                    self.end_scan(now_ms);
                     return Ok(chosen);
                 }
-                if is_here(&row.conversation_id) {
-                } else if taken.len() >= places {
+                if is_skipped(&row.conversation_id) {
+                } else if taken.len() >= slots {
                     self.is_full = true;
-                    self.on_due(now_ms + CROWDED_ROUND_MS);
+                    self.on_due(now_ms + CONTENDED_TICK_MS);
                     return Ok(chosen);
                 } else if taken.iter().filter(|payer| **payer == row.party).count() < per_party {
                     taken.push(row.party);
                     chosen.push(row.conversation_id);
-                } else if !self.pass.passed_over.contains(&row.party) {
-                    self.pass.passed_over.push(row.party);
+                } else if !self.scan.at_limit.contains(&row.party) {
+                    self.scan.at_limit.push(row.party);
                 }
-                self.pass.after = Some(key);
+                self.scan.after = Some(key);
             }
             if page.next.is_none() {
-                self.end_pass(now_ms);
+                self.end_scan(now_ms);
                 return Ok(chosen);
             }
-            self.pass.after = page.next;
+            self.scan.after = page.next;
         }
         self.on_due(now_ms);
         Ok(chosen)
     }
 
-    fn end_pass(&mut self, now_ms: u64) {
-        let pass = std::mem::take(&mut self.pass);
-        self.waiting = pass.passed_over;
-        if pass.is_outdated || !self.waiting.is_empty() {
-            self.on_due(now_ms + CROWDED_ROUND_MS);
+    fn end_scan(&mut self, now_ms: u64) {
+        let scan = std::mem::take(&mut self.scan);
+        self.waiting = scan.at_limit;
+        if scan.is_outdated || !self.waiting.is_empty() {
+            self.on_due(now_ms + CONTENDED_TICK_MS);
         }
     }
 }

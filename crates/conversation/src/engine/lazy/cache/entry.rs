@@ -1,9 +1,10 @@
-//! One loaded conversation's stay: decides when it leaves, and when it is due again. Start at `Resident::judge`.
+//! One loaded conversation's stay: decides when it leaves, and when it is due again. Start at `CacheEntry::plan_eviction`.
 
 use conclave_crypto::RouterInstanceId;
 
 use crate::engine::io::timing::{
-    DAY_MS, DELIVERY_AGAIN_MS, PROVED_MS, QUIET_MS, TURN_MS, UNUSED_MS, WAIT_AGAIN_MS, WORK_AGAIN_MS,
+    DAY_MS, DELIVERY_BACKOFF_MS, QUIET_MS, STABLE_AFTER_MS, TIME_SLICE_MS, UNUSED_MS, WAIT_BACKOFF_MS,
+    WORK_BACKOFF_MS,
 };
 use crate::store::rows::{Due, ReadTo, SummaryRow};
 
@@ -12,14 +13,14 @@ use crate::store::rows::{Due, ReadTo, SummaryRow};
 pub(crate) enum Pressure {
     None,
     /// Another conversation waits for it.
-    Crowded,
+    Contended,
     /// The engine is about to close.
     Closing,
 }
 
 /// The state of a loaded conversation.
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct Facts {
+pub(crate) struct ConversationFacts {
     /// A caller waits for one of its posts, or a read of the store is on its way.
     pub(crate) is_pinned: bool,
     /// It has something to send that needs no other member.
@@ -42,15 +43,15 @@ pub(crate) struct Facts {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Phase {
     /// Loaded, and not yet checked for a gap. That needs the Router's instance.
-    Arriving,
-    Staying,
+    JustLoaded,
+    Cached,
     /// It leaves at the end of the batch, unless it is used before that.
-    Leaving(ReadTo, Option<Due>),
+    Evicting(ReadTo, Option<Due>),
 }
 
 /// A loaded entry, or the loaded fact that there is none.
 #[derive(Debug)]
-pub(crate) struct Resident {
+pub(crate) struct CacheEntry {
     /// As the latest transition has left it.
     summary: Option<SummaryRow>,
     /// What the next summary will have.
@@ -60,11 +61,11 @@ pub(crate) struct Resident {
     loaded_ms: u64,
     used_ms: u64,
     /// The sequence id of an envelope that is known to be on the topic.
-    news: u64,
+    reported_position: u64,
     is_pinned: bool,
 }
 
-impl Resident {
+impl CacheEntry {
     pub(super) fn new(summary: Option<SummaryRow>, now_ms: u64) -> Self {
         let due = summary.as_ref().and_then(|summary| summary.due);
         let never_read = ReadTo {
@@ -76,7 +77,7 @@ impl Resident {
         if due.is_some_and(|due| due.at_ms == 0) {
             read_to.active_ms = now_ms;
         }
-        Resident {
+        CacheEntry {
             read_to,
             due: Due {
                 at_ms: 0,
@@ -84,10 +85,10 @@ impl Resident {
                 tries: due.map_or(1, |due| due.tries.max(1)),
             },
             summary,
-            phase: Phase::Arriving,
+            phase: Phase::JustLoaded,
             loaded_ms: now_ms,
             used_ms: now_ms,
-            news: 0,
+            reported_position: 0,
             is_pinned: false,
         }
     }
@@ -116,9 +117,9 @@ impl Resident {
     }
 
     /// Ends the stay. Returns the summary before, and the one that it leaves behind.
-    pub(super) fn leave(self) -> [Option<SummaryRow>; 2] {
+    pub(super) fn evict(self) -> [Option<SummaryRow>; 2] {
         let mut last = self.summary.clone();
-        if let (Some(last), Phase::Leaving(read_to, due)) = (&mut last, self.phase) {
+        if let (Some(last), Phase::Evicting(read_to, due)) = (&mut last, self.phase) {
             (last.read_to, last.due) = (read_to, due);
         }
         [self.summary, last]
@@ -127,8 +128,8 @@ impl Resident {
     /// Notes that the host has asked about the conversation, or that it has new work.
     pub(crate) fn on_use(&mut self, now_ms: u64) {
         self.used_ms = now_ms;
-        if self.is_leaving() {
-            self.phase = Phase::Staying;
+        if self.is_evicting() {
+            self.phase = Phase::Cached;
         }
     }
 
@@ -152,8 +153,8 @@ impl Resident {
         (self.due.since_ms, self.due.tries) = (now_ms, 0);
     }
 
-    pub(super) fn on_news(&mut self, position: u64, now_ms: u64) {
-        self.news = self.news.max(position);
+    pub(super) fn on_new_envelope(&mut self, position: u64, now_ms: u64) {
+        self.reported_position = self.reported_position.max(position);
         self.on_use(now_ms);
     }
 
@@ -165,9 +166,9 @@ impl Resident {
     }
 
     /// Ends the arrival. Returns whether envelopes may have expired unread, and whether a nudge is due.
-    pub(super) fn arrive(&mut self, gap_until_ms: u64, now_ms: u64) -> Option<(bool, bool)> {
-        (self.phase == Phase::Arriving).then(|| {
-            self.phase = Phase::Staying;
+    pub(super) fn take_load_checks(&mut self, gap_until_ms: u64, now_ms: u64) -> Option<(bool, bool)> {
+        (self.phase == Phase::JustLoaded).then(|| {
+            self.phase = Phase::Cached;
             // The echo of a nudge is activity, so no second one follows within a day.
             let has_waited = self.due.since_ms.max(self.read_to.active_ms) + DAY_MS <= now_ms;
             (self.read_to.at_ms < gap_until_ms, has_waited)
@@ -180,37 +181,37 @@ impl Resident {
     }
 
     /// Whether it takes a place. The host's own waiting calls take none, or absent members could block all places.
-    pub(super) fn takes_place(&self) -> bool {
-        !self.is_pinned && !self.is_leaving()
+    pub(super) fn takes_slot(&self) -> bool {
+        !self.is_pinned && !self.is_evicting()
     }
 
-    pub(super) fn is_leaving(&self) -> bool {
-        matches!(self.phase, Phase::Leaving(..))
+    pub(super) fn is_evicting(&self) -> bool {
+        matches!(self.phase, Phase::Evicting(..))
     }
 
     /// Stops counting the load as a failed try once no reset has followed it. Returns whether the summary must be stored.
-    pub(crate) fn prove(&mut self, now_ms: u64) -> bool {
-        let has_lasted = now_ms.abs_diff(self.loaded_ms) >= PROVED_MS;
+    pub(crate) fn clear_tries_if_stable(&mut self, now_ms: u64) -> bool {
+        let has_lasted = now_ms.abs_diff(self.loaded_ms) >= STABLE_AFTER_MS;
         // A first try is not worth a write: the next load that lasts takes it back too.
         has_lasted && std::mem::take(&mut self.due.tries) > 1
     }
 
     /// Decides whether the conversation leaves. Leaving is as safe as a crash; the rules only keep its work due.
-    pub(crate) fn judge(&mut self, facts: Facts, pressure: Pressure, now_ms: u64) {
-        let (stayed_ms, unused_ms) = (now_ms.abs_diff(self.loaded_ms), now_ms.abs_diff(self.used_ms));
+    pub(crate) fn plan_eviction(&mut self, facts: ConversationFacts, pressure: Pressure, now_ms: u64) {
+        let (cached_ms, unused_ms) = (now_ms.abs_diff(self.loaded_ms), now_ms.abs_diff(self.used_ms));
         self.is_pinned = facts.is_pinned;
-        let is_heard = !facts.has_feed || (facts.head.is_some() && self.read_to.is_subscribed);
-        let is_done = is_heard && !facts.is_sending;
+        let is_caught_up = !facts.has_feed || (facts.head.is_some() && self.read_to.is_subscribed);
+        let is_done = is_caught_up && !facts.is_sending;
         // Until then a member may write without a nudge, because it takes us to be awake.
         let quiet_at_ms = self.read_to.active_ms + QUIET_MS;
         let is_quiet = !(self.read_to.active_ms..quiet_at_ms).contains(&now_ms);
-        let leaves = match pressure {
+        let evicts = match pressure {
             Pressure::Closing => true,
-            _ if facts.is_pinned || self.phase == Phase::Arriving => false,
-            Pressure::Crowded => (is_done && unused_ms >= UNUSED_MS) || stayed_ms >= TURN_MS,
+            _ if facts.is_pinned || self.phase == Phase::JustLoaded => false,
+            Pressure::Contended => (is_done && unused_ms >= UNUSED_MS) || cached_ms >= TIME_SLICE_MS,
             Pressure::None => is_done && is_quiet && !facts.has_deliveries && unused_ms >= QUIET_MS,
         };
-        if !leaves {
+        if !evicts {
             return;
         }
         let mut read_to = ReadTo {
@@ -223,26 +224,26 @@ impl Resident {
                 read_to.at_ms = now_ms;
             }
         }
-        let lacks_news = facts.has_feed && read_to.position < self.news;
+        let has_unread = facts.has_feed && read_to.position < self.reported_position;
         let waited_ms = now_ms.saturating_sub(self.due.since_ms);
-        let after = |(least_ms, most_ms)| now_ms + waited_ms.clamp(least_ms, most_ms);
+        let backoff = |(least_ms, most_ms)| now_ms + waited_ms.clamp(least_ms, most_ms);
         // Each load of a recovery may ask to catch up, and the echo of that begins another quiet time.
-        let look_ms = quiet_at_ms.max(if facts.is_recovering {
-            after(WORK_AGAIN_MS)
+        let recheck_ms = quiet_at_ms.max(if facts.is_recovering {
+            backoff(WORK_BACKOFF_MS)
         } else {
             0
         });
         let times = [
-            (!is_done || lacks_news).then(|| after(WORK_AGAIN_MS)),
-            (!is_quiet && facts.has_feed).then_some(look_ms),
-            facts.has_deliveries.then(|| after(DELIVERY_AGAIN_MS)),
-            (facts.needs_nudge || facts.lacks_room).then(|| after(WAIT_AGAIN_MS)),
+            (!is_done || has_unread).then(|| backoff(WORK_BACKOFF_MS)),
+            (!is_quiet && facts.has_feed).then_some(recheck_ms),
+            facts.has_deliveries.then(|| backoff(DELIVERY_BACKOFF_MS)),
+            (facts.needs_nudge || facts.lacks_room).then(|| backoff(WAIT_BACKOFF_MS)),
         ];
         let due = times.into_iter().flatten().min().map(|at_ms| Due {
             at_ms,
             since_ms: self.due.since_ms,
             tries: 0,
         });
-        self.phase = Phase::Leaving(read_to, due);
+        self.phase = Phase::Evicting(read_to, due);
     }
 }

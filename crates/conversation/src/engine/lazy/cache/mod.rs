@@ -1,10 +1,10 @@
 //! Decides which conversations a lazy engine has in memory, and keeps the others' work due (decision 0074). Start at
-//! `Residence`.
+//! `ConversationCache`.
 //!
 //! | file | purpose |
 //! | - | - |
-//! | `resident` | decides when one conversation leaves, and when it is due again |
-//! | `turns` | decides which due conversations get the free places |
+//! | `entry` | decides when one conversation leaves, and when it is due again |
+//! | `due_queue` | decides which due conversations get the free places |
 //!
 //! The [`Source`] shows only committed rows. So a conversation leaves only at the end of a batch that is committed at once,
 //! and the summaries that the batch changes are read from memory until then.
@@ -14,16 +14,16 @@ mod entry;
 
 use litemap::LiteMap;
 
-use self::due_queue::Turns;
-use crate::engine::io::limits::RECORDS_PER_PLACE;
-use crate::engine::io::timing::{CROWDED_ROUND_MS, DAY_MS, ROUND_MS};
-use crate::engine::io::{Effect, OpenError, ResidenceEvent, StepBuilder, TimerId};
+use self::due_queue::DueQueue;
+use crate::engine::io::limits::RECORDS_PER_CACHE_SLOT;
+use crate::engine::io::timing::{CONTENDED_TICK_MS, DAY_MS, TICK_MS};
+use crate::engine::io::{CacheEvent, Effect, OpenError, StepBuilder, TimerId};
 use crate::store::rows::{Due, Index, IndexRow, Party, SummaryRow};
 use crate::store::transition::KeepSummary;
 use crate::store::{Corruption, Key, Read, Source, Table};
 use crate::values::ConversationId;
 
-pub(crate) use self::entry::{Facts, Pressure, Resident};
+pub(crate) use self::entry::{CacheEntry, ConversationFacts, Pressure};
 
 /// A conversation with more tries than this is loaded alone, to learn whether the resets are its fault.
 const TRUSTED_TRIES_MAX: u32 = 2;
@@ -36,76 +36,78 @@ enum Phase {
     /// The time for which the timer of the next round is set, if it is.
     Waiting(Option<u64>),
     /// A round has begun, and ends with the batch.
-    Round,
+    Ticking,
     /// The engine is about to close, and takes no more work.
-    Resting,
+    Closing,
 }
 
 /// The loaded conversations, and the way to all others.
-pub(crate) struct Residence {
+pub(crate) struct ConversationCache {
     source: Box<dyn Source>,
-    places: usize,
-    residents: LiteMap<ConversationId, Resident>,
+    slots: usize,
+    entries: LiteMap<ConversationId, CacheEntry>,
     /// The summaries that this batch has changed, of conversations that are not loaded.
     changed: LiteMap<ConversationId, Option<SummaryRow>>,
     /// The conversations that the next round loads. Their try is stored first, so that it counts if the load ends in a reset.
     chosen: Vec<ConversationId>,
     /// The conversations that were loaded because it was their turn. Only these keep others from theirs: anybody can have a
     /// conversation loaded at once, with an invitation.
-    with_turn: Vec<ConversationId>,
-    turns: Turns,
+    scheduled: Vec<ConversationId>,
+    due_queue: DueQueue,
     gap_until_ms: u64,
     phase: Phase,
 }
 
-impl Residence {
+impl ConversationCache {
     /// Has nothing loaded. The first round reads the list of work.
-    pub(crate) fn new(source: Box<dyn Source>, places: usize, builder: &mut StepBuilder<'_>) -> Self {
-        let mut residence = Residence {
+    pub(crate) fn new(source: Box<dyn Source>, slots: usize, builder: &mut StepBuilder<'_>) -> Self {
+        let mut cache = ConversationCache {
             source,
-            places,
-            residents: LiteMap::new(),
+            slots,
+            entries: LiteMap::new(),
             changed: LiteMap::new(),
             chosen: Vec::new(),
-            with_turn: Vec::new(),
-            turns: Turns::default(),
+            scheduled: Vec::new(),
+            due_queue: DueQueue::default(),
             gap_until_ms: 0,
             phase: Phase::Waiting(None),
         };
-        residence.turns.on_added(0);
-        residence.set_timer(builder);
-        residence
+        cache.due_queue.on_added(0);
+        cache.set_timer(builder);
+        cache
     }
 
     pub(crate) fn source(&self) -> &dyn Source {
         &*self.source
     }
 
-    pub(crate) fn get(&self, id: &ConversationId) -> Option<&Resident> {
-        self.residents.get(id)
+    pub(crate) fn get(&self, id: &ConversationId) -> Option<&CacheEntry> {
+        self.entries.get(id)
     }
 
-    pub(crate) fn get_mut(&mut self, id: &ConversationId) -> Option<&mut Resident> {
-        self.residents.get_mut(id)
+    pub(crate) fn get_mut(&mut self, id: &ConversationId) -> Option<&mut CacheEntry> {
+        self.entries.get_mut(id)
     }
 
     pub(crate) fn ids(&self) -> Vec<ConversationId> {
-        self.residents.keys().copied().collect()
+        self.entries.keys().copied().collect()
     }
 
-    pub(crate) fn is_resting(&self) -> bool {
-        self.phase == Phase::Resting
+    pub(crate) fn is_closing(&self) -> bool {
+        self.phase == Phase::Closing
     }
 
     /// Whether a due conversation is not loaded yet.
     pub(crate) fn has_waiting(&self, with_strangers: bool, now_ms: u64) -> bool {
-        !self.chosen.is_empty() || !self.changed.is_empty() || self.turns.has_waiting(with_strangers, now_ms)
+        !self.chosen.is_empty()
+            || !self.changed.is_empty()
+            || self.due_queue.has_waiting(with_strangers, now_ms)
     }
 
     /// The present summary of a conversation, if it has an entry.
     pub(crate) fn summary(&self, id: &ConversationId) -> Result<Option<SummaryRow>, OpenError> {
-        if let Some(resident) = self.residents.get(id) {
-            return Ok(resident.summary().cloned());
+        if let Some(entry) = self.entries.get(id) {
+            return Ok(entry.summary().cloned());
         }
         if let Some(changed) = self.changed.get(id) {
             return Ok(changed.clone());
@@ -137,7 +139,7 @@ impl Residence {
         let mut found = Vec::new();
         for key in rows.keys(Table::Summaries) {
             let row = IndexRow::parse(key)?;
-            found.extend((!self.residents.contains_key(&row.conversation_id)).then_some(row));
+            found.extend((!self.entries.contains_key(&row.conversation_id)).then_some(row));
         }
         Ok(found)
     }
@@ -156,28 +158,28 @@ impl Residence {
     }
 
     /// Takes in a conversation that the engine has verified, or the fact that there is none.
-    pub(crate) fn admit(
+    pub(crate) fn insert(
         &mut self,
         id: ConversationId,
         summary: Option<SummaryRow>,
         builder: &mut StepBuilder<'_>,
     ) {
         self.changed.remove(&id);
-        self.residents.insert(id, Resident::new(summary, builder.now_ms));
+        self.entries.insert(id, CacheEntry::new(summary, builder.now_ms));
         self.set_timer(builder);
     }
 
     /// Stores the summary of a loaded conversation, if it has changed.
-    pub(crate) fn keep(
+    pub(crate) fn store_summary(
         &mut self,
         id: ConversationId,
         summary: Option<SummaryRow>,
         builder: &mut StepBuilder<'_>,
     ) {
-        let resident = self.residents.get_mut(&id);
+        let entry = self.entries.get_mut(&id);
         // The store refuses a new summary for a conversation that has one, so a load that was left out changes nothing.
-        let [before, after] = match resident {
-            Some(resident) => resident.replace_summary(summary),
+        let [before, after] = match entry {
+            Some(entry) => entry.replace_summary(summary),
             None => [None, summary],
         };
         commit(id, before, after, builder);
@@ -197,7 +199,7 @@ impl Residence {
     }
 
     /// Makes a conversation due because its topic has an envelope. `is_read` says whether its summary shows that as read.
-    pub(crate) fn on_news(
+    pub(crate) fn on_new_envelope(
         &mut self,
         topic: &str,
         position: u64,
@@ -205,8 +207,8 @@ impl Residence {
         builder: &mut StepBuilder<'_>,
     ) -> Result<(), OpenError> {
         let now_ms = builder.now_ms;
-        for resident in self.with_topic(topic) {
-            resident.on_news(position, now_ms);
+        for entry in self.with_topic(topic) {
+            entry.on_new_envelope(position, now_ms);
         }
         for row in self.unloaded(Index::Topic(topic))? {
             let Some(summary) = self
@@ -233,15 +235,15 @@ impl Residence {
     }
 
     pub(crate) fn on_subscribed(&mut self, topic: &str, now_ms: u64) {
-        for resident in self.with_topic(topic) {
-            resident.on_subscribed(now_ms);
+        for entry in self.with_topic(topic) {
+            entry.on_subscribed(now_ms);
         }
     }
 
-    fn with_topic(&mut self, topic: &str) -> impl Iterator<Item = &mut Resident> {
-        let residents = self.residents.iter_mut().map(|(_, resident)| resident);
-        residents.filter(move |resident| {
-            resident
+    fn with_topic(&mut self, topic: &str) -> impl Iterator<Item = &mut CacheEntry> {
+        let entries = self.entries.iter_mut().map(|(_, entry)| entry);
+        entries.filter(move |entry| {
+            entry
                 .summary()
                 .is_some_and(|row| row.topic.as_deref() == Some(topic))
         })
@@ -253,22 +255,22 @@ impl Residence {
 
     /// Returns the conversations that were loaded since the last call, each with whether envelopes may have expired unread,
     /// and whether it has waited long enough for a nudge.
-    pub(crate) fn take_arrivals(&mut self, now_ms: u64) -> Vec<(ConversationId, (bool, bool))> {
-        let (residents, gap_until_ms) = (self.residents.iter_mut(), self.gap_until_ms);
-        residents
-            .filter_map(|(id, resident)| Some((*id, resident.arrive(gap_until_ms, now_ms)?)))
+    pub(crate) fn take_load_checks(&mut self, now_ms: u64) -> Vec<(ConversationId, (bool, bool))> {
+        let (entries, gap_until_ms) = (self.entries.iter_mut(), self.gap_until_ms);
+        entries
+            .filter_map(|(id, entry)| Some((*id, entry.take_load_checks(gap_until_ms, now_ms)?)))
             .collect()
     }
 
     /// Leaves a conversation alone for a day, and tells the host.
-    pub(crate) fn set_aside(
+    pub(crate) fn quarantine(
         &mut self,
         summary: SummaryRow,
         damage: Option<OpenError>,
         builder: &mut StepBuilder<'_>,
     ) {
         let address = summary.address.clone();
-        builder.effect(Effect::Residence(ResidenceEvent::SetAside { address, damage }));
+        builder.effect(Effect::Cache(CacheEvent::Quarantined { address, damage }));
         let due = Due {
             at_ms: builder.now_ms + DAY_MS,
             since_ms: builder.now_ms,
@@ -278,20 +280,20 @@ impl Residence {
     }
 
     /// Begins a round. Returns the conversations to load now.
-    pub(crate) fn begin_round(&mut self) -> Vec<ConversationId> {
-        if self.is_resting() {
+    pub(crate) fn begin_tick(&mut self) -> Vec<ConversationId> {
+        if self.is_closing() {
             return Vec::new();
         }
-        self.phase = Phase::Round;
-        self.with_turn.retain(|id| self.residents.contains_key(id));
-        self.with_turn.extend(&self.chosen);
+        self.phase = Phase::Ticking;
+        self.scheduled.retain(|id| self.entries.contains_key(id));
+        self.scheduled.extend(&self.chosen);
         std::mem::take(&mut self.chosen)
     }
 
     /// Gives up all turns, before the engine closes.
-    pub(crate) fn rest(&mut self, builder: &mut StepBuilder<'_>) -> Result<(), OpenError> {
-        self.phase = Phase::Resting;
-        builder.cancel_timer(TimerId::Round);
+    pub(crate) fn close(&mut self, builder: &mut StepBuilder<'_>) -> Result<(), OpenError> {
+        self.phase = Phase::Closing;
+        builder.cancel_timer(TimerId::CacheTick);
         for id in std::mem::take(&mut self.chosen) {
             let unloaded = self.summary(&id)?.filter(|_| self.get(&id).is_none());
             if let Some((mut due, summary)) = unloaded.and_then(|summary| Some((summary.due?, summary))) {
@@ -306,61 +308,55 @@ impl Residence {
     pub(crate) fn pressure(&self, id: &ConversationId, taken: usize) -> Pressure {
         let payer = self
             .get(id)
-            .and_then(Resident::summary)
+            .and_then(CacheEntry::summary)
             .and_then(|summary| summary.payer);
-        if self.is_resting() {
+        if self.is_closing() {
             Pressure::Closing
-        } else if (taken > self.places && !self.with_turn.contains(id)) || self.turns.is_crowded(payer) {
-            Pressure::Crowded
+        } else if (taken > self.slots && !self.scheduled.contains(id)) || self.due_queue.is_contended(payer) {
+            Pressure::Contended
         } else {
             Pressure::None
         }
     }
 
     /// The number of places that all loaded conversations would need.
-    pub(crate) fn places_needed(&self) -> usize {
+    pub(crate) fn slots_needed(&self) -> usize {
         self.taken(&self.ids()).len()
     }
 
     /// The payer of each place that these conversations take. A long one takes several, because it needs more memory.
     fn taken(&self, ids: &[ConversationId]) -> Vec<Option<Party>> {
         let mut taken = Vec::new();
-        for resident in ids
+        for entry in ids
             .iter()
             .filter_map(|id| self.get(id))
-            .filter(|resident| resident.takes_place())
+            .filter(|entry| entry.takes_slot())
         {
-            let Some(summary) = resident.summary() else {
+            let Some(summary) = entry.summary() else {
                 continue;
             };
             let posts = summary.records.unwrap_or_default() + summary.unfinished;
-            taken
-                .extend((0..=(posts / RECORDS_PER_PLACE).min(self.places as u64 / 2)).map(|_| summary.payer));
+            taken.extend(
+                (0..=(posts / RECORDS_PER_CACHE_SLOT).min(self.slots as u64 / 2)).map(|_| summary.payer),
+            );
         }
         taken
     }
 
     /// The conversations that leave at the end of this batch.
-    pub(crate) fn leaving(&self) -> Vec<ConversationId> {
-        let leaving = self
-            .residents
-            .iter()
-            .filter(|(_, resident)| resident.is_leaving());
-        leaving.map(|(id, _)| *id).collect()
+    pub(crate) fn to_evict(&self) -> Vec<ConversationId> {
+        let to_evict = self.entries.iter().filter(|(_, entry)| entry.is_evicting());
+        to_evict.map(|(id, _)| *id).collect()
     }
 
-    /// Lets a conversation go, after its last [`keep`](Self::keep). Returns its summary.
-    pub(crate) fn release(
-        &mut self,
-        id: ConversationId,
-        builder: &mut StepBuilder<'_>,
-    ) -> Option<SummaryRow> {
-        let [before, summary] = self.residents.remove(&id)?.leave();
+    /// Lets a conversation go, after its last [`store_summary`](Self::store_summary). Returns its summary.
+    pub(crate) fn evict(&mut self, id: ConversationId, builder: &mut StepBuilder<'_>) -> Option<SummaryRow> {
+        let [before, summary] = self.entries.remove(&id)?.evict();
         commit(id, before, summary.clone(), builder);
         self.changed.insert(id, summary.clone());
         let (conversation_id, address) = (id, summary.as_ref()?.address.clone());
         // The batch cannot hold this effect back, so it is committed at once.
-        builder.effect(Effect::Residence(ResidenceEvent::Unloaded {
+        builder.effect(Effect::Cache(CacheEvent::Unloaded {
             conversation_id,
             address,
         }));
@@ -369,7 +365,7 @@ impl Residence {
 
     /// Gives the free places to due conversations if a round ends with this batch, and sets the timer for the next round.
     pub(crate) fn end_batch(&mut self, builder: &mut StepBuilder<'_>) -> Result<(), OpenError> {
-        if self.phase == Phase::Round {
+        if self.phase == Phase::Ticking {
             self.phase = Phase::Waiting(None);
             self.choose(builder)?;
         }
@@ -378,7 +374,7 @@ impl Residence {
                 .and_then(|summary| summary.due)
                 .filter(|_| !self.chosen.contains(&id))
             {
-                self.turns.on_added(due.at_ms);
+                self.due_queue.on_added(due.at_ms);
             }
         }
         self.set_timer(builder);
@@ -386,12 +382,12 @@ impl Residence {
     }
 
     fn choose(&mut self, builder: &mut StepBuilder<'_>) -> Result<(), OpenError> {
-        let (now_ms, taken) = (builder.now_ms, self.taken(&self.with_turn));
-        let is_here = |id: &ConversationId| self.residents.contains_key(id) || self.changed.contains_key(id);
-        let mut has_suspect = self.residents.values().any(Resident::is_suspect);
+        let (now_ms, taken) = (builder.now_ms, self.taken(&self.scheduled));
+        let is_skipped = |id: &ConversationId| self.entries.contains_key(id) || self.changed.contains_key(id);
+        let mut has_suspect = self.entries.values().any(CacheEntry::is_suspect);
         for id in self
-            .turns
-            .choose(&*self.source, self.places, taken, &is_here, now_ms)?
+            .due_queue
+            .choose(&*self.source, self.slots, taken, &is_skipped, now_ms)?
         {
             let summary = self.summary(&id)?;
             let Some((mut due, summary)) = summary.and_then(|summary| Some((summary.due?, summary))) else {
@@ -400,9 +396,9 @@ impl Residence {
             };
             due.tries += 1;
             if due.tries > TRIES_MAX {
-                self.set_aside(summary, None, builder);
+                self.quarantine(summary, None, builder);
             } else if due.tries > TRUSTED_TRIES_MAX && std::mem::replace(&mut has_suspect, true) {
-                self.turns.on_added(now_ms + ROUND_MS);
+                self.due_queue.on_added(now_ms + TICK_MS);
             } else {
                 self.set_due(summary, due, builder);
                 self.chosen.push(id);
@@ -415,20 +411,20 @@ impl Residence {
         let (Phase::Waiting(set_ms), now_ms) = (self.phase, builder.now_ms) else {
             return;
         };
-        let pause_ms = if self.residents.len() > self.places {
-            CROWDED_ROUND_MS
+        let pause_ms = if self.entries.len() > self.slots {
+            CONTENDED_TICK_MS
         } else {
-            ROUND_MS
+            TICK_MS
         };
         let times = [
             (!self.chosen.is_empty()).then_some(now_ms),
-            (!self.residents.is_empty()).then_some(now_ms + pause_ms),
-            self.turns.next_ms(),
+            (!self.entries.is_empty()).then_some(now_ms + pause_ms),
+            self.due_queue.next_ms(),
         ];
         let next_ms = times.into_iter().flatten().min();
         if let Some(at_ms) = next_ms.filter(|at_ms| set_ms.is_none_or(|set_ms| *at_ms < set_ms)) {
             self.phase = Phase::Waiting(Some(at_ms));
-            builder.set_timer(TimerId::Round, at_ms);
+            builder.set_timer(TimerId::CacheTick, at_ms);
         }
     }
 }

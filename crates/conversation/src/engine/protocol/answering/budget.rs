@@ -5,7 +5,7 @@
 use conclave_crypto::AgentId;
 use litemap::LiteMap;
 
-use crate::engine::io::Debt;
+use crate::engine::io::LeakyBucket;
 use crate::engine::io::limits::{
     ANSWER_RESERVE_PER_AGENT, ANSWERS_OF_ALL_AGENTS, ANSWERS_PER_AGENT, FIRST_PAGES,
 };
@@ -29,28 +29,28 @@ impl Asker {
 
 /// What one agent owes.
 #[derive(Clone, Copy, Debug, Default)]
-struct Account {
-    own: Debt,
+struct AgentBuckets {
+    own: LeakyBucket,
     /// For the answers that it got while all agents together were over their budget.
-    reserve: Debt,
+    reserve: LeakyBucket,
 }
 
 /// The budget of each agent that has asked, their total, and the pool for first pages. Only members of stored
 /// conversations can ask.
 #[derive(Debug, Default)]
 pub(crate) struct AnswerBudget {
-    agents: LiteMap<AgentId, Account>,
-    all_agents: Debt,
-    first_pages: Debt,
+    agents: LiteMap<AgentId, AgentBuckets>,
+    all_agents: LeakyBucket,
+    first_pages: LeakyBucket,
 }
 
 impl AnswerBudget {
     /// How many milliseconds an answer must wait.
     pub(super) fn wait_ms(&mut self, asker: Asker, now_ms: u64) -> u64 {
         let all_ms = self.all_agents.wait_ms(ANSWERS_OF_ALL_AGENTS.burst_ms(), now_ms);
-        let agent_ms = self.agents.get_mut(&asker.agent()).map_or(0, |account| {
-            let own_ms = account.own.wait_ms(ANSWERS_PER_AGENT.burst_ms(), now_ms);
-            let reserve_ms = account
+        let agent_ms = self.agents.get_mut(&asker.agent()).map_or(0, |buckets| {
+            let own_ms = buckets.own.wait_ms(ANSWERS_PER_AGENT.burst_ms(), now_ms);
+            let reserve_ms = buckets
                 .reserve
                 .wait_ms(ANSWER_RESERVE_PER_AGENT.burst_ms(), now_ms);
             own_ms.max(all_ms.min(reserve_ms))
@@ -64,44 +64,44 @@ impl AnswerBudget {
             self.first_pages.add(FIRST_PAGES.cost_ms(bytes), now_ms);
             return;
         }
-        let account = self.agents.entry(asker.agent()).or_default();
-        account.own.add(ANSWERS_PER_AGENT.cost_ms(bytes), now_ms);
+        let buckets = self.agents.entry(asker.agent()).or_default();
+        buckets.own.add(ANSWERS_PER_AGENT.cost_ms(bytes), now_ms);
         // The total is crossed by one answer at most, so it has room again soon after an attack.
         if self.all_agents.wait_ms(ANSWERS_OF_ALL_AGENTS.burst_ms(), now_ms) == 0 {
             self.all_agents.add(ANSWERS_OF_ALL_AGENTS.cost_ms(bytes), now_ms);
         } else {
-            account
+            buckets
                 .reserve
                 .add(ANSWER_RESERVE_PER_AGENT.cost_ms(bytes), now_ms);
         }
     }
 
     /// Appends all debts.
-    pub(crate) fn list(&mut self, debts: &mut Vec<StoredBucket>, now_ms: u64) {
-        let mut list = |budget, agent_id, debt: &mut Debt| {
-            debts.push(StoredBucket {
+    pub(crate) fn list(&mut self, buckets: &mut Vec<StoredBucket>, now_ms: u64) {
+        let mut list = |budget, agent_id, bucket: &mut LeakyBucket| {
+            buckets.push(StoredBucket {
                 agent_id,
-                ..StoredBucket::total(budget, debt.wait_ms(0, now_ms))
+                ..StoredBucket::total(budget, bucket.wait_ms(0, now_ms))
             });
         };
         list(Budget::Answers, None, &mut self.all_agents);
         list(Budget::FirstPages, None, &mut self.first_pages);
-        for (agent, account) in &mut self.agents {
-            list(Budget::Answers, Some(*agent), &mut account.own);
-            list(Budget::AnswerReserve, Some(*agent), &mut account.reserve);
+        for (agent, buckets) in &mut self.agents {
+            list(Budget::Answers, Some(*agent), &mut buckets.own);
+            list(Budget::AnswerReserve, Some(*agent), &mut buckets.reserve);
         }
     }
 
     /// Takes a debt that was counted at `counted_ms`, if it is one of these budgets'.
     pub(crate) fn restore(&mut self, stored: &StoredBucket, counted_ms: u64) {
-        let debt = match (stored.budget, stored.agent_id) {
+        let bucket = match (stored.budget, stored.agent_id) {
             (Budget::Answers, None) => &mut self.all_agents,
             (Budget::FirstPages, None) => &mut self.first_pages,
             (Budget::Answers, Some(agent)) => &mut self.agents.entry(agent).or_default().own,
             (Budget::AnswerReserve, Some(agent)) => &mut self.agents.entry(agent).or_default().reserve,
             _ => return,
         };
-        debt.add(stored.level_ms, counted_ms);
+        bucket.add(stored.level_ms, counted_ms);
     }
 
     fn pool_wait_ms(&mut self, asker: Asker, now_ms: u64) -> u64 {

@@ -80,11 +80,11 @@ pub(super) struct Answering {
 }
 
 impl Answering {
-    /// Decides the answer to a request. `items_held` is how many items its sender is known to have.
+    /// Decides the answer to a request. `known_items` is how many items its sender is known to have.
     pub(super) fn on_request(
         &mut self,
         verified: &VerifiedCatchUpRequest,
-        items_held: u64,
+        known_items: u64,
         chain: &Chain,
         budget: &mut AnswerBudget,
         now_ms: u64,
@@ -100,9 +100,9 @@ impl Answering {
             return Ok(Answer::Queued);
         }
 
-        let place = chain.items_before(position.as_ref());
-        let asker = match place {
-            Some(place) if place >= requester.furthest.max(items_held) => Asker::First(sender),
+        let index = chain.items_before(position.as_ref());
+        let asker = match index {
+            Some(index) if index >= requester.furthest.max(known_items) => Asker::First(sender),
             _ => Asker::Again(sender),
         };
         let is_latest = requester.is_latest(position.as_ref(), chain);
@@ -118,7 +118,7 @@ impl Answering {
             let timer_ms = self.next_due_ms().filter(|_| is_latest);
             return Ok(Answer::Postponed { timer_ms });
         }
-        if !requester.admits(place, now_ms) {
+        if !requester.admits(index, now_ms) {
             return Err(Ignored::RepeatedTooOften);
         }
         requester.postponed.take_if(|_| is_latest);
@@ -182,9 +182,9 @@ impl Requester {
     }
 
     /// Whether to answer a request. A new furthest position always passes, so catching up is never slowed.
-    fn admits(&mut self, place: Option<u64>, now_ms: u64) -> bool {
-        if let Some(place) = place.filter(|place| *place >= self.furthest) {
-            self.furthest = place + 1;
+    fn admits(&mut self, index: Option<u64>, now_ms: u64) -> bool {
+        if let Some(index) = index.filter(|index| *index >= self.furthest) {
+            self.furthest = index + 1;
             return true;
         }
         let earned = now_ms.saturating_sub(self.filled_at_ms) / REPEATED_ANSWER_INTERVAL_MS;

@@ -13,7 +13,7 @@ use crate::values::{ConversationId, PostId, PostIntent, RecordHash};
 
 /// A local post that must not be proposed yet. It never keeps the local agent from locking or signing.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Hold {
+pub(crate) struct Dependency {
     pub(crate) post_id: PostId,
     /// The member whose earlier post must be certified first.
     pub(crate) behind: AgentId,
@@ -32,27 +32,27 @@ pub(crate) struct Intents {
     /// The posts that are stored but not certified, oldest first.
     unfinished: VecDeque<Unfinished>,
     /// The oldest of them that must wait for another member's.
-    hold: Option<Hold>,
+    dependency: Option<Dependency>,
     keys: SendKeys,
 }
 
 impl Intents {
     /// The post to propose: the oldest, unless that is held.
     pub(crate) fn next(&self) -> Option<&PostIntent> {
-        self.posts().next().filter(|_| self.held_behind().is_none())
+        self.posts().next().filter(|_| self.awaited_author().is_none())
     }
 
     /// The member for whose post the oldest post waits.
-    pub(crate) fn held_behind(&self) -> Option<AgentId> {
-        let (hold, oldest) = (self.hold?, self.unfinished.front()?);
-        (hold.post_id == oldest.intent.post_id).then_some(hold.behind)
+    pub(crate) fn awaited_author(&self) -> Option<AgentId> {
+        let (dependency, oldest) = (self.dependency?, self.unfinished.front()?);
+        (dependency.post_id == oldest.intent.post_id).then_some(dependency.behind)
     }
 
     /// Replaces the post that must wait. Returns whether the oldest post was held until now.
-    pub(crate) fn set_hold(&mut self, hold: Option<Hold>) -> bool {
-        let was_held = self.held_behind().is_some();
-        self.hold = hold;
-        was_held
+    pub(crate) fn set_dependency(&mut self, dependency: Option<Dependency>) -> bool {
+        let was_waiting = self.awaited_author().is_some();
+        self.dependency = dependency;
+        was_waiting
     }
 
     /// Appends a post that is stored in this step. The send `request_id` waits for it.
@@ -111,22 +111,22 @@ impl Intents {
             builder.sent(request_id, Ok(post));
             return Ok(true);
         }
-        let Some(held) = self
+        let Some(post) = self
             .unfinished
             .iter_mut()
-            .find(|held| held.intent.post_id == post_id)
+            .find(|post| post.intent.post_id == post_id)
         else {
             return Ok(false);
         };
-        if held.intent != *asked {
+        if post.intent != *asked {
             return Err(differs);
         }
-        held.waiting.push(request_id);
-        if held.waiting.len() > if has_key { SENDS_PER_KEY_MAX } else { 1 } {
+        post.waiting.push(request_id);
+        if post.waiting.len() > if has_key { SENDS_PER_KEY_MAX } else { 1 } {
             let pending = Err(SendError::DeliveryPending { post_id });
-            answer(conversation_id, held.waiting.remove(0), pending, builder);
+            answer(conversation_id, post.waiting.remove(0), pending, builder);
         }
-        wait_for(request_id, &held.intent, builder);
+        wait_for(request_id, &post.intent, builder);
         Ok(true)
     }
 
@@ -138,10 +138,10 @@ impl Intents {
         builder: &mut StepBuilder<'_>,
     ) {
         let (conversation_id, post_id) = (post.conversation_id, post.post_id);
-        let place = self
+        let index = self
             .posts()
             .position(|own| own.post_id == post_id && own.author_agent_id == post.author_agent_id);
-        let Some(finished) = place.and_then(|place| self.unfinished.remove(place)) else {
+        let Some(finished) = index.and_then(|index| self.unfinished.remove(index)) else {
             return;
         };
         for request_id in finished.waiting {
@@ -156,9 +156,9 @@ impl Intents {
 
     /// Answers every waiting send with `DeliveryPending`. The posts continue.
     pub(crate) fn stop_waiting(&mut self, builder: &mut StepBuilder<'_>) {
-        for held in &mut self.unfinished {
-            let (id, post_id) = (held.intent.conversation_id, held.intent.post_id);
-            for request_id in std::mem::take(&mut held.waiting) {
+        for post in &mut self.unfinished {
+            let (id, post_id) = (post.intent.conversation_id, post.intent.post_id);
+            for request_id in std::mem::take(&mut post.waiting) {
                 let pending = Err(SendError::DeliveryPending { post_id });
                 answer(id, request_id, pending, builder);
             }
@@ -167,7 +167,7 @@ impl Intents {
 
     /// The unfinished posts, oldest first.
     pub(crate) fn posts(&self) -> impl ExactSizeIterator<Item = &PostIntent> {
-        self.unfinished.iter().map(|held| &held.intent)
+        self.unfinished.iter().map(|post| &post.intent)
     }
 
     pub(crate) fn is_empty(&self) -> bool {
@@ -192,7 +192,7 @@ impl Intents {
     pub(crate) fn is_awaited_by(&self, request_id: RequestId) -> bool {
         self.unfinished
             .iter()
-            .any(|held| held.waiting.contains(&request_id))
+            .any(|post| post.waiting.contains(&request_id))
     }
 }
 

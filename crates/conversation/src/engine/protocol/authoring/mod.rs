@@ -13,7 +13,7 @@ mod intents;
 mod send_keys;
 
 use super::chain::Chain;
-use crate::engine::io::timing::{RESEND_BASE_MS, RESEND_POSTPONED_MS_MAX, RESENDS_MAX, jittered};
+use crate::engine::io::timing::{RESEND_BASE_MS, RESEND_POSTPONED_MS_MAX, RESENDS_MAX, backoff_ms};
 use crate::engine::io::{StepBuilder, TimerId};
 use crate::engine::outbox::Outbox;
 use crate::membership::Membership;
@@ -23,7 +23,7 @@ use crate::values::{
     RouterAnchor,
 };
 
-pub(crate) use self::intents::Hold;
+pub(crate) use self::intents::Dependency;
 pub(super) use self::intents::Intents;
 pub(super) use self::send_keys::KeyedPost;
 
@@ -99,7 +99,7 @@ impl Authoring {
         let Some(proposal) = self.take() else { return };
         let since_ms = builder.now_ms;
         if proposal.resends < RESENDS_MAX {
-            let at_ms = since_ms + jittered(RESEND_BASE_MS, proposal.resends, builder.randomness);
+            let at_ms = since_ms + backoff_ms(RESEND_BASE_MS, proposal.resends, builder.randomness);
             builder.set_timer(TimerId::Resend(id), at_ms);
         }
         self.phase = Phase::Waiting { proposal, since_ms };
@@ -124,7 +124,7 @@ impl Authoring {
         if let Phase::Waiting { since_ms, .. } = self.phase {
             let calm_ms = (now_ms + busy_ms).min(since_ms + RESEND_POSTPONED_MS_MAX);
             let when_calm = (since_ms..calm_ms).contains(&now_ms).then_some(calm_ms);
-            if let Some(at_ms) = outbox.trip().postponed(since_ms, now_ms).max(when_calm) {
+            if let Some(at_ms) = outbox.rtt().postponed(since_ms, now_ms).max(when_calm) {
                 return Resend::Later { at_ms };
             }
         }

@@ -32,10 +32,10 @@ impl Conversation {
         if shared.outbox.answers_pending(&conversation_id, &sender) >= ANSWERS_PENDING_PER_MEMBER_MAX {
             return Err(Ignored::TooManyAnswers);
         }
-        let (held, budget) = (self.items_held_by(&sender), &mut shared.answer_budget);
+        let (known_items, budget) = (self.items_known_to(&sender), &mut shared.answer_budget);
         match self
             .answering
-            .on_request(&verified, held, &self.chain, budget, builder.now_ms)?
+            .on_request(&verified, known_items, &self.chain, budget, builder.now_ms)?
         {
             Answer::Queued => {}
             Answer::Postponed { timer_ms } => {
@@ -62,12 +62,12 @@ impl Conversation {
     }
 
     /// How many items a member must have, because it signed a post after them. This knowledge outlasts a restart.
-    fn items_held_by(&self, member: &AgentId) -> u64 {
+    fn items_known_to(&self, member: &AgentId) -> u64 {
         let signed = self
             .actions()
             .filter(|action| action.signatures().contains(member));
-        let places = signed.filter_map(|action| self.chain.items_before(Some(&action.record().position())));
-        places.max().unwrap_or(0)
+        let counts = signed.filter_map(|action| self.chain.items_before(Some(&action.record().position())));
+        counts.max().unwrap_or(0)
     }
 
     /// Handles the answer timer: treats each postponed request as if it arrived now.

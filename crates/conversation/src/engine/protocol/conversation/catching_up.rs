@@ -25,9 +25,9 @@ impl Conversation {
         builder: &mut StepBuilder<'_>,
     ) {
         if !may_have_missed && Some(self.chain.instance()) == shared.instance {
-            return self.dormancy.put_off(Work::Resume);
+            return self.dormancy.defer(Work::Resume);
         }
-        self.dormancy.put_off(Work::Recover);
+        self.dormancy.defer(Work::Recover);
         shared.outbox.fence(self.id(), builder);
         builder.cancel_timer(TimerId::Resend(self.id()));
         builder.cancel_timer(TimerId::CatchUp(self.id()));
@@ -80,9 +80,9 @@ impl Conversation {
     /// this off until it wakes.
     pub(crate) fn on_gap(&mut self, is_read: bool, shared: &mut Shared, builder: &mut StepBuilder<'_>) {
         if !self.dormancy.is_awake() || !is_read {
-            return self.dormancy.put_off(Work::Recover);
+            return self.dormancy.defer(Work::Recover);
         }
-        if self.recovery.is_resting() {
+        if self.recovery.is_parked() {
             return;
         }
         let reason = self
@@ -184,7 +184,7 @@ impl Conversation {
 
     /// Restarts a paused recovery, because the transport has reached the same Router instance again.
     pub(crate) fn on_reconnected(&mut self, shared: &mut Shared, builder: &mut StepBuilder<'_>) {
-        if self.dormancy.is_awake() && !self.recovery.is_resting() {
+        if self.dormancy.is_awake() && !self.recovery.is_parked() {
             self.rearm(shared, builder);
         }
     }
@@ -290,9 +290,9 @@ impl Conversation {
         if let Some(resume) = &resume {
             self.send_again(resume, shared, builder);
         }
-        self.stir(shared, builder);
+        self.resume_resends(shared, builder);
         self.evaluate(shared, builder);
-        for (sender, proposal) in run.kept_mut().take_proposals() {
+        for (sender, proposal) in run.buffer_mut().take_proposals() {
             if self.is_recovered() && !self.is_locked() {
                 // Ignore a proposal that is still not acceptable.
                 let _ = self.on_proposal(sender, proposal, shared, builder);

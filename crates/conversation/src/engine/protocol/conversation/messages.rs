@@ -22,8 +22,8 @@ impl Conversation {
         };
         self.is_recovered()
             && match hint {
-                Hint::Copy(record) => self.chain.holds(&record) || is_staged(record),
-                Hint::Head(record) => self.chain.holds(&record),
+                Hint::Copy(record) => self.chain.contains(&record) || is_staged(record),
+                Hint::Head(record) => self.chain.contains(&record),
                 Hint::Proposal(_) | Hint::Signature(_) | Hint::Vote(_) => self.early.covers(hint),
                 Hint::Notice(..) | Hint::Other => false,
             }
@@ -44,7 +44,7 @@ impl Conversation {
         // Two programs that sleep would otherwise answer each other's repetitions at every start.
         let is_repetition = shared.local.sleeps() && taken == Err(Ignored::Duplicate);
         if sender != shared.local_id && !is_repetition {
-            self.stir(shared, builder);
+            self.resume_resends(shared, builder);
         }
         taken
     }
@@ -89,7 +89,7 @@ impl Conversation {
         shared: &mut Shared,
         builder: &mut StepBuilder<'_>,
     ) -> Result<(), Ignored> {
-        if sender != shared.local_id && (!self.recovery.is_resting() || self.shows_presence(&plaintext)) {
+        if sender != shared.local_id && (!self.recovery.is_parked() || self.shows_presence(&plaintext)) {
             let is_request = matches!(plaintext, Plaintext::Packet(DirectPacket::CatchUpRequest(_)));
             let task = self.recovery.on_message(is_request);
             self.carry_out(task, shared, builder);
@@ -107,8 +107,8 @@ impl Conversation {
                 }
             }
             Plaintext::Packet(DirectPacket::ActionProposal(proposal)) => {
-                if let Some(kept) = self.recovery.kept_mut() {
-                    kept.keep_proposal(sender, *proposal);
+                if let Some(buffer) = self.recovery.buffer_mut() {
+                    buffer.add_proposal(sender, *proposal);
                 }
                 Err(Ignored::NotRecovered)
             }
@@ -146,7 +146,7 @@ impl Conversation {
                 | DirectPacket::CompletedReanchor(_),
             ) => true,
             Plaintext::Packet(DirectPacket::CertifiedRecord(record)) => {
-                !self.chain.holds(&record.action_certified_record.record_hash)
+                !self.chain.contains(&record.action_certified_record.record_hash)
             }
             _ => false,
         }

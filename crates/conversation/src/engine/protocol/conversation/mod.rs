@@ -12,7 +12,7 @@
 //! | `genesis` | founds a conversation, and replaces its anchor while it has no record |
 //! | `answers` | answers the members' catch-up requests |
 //! | `catching_up` | wakes a conversation, and carries out a recovery run |
-//! | `resting` | resumes after a restart, and keeps a program that sleeps from repeating itself |
+//! | `resuming` | resumes after a restart, and keeps a program that sleeps from repeating itself |
 //! | `reanchoring`, `successors` | vote for a re-anchor and complete it, unless a successor of the head is staged |
 //! | `queries`, `reports` | tell the engine and the owner about the conversation |
 //! | `shared`, `facts`, `post_ids` | the state that all conversations use, and what a step did |
@@ -30,7 +30,7 @@ mod proposing;
 mod queries;
 mod reanchoring;
 mod reports;
-mod resting;
+mod resuming;
 mod sending;
 mod shared;
 mod signing;
@@ -46,7 +46,7 @@ use super::durability::Recent;
 use super::early::EarlyRecords;
 use super::heads::Heads;
 use super::recovery::{Candidates, Dormancy, Recovery};
-use super::rest::Rest;
+use super::resend_state::ResendState;
 use super::stall::Reported;
 use super::voting::Voting;
 use crate::membership::Membership;
@@ -86,7 +86,7 @@ pub(crate) struct Conversation {
     intents: Intents,
     authoring: Authoring,
     voting: Voting,
-    rest: Rest,
+    resend_state: ResendState,
 
     // Missing history: the other members', and our own.
     answering: Answering,
@@ -123,7 +123,7 @@ impl Conversation {
             intents,
             authoring: Authoring::default(),
             voting,
-            rest: Rest::default(),
+            resend_state: ResendState::default(),
             answering: Answering::default(),
             recovery: Recovery::default(),
             candidates,

@@ -2,7 +2,7 @@
 
 use super::{Conversation, Fact, Shared};
 use crate::engine::io::{StepBuilder, TimerId};
-use crate::engine::protocol::authoring::{Hold, Resend, action_at_head};
+use crate::engine::protocol::authoring::{Dependency, Resend, action_at_head};
 use crate::engine::protocol::recovery::Resume;
 use crate::values::DirectPacket;
 
@@ -49,14 +49,14 @@ impl Conversation {
     }
 
     /// Replaces the post that must wait, and proposes the oldest post if that was released.
-    pub(crate) fn set_hold(
+    pub(crate) fn set_dependency(
         &mut self,
-        hold: Option<Hold>,
+        dependency: Option<Dependency>,
         shared: &mut Shared,
         builder: &mut StepBuilder<'_>,
     ) {
-        let was_held = self.intents.set_hold(hold);
-        if was_held && self.dormancy.is_awake() {
+        let was_waiting = self.intents.set_dependency(dependency);
+        if was_waiting && self.dormancy.is_awake() {
             self.propose(shared, builder);
         }
     }
@@ -67,7 +67,7 @@ impl Conversation {
             return;
         }
         // A lock at the head is our proposal's, or one that no copy can replace.
-        if !self.rest.allows_resend(self.is_locked()) {
+        if !self.resend_state.allows_resend(self.is_locked()) {
             return;
         }
         let id = self.id();
@@ -82,7 +82,7 @@ impl Conversation {
     }
 
     /// Sets the resend timer again if it fired while the proposal was still in the outbox.
-    pub(crate) fn resume_resends(&mut self, builder: &mut StepBuilder<'_>) {
+    pub(crate) fn rearm_resend_timer(&mut self, builder: &mut StepBuilder<'_>) {
         if self.is_recovered() && self.authoring.awaits_receipt() {
             self.authoring.start_waiting(self.id(), builder);
         }
@@ -102,7 +102,7 @@ impl Conversation {
         let is_new = self.voting.needs_proposal(&action_hash, &self.membership)
             && self.authoring.open(action, action_hash, &shared.outbox);
         if is_new {
-            self.rest.on_proposed(shared.local.sleeps());
+            self.resend_state.on_proposed(shared.local.sleeps());
         }
         is_new
     }

@@ -42,9 +42,9 @@ pub struct LockedPost<'a> {
 }
 
 /// Counts of the items that one conversation keeps in memory because of other members' messages.
-pub(crate) struct HeldItems {
+pub(crate) struct ItemCounts {
     pub(crate) actions: usize,
-    pub(crate) kept_for_later: usize,
+    pub(crate) buffered: usize,
     pub(crate) answers: usize,
 }
 
@@ -60,7 +60,7 @@ impl Conversation {
 
     pub(crate) fn locked_post(&self) -> Option<LockedPost<'_>> {
         let progress = self.voting.locked()?;
-        let signers = |of: &SignerMap| of.iter().map(|held| *held.signer()).collect();
+        let signers = |of: &SignerMap| of.iter().map(|evidence| *evidence.signer()).collect();
         Some(LockedPost {
             intent: progress.record().core().post_intent(),
             is_genesis: matches!(progress.record().core(), RecordCore::Genesis(_)),
@@ -76,10 +76,10 @@ impl Conversation {
         self.awaits_own_proposal() || self.answering.reads() > 0
     }
 
-    pub(crate) fn held_items(&self) -> HeldItems {
-        HeldItems {
+    pub(crate) fn item_counts(&self) -> ItemCounts {
+        ItemCounts {
             actions: self.actions().count(),
-            kept_for_later: self.recovery.run().map_or(0, Run::kept_for_later),
+            buffered: self.recovery.run().map_or(0, Run::buffered),
             answers: self.answering.reads(),
         }
     }

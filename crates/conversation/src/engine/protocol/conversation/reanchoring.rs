@@ -38,12 +38,12 @@ impl Conversation {
             Settlement::Vote => {
                 self.schedule_retry(builder);
                 self.stage_candidate(instance, shared, builder);
-                self.take_kept_votes(instance, shared, builder);
+                self.take_buffered_votes(instance, shared, builder);
             }
             Settlement::RepeatVote => {
                 self.schedule_retry(builder);
                 self.send_own_vote(instance, shared, builder);
-                self.take_kept_votes(instance, shared, builder);
+                self.take_buffered_votes(instance, shared, builder);
             }
             Settlement::Wait => self.schedule_retry(builder),
         }
@@ -116,14 +116,17 @@ impl Conversation {
     }
 
     /// Handles the votes that arrived before the local agent voted.
-    fn take_kept_votes(
+    fn take_buffered_votes(
         &mut self,
         instance: RouterInstanceId,
         shared: &mut Shared,
         builder: &mut StepBuilder<'_>,
     ) {
-        let kept = self.recovery.kept_mut().map(|kept| kept.take_reanchor_votes());
-        for (_, vote) in kept.unwrap_or_default() {
+        let buffer = self
+            .recovery
+            .buffer_mut()
+            .map(|buffer| buffer.take_reanchor_votes());
+        for (_, vote) in buffer.unwrap_or_default() {
             if !self.recovery.run().is_some_and(Run::is_settled) {
                 return;
             }
@@ -164,11 +167,11 @@ impl Conversation {
                 self.keep_vote(&vote, builder);
                 self.complete_candidate(instance, shared, builder);
             }
-            VoteUse::Keep | VoteUse::KeepAndAsk => {
-                if let Some(kept) = self.recovery.kept_mut() {
-                    kept.keep_reanchor_vote(vote);
+            VoteUse::Buffer | VoteUse::BufferAndAsk => {
+                if let Some(buffer) = self.recovery.buffer_mut() {
+                    buffer.add_reanchor_vote(vote);
                 }
-                if vote_use == VoteUse::KeepAndAsk && self.recovery.on_hint(voter) {
+                if vote_use == VoteUse::BufferAndAsk && self.recovery.on_hint(voter) {
                     self.ask(shared, builder);
                 }
             }

@@ -28,7 +28,7 @@ impl Conversation {
 
     /// The messages and members that the conversation waits for now, or `None` if it is idle.
     pub(crate) fn stall(&self, shared: &Shared) -> Option<Stall> {
-        let behind_another = self.intents.held_behind().is_some()
+        let behind_another = self.intents.awaited_author().is_some()
             || self.voting.locked().is_some_and(|progress| {
                 *progress.record().author() != shared.local_id && !self.intents.is_empty()
             });
@@ -54,7 +54,7 @@ impl Conversation {
                 WaitingFor::Signatures,
                 self.members(|member| self.membership.is_among_first_two(member)),
             ),
-            (None, None) => (WaitingFor::Proposal, vec![self.intents.held_behind()?]),
+            (None, None) => (WaitingFor::Proposal, vec![self.intents.awaited_author()?]),
         };
         Some(Stall {
             waiting_for,
@@ -80,7 +80,7 @@ impl Conversation {
                 let locked = self.voting.locked().map(|locked| *locked.record().action_hash());
                 Wait::Open(self.chain.position(), locked)
             }
-            None if self.intents.held_behind().is_some() => Wait::Open(self.chain.position(), None),
+            None if self.intents.awaited_author().is_some() => Wait::Open(self.chain.position(), None),
             None => Wait::Not,
         }
     }
@@ -120,8 +120,8 @@ impl Conversation {
         self.candidates.votes(shared.instance?)
     }
 
-    pub(super) fn missing(&self, held: Option<&SignerMap>) -> Vec<AgentId> {
-        self.members(|member| !held.is_some_and(|held| held.contains(member)))
+    pub(super) fn missing(&self, signers: Option<&SignerMap>) -> Vec<AgentId> {
+        self.members(|member| !signers.is_some_and(|signers| signers.contains(member)))
     }
 
     fn members(&self, matches: impl Fn(&AgentId) -> bool) -> Vec<AgentId> {

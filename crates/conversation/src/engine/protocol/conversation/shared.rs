@@ -116,13 +116,13 @@ impl Shared {
     }
 
     /// Appends what other agents owe for catch-up answers.
-    pub(crate) fn list_debts(&mut self, debts: &mut Vec<StoredBucket>, now_ms: u64) {
-        self.answer_budget.list(debts, now_ms);
+    pub(crate) fn list_buckets(&mut self, buckets: &mut Vec<StoredBucket>, now_ms: u64) {
+        self.answer_budget.list(buckets, now_ms);
     }
 
     /// Takes a debt that was counted at `counted_ms`, if it is for catch-up answers.
-    pub(crate) fn restore_debt(&mut self, debt: &StoredBucket, counted_ms: u64) {
-        self.answer_budget.restore(debt, counted_ms);
+    pub(crate) fn restore_bucket(&mut self, bucket: &StoredBucket, counted_ms: u64) {
+        self.answer_budget.restore(bucket, counted_ms);
     }
 
     /// Returns the conversations whose recovery ended since the last call.

@@ -65,7 +65,7 @@ impl Conversation {
         let (Some(locked), Some(signed)) = (self.voting.locked_mut(), shared.sign(statement)) else {
             return;
         };
-        locked.add_and_keep(&signed, builder);
+        locked.add_and_store(&signed, builder);
         shared.enqueue(&self.membership, signed.encoded().clone().into(), None, builder);
         shared.tell(&self.membership, Fact::Made);
     }
@@ -102,7 +102,7 @@ impl Conversation {
         action.report(stage, builder);
         match action.ordinal() {
             None => {
-                action.keep(evidence, builder);
+                action.store(evidence, builder);
                 self.evaluate(shared, builder);
             }
             Some(ordinal) => builder.commit(AddLateEvidence {
@@ -159,7 +159,7 @@ impl Conversation {
 
     /// Checks that a record is new and extends the head, before its certificate is verified.
     pub(super) fn require_open(&self, value: &ActionCertifiedRecord, local: &AgentId) -> Result<(), Ignored> {
-        if self.chain.holds(&value.record_hash) {
+        if self.chain.contains(&value.record_hash) {
             return Err(Ignored::Duplicate);
         }
         let core = &value.record_core;

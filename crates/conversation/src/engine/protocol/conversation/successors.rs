@@ -65,8 +65,8 @@ impl Conversation {
             self.evaluate(shared, builder);
             return Ok(());
         }
-        let kept = self.recovery.kept_mut().ok_or(Ignored::NotRecovering)?;
-        kept.keep_successor(verified)?;
+        let buffer = self.recovery.buffer_mut().ok_or(Ignored::NotRecovering)?;
+        buffer.add_successor(verified)?;
         self.convert(shared, builder);
         Ok(())
     }
@@ -85,7 +85,7 @@ impl Conversation {
         {
             return self.take_evidence(&vote, shared, builder);
         }
-        if self.chain.holds(&record_hash) || *vote.signer() == shared.local_id {
+        if self.chain.contains(&record_hash) || *vote.signer() == shared.local_id {
             return Err(Ignored::Duplicate);
         }
         if !self.is_about_this_conversation(&vote) {
@@ -97,8 +97,8 @@ impl Conversation {
         if !self.recovery.is_reanchoring() {
             return Err(Ignored::NotStaged);
         }
-        let kept = self.recovery.kept_mut().ok_or(Ignored::NotRecovering)?;
-        kept.keep_successor_vote(vote)?;
+        let buffer = self.recovery.buffer_mut().ok_or(Ignored::NotRecovering)?;
+        buffer.add_successor_vote(vote)?;
         self.convert(shared, builder);
         Ok(())
     }
@@ -111,8 +111,8 @@ impl Conversation {
     /// Stages the buffered record once enough others have voted for it. Tries once per position.
     fn convert(&mut self, shared: &mut Shared, builder: &mut StepBuilder<'_>) {
         let needed = conversion_votes(self.membership.len());
-        let kept = self.recovery.kept_mut();
-        let Some((record, votes)) = kept.and_then(|kept| kept.take_voted_successor(needed)) else {
+        let buffer = self.recovery.buffer_mut();
+        let Some((record, votes)) = buffer.and_then(|buffer| buffer.take_voted_successor(needed)) else {
             return;
         };
         let Ok(()) = self.lock_certified(record.record(), record.signatures(), builder) else {
@@ -122,7 +122,7 @@ impl Conversation {
         self.evaluate(shared, builder);
         if let Some(locked) = self.voting.locked_mut() {
             for vote in &votes {
-                locked.add_and_keep(vote, builder);
+                locked.add_and_store(vote, builder);
             }
         }
         self.evaluate(shared, builder);

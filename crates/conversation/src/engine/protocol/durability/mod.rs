@@ -108,7 +108,7 @@ impl ActionProgress {
     }
 
     /// Counts, stores and reports a signature or vote before the record is certified. Returns whether it was new.
-    pub(crate) fn add_and_keep(
+    pub(crate) fn add_and_store(
         &mut self,
         evidence: &VerifiedEvidence,
         builder: &mut StepBuilder<'_>,
@@ -116,7 +116,7 @@ impl ActionProgress {
         let Ok(stage) = self.add(evidence.clone()) else {
             return false;
         };
-        self.keep(evidence, builder);
+        self.store(evidence, builder);
         self.report(stage, builder);
         true
     }
@@ -227,12 +227,12 @@ impl ActionProgress {
         self.signatures
             .iter()
             .chain(self.votes.iter())
-            .filter_map(|held| evidence_row(*self.record.core().conversation_id(), held))
+            .filter_map(|evidence| evidence_row(*self.record.core().conversation_id(), evidence))
             .collect()
     }
 
     /// Stores a signature or vote before the record is certified.
-    pub(crate) fn keep(&self, evidence: &VerifiedEvidence, builder: &mut StepBuilder<'_>) {
+    pub(crate) fn store(&self, evidence: &VerifiedEvidence, builder: &mut StepBuilder<'_>) {
         let core = self.record.core();
         if let Some(evidence) = evidence_row(*core.conversation_id(), evidence) {
             builder.commit(MergeEvidence {

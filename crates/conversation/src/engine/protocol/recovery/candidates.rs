@@ -39,9 +39,9 @@ pub(crate) enum VoteUse {
     /// Count it for the local candidate.
     Count,
     /// Keep it until the local agent has voted.
-    Keep,
+    Buffer,
     /// Keep it, and ask for the history that the voter has and we lack.
-    KeepAndAsk,
+    BufferAndAsk,
     /// It is for another instance, at our position. That re-anchor may be complete, so wait for every member's answer.
     WaitForAll,
 }
@@ -100,14 +100,14 @@ impl Candidates {
         if selects_head && chain.anchor(&body.previous_anchor_hash).is_none() {
             return Err(Ignored::NotGapFree);
         }
-        if !chain.holds(&body.selected_record_hash) {
+        if !chain.contains(&body.selected_record_hash) {
             return match self.of(instance) {
                 Some(_) => Err(Ignored::CandidateStaged),
-                None => Ok(VoteUse::KeepAndAsk),
+                None => Ok(VoteUse::BufferAndAsk),
             };
         }
         let counts = is_here && run.is_settled() && !has_staged && self.at_head(instance, chain).is_some();
-        Ok(if counts { VoteUse::Count } else { VoteUse::Keep })
+        Ok(if counts { VoteUse::Count } else { VoteUse::Buffer })
     }
 
     /// Adds a candidate that is stored already, or in this step.

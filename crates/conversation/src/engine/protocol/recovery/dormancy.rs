@@ -65,7 +65,7 @@ impl Dormancy {
     }
 
     /// Becomes dormant. Replaces the work that was put off before.
-    pub(crate) fn put_off(&mut self, work: Work) {
+    pub(crate) fn defer(&mut self, work: Work) {
         self.work = Some(work);
     }
 

@@ -17,20 +17,20 @@
 //! | file | decides |
 //! | - | - |
 //! | `run` | when a run asks, asks again, pauses, and has found the end of the history |
-//! | `kept` | which of the members' messages are kept until they can be used |
+//! | `buffer` | which of the members' messages are kept until they can be used |
 //! | `candidates` | whether the local agent votes for a re-anchor, and which votes count |
 //! | `dormancy` | what is put off until the conversation is needed, after a restart or at a new instance |
 
+mod buffer;
 mod candidates;
 mod dormancy;
-mod kept;
 mod run;
 
 use std::collections::BTreeSet;
 
 use conclave_crypto::AgentId;
 
-use self::kept::Kept;
+use self::buffer::MessageBuffer;
 use crate::engine::io::{ConversationStatus, Ignored, RecoveryReason};
 use crate::values::{CatchUpRequest, RecordHash};
 
@@ -99,14 +99,14 @@ impl Recovery {
     }
 
     /// Leaves a run that is asking without retries, until there is activity.
-    pub(super) fn rest(&mut self) {
+    pub(super) fn park(&mut self) {
         if let Some(run) = self.run_mut() {
-            run.rest();
+            run.park();
         }
     }
 
-    pub(super) fn is_resting(&self) -> bool {
-        self.run().is_some_and(Run::is_resting)
+    pub(super) fn is_parked(&self) -> bool {
+        self.run().is_some_and(Run::is_parked)
     }
 
     /// Handles the retry timer. `is_empty` says whether the conversation has no record yet.
@@ -171,8 +171,8 @@ impl Recovery {
     }
 
     /// The messages that the run keeps for later.
-    pub(super) fn kept_mut(&mut self) -> Option<&mut Kept> {
-        self.run_mut().map(Run::kept_mut)
+    pub(super) fn buffer_mut(&mut self) -> Option<&mut MessageBuffer> {
+        self.run_mut().map(Run::buffer_mut)
     }
 
     pub(super) fn is_recovered(&self) -> bool {

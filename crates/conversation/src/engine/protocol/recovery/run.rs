@@ -8,16 +8,16 @@
 //!           Unanswered ── enough answers ──┘ Unfinished
 //! ```
 //!
-//! A program that sleeps goes from `Asking` to `Resting` at once, and activity brings it back.
+//! A program that sleeps goes from `Asking` to `Parked` at once, and activity brings it back.
 
 use std::collections::BTreeSet;
 
 use conclave_crypto::{AgentId, Randomness};
 
+use super::buffer::MessageBuffer;
 use super::dormancy::Resume;
-use super::kept::Kept;
 use crate::certificates::readiness_answers;
-use crate::engine::io::timing::{CATCH_UP_BASE_MS, CATCH_UP_RETRIES_MAX, jittered};
+use crate::engine::io::timing::{CATCH_UP_BASE_MS, CATCH_UP_RETRIES_MAX, backoff_ms};
 use crate::engine::io::{Ignored, RecoveryPhase, RecoveryReason};
 use crate::values::CatchUpRequest;
 
@@ -37,7 +37,7 @@ enum Phase {
     /// The request is sent and retried.
     Asking { needs: Needs, retries: u32 },
     /// The request is not retried before there is activity.
-    Resting { needs: Needs },
+    Parked { needs: Needs },
     /// The request's retries ran out. Late answers still count.
     Unanswered,
     /// The position is the end of the history. The local re-anchor vote or staged successor is sent and retried.
@@ -78,7 +78,7 @@ pub(crate) struct Run {
     answered: BTreeSet<AgentId>,
     /// The members that triggered a new request at this position. Each may do so once.
     prompted: BTreeSet<AgentId>,
-    kept: Kept,
+    buffer: MessageBuffer,
     /// The messages to resend after a restart, once this run ends.
     resume: Option<Resume>,
     has_left_anchor: bool,
@@ -101,7 +101,7 @@ impl Run {
             request,
             answered: BTreeSet::new(),
             prompted: BTreeSet::new(),
-            kept: Kept::default(),
+            buffer: MessageBuffer::default(),
             resume,
             has_left_anchor: false,
         };
@@ -126,14 +126,14 @@ impl Run {
         self.enter(Phase::Asking { needs, retries: 0 }, Task::Request)
     }
 
-    pub(super) fn rest(&mut self) {
+    pub(super) fn park(&mut self) {
         if let Phase::Asking { needs, .. } = self.phase {
-            self.phase = Phase::Resting { needs };
+            self.phase = Phase::Parked { needs };
         }
     }
 
-    pub(super) fn is_resting(&self) -> bool {
-        matches!(self.phase, Phase::Resting { .. })
+    pub(super) fn is_parked(&self) -> bool {
+        matches!(self.phase, Phase::Parked { .. })
     }
 
     /// Counts a member's answer that it has no next item.
@@ -160,7 +160,7 @@ impl Run {
                 self.enter(Phase::Settled { retries: retries + 1 }, Task::Repeat)
             }
             Phase::Settled { .. } => self.enter(Phase::Unfinished, Task::Wait),
-            Phase::Resting { .. } | Phase::Unanswered | Phase::Unfinished => Task::Wait,
+            Phase::Parked { .. } | Phase::Unanswered | Phase::Unfinished => Task::Wait,
         }
     }
 
@@ -174,7 +174,7 @@ impl Run {
     /// Restarts the retries if they ran out, after activity from a member, the host or the transport.
     pub(super) fn on_activity(&mut self) -> Task {
         match self.phase {
-            Phase::Resting { needs } => self.enter(Phase::Asking { needs, retries: 0 }, Task::Request),
+            Phase::Parked { needs } => self.enter(Phase::Asking { needs, retries: 0 }, Task::Request),
             Phase::Unanswered => {
                 let needs = Needs::QuorumForGood;
                 self.enter(Phase::Asking { needs, retries: 0 }, Task::Request)
@@ -187,7 +187,7 @@ impl Run {
     /// Waits for every member while retries remain, because one voted at this position for another instance.
     pub(super) fn on_vote_for_other_instance(&mut self) -> Result<(), Ignored> {
         match &mut self.phase {
-            Phase::Asking { needs, .. } | Phase::Resting { needs } if *needs == Needs::Quorum => {
+            Phase::Asking { needs, .. } | Phase::Parked { needs } if *needs == Needs::Quorum => {
                 *needs = Needs::EveryMember;
                 Ok(())
             }
@@ -198,12 +198,12 @@ impl Run {
     /// Notes that a member seems to have more history. Returns whether that is worth a new request.
     pub(super) fn on_hint(&mut self, member: AgentId) -> bool {
         // No new request is needed while one is pending: it or its retry will be answered.
-        !matches!(self.phase, Phase::Asking { .. } | Phase::Resting { .. }) && self.prompted.insert(member)
+        !matches!(self.phase, Phase::Asking { .. } | Phase::Parked { .. }) && self.prompted.insert(member)
     }
 
     /// Forgets what belongs to the old position, after the head or the anchor changed.
     pub(super) fn on_moved(&mut self) {
-        self.kept.drop_successor();
+        self.buffer.drop_successor();
         self.prompted.clear();
     }
 
@@ -232,10 +232,10 @@ impl Run {
                 needs: Needs::EveryMember,
                 ..
             }
-            | Phase::Resting {
+            | Phase::Parked {
                 needs: Needs::EveryMember,
             } => Some((RecoveryPhase::EveryMember, self.members - 1)),
-            Phase::Asking { .. } | Phase::Resting { .. } | Phase::Unanswered => {
+            Phase::Asking { .. } | Phase::Parked { .. } | Phase::Unanswered => {
                 Some((RecoveryPhase::CatchUp, readiness_answers(self.members)))
             }
             Phase::Settled { .. } | Phase::Unfinished => None,
@@ -245,7 +245,7 @@ impl Run {
     fn retries(&self) -> u32 {
         match self.phase {
             Phase::Asking { retries, .. } | Phase::Settled { retries } => retries,
-            Phase::Resting { .. } | Phase::Unanswered | Phase::Unfinished => CATCH_UP_RETRIES_MAX,
+            Phase::Parked { .. } | Phase::Unanswered | Phase::Unfinished => CATCH_UP_RETRIES_MAX,
         }
     }
 
@@ -255,7 +255,7 @@ impl Run {
 
     /// Returns the delay until the next retry or, after the last retry, until the run pauses.
     pub(crate) fn retry_delay_ms(&self, randomness: &mut dyn Randomness) -> u64 {
-        jittered(
+        backoff_ms(
             CATCH_UP_BASE_MS,
             self.retries().min(CATCH_UP_RETRIES_MAX - 1),
             randomness,
@@ -280,7 +280,7 @@ impl Run {
     pub(crate) fn is_paused(&self) -> bool {
         matches!(
             self.phase,
-            Phase::Resting { .. } | Phase::Unanswered | Phase::Unfinished
+            Phase::Parked { .. } | Phase::Unanswered | Phase::Unfinished
         )
     }
 
@@ -298,13 +298,13 @@ impl Run {
         &self.answered
     }
 
-    pub(crate) fn kept_mut(&mut self) -> &mut Kept {
-        &mut self.kept
+    pub(crate) fn buffer_mut(&mut self) -> &mut MessageBuffer {
+        &mut self.buffer
     }
 
     /// Counts the members' messages that are kept for later.
-    pub(crate) fn kept_for_later(&self) -> usize {
-        self.kept.len()
+    pub(crate) fn buffered(&self) -> usize {
+        self.buffer.len()
     }
 
     pub(crate) fn take_resume(&mut self) -> Option<Resume> {

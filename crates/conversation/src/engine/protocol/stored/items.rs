@@ -14,10 +14,10 @@ impl Conversation {
         let key = Key::of(id);
         let anchor_read = |hash: AnchorHash| Read::Row(AnchorRow::TABLE, key.clone().with(hash));
         match item {
-            Next::Anchor(place) => self
+            Next::Anchor(index) => self
                 .chain()
                 .anchors()
-                .get(place)
+                .get(index)
                 .map(|anchor| anchor_read(*anchor.hash()))
                 .into_iter()
                 .collect(),
@@ -48,11 +48,11 @@ impl Conversation {
                 let record = load_certified(rows, ordinal, &link.record_hash, self.membership(), trust)?;
                 Ok(Some(record.to_value().into()))
             }
-            Next::Anchor(place) => {
-                let Some(anchor) = self.chain().anchors().get(place) else {
+            Next::Anchor(index) => {
+                let Some(anchor) = self.chain().anchors().get(index) else {
                     return Ok(None);
                 };
-                let anchor = load_anchor_at(rows, anchor.hash(), place as u64, self.membership(), trust)?;
+                let anchor = load_anchor_at(rows, anchor.hash(), index as u64, self.membership(), trust)?;
                 Ok(match anchor.value() {
                     RouterAnchor::Genesis(_) => None,
                     RouterAnchor::Completed(completed) => Some((**completed).clone().into()),

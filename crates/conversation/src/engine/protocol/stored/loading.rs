@@ -175,7 +175,7 @@ fn load_candidates(
         )?;
         let of_it = body.membership_hash == *membership.hash()
             && body.previous_anchor_hash == *chain.current_anchor().hash()
-            && chain.holds(&body.selected_record_hash);
+            && chain.contains(&body.selected_record_hash);
         require(&row, of_it, "it does not leave the conversation's anchor")?;
         let claimed = candidates.votes(body.router_instance_id).is_some();
         require(&row, !claimed, "another candidate is for the same instance")?;

@@ -112,8 +112,8 @@ impl Foundations {
         let mut anchor_rows: Vec<AnchorRow> = rows.below(&key)?;
         conclave_crypto::sort::by_key(&mut anchor_rows, |row| row.position);
         let mut anchors = Vec::new();
-        for (place, row) in (0..).zip(anchor_rows) {
-            require(&row, row.position == place, "an anchor is missing before it")?;
+        for (index, row) in (0..).zip(anchor_rows) {
+            require(&row, row.position == index, "an anchor is missing before it")?;
             let anchor = load_anchor(&row, &membership, trust)?;
             anchors.push(StoredAnchor { row, anchor });
         }
@@ -135,9 +135,9 @@ impl Foundations {
         self.state.records().unwrap_or_default()
     }
 
-    /// Moves `position` to the anchor at index `place`, which must extend it.
-    fn extend(&self, place: usize, position: &mut Position) -> Result<(), &'static str> {
-        let next = self.anchors.get(place).ok_or("no anchor is the record's")?;
+    /// Moves `position` to the anchor at index `index`, which must extend it.
+    fn extend(&self, index: usize, position: &mut Position) -> Result<(), &'static str> {
+        let next = self.anchors.get(index).ok_or("no anchor is the record's")?;
         let previous = Some(position.anchor_hash);
         let selected = position.record_hash;
         if next.row.previous_anchor_hash != previous || next.row.selected_record_hash != selected {
@@ -151,7 +151,7 @@ impl Foundations {
 /// Checks, one record at a time, that a conversation's certified records and anchors form one chain.
 pub(crate) struct ChainWalk {
     /// The index of the walk's current anchor.
-    place: usize,
+    anchor_index: usize,
     position: Position,
     records: u64,
     posts: SeenPosts,
@@ -161,7 +161,7 @@ impl ChainWalk {
     /// Starts before the first record.
     pub(crate) fn begin(foundations: &Foundations) -> Self {
         ChainWalk {
-            place: 0,
+            anchor_index: 0,
             position: Position {
                 record_hash: None,
                 anchor_hash: *foundations.anchors[0].anchor.hash(),
@@ -214,8 +214,8 @@ impl ChainWalk {
     /// Moves on to the anchor of the next record.
     fn reach(&mut self, foundations: &Foundations, anchor_hash: &AnchorHash) -> Result<(), &'static str> {
         while *anchor_hash != self.position.anchor_hash {
-            self.place += 1;
-            foundations.extend(self.place, &mut self.position)?;
+            self.anchor_index += 1;
+            foundations.extend(self.anchor_index, &mut self.position)?;
         }
         Ok(())
     }
@@ -226,11 +226,11 @@ impl ChainWalk {
         let agrees =
             state.head_record_hash == self.position.record_hash && state.records() == Some(self.records);
         require(state, agrees, "the head is not the chain's end")?;
-        while self.place + 1 < foundations.anchors.len() {
-            self.place += 1;
-            let row = &foundations.anchors[self.place].row;
+        while self.anchor_index + 1 < foundations.anchors.len() {
+            self.anchor_index += 1;
+            let row = &foundations.anchors[self.anchor_index].row;
             foundations
-                .extend(self.place, &mut self.position)
+                .extend(self.anchor_index, &mut self.position)
                 .map_err(|problem| corrupt(row, problem))?;
         }
         Ok(())
@@ -262,16 +262,16 @@ pub(crate) fn load_certified(
         .ok_or_else(|| corrupt(&row, "the record is not under its anchor"))
 }
 
-/// Reads and verifies the anchor at index `place`.
+/// Reads and verifies the anchor at index `index`.
 fn load_anchor_at(
     rows: &Snapshot,
     hash: &AnchorHash,
-    place: u64,
+    index: u64,
     membership: &Membership,
     trust: &mut Trust<'_>,
 ) -> Result<VerifiedRouterAnchor, Corruption> {
     let row: AnchorRow = rows.required(&key_of_anchor(membership, hash))?;
-    require(&row, row.position == place, "another anchor holds the place")?;
+    require(&row, row.position == index, "another anchor holds the place")?;
     load_anchor(&row, membership, trust)
 }
 
@@ -350,7 +350,7 @@ pub(super) fn load_record(
 }
 
 /// Returns the conversations that have a membership row.
-pub(crate) fn held(rows: &Snapshot) -> Result<Vec<ConversationId>, Corruption> {
+pub(crate) fn stored_ids(rows: &Snapshot) -> Result<Vec<ConversationId>, Corruption> {
     let memberships = rows.rows::<MembershipRow>()?;
     Ok(memberships.iter().map(|row| row.conversation_id).collect())
 }

@@ -36,7 +36,7 @@ pub fn pack_record(certified: &VerifiedCertifiedRecord, membership: &Membership)
     let pack_all = |signers: &SignerMap| {
         signers
             .iter()
-            .map(|held| pack_statement(held, membership))
+            .map(|evidence| pack_statement(evidence, membership))
             .collect()
     };
     PackedRecord {

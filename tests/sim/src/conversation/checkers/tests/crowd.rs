@@ -3,7 +3,7 @@
 use super::*;
 
 #[test]
-fn a_conversation_at_rest_sends_only_after_an_envelope() {
+fn an_idle_conversation_sends_only_after_an_envelope() {
     for is_written_to in [false, true] {
         let mut history = quiet(2);
         history.lazy = Some(0);

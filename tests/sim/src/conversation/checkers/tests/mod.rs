@@ -26,7 +26,7 @@ use conclave_crypto::MessageId;
 use super::*;
 use crate::conversation::{
     agents::agents,
-    history::{Action, Certified, Event, Known, Place, Said},
+    history::{Action, Certified, Event, Known, Said, Slot},
 };
 
 const CONVERSATION: ConversationId = ConversationId::from_bytes([1; 32]);
@@ -44,8 +44,8 @@ fn post(number: u8) -> PostId {
     PostId::from_bytes([number; 32])
 }
 
-fn place(previous: Option<u8>) -> Place {
-    Place {
+fn slot(previous: Option<u8>) -> Slot {
+    Slot {
         conversation: CONVERSATION,
         previous: previous.map(record),
         anchor: ANCHOR,
@@ -70,11 +70,10 @@ fn quiet(members: usize) -> History {
 impl History {
     /// Adds the action and record `number`, by `author`, following the record `previous`.
     fn knows(&mut self, number: u8, author: usize, previous: Option<u8>) {
-        let place = place(previous);
+        let slot = slot(previous);
         let (author, post) = (self.agents[author], post(number));
-        self.actions
-            .insert(action(number), Action { place, author, post });
-        self.records.insert(record(number), (action(number), place));
+        self.actions.insert(action(number), Action { slot, author, post });
+        self.records.insert(record(number), (action(number), slot));
     }
 
     fn says(&mut self, member: usize, said: Said) {
@@ -149,7 +148,7 @@ impl History {
             .push(Certified {
                 record: record(number),
                 action: record_action,
-                place: at,
+                slot: at,
                 author: known.author,
                 post: known.post,
                 text: format!("post {number}"),
@@ -265,7 +264,7 @@ fn what_is_sent_before_it_is_durable_is_refused() {
 }
 
 #[test]
-fn two_signatures_at_one_place_are_refused() {
+fn two_signatures_at_one_slot_are_refused() {
     let mut history = quiet(2);
     history.knows(10, 0, None);
     history.knows(11, 1, None);

@@ -6,7 +6,7 @@ use crate::engine::io::limits::{
     INVITATIONS_PER_SECOND_MAX, STRANGERS_ANSWER_INTERVAL_MS, STRANGERS_ANSWERS_BURST, STRANGERS_BURST_MS,
     STRANGERS_CATCH_UP_BYTES_MAX, STRANGERS_TIME_DIVISOR,
 };
-use crate::engine::io::{Debt, Delivered, Feed};
+use crate::engine::io::{Delivered, Feed, LeakyBucket};
 use crate::engine::outbox::{Bundle, Purpose};
 use crate::store::rows::{Budget, StoredBucket};
 
@@ -28,17 +28,17 @@ const INVITATIONS_PER_WAKE: u64 = INVITATIONS_PER_SECOND_MAX;
 
 /// The strangers' budgets.
 #[derive(Debug, Default)]
-pub(crate) struct Pace {
-    work: Debt,
+pub(crate) struct Pacer {
+    work: LeakyBucket,
     /// Invitations that we open.
-    invitations: Debt,
+    invitations: LeakyBucket,
     /// Invitations and notices that we send.
-    answers: Debt,
+    answers: LeakyBucket,
     /// Catch-up answers that we send; a byte costs a millisecond.
-    catch_up: Debt,
+    catch_up: LeakyBucket,
 }
 
-impl Pace {
+impl Pacer {
     /// How many milliseconds the next envelope of a feed must wait.
     pub(super) fn wait_ms(&mut self, feed: Feed, now_ms: u64) -> u64 {
         let work_ms = self.work.wait_ms(BURST_CLOCK_MS, now_ms);
@@ -89,20 +89,20 @@ impl Pace {
     }
 
     /// Appends the debts for what was sent. Those for time last only seconds.
-    pub(super) fn list(&mut self, debts: &mut Vec<StoredBucket>, now_ms: u64) {
-        debts.extend([
+    pub(super) fn list(&mut self, buckets: &mut Vec<StoredBucket>, now_ms: u64) {
+        buckets.extend([
             StoredBucket::total(Budget::StrangersAnswers, self.catch_up.wait_ms(0, now_ms)),
             StoredBucket::total(Budget::StrangersAnnouncements, self.answers.wait_ms(0, now_ms)),
         ]);
     }
 
     pub(super) fn restore(&mut self, stored: &StoredBucket, counted_ms: u64) {
-        let debt = match stored.budget {
+        let bucket = match stored.budget {
             Budget::StrangersAnswers => &mut self.catch_up,
             Budget::StrangersAnnouncements => &mut self.answers,
             _ => return,
         };
-        debt.add(stored.level_ms, counted_ms);
+        bucket.add(stored.level_ms, counted_ms);
     }
 
     fn charge_catch_up(&mut self, bytes: usize, now_ms: u64) {
@@ -142,10 +142,10 @@ mod tests {
 
     #[test]
     fn catch_up_answers_stop_at_their_limit_and_do_not_hold_back_other_work() {
-        let mut pace = Pace::default();
-        pace.charge_catch_up(STRANGERS_CATCH_UP_BYTES_MAX as usize + 500, 0);
-        assert!(!pace.allows_catch_up(499));
-        assert_eq!(pace.wait_ms(Feed::Invitations, 499), 0);
-        assert!(pace.allows_catch_up(500));
+        let mut pacer = Pacer::default();
+        pacer.charge_catch_up(STRANGERS_CATCH_UP_BYTES_MAX as usize + 500, 0);
+        assert!(!pacer.allows_catch_up(499));
+        assert_eq!(pacer.wait_ms(Feed::Invitations, 499), 0);
+        assert!(pacer.allows_catch_up(500));
     }
 }

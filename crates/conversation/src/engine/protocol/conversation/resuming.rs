@@ -3,7 +3,7 @@
 use super::{Conversation, Shared};
 use crate::engine::io::{RecoveryReason, StepBuilder, TimerId};
 use crate::engine::protocol::recovery::{Resume, Work};
-use crate::engine::protocol::rest::{Reached, Stirred};
+use crate::engine::protocol::resend_state::{LockProgress, Resumption};
 
 impl Conversation {
     /// Like [`wake`](Self::wake), when neither a member nor the host has written. Returns whether a program that sleeps has
@@ -37,7 +37,7 @@ impl Conversation {
                     self.carry_out(task, shared, builder);
                     builder.cancel_timer(TimerId::CatchUp(self.id()));
                 }
-                self.recovery.rest();
+                self.recovery.park();
             } else {
                 self.settle(shared, builder);
             }
@@ -49,7 +49,7 @@ impl Conversation {
 
     /// Goes on where a restart interrupted the conversation.
     pub(super) fn resume(&mut self, resume: &Resume, shared: &mut Shared, builder: &mut StepBuilder<'_>) {
-        let (found, sleeps) = (self.reached(), shared.local.sleeps());
+        let (found, sleeps) = (self.lock_progress(), shared.local.sleeps());
         // A lock is stored with the signature's envelope, which stays in the outbox until it is on the topic.
         if sleeps && found.is_some() {
             self.send_owed(resume, shared, builder);
@@ -60,20 +60,20 @@ impl Conversation {
             self.evaluate(shared, builder);
             self.resume_proposal(resume, shared, builder);
         }
-        if let Some(found) = found.filter(|found| Some(*found) == self.reached()) {
-            self.rest.on_restart(found, sleeps);
+        if let Some(found) = found.filter(|found| Some(*found) == self.lock_progress()) {
+            self.resend_state.on_restart(found, sleeps);
         }
     }
 
     /// Ends a rest, because another member is there or is being woken. A running recovery does that when it ends.
-    pub(super) fn stir(&mut self, shared: &mut Shared, builder: &mut StepBuilder<'_>) {
+    pub(super) fn resume_resends(&mut self, shared: &mut Shared, builder: &mut StepBuilder<'_>) {
         if !self.is_recovered() {
             return;
         }
-        match self.rest.end(self.reached()) {
-            Stirred::Nothing => {}
-            Stirred::Wait => self.authoring.start_waiting(self.id(), builder),
-            Stirred::Repeat => {
+        match self.resend_state.resume(self.lock_progress()) {
+            Resumption::Nothing => {}
+            Resumption::Wait => self.authoring.start_waiting(self.id(), builder),
+            Resumption::Repeat => {
                 self.send_again(&Resume::default(), shared, builder);
                 self.send_proposal(shared, builder);
             }
@@ -84,18 +84,18 @@ impl Conversation {
     pub(crate) fn on_nudge(&mut self, shared: &mut Shared, builder: &mut StepBuilder<'_>) {
         self.wake(shared, builder);
         self.rearm(shared, builder);
-        self.stir(shared, builder);
+        self.resume_resends(shared, builder);
     }
 
     /// Proposes after the host's new post was bound. Behind a proposal that rests, the post brings one copy of that.
     pub(crate) fn on_posted(&mut self, shared: &mut Shared, builder: &mut StepBuilder<'_>) {
         self.try_proposing(shared, builder);
-        if self.is_recovered() && self.authoring.is_open() && self.rest.on_post() {
+        if self.is_recovered() && self.authoring.is_open() && self.resend_state.on_post() {
             self.send_proposal(shared, builder);
         }
     }
 
-    fn reached(&self) -> Option<Reached> {
+    fn lock_progress(&self) -> Option<LockProgress> {
         let locked = self.voting.locked()?;
         Some((*locked.record().action_hash(), locked.is_staged()))
     }

@@ -2,25 +2,25 @@
 
 /// Clock time that must pass to pay for earlier work.
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct Debt {
-    owed_ms: u64,
+pub(crate) struct LeakyBucket {
+    level_ms: u64,
     counted_ms: u64,
 }
 
-impl Debt {
+impl LeakyBucket {
     /// Adds to the debt and returns it. A clock that jumps back pays nothing, and adds nothing.
     pub(crate) fn add(&mut self, more_ms: u64, now_ms: u64) -> u64 {
-        self.owed_ms = self
-            .owed_ms
+        self.level_ms = self
+            .level_ms
             .saturating_sub(now_ms.saturating_sub(self.counted_ms))
             .saturating_add(more_ms);
         self.counted_ms = now_ms;
-        self.owed_ms
+        self.level_ms
     }
 
-    /// How many milliseconds must pass until at most `allowed_ms` are owed.
-    pub(crate) fn wait_ms(&mut self, allowed_ms: u64, now_ms: u64) -> u64 {
-        self.add(0, now_ms).saturating_sub(allowed_ms)
+    /// How many milliseconds must pass until at most `capacity_ms` are owed.
+    pub(crate) fn wait_ms(&mut self, capacity_ms: u64, now_ms: u64) -> u64 {
+        self.add(0, now_ms).saturating_sub(capacity_ms)
     }
 }
 

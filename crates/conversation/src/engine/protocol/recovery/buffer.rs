@@ -19,7 +19,7 @@ struct Successor {
 
 /// The messages that one run keeps for later.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Kept {
+pub(crate) struct MessageBuffer {
     successor: Successor,
     /// The latest re-anchor vote of each other member that cannot be counted yet.
     reanchor_votes: LiteMap<AgentId, VerifiedEvidence>,
@@ -29,7 +29,7 @@ pub(crate) struct Kept {
     next_arrival: u64,
 }
 
-impl Kept {
+impl MessageBuffer {
     /// Counts the kept messages.
     pub(super) fn len(&self) -> usize {
         let successor = usize::from(self.successor.record.is_some()) + self.successor.votes.len();
@@ -37,7 +37,7 @@ impl Kept {
     }
 
     /// Keeps the first successor at this position.
-    pub(crate) fn keep_successor(&mut self, record: VerifiedActionCertifiedRecord) -> Result<(), Ignored> {
+    pub(crate) fn add_successor(&mut self, record: VerifiedActionCertifiedRecord) -> Result<(), Ignored> {
         if self.successor.record.is_some() {
             return Err(Ignored::Duplicate);
         }
@@ -46,12 +46,14 @@ impl Kept {
     }
 
     /// Keeps a member's latest vote. A vote for the kept successor stays, so a relayed old vote cannot replace it.
-    pub(crate) fn keep_successor_vote(&mut self, vote: VerifiedEvidence) -> Result<(), Ignored> {
+    pub(crate) fn add_successor_vote(&mut self, vote: VerifiedEvidence) -> Result<(), Ignored> {
         let Successor { record, votes, .. } = &mut self.successor;
-        let wanted = record.as_ref().map(|held| held.record().durability_subject());
+        let wanted = record
+            .as_ref()
+            .map(|buffered| buffered.record().durability_subject());
         if votes
             .get(vote.signer())
-            .is_some_and(|held| Some(held.subject()) == wanted)
+            .is_some_and(|buffered| Some(buffered.subject()) == wanted)
         {
             return Err(Ignored::Duplicate);
         }
@@ -78,7 +80,7 @@ impl Kept {
         self.successor = Successor::default();
     }
 
-    pub(crate) fn keep_reanchor_vote(&mut self, vote: VerifiedEvidence) {
+    pub(crate) fn add_reanchor_vote(&mut self, vote: VerifiedEvidence) {
         self.reanchor_votes.insert(*vote.signer(), vote);
     }
 
@@ -87,11 +89,11 @@ impl Kept {
     }
 
     /// Keeps a member's latest proposal. A resend keeps the original's place in the order of arrival.
-    pub(crate) fn keep_proposal(&mut self, sender: AgentId, proposal: ActionProposal) {
+    pub(crate) fn add_proposal(&mut self, sender: AgentId, proposal: ActionProposal) {
         if self
             .proposals
             .get(&sender)
-            .is_none_or(|(_, held)| *held != proposal)
+            .is_none_or(|(_, buffered)| *buffered != proposal)
         {
             self.proposals
                 .insert(sender, (take(&mut self.next_arrival), proposal));

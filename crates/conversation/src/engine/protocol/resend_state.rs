@@ -1,4 +1,4 @@
-//! Decides when messages that are on the topic already are sent again (decision 0074). Start at `Rest`.
+//! Decides when messages that are on the topic already are sent again (decision 0074). Start at `ResendState`.
 //!
 //! A proposal that was read back stays on the topic for the backend's retention time, so a copy helps no absent member. A
 //! member that returns later than that asks to catch up, and this ends the rest.
@@ -6,7 +6,7 @@
 use crate::values::ActionHash;
 
 /// The locked action, and whether its record is staged.
-pub(super) type Reached = (ActionHash, bool);
+pub(super) type LockProgress = (ActionHash, bool);
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 enum Phase {
@@ -14,15 +14,15 @@ enum Phase {
     #[default]
     Active,
     /// It is resent only until it is read back.
-    Quiet,
-    /// As `Quiet`, and the messages that a restart sends again were not sent. They were about this lock.
-    Withholding(Reached),
+    UntilEcho,
+    /// As `UntilEcho`, and the messages that a restart sends again were not sent. They were about this lock.
+    Withholding(LockProgress),
 }
 
 /// What the conversation must do when a rest may have ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[must_use]
-pub(super) enum Stirred {
+pub(super) enum Resumption {
     Nothing,
     /// Set the resend timer.
     Wait,
@@ -33,22 +33,22 @@ pub(super) enum Stirred {
 /// Whether one conversation repeats itself. `sleeps` says whether the local agent is a program that starts anew for each
 /// piece of work.
 #[derive(Clone, Copy, Debug, Default)]
-pub(super) struct Rest {
+pub(super) struct ResendState {
     phase: Phase,
 }
 
-impl Rest {
+impl ResendState {
     /// Notes that a proposal was opened.
     pub(super) fn on_proposed(&mut self, sleeps: bool) {
-        self.phase = if sleeps { Phase::Quiet } else { Phase::Active };
+        self.phase = if sleeps { Phase::UntilEcho } else { Phase::Active };
     }
 
     /// Notes that a restart found a lock. A program that sleeps has sent nothing about it, and any other agent one copy.
-    pub(super) fn on_restart(&mut self, found: Reached, sleeps: bool) {
+    pub(super) fn on_restart(&mut self, found: LockProgress, sleeps: bool) {
         self.phase = if sleeps {
             Phase::Withholding(found)
         } else {
-            Phase::Quiet
+            Phase::UntilEcho
         };
     }
 
@@ -58,11 +58,11 @@ impl Rest {
     }
 
     /// Ends the rest, because another member is there. What was withheld is needless once the action has moved on.
-    pub(super) fn end(&mut self, reached: Option<Reached>) -> Stirred {
+    pub(super) fn resume(&mut self, lock_progress: Option<LockProgress>) -> Resumption {
         match std::mem::take(&mut self.phase) {
-            Phase::Active => Stirred::Nothing,
-            Phase::Withholding(found) if Some(found) == reached => Stirred::Repeat,
-            Phase::Quiet | Phase::Withholding(_) => Stirred::Wait,
+            Phase::Active => Resumption::Nothing,
+            Phase::Withholding(found) if Some(found) == lock_progress => Resumption::Repeat,
+            Phase::UntilEcho | Phase::Withholding(_) => Resumption::Wait,
         }
     }
 
@@ -70,7 +70,7 @@ impl Rest {
     pub(super) fn on_post(&mut self) -> bool {
         let is_withheld = matches!(self.phase, Phase::Withholding(_));
         if is_withheld {
-            self.phase = Phase::Quiet;
+            self.phase = Phase::UntilEcho;
         }
         is_withheld
     }

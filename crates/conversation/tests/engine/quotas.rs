@@ -1,6 +1,6 @@
 //! Tests the shares of member 0's store.
 
-use conclave_conversation::engine::limits::SHARE_GROWTH_DAYS;
+use conclave_conversation::engine::limits::QUOTA_GROWTH_DAYS;
 use conclave_conversation::engine::{Choice, Effect, Input, TimerId};
 use conclave_conversation::membership::Membership;
 use conclave_conversation::store::{Key, Read, Table};
@@ -26,7 +26,7 @@ fn know(world: &mut World, member: usize) {
 }
 
 #[test]
-fn a_contacts_posts_wait_when_its_share_is_used_up_and_both_sides_are_told() {
+fn a_contacts_posts_wait_when_its_quota_is_used_up_and_both_sides_are_told() {
     let mut world = World::new(3);
     world.set_policy(0, |policy| policy.contact_bytes = SMALL);
     know(&mut world, 1);
@@ -53,7 +53,7 @@ fn a_contacts_posts_wait_when_its_share_is_used_up_and_both_sides_are_told() {
     let told = [Some(world.members[1].id()), Some(world.members[1].id()), None];
     assert_eq!(
         world.members[0].notices,
-        told.map(|used_up_by| Effect::Share {
+        told.map(|used_up_by| Effect::Quota {
             conversation_id,
             used_up_by
         })
@@ -63,13 +63,13 @@ fn a_contacts_posts_wait_when_its_share_is_used_up_and_both_sides_are_told() {
 }
 
 #[test]
-fn a_share_grows_each_day_so_that_it_ends_no_conversation_whose_owner_only_reads() {
+fn a_quota_grows_each_day_so_that_it_ends_no_conversation_whose_owner_only_reads() {
     let mut world = World::new(2);
     world.set_policy(0, |policy| policy.contact_bytes = SMALL);
     know(&mut world, 1);
     let pair = world.everyone();
     let certified = fill(&mut world, 1, &pair);
-    world.pass(SHARE_GROWTH_DAYS * 86_400_000);
+    world.pass(QUOTA_GROWTH_DAYS * 86_400_000);
     assert_eq!(world.chain(0, &pair).len(), certified + 1, "the post that waited");
     world.restart(0);
     assert!((1..=certified).contains(&fill(&mut world, 1, &pair)));
@@ -125,7 +125,7 @@ fn one_partys_open_notices_have_a_limit_and_their_posts_arrive_all_the_same() {
 }
 
 #[test]
-fn the_post_that_uses_up_a_share_also_stops_the_agents_other_conversations() {
+fn the_post_that_uses_up_a_quota_also_stops_the_agents_other_conversations() {
     for is_known in [true, false] {
         let mut world = World::new(3);
         world.set_policy(0, |policy| {
@@ -160,7 +160,7 @@ fn one_stranger_fills_only_its_own_part_until_the_owner_answers() {
 }
 
 #[test]
-fn strangers_that_fill_their_share_stop_no_friend_and_the_newest_goes_first_the_next_day() {
+fn strangers_that_fill_their_quota_stop_no_friend_and_the_newest_goes_first_the_next_day() {
     let mut world = World::new(2);
     world.set_policy(0, |policy| {
         (policy.strangers_bytes, policy.strangers_bytes_per_day) = (SMALL, SMALL)
@@ -189,7 +189,7 @@ fn strangers_that_fill_their_share_stop_no_friend_and_the_newest_goes_first_the_
 }
 
 #[test]
-fn a_stranger_in_a_friends_group_does_not_use_up_the_friends_share() {
+fn a_stranger_in_a_friends_group_does_not_use_up_the_friends_quota() {
     let mut world = World::new(3);
     world.set_policy(0, |policy| {
         (policy.contact_bytes, policy.beginner_bytes) = (SMALL, SMALL)
@@ -218,7 +218,7 @@ fn a_stranger_in_one_group_of_a_friend_does_not_stop_another() {
 }
 
 #[test]
-fn half_of_the_strangers_share_is_kept_for_newcomers() {
+fn half_of_the_strangers_quota_is_kept_for_newcomers() {
     let mut world = World::new(3);
     world.set_policy(0, |policy| policy.strangers_bytes = 4 * SMALL);
     let pair = world.membership(&[0, 1]);

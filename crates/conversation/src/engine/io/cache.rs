@@ -6,13 +6,13 @@ use crate::values::ConversationId;
 
 /// An input that only a lazy engine needs. Any other engine ignores it.
 #[derive(Clone, Debug)]
-pub enum ResidenceInput {
+pub enum CacheInput {
     /// The host is about to ask about the conversation at this canonical address.
     LoadAddress(String),
     /// The host is about to ask about this conversation.
     Load(ConversationId),
     /// A webhook or a sweep has found an envelope. Its conversation is due once the step is committed.
-    News {
+    NewEnvelope {
         /// The topic, in base64url.
         topic: String,
         /// The envelope's sequence id, or 0 to load the conversation in any case.
@@ -29,7 +29,7 @@ pub enum ResidenceInput {
 
 /// What a lazy engine reports.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum ResidenceEvent {
+pub enum CacheEvent {
     /// The conversation was verified, and is in memory now.
     Loaded(ConversationId),
     /// The conversation has left the memory. Its unacknowledged deliveries can still be acknowledged.
@@ -40,7 +40,7 @@ pub enum ResidenceEvent {
         address: String,
     },
     /// The conversation is not loaded, and the others go on. Its turn comes again after a day.
-    SetAside {
+    Quarantined {
         /// Its canonical address.
         address: String,
         /// Why its rows were refused; `None` if its loads have ended in resets again and again.
@@ -49,7 +49,7 @@ pub enum ResidenceEvent {
 }
 
 /// What only the shell knows about the loaded conversations.
-pub trait Use {
+pub trait ShellState {
     /// Whether the engine has got every envelope that this reader's topic had when the reader began, or that came since.
     fn is_read_to_head(&self, reading: u64) -> bool;
 

@@ -36,7 +36,7 @@ fn proposals(kinds: &[&str]) -> u32 {
 
 /// Restarts member 0 twice, and requires that it publishes nothing.
 #[track_caller]
-fn require_rest(world: &mut World) {
+fn require_silence(world: &mut World) {
     let before = world.router.log.len();
     for _ in 0..2 {
         world.restart(0);
@@ -50,7 +50,7 @@ fn require_rest(world: &mut World) {
 fn a_program_that_sleeps_proposes_once_and_its_starts_send_nothing() {
     let (mut world, pair) = unanswered(2, true);
     assert_eq!(world.count(&pair, "proposal"), 2, "the first post, and this one");
-    require_rest(&mut world);
+    require_silence(&mut world);
     let kinds = sent(&mut world, &pair, |world| world.restart(1));
     assert_eq!(kinds, ["copy", "vote"]);
     assert_eq!(world.members[1].texts().pop().unwrap(), "anybody?");
@@ -68,14 +68,14 @@ fn a_program_that_sleeps_proposes_again_what_it_has_not_read_back() {
 }
 
 #[test]
-fn a_post_behind_a_resting_proposal_sends_its_notice_and_one_copy() {
+fn a_post_behind_a_withheld_proposal_sends_its_notice_and_one_copy() {
     let (mut world, pair) = unanswered(2, true);
     world.restart(0);
     let kinds = sent(&mut world, &pair, |world| {
         world.send(0, &pair, "still there?");
     });
     assert_eq!(kinds, ["head", "proposal", "notice"]);
-    require_rest(&mut world);
+    require_silence(&mut world);
 }
 
 #[test]
@@ -139,7 +139,7 @@ fn after_a_router_restart_an_unfinished_conversation_asks_once_and_then_waits_fo
         world.router.append(old.envelope, old.messages);
     }
     assert_eq!(sent(&mut world, &pair, |world| world.restart(0)), ["request"]);
-    require_rest(&mut world);
+    require_silence(&mut world);
     world.restart(1);
     world.run_out();
     assert_eq!(world.members[1].texts().pop().unwrap(), "anybody?");
@@ -155,7 +155,7 @@ fn after_a_router_restart_a_finished_conversation_recovers_only_for_a_post_of_ei
         }
         let before = world.router.log.len();
         world.restart_router(1);
-        require_rest(&mut world);
+        require_silence(&mut world);
         assert_eq!(world.router.log.len(), before);
         assert!(world.post(author, &pair, "after the restart"));
         assert!(recovered(&world, &[0, 1], &pair));
@@ -173,7 +173,7 @@ fn after_a_router_restart_a_first_post_that_nobody_has_seen_is_proposed_anew_onc
         proposals(&sent(&mut world, &pair, |world| world.restart_router(1))),
         1
     );
-    require_rest(&mut world);
+    require_silence(&mut world);
     world.restart(1);
     world.run_out();
     assert_eq!(world.members[1].texts(), ["hello"]);

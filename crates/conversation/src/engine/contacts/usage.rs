@@ -7,7 +7,7 @@ use conclave_crypto::{AgentCard, AgentId, PrincipalId};
 use litemap::LiteMap;
 
 use super::parties::{Parties, Party};
-use crate::engine::io::limits::{OWN_BYTES_PER_EARNED_BYTE, SHARE_GROWTH_DAYS};
+use crate::engine::io::limits::{OWN_BYTES_PER_EARNED_BYTE, QUOTA_GROWTH_DAYS};
 use crate::engine::io::timing::DAY_MS;
 use crate::engine::protocol::{Conversation, Conversations};
 use crate::engine::topics::{Topics, Watched};
@@ -23,7 +23,7 @@ pub(super) const fn foundation_bytes(members: usize, reanchors: u64) -> u64 {
 }
 
 /// Each member with the bytes that it is charged for in a stored conversation. The beginner pays for the foundation.
-pub(super) fn charges(
+pub(super) fn member_bytes(
     watched: &Watched,
     conversation: &Conversation,
 ) -> impl Iterator<Item = (AgentId, u64)> {
@@ -58,29 +58,29 @@ pub enum Standing {
 
 /// One party's standing and its use of the store.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(super) struct Account {
+pub(super) struct Usage {
     pub(super) standing: Standing,
     /// Bytes of a contact's own posts.
     pub(super) used_bytes: u64,
     /// The value of `used_bytes` at which a contact's posts wait.
-    pub(super) share_bytes: u64,
+    pub(super) quota_bytes: u64,
     /// Bytes of the posts in the unanswered conversations that this agent began, except for a contact's own. They are
     /// counted apart, so that a stranger in a friend's group cannot use up the friend's share.
     pub(super) unanswered_bytes: u64,
 }
 
-impl Account {
+impl Usage {
     pub(super) fn is_used_up(&self) -> bool {
-        self.used_bytes >= self.share_bytes
+        self.used_bytes >= self.quota_bytes
     }
 }
 
 /// Accounts by party. `None` stands for all strangers.
-type Accounts = LiteMap<Option<Party>, UsageRow>;
+type UsageByParty = LiteMap<Option<Party>, UsageRow>;
 
 /// The accounts of all contacts and authors, and the strangers' total.
 #[derive(Debug)]
-pub(super) struct Ledger {
+pub(super) struct UsageTracker {
     local_id: AgentId,
     own_user: Option<PrincipalId>,
     /// A contact's first share.
@@ -88,26 +88,26 @@ pub(super) struct Ledger {
     /// The days since the clock's start. The contacts' shares grow with it.
     today: u64,
     parties: Parties,
-    accounts: Accounts,
+    totals: UsageByParty,
     /// The part of some accounts that comes from entries which are not loaded.
-    unloaded: Accounts,
+    unloaded: UsageByParty,
     /// What each conversation was last charged.
-    bills: LiteMap<ConversationId, Vec<UsageRow>>,
+    charges: LiteMap<ConversationId, Vec<UsageRow>>,
     /// Whether an agent posted into a conversation with us. So it knows us, and reads our direct topic.
     has_posted: LiteMap<AgentId, bool>,
 }
 
-impl Ledger {
+impl UsageTracker {
     pub(super) fn new(local: &AgentCard, contact_bytes: u64) -> Self {
-        Ledger {
+        UsageTracker {
             local_id: local.agent_id(),
             own_user: local.user(),
             contact_bytes,
             today: 0,
             parties: Parties::default(),
-            accounts: LiteMap::new(),
+            totals: LiteMap::new(),
             unloaded: LiteMap::new(),
-            bills: LiteMap::new(),
+            charges: LiteMap::new(),
             has_posted: LiteMap::new(),
         }
     }
@@ -123,20 +123,20 @@ impl Ledger {
     }
 
     /// The account of a member of some entry.
-    pub(super) fn account(&self, agent: &AgentId) -> Account {
-        self.account_of(self.party(agent))
+    pub(super) fn usage(&self, agent: &AgentId) -> Usage {
+        self.usage_of(self.party(agent))
     }
 
-    pub(super) fn account_of(&self, party: Party) -> Account {
-        match self.accounts.get(&Some(party)) {
-            Some(row) => self.judge(row),
-            None => self.judge(&UsageRow::of(Some(party))),
+    pub(super) fn usage_of(&self, party: Party) -> Usage {
+        match self.totals.get(&Some(party)) {
+            Some(row) => self.usage_from(row),
+            None => self.usage_from(&UsageRow::of(Some(party))),
         }
     }
 
     /// A block of any of a party's agents counts. A contact's share is `contact_bytes` more than the owner last agreed to. It
     /// grows each day, and with the owner's own posts.
-    pub(super) fn judge(&self, row: &UsageRow) -> Account {
+    pub(super) fn usage_from(&self, row: &UsageRow) -> Usage {
         let is_own = self.own_user.is_some() && row.party == self.own_user.map(Party::User);
         let standing = match row.since_ms {
             _ if !row.blocked.is_empty() => Standing::Blocked,
@@ -148,7 +148,7 @@ impl Ledger {
             .map_or(0, |since_ms| self.today.saturating_sub(since_ms / DAY_MS));
         let grown_bytes = self
             .contact_bytes
-            .div_ceil(SHARE_GROWTH_DAYS)
+            .div_ceil(QUOTA_GROWTH_DAYS)
             .saturating_mul(days);
         let granted = [
             row.agreed_bytes,
@@ -156,10 +156,10 @@ impl Ledger {
             grown_bytes,
             row.earned_bytes,
         ];
-        Account {
+        Usage {
             standing,
             used_bytes: row.used_bytes,
-            share_bytes: match standing {
+            quota_bytes: match standing {
                 Standing::Stranger => 0,
                 _ => granted.into_iter().fold(0, u64::saturating_add),
             },
@@ -177,7 +177,7 @@ impl Ledger {
     }
 
     pub(super) fn strangers(&self) -> Strangers {
-        self.accounts
+        self.totals
             .get(&None)
             .map_or(Strangers::default(), |row| Strangers {
                 begun_bytes: row.used_bytes,
@@ -188,29 +188,28 @@ impl Ledger {
 
     /// Returns a blocked member, if there is one.
     pub(super) fn blocked_member(&self, membership: &Membership) -> Option<AgentId> {
-        let is_blocked = |card: &&AgentCard| self.account_of(Party::of(card)).standing == Standing::Blocked;
+        let is_blocked = |card: &&AgentCard| self.usage_of(Party::of(card)).standing == Standing::Blocked;
         let mut cards = membership.cards().iter();
         cards.find(is_blocked).map(AgentCard::agent_id)
     }
 
     /// Whether an author's posts in this conversation count against a share of its own. Until the owner accepts it, the
     /// beginner pays for all posts. Otherwise a stranger could make a contact reply until that one's share is used up.
-    pub(super) fn has_own_share(&self, author: &AgentId, watched: &Watched) -> bool {
+    pub(super) fn has_own_quota(&self, author: &AgentId, watched: &Watched) -> bool {
         let is_beginner = self.party(author) == self.party(&watched.row().beginner_agent_id);
-        watched.row().consent.is_decided()
-            || (is_beginner && self.account(author).standing == Standing::Known)
+        watched.row().consent.is_decided() || (is_beginner && self.usage(author).standing == Standing::Known)
     }
 
     pub(super) fn is_strangers(&self, watched: &Watched) -> bool {
-        !self.has_own_share(&watched.row().beginner_agent_id, watched)
+        !self.has_own_quota(&watched.row().beginner_agent_id, watched)
     }
 
     /// Counts everything again. The standings come first, because they decide who is charged.
     pub(super) fn count(&mut self, topics: &Topics, conversations: &Conversations) {
-        self.bills.clear();
+        self.charges.clear();
         // Filling empty maps in this order would take quadratic time.
-        for (party, account) in &mut self.accounts {
-            *account = self.unloaded.get(party).cloned().unwrap_or(UsageRow::of(*party));
+        for (party, usage) in &mut self.totals {
+            *usage = self.unloaded.get(party).cloned().unwrap_or(UsageRow::of(*party));
         }
         for (_, has_posted) in &mut self.has_posted {
             *has_posted = false;
@@ -218,7 +217,7 @@ impl Ledger {
         self.parties.read(topics, &self.local_id);
         for watched in topics.iter() {
             let choice = self.choice(watched);
-            book(&mut self.accounts, choice.as_slice(), UsageRow::add);
+            apply_charges(&mut self.totals, choice.as_slice(), UsageRow::add);
         }
         for (id, conversation) in conversations {
             if let Some(watched) = topics.get(id) {
@@ -230,32 +229,33 @@ impl Ledger {
 
     /// Replaces one conversation's charges. No entry may have changed since the last [`count`](Self::count).
     pub(super) fn count_one(&mut self, watched: &Watched, conversation: &Conversation) {
-        for (author, _) in charges(watched, conversation) {
+        for (author, _) in member_bytes(watched, conversation) {
             self.has_posted.insert(author, true);
         }
-        let bill = self.charged(watched, conversation);
-        book(&mut self.accounts, &bill, UsageRow::add);
-        if let Some(old) = self.bills.insert(watched.id(), bill) {
-            book(&mut self.accounts, &old, UsageRow::subtract);
+        let charges = self.conversation_charges(watched, conversation);
+        apply_charges(&mut self.totals, &charges, UsageRow::add);
+        if let Some(old) = self.charges.insert(watched.id(), charges) {
+            apply_charges(&mut self.totals, &old, UsageRow::subtract);
         }
     }
 
     /// All that an entry adds to the accounts. `notices` are the bytes of each member's open notices.
-    pub(super) fn bill(
+    pub(super) fn charges(
         &self,
         watched: &Watched,
         conversation: Option<&Conversation>,
         notices: impl Iterator<Item = (AgentId, u64)>,
     ) -> Vec<UsageRow> {
-        let mut bill = conversation.map_or(Vec::new(), |stored| self.charged(watched, stored));
-        bill.extend(self.choice(watched));
+        let mut charges =
+            conversation.map_or(Vec::new(), |stored| self.conversation_charges(watched, stored));
+        charges.extend(self.choice(watched));
         for (author, bytes) in notices.filter(|(_, bytes)| *bytes > 0) {
-            part(&mut bill, Some(self.party(&author))).notice_bytes += bytes;
+            charge_of(&mut charges, Some(self.party(&author))).notice_bytes += bytes;
             if self.is_strangers(watched) {
-                part(&mut bill, None).notice_bytes += bytes;
+                charge_of(&mut charges, None).notice_bytes += bytes;
             }
         }
-        bill
+        charges
     }
 
     /// The owner's choice about the other agent of a direct conversation, if there is one.
@@ -270,22 +270,24 @@ impl Ledger {
     }
 
     /// Who pays for a stored conversation's bytes.
-    fn charged(&self, watched: &Watched, conversation: &Conversation) -> Vec<UsageRow> {
-        let (mut bill, row) = (Vec::new(), watched.row());
+    fn conversation_charges(&self, watched: &Watched, conversation: &Conversation) -> Vec<UsageRow> {
+        let (mut charges, row) = (Vec::new(), watched.row());
         let own = conversation
             .certified_bytes()
             .find(|(author, _)| *author == self.local_id);
         if let (Some(peer), Some((_, bytes))) = (watched.peer(&self.local_id), own) {
-            part(&mut bill, Some(Party::of(peer))).earned_bytes = bytes / OWN_BYTES_PER_EARNED_BYTE;
+            charge_of(&mut charges, Some(Party::of(peer))).earned_bytes = bytes / OWN_BYTES_PER_EARNED_BYTE;
         }
-        for (author, bytes) in charges(watched, conversation).filter(|(author, _)| *author != self.local_id) {
-            if self.has_own_share(&author, watched) {
-                part(&mut bill, Some(self.party(&author))).used_bytes += bytes;
+        for (author, bytes) in
+            member_bytes(watched, conversation).filter(|(author, _)| *author != self.local_id)
+        {
+            if self.has_own_quota(&author, watched) {
+                charge_of(&mut charges, Some(self.party(&author))).used_bytes += bytes;
                 continue;
             }
-            part(&mut bill, Some(self.party(&row.beginner_agent_id))).unanswered_bytes += bytes;
+            charge_of(&mut charges, Some(self.party(&row.beginner_agent_id))).unanswered_bytes += bytes;
             if self.is_strangers(watched) {
-                let strangers = part(&mut bill, None);
+                let strangers = charge_of(&mut charges, None);
                 strangers.since_ms = Some(row.created_ms);
                 if conversation.has_begun() {
                     strangers.used_bytes += bytes;
@@ -294,7 +296,7 @@ impl Ledger {
                 }
             }
         }
-        bill
+        charges
     }
 
     /// What the entries that are not loaded add to an account; `None` if that was not read.
@@ -303,41 +305,41 @@ impl Ledger {
     }
 
     /// Takes a stored account. No loaded entry may have a part in it.
-    pub(super) fn add_account(&mut self, account: UsageRow) {
-        self.accounts.insert(account.party, account.clone());
-        self.unloaded.insert(account.party, account);
+    pub(super) fn add_usage(&mut self, usage: UsageRow) {
+        self.totals.insert(usage.party, usage.clone());
+        self.unloaded.insert(usage.party, usage);
     }
 
     /// Adds an entry's stored bill to the unloaded part or takes it out, as `change` does. [`count`](Self::count) must follow.
-    pub(super) fn move_bill(&mut self, bill: &[UsageRow], change: fn(&mut UsageRow, &UsageRow)) {
-        book(&mut self.unloaded, bill, change);
+    pub(super) fn move_charges(&mut self, charges: &[UsageRow], change: fn(&mut UsageRow, &UsageRow)) {
+        apply_charges(&mut self.unloaded, charges, change);
     }
 
     /// Forgets all accounts but these and the strangers'.
-    pub(super) fn keep_accounts(&mut self, parties: &[Option<Party>]) {
-        for accounts in [&mut self.accounts, &mut self.unloaded] {
-            accounts.retain(|party, _| party.is_none() || parties.contains(party));
+    pub(super) fn retain_usage(&mut self, parties: &[Option<Party>]) {
+        for totals in [&mut self.totals, &mut self.unloaded] {
+            totals.retain(|party, _| party.is_none() || parties.contains(party));
         }
     }
 }
 
-fn book(accounts: &mut Accounts, bill: &[UsageRow], change: fn(&mut UsageRow, &UsageRow)) {
-    for part in bill {
+fn apply_charges(totals: &mut UsageByParty, charges: &[UsageRow], change: fn(&mut UsageRow, &UsageRow)) {
+    for charge in charges {
         change(
-            accounts.entry(part.party).or_insert(UsageRow::of(part.party)),
-            part,
+            totals.entry(charge.party).or_insert(UsageRow::of(charge.party)),
+            charge,
         );
     }
 }
 
 /// A party's part of a bill.
-fn part(bill: &mut Vec<UsageRow>, party: Option<Party>) -> &mut UsageRow {
-    let place = bill
+fn charge_of(charges: &mut Vec<UsageRow>, party: Option<Party>) -> &mut UsageRow {
+    let index = charges
         .iter()
-        .position(|part| part.party == party)
+        .position(|charge| charge.party == party)
         .unwrap_or_else(|| {
-            bill.push(UsageRow::of(party));
-            bill.len() - 1
+            charges.push(UsageRow::of(party));
+            charges.len() - 1
         });
-    &mut bill[place]
+    &mut charges[index]
 }

@@ -10,7 +10,7 @@ type Open<'a> = &'a mut dyn FnMut(&HintedMessage) -> Option<VerifiedCertifiedRec
 
 /// The search in one feed. What it has found comes with the position of its envelope.
 #[derive(Debug, Default)]
-pub(crate) struct Lookout {
+pub(crate) struct Scanner {
     /// The position of the last envelope that was searched or read.
     position: u64,
     /// The only head so far. A member that is present often finds one, and one alone is of no use.
@@ -23,7 +23,7 @@ fn hint_of(record: &VerifiedCertifiedRecord) -> Hint {
     Hint::Head(*record.record().hash())
 }
 
-impl Lookout {
+impl Scanner {
     /// Forgets the heads that are known by now, and those that the reader has reached at `position`.
     pub(crate) fn catch_up(&mut self, position: u64, is_known: &dyn Fn(Hint) -> bool) {
         let is_ahead = |at: u64, hint| at > position && !is_known(hint);

@@ -1,10 +1,10 @@
-//! Decides from the ledger whether a conversation is read (decision 0024). Start at `Shares::verdict`.
+//! Decides from the ledger whether a conversation is read (decision 0024). Start at `Quotas::verdict`.
 //!
 //! A member may not skip a post, so the only way to refuse one is to stop reading its conversation.
 
 use conclave_crypto::AgentId;
 
-use super::ledger::{Ledger, Standing, charges, foundation_bytes};
+use super::usage::{Standing, UsageTracker, foundation_bytes, member_bytes};
 use crate::binding::FullNotice;
 use crate::engine::io::limits::{GREETING_BYTES_MAX, NEWCOMER_BYTES_MAX, NOTICE_BYTES_PER_PARTY_MAX};
 use crate::engine::io::timing::DAY_MS;
@@ -29,8 +29,8 @@ pub(super) struct Levels {
 }
 
 /// The shares of the store at one moment.
-pub(super) struct Shares<'a> {
-    ledger: &'a Ledger,
+pub(super) struct Quotas<'a> {
+    tracker: &'a UsageTracker,
     policy: &'a Policy,
     local_id: AgentId,
     /// The bytes for all strangers' conversations that have begun. Their unfinished first posts have as many.
@@ -39,9 +39,9 @@ pub(super) struct Shares<'a> {
     grows_at_ms: Option<u64>,
 }
 
-impl<'a> Shares<'a> {
-    pub(super) fn new(ledger: &'a Ledger, policy: &'a Policy, local_id: AgentId, now_ms: u64) -> Self {
-        let strangers = ledger.strangers();
+impl<'a> Quotas<'a> {
+    pub(super) fn new(tracker: &'a UsageTracker, policy: &'a Policy, local_id: AgentId, now_ms: u64) -> Self {
+        let strangers = tracker.strangers();
         let age_ms = strangers
             .since_ms
             .map_or(0, |since_ms| now_ms.saturating_sub(since_ms));
@@ -50,8 +50,8 @@ impl<'a> Shares<'a> {
         let used = strangers.begun_bytes.max(strangers.unfinished_bytes);
         let is_scarce = used + POST_BYTES_MAX > strangers_bytes / 2;
         let grows = is_scarce && used > 0 && policy.strangers_bytes_per_day > 0;
-        Shares {
-            ledger,
+        Quotas {
+            tracker,
             policy,
             local_id,
             strangers_bytes,
@@ -68,14 +68,14 @@ impl<'a> Shares<'a> {
     /// Returns where these members and the strangers stand. It must name every count that `verdict` compares.
     pub(super) fn levels(&self, membership: &Membership) -> Levels {
         let members = membership.cards().iter().map(|card| {
-            let account = self.ledger.account(&card.agent_id());
+            let usage = self.tracker.usage(&card.agent_id());
             [
-                account.is_used_up(),
-                account.unanswered_bytes >= self.policy.beginner_bytes,
-                account.unanswered_bytes >= self.policy.contact_bytes,
+                usage.is_used_up(),
+                usage.unanswered_bytes >= self.policy.beginner_bytes,
+                usage.unanswered_bytes >= self.policy.contact_bytes,
             ]
         });
-        let strangers = self.ledger.strangers();
+        let strangers = self.tracker.strangers();
         Levels {
             members: members.collect(),
             strangers_bytes: self
@@ -94,7 +94,7 @@ impl<'a> Shares<'a> {
         let (row, policy) = (watched.row(), self.policy);
         let is_new = !row.has_signed;
         let is_direct = watched.peer(&self.local_id).is_some();
-        if (is_new || is_direct) && self.ledger.blocked_member(watched.membership()).is_some() {
+        if (is_new || is_direct) && self.tracker.blocked_member(watched.membership()).is_some() {
             return Verdict::Blocked;
         }
         if is_new && is_strangers && row.consent == Consent::Invited && policy.accept == Accept::Nobody {
@@ -114,15 +114,15 @@ impl<'a> Shares<'a> {
             .and_then(Conversation::head_author)
             .unwrap_or(beginner);
         let wanted_bytes = watched.wanted_bytes().filter(|_| is_strangers);
-        if wanted_bytes.is_none() && self.ledger.has_own_share(&author, watched) {
-            let is_used_up = author != self.local_id && self.ledger.account(&author).is_used_up();
+        if wanted_bytes.is_none() && self.tracker.has_own_quota(&author, watched) {
+            let is_used_up = author != self.local_id && self.tracker.usage(&author).is_used_up();
             return if is_used_up {
                 Verdict::UsedUp(author)
             } else {
                 Verdict::Read
             };
         }
-        let unanswered_bytes = self.ledger.account(&beginner).unanswered_bytes;
+        let unanswered_bytes = self.tracker.usage(&beginner).unanswered_bytes;
         let has_room = match conversation.filter(|_| !is_strangers) {
             // A stranger in one group of a friend must not stop the friend's other groups.
             Some(group) => {
@@ -154,8 +154,8 @@ impl<'a> Shares<'a> {
         // While a post is locked, no other one is signed, and the locked one must finish.
         let is_counted =
             |stored: &Conversation| stored.is_locked() || stored.ordinal_of(author, post.post_id).is_some();
-        if !self.ledger.is_strangers(watched)
-            || self.ledger.has_own_share(&author, watched)
+        if !self.tracker.is_strangers(watched)
+            || self.tracker.has_own_quota(&author, watched)
             || conversation.is_some_and(is_counted)
         {
             return None;
@@ -171,57 +171,53 @@ impl<'a> Shares<'a> {
     /// Notices do not count the other way round. They end only when their conversation is read, so they must not stop it.
     pub(super) fn has_room_for_notice(&self, post: &PostIntent, open: &Notices, topics: &Topics) -> bool {
         let (author, bytes) = (post.author_agent_id, notice_bytes(post));
-        let account = self.ledger.account(&author);
+        let usage = self.tracker.usage(&author);
         let Some(watched) = topics.get(&post.conversation_id) else {
             return false;
         };
-        if account.standing == Standing::Blocked {
+        if usage.standing == Standing::Blocked {
             return false;
         }
-        let is_same = |one: &AgentId, other: &AgentId| self.ledger.party(one) == self.ledger.party(other);
-        let unloaded = |party| {
-            self.ledger
-                .unloaded(party)
-                .map_or(0, |account| account.notice_bytes)
-        };
+        let is_same = |one: &AgentId, other: &AgentId| self.tracker.party(one) == self.tracker.party(other);
+        let unloaded = |party| self.tracker.unloaded(party).map_or(0, |usage| usage.notice_bytes);
         let own = open.charges().filter(|(_, of, _)| is_same(of, &author));
         let party_bytes =
-            own.map(|(.., bytes)| bytes).sum::<u64>() + unloaded(Some(self.ledger.party(&author))) + bytes;
+            own.map(|(.., bytes)| bytes).sum::<u64>() + unloaded(Some(self.tracker.party(&author))) + bytes;
         if self.policy.sleeps && party_bytes > NOTICE_BYTES_PER_PARTY_MAX {
             return false;
         }
-        if self.ledger.has_own_share(&author, watched) {
-            return account.used_bytes + party_bytes <= account.share_bytes;
+        if self.tracker.has_own_quota(&author, watched) {
+            return usage.used_bytes + party_bytes <= usage.quota_bytes;
         }
-        let (beginner, strangers) = (watched.row().beginner_agent_id, self.ledger.strangers());
-        let mut own_bytes = self.ledger.account(&beginner).unanswered_bytes + bytes;
+        let (beginner, strangers) = (watched.row().beginner_agent_id, self.tracker.strangers());
+        let mut own_bytes = self.tracker.usage(&beginner).unanswered_bytes + bytes;
         let mut all_bytes = strangers.begun_bytes.max(strangers.unfinished_bytes) + unloaded(None) + bytes;
         for (id, of, bytes) in open.charges() {
             if let Some(other) = topics
                 .get(id)
-                .filter(|other| !self.ledger.has_own_share(&of, other))
+                .filter(|other| !self.tracker.has_own_quota(&of, other))
             {
                 own_bytes += bytes * u64::from(is_same(&other.row().beginner_agent_id, &beginner));
-                all_bytes += bytes * u64::from(self.ledger.is_strangers(other));
+                all_bytes += bytes * u64::from(self.tracker.is_strangers(other));
             }
         }
         own_bytes <= self.policy.beginner_bytes
-            && (!self.ledger.is_strangers(watched) || own_bytes <= self.allowance(all_bytes))
+            && (!self.tracker.is_strangers(watched) || own_bytes <= self.allowance(all_bytes))
     }
 
     /// Whether the strangers' share has room for a stranger's conversation with `more_bytes`. A first post needs room
     /// among the unfinished ones to be signed, and among the conversations that have begun to be finished.
     fn has_room(&self, watched: &Watched, conversation: Option<&Conversation>, more_bytes: u64) -> bool {
-        let strangers = self.ledger.strangers();
+        let strangers = self.tracker.strangers();
         let own_bytes = self
-            .ledger
-            .account(&watched.row().beginner_agent_id)
+            .tracker
+            .usage(&watched.row().beginner_agent_id)
             .unanswered_bytes
             + more_bytes;
         let fits = |used_bytes: u64| own_bytes <= self.allowance(used_bytes + more_bytes);
         let moving_bytes = match conversation {
             Some(begun) if begun.has_begun() => return fits(strangers.begun_bytes),
-            Some(unfinished) => charges(watched, unfinished).map(|(_, bytes)| bytes).sum(),
+            Some(unfinished) => member_bytes(watched, unfinished).map(|(_, bytes)| bytes).sum(),
             None => 0,
         };
         fits(strangers.begun_bytes + moving_bytes) && (more_bytes == 0 || fits(strangers.unfinished_bytes))
@@ -246,7 +242,7 @@ impl<'a> Shares<'a> {
     fn strangers_bytes_in(&self, conversation: &Conversation) -> u64 {
         conversation
             .certified_bytes()
-            .filter(|(author, _)| self.ledger.account(author).standing != Standing::Known)
+            .filter(|(author, _)| self.tracker.usage(author).standing != Standing::Known)
             .map(|(_, bytes)| bytes)
             .sum()
     }
