@@ -1,6 +1,7 @@
-//! Joins the steps of several inputs into one commit, and delays commits that nobody waits for (decision 0032).
+//! Group commit: joins the steps of several inputs into one commit, and defers commits that nobody waits for (decision
+//! 0032).
 //!
-//! A held step is lost in a crash together with its cursor, so its messages are read again.
+//! A deferred step is lost in a crash together with its cursor, so its messages are read again.
 
 use super::Engine;
 use super::io::limits::DEFERRED_TRANSITIONS_MAX;
@@ -45,8 +46,8 @@ impl Batch {
         self.step.effects.extend(step.effects);
     }
 
-    /// Makes the next [`end`](Self::end) hold nothing back. Call it when [`TimerId::Commit`] fires, when the host reads
-    /// the store, and before closing.
+    /// Makes the next [`end`](Self::end) defer nothing. Call it when [`TimerId::Commit`] fires, when the host reads the
+    /// store, and before closing.
     pub fn hurry(&mut self) {
         self.is_hurried = true;
     }
@@ -92,7 +93,7 @@ fn is_timer(effect: &Effect) -> bool {
 
 /// Whether a transition only records traffic. It adds no record to the history, and stores no request of the host.
 fn is_intermediate(transition: &Transition) -> bool {
-    // The engine reads the list of work from the store, so a change of that list cannot wait.
+    // The engine reads the due queue from the store, so a change of that list cannot wait.
     if let Transition::KeepSummary(summary) = transition {
         return summary.keeps_due();
     }

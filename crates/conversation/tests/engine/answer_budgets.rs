@@ -90,7 +90,7 @@ fn a_program_that_sleeps_keeps_an_agents_bucket_until_it_has_drained() {
     let pair = world.everyone();
     assert!(world.post(1, &pair, &long_text()) && world.post(0, &pair, "a reply"));
     let bucket_rows = |world: &World| world.members[0].store.snapshot().keys(Table::Buckets).count();
-    assert_eq!(bucket_rows(&world), 0, "posts are no debt");
+    assert_eq!(bucket_rows(&world), 0, "posts fill no bucket");
     world.crash(1);
     repeat_request(&mut world, &[&pair]);
     world.restart(0);

@@ -67,7 +67,7 @@ fn a_broadcast_starts_few_proposals_and_the_oldest_waiting_one_follows_each_that
     broadcast(&mut world, &pairs);
     assert_eq!(publishing(&world, &pairs), Vec::from_iter(0..PROPOSAL_SLOTS_MAX));
     while world.transmit_one(0) {}
-    assert_eq!(publishing(&world, &pairs), [0; 0], "a receipt frees no place");
+    assert_eq!(publishing(&world, &pairs), [0; 0], "a receipt frees no slot");
     while world.members[0].transmits.is_empty() {
         assert!(world.deliver_one(0));
     }

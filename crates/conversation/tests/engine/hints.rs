@@ -156,7 +156,7 @@ fn a_quota_that_is_used_up_stops_the_reading_inside_an_envelope() {
     world.set_policy(1, |policy| policy.contact_bytes = 1);
     world.choose(1, Choice::Accept(everyone.clone()));
     while world.deliver_one(1) {}
-    let second = byhand::post(&world, &everyone, 3, "uses up the share");
+    let second = byhand::post(&world, &everyone, 3, "uses up the quota");
     let whole = byhand::certified(&world, &everyone, &second, &[0, 2, 3]);
     let position = (*whole.record().hash(), *whole.record().anchor_hash());
     let third = byhand::post_at(&world, &everyone, 3, "waits", position);

@@ -91,7 +91,7 @@ fn a_vote_with_a_foreign_hash_changes_nothing() {
     assert_eq!(
         rows::<ReanchorRow>(&world, 0),
         [],
-        "it is held until the position is ready"
+        "it is buffered until the position is ready"
     );
 }
 

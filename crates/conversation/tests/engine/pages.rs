@@ -19,7 +19,7 @@ use super::world::World;
 /// Two pages, and the records that stay whole.
 const RECORDS: u64 = 2 * PAGE_RECORDS + 4;
 
-/// Both members' stores after one long stay. Member 0 wrote each record under its ordinal as key, except for two. It has
+/// Both members' stores after many posts without an eviction. Member 0 wrote each record under its ordinal as key, except for two. It has
 /// acknowledged the one on the first page, and not the one on the second.
 static STORES: LazyLock<[Snapshot; 2]> = LazyLock::new(|| {
     let mut world = World::new(2);
@@ -168,7 +168,7 @@ fn a_load_reads_a_page_in_the_place_of_its_records_and_knows_their_posts_keys_an
 #[test]
 fn records_get_their_page_only_when_their_deliveries_are_acknowledged() {
     let (mut world, pair) = reopened(|_, _| ());
-    assert_eq!(pages(&world), 1, "the long stay has made it");
+    assert_eq!(pages(&world), 1, "it was made without a load");
     assert!(loads(&mut world, &pair));
     assert_eq!(
         (pages(&world), world.members[0].texts()),

@@ -99,7 +99,7 @@ fn a_conversation_that_is_not_read_wakes_nobody() {
     assert!(!world.post(1, &waiting, "a request"));
     world.choose(0, Choice::Know(card(&world, 2)));
     assert_eq!(subscribed(&world, PERSON), [topic(&world, &used_up)]);
-    assert!(world.post(2, &used_up, "more than my share"));
+    assert!(world.post(2, &used_up, "more than my quota"));
     assert!(subscribed(&world, PERSON).is_empty());
     assert_eq!(subscribed(&world, PushReceiver::Program), [invitations(&world)]);
 }

@@ -1,4 +1,4 @@
-//! Tests the shares of member 0's store.
+//! Tests the quotas of member 0's store.
 
 use conclave_conversation::engine::limits::QUOTA_GROWTH_DAYS;
 use conclave_conversation::engine::{Choice, Effect, Input, TimerId};
@@ -42,8 +42,8 @@ fn a_contacts_posts_wait_when_its_quota_is_used_up_and_both_sides_are_told() {
             agent_id
         }]
     );
-    assert!(world.post(2, &world.membership(&[0, 2]), "a share of my own"));
-    // Only the owner's word renews a share: an agent that answers by itself must not.
+    assert!(world.post(2, &world.membership(&[0, 2]), "a quota of my own"));
+    // Only the owner's word renews a quota: an agent that answers by itself must not.
     world.restart(0);
     know(&mut world, 1);
     assert!(!world.post(0, &pair, "an answer"));
@@ -100,7 +100,7 @@ fn a_stranger_that_makes_a_friend_reply_pays_for_the_replies() {
     assert!(world.post(2, &everyone, "say something"));
     fill(&mut world, 1, &everyone);
     assert_eq!(world.engine(0).contacts().next().unwrap().used_bytes, 0);
-    assert!(world.post(1, &world.membership(&[0, 1]), "my own share is whole"));
+    assert!(world.post(1, &world.membership(&[0, 1]), "my own quota is whole"));
 }
 
 #[test]

@@ -270,7 +270,7 @@ fn a_quota_stops_the_look_ahead_where_it_stops_reading() {
         let (mut world, everyone) = left();
         world.members[AWAY].sees_unread = sees_unread;
         miss(&mut world, &everyone, 2);
-        // The share ends with the post that was just made.
+        // The quota ends with the post that was just made.
         world.choose(1, Choice::Accept(everyone.clone()));
         let used_bytes = world.engine(1).contacts().map(|contact| contact.used_bytes).max();
         world.members[AWAY].policy.contact_bytes = used_bytes.unwrap();

@@ -216,7 +216,7 @@ pub(crate) fn anchor_in(world: &World, member: usize, membership: &Membership) -
     let id = *membership.conversation_id();
     let states: Vec<ConversationStateRow> = rows(world, member);
     let state = states.into_iter().find(|row| row.conversation_id == id);
-    state.expect("a held conversation").current_anchor_hash
+    state.expect("a stored conversation").current_anchor_hash
 }
 
 pub(crate) fn packets(

@@ -31,7 +31,7 @@ fn leave_unfinished(world: &mut World, names: usize) {
 fn long_first_posts_that_are_never_finished_stop_no_new_contact() {
     let mut world = with_quota(3, QUOTA_BYTES);
     leave_unfinished(&mut world, 20);
-    // Each is counted as 154,529 bytes, and together they get half of the share.
+    // Each is counted as 154,529 bytes, and together they get half of the quota.
     assert_eq!(world.engine(0).memory_use().unasked, 6);
     assert!(world.post(1, &world.membership(&[0, 1]), "new here"));
     world.restart(0);

@@ -1,4 +1,4 @@
-//! Tests that standings and shares go by user. Member 0 is the owner who decides.
+//! Tests that standings and quotas go by user. Member 0 is the owner who decides.
 
 use conclave_conversation::engine::{Accept, Choice, Ignored, PushReceiver, SendError, Standing};
 use conclave_conversation::test_support::Agent;
@@ -159,7 +159,7 @@ fn the_own_user_is_known_cannot_be_blocked_and_wakes_nobody() {
     world.set_policy(0, |policy| {
         (policy.accept, policy.contact_bytes) = (Accept::Nobody, SMALL)
     });
-    // More than a share of own posts, which must not count against the other device.
+    // More than a quota of own posts, which must not count against the other device.
     for _ in 0..3 {
         assert!(world.post(0, &world.membership(&[0, 2]), &"x".repeat(20_000)));
     }

@@ -55,6 +55,6 @@ pub enum Bug {
     NoAlarm,
     /// That host drops a delivery whose number is lower than that of the last one.
     OlderDeliveryDropped,
-    /// A commit that changes a summary leaves the accounts as they were.
+    /// A commit that changes a summary leaves the usage rows as they were.
     AccountsNotKept,
 }

@@ -264,7 +264,7 @@ pub(super) struct History {
     pub(super) conversations: Vec<Known>,
     /// The member whose engine loads its conversations one by one.
     pub(super) lazy: Option<usize>,
-    /// Whether all members know each other from the start, and have the default shares.
+    /// Whether all members know each other from the start, and have the default quotas.
     pub(super) are_friends: bool,
     /// The topics of the conversations whose first two members are both honest.
     pub(super) true_topics: BTreeMap<ConversationId, Topic>,
@@ -281,7 +281,7 @@ pub(super) struct History {
     pub(super) exact_until: usize,
     /// Each loss of the Router, with the index of the next event.
     pub(super) losses: Vec<(usize, Loss)>,
-    /// Whether a member lies in its notices, and whether shares are so small that notices are dropped.
+    /// Whether a member lies in its notices, and whether quotas are so small that notices are dropped.
     pub(super) has_false_notices: bool,
     pub(super) has_small_quotas: bool,
     /// The index of the first event after the members have slept, and whether anything was lost until then.

@@ -60,7 +60,7 @@ impl World {
         }
     }
 
-    /// Lets the owner accept a request or a new share after a while, unless the conversation is a stranger's.
+    /// Lets the owner accept a request or a new quota after a while, unless the conversation is a stranger's.
     fn ask_owner(&mut self, member: usize, id: &ConversationId) {
         if let Some(known) = self
             .conversations

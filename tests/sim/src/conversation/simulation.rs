@@ -50,7 +50,7 @@ pub enum Scenario {
     Together,
     /// All members know each other from the start.
     Friends,
-    /// Owners must accept each request, and a share holds only a post or two. Not among friends.
+    /// Owners must accept each request, and a quota holds only a post or two. Not among friends.
     Owners,
     /// Strangers flood a member and try to compute the topics.
     Strangers,

@@ -29,7 +29,7 @@ pub(crate) use self::quotas::full_member;
 pub use self::usage::Standing;
 pub use self::views::{ContactView, PendingInvitation};
 
-/// A conversation's new verdict, or its move to or from the strangers' shares.
+/// A conversation's new verdict, or its move to or from the strangers' quotas.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Change {
     pub(crate) conversation_id: ConversationId,
@@ -39,7 +39,7 @@ pub(crate) struct Change {
 }
 
 impl Change {
-    /// Tells the owner that an invitation waits, or that a share stopped or released the conversation.
+    /// Tells the owner that an invitation waits, or that a quota stopped or released the conversation.
     pub(crate) fn report(&self, builder: &mut StepBuilder<'_>) {
         let (conversation_id, before, now) = (self.conversation_id, self.before, self.verdict);
         if before == Some(now) {
@@ -92,7 +92,7 @@ impl Contacts {
         }
     }
 
-    /// Notes that an entry changed, or that a share grew.
+    /// Notes that an entry changed, or that a quota grew.
     pub(crate) fn on_change(&mut self) {
         self.stale = Stale::Everything;
     }
@@ -112,7 +112,7 @@ impl Contacts {
     }
 
     /// Decides again which conversations are read, if anything [changed](Self::on_change). Returns the entries that the
-    /// caller must update, and sets the timer for when a share that is the limit now grows.
+    /// caller must update, and sets the timer for when a quota that is the limit now grows.
     pub(crate) fn review(
         &mut self,
         topics: &Topics,
@@ -185,7 +185,7 @@ impl Contacts {
         }
     }
 
-    /// Returns the bytes that a received post needs, if the strangers' share has no room for it.
+    /// Returns the bytes that a received post needs, if the strangers' quota has no room for it.
     pub(crate) fn lacks_room(
         &self,
         post: &PostIntent,
@@ -200,7 +200,7 @@ impl Contacts {
         )
     }
 
-    /// Whether the notice of a received post fits its author's share, together with the `open` ones.
+    /// Whether the notice of a received post fits its author's quota, together with the `open` ones.
     pub(crate) fn has_room_for_notice(
         &self,
         post: &PostIntent,
@@ -217,7 +217,7 @@ impl Contacts {
         self.tracker.count(topics, conversations);
     }
 
-    /// What an entry adds to the accounts, by the standings of the last count.
+    /// An entry's charges, by the standings of the last count.
     pub(crate) fn charges(
         &self,
         watched: &Watched,
@@ -232,34 +232,34 @@ impl Contacts {
         )
     }
 
-    /// The standing, the used bytes and the share that a stored account shows.
+    /// The standing, the used bytes and the quota that a stored usage row shows.
     pub(crate) fn usage_from(&self, row: &UsageRow) -> (Standing, u64, u64) {
         let usage = self.tracker.usage_from(row);
         (usage.standing, usage.used_bytes, usage.quota_bytes)
     }
 
-    /// What the entries that are not loaded add to an account; `None` if that was not read.
+    /// What the entries that are not loaded add to a party's usage; `None` if that was not read.
     pub(crate) fn unloaded(&self, party: Option<Party>) -> Option<&UsageRow> {
         self.tracker.unloaded(party)
     }
 
-    /// Takes a stored account, before the first entry of its party is loaded.
+    /// Takes a stored usage row, before the first entry of its party is loaded.
     pub(crate) fn add_usage(&mut self, usage: UsageRow) {
         self.tracker.add_usage(usage);
     }
 
-    /// Counts an entry itself from now on, in the place of its stored bill.
+    /// Counts an entry itself from now on, instead of its stored charges.
     pub(crate) fn on_loaded(&mut self, charges: &[UsageRow]) {
         self.tracker.move_charges(charges, UsageRow::subtract);
         self.on_change();
     }
 
-    /// Counts an entry's stored bill from now on.
+    /// Counts an entry's stored charges from now on.
     pub(crate) fn on_unloaded(&mut self, charges: &[UsageRow]) {
         self.tracker.move_charges(charges, UsageRow::add);
     }
 
-    /// Forgets all accounts but these and the strangers'.
+    /// Forgets the usage of all but these parties and the strangers.
     pub(crate) fn retain_usage(&mut self, parties: &[Option<Party>]) {
         self.tracker.retain_usage(parties);
     }
@@ -289,7 +289,7 @@ impl Contacts {
         self.tracker.has_posted(agent)
     }
 
-    /// The bytes that an agent's posts take, if they have used up its share.
+    /// The bytes that an agent's posts take, if they have used up its quota.
     pub(crate) fn used_up_bytes(&self, agent: &AgentId) -> Option<u64> {
         let usage = self.tracker.usage(agent);
         usage.is_used_up().then_some(usage.used_bytes)

@@ -1,6 +1,7 @@
-//! Decides whose standing and share an agent has: its user's, or its own (decision 0065).
+//! Maps each agent to its *party*: its user if it has one, and otherwise itself. Blocks and quotas apply to a party
+//! (decision 0065).
 //!
-//! Otherwise clearing a browser would end a block and renew a share.
+//! Otherwise clearing a browser would end a block and renew a quota.
 
 use conclave_crypto::{AgentId, PrincipalId};
 use litemap::LiteMap;
@@ -16,7 +17,7 @@ pub(super) struct Parties {
 }
 
 impl Parties {
-    /// Reads all entries again. The local agent stays a party of its own, so that its posts use up no share of its user.
+    /// Reads all entries again. The local agent stays a party of its own, so that its posts use up no quota of its user.
     pub(super) fn read(&mut self, topics: &Topics, local: &AgentId) {
         // Filling an empty map in this order would take quadratic time.
         for (_, user) in &mut self.users {

@@ -1,4 +1,5 @@
-//! Decides from the ledger whether a conversation is read (decision 0024). Start at `Quotas::verdict`.
+//! Enforces the storage quotas: decides from each party's usage whether a conversation is read (decision 0024). Start at
+//! `Quotas::verdict`.
 //!
 //! A member may not skip a post, so the only way to refuse one is to stop reading its conversation.
 
@@ -24,11 +25,11 @@ const POST_BYTES_MAX: u64 = foundation_bytes(MEMBERS_MAX, 0) + record_bytes(CONT
 pub(super) struct Levels {
     /// For each member, which of its three limits it has reached.
     members: Vec<[bool; 3]>,
-    /// The bytes of the strangers' conversations, begun and unfinished, if their share is scarce. Until then all fit.
+    /// The bytes of the strangers' conversations, begun and unfinished, if their quota is scarce. Until then all fit.
     strangers_bytes: Option<(u64, u64)>,
 }
 
-/// The shares of the store at one moment.
+/// The storage quotas at one moment.
 pub(super) struct Quotas<'a> {
     tracker: &'a UsageTracker,
     policy: &'a Policy,
@@ -60,7 +61,7 @@ impl<'a> Quotas<'a> {
         }
     }
 
-    /// When the strangers' share grows next, if that share is the limit now.
+    /// When the strangers' quota grows next, if that quota is the limit now.
     pub(super) fn grows_at_ms(&self) -> Option<u64> {
         self.grows_at_ms
     }
@@ -143,7 +144,7 @@ impl<'a> Quotas<'a> {
         }
     }
 
-    /// Returns the bytes that a post needs, if it is new, a stranger's, and too large for the strangers' share.
+    /// Returns the bytes that a post needs, if it is new, a stranger's, and too large for the strangers' quota.
     pub(super) fn lacks_room(
         &self,
         post: &PostIntent,
@@ -166,7 +167,7 @@ impl<'a> Quotas<'a> {
         (!self.has_room(watched, conversation, bytes)).then_some(bytes)
     }
 
-    /// Whether a notice fits into the room that posts and the `open` notices leave in its author's share.
+    /// Whether a notice fits into the room that posts and the `open` notices leave in its author's quota.
     ///
     /// Notices do not count the other way round. They end only when their conversation is read, so they must not stop it.
     pub(super) fn has_room_for_notice(&self, post: &PostIntent, open: &Notices, topics: &Topics) -> bool {
@@ -205,7 +206,7 @@ impl<'a> Quotas<'a> {
             && (!self.tracker.is_strangers(watched) || own_bytes <= self.allowance(all_bytes))
     }
 
-    /// Whether the strangers' share has room for a stranger's conversation with `more_bytes`. A first post needs room
+    /// Whether the strangers' quota has room for a stranger's conversation with `more_bytes`. A first post needs room
     /// among the unfinished ones to be signed, and among the conversations that have begun to be finished.
     fn has_room(&self, watched: &Watched, conversation: Option<&Conversation>, more_bytes: u64) -> bool {
         let strangers = self.tracker.strangers();
@@ -223,7 +224,7 @@ impl<'a> Quotas<'a> {
         fits(strangers.begun_bytes + moving_bytes) && (more_bytes == 0 || fits(strangers.unfinished_bytes))
     }
 
-    /// The bytes that one beginner may have if all strangers have `used_bytes`. The fuller the share, the more names an
+    /// The bytes that one beginner may have if all strangers have `used_bytes`. The fuller the quota, the more names an
     /// attacker needs to fill the rest.
     fn allowance(&self, used_bytes: u64) -> u64 {
         let quarter = self.strangers_bytes / 4;
@@ -248,7 +249,7 @@ impl<'a> Quotas<'a> {
     }
 }
 
-/// Returns the other member that says in `notice` that its share for this conversation is used up.
+/// Returns the other member that says in `notice` that its quota for this conversation is used up.
 pub(crate) fn full_member(
     notice: &FullNotice,
     conversation: &Conversation,

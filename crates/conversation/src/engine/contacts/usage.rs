@@ -1,7 +1,9 @@
-//! Counts whose posts fill the store (decision 0024).
+//! Tracks how many stored bytes each party has caused, for `quotas` to compare with its limits. Start at
+//! `UsageTracker::count`.
 //!
-//! Each entry has a *bill*, which follows from its rows, and an account is the sum of the bills. Only a lazy engine stores
-//! them, for the entries that it has not loaded (decision 0074).
+//! A conversation's *charges* say how many of its bytes count against which party, and follow from its rows. A party's
+//! *usage* is the sum of its charges. Only a lazy engine stores both, so that the conversations which it has not loaded
+//! count too.
 
 use conclave_crypto::{AgentCard, AgentId, PrincipalId};
 use litemap::LiteMap;
@@ -65,7 +67,7 @@ pub(super) struct Usage {
     /// The value of `used_bytes` at which a contact's posts wait.
     pub(super) quota_bytes: u64,
     /// Bytes of the posts in the unanswered conversations that this agent began, except for a contact's own. They are
-    /// counted apart, so that a stranger in a friend's group cannot use up the friend's share.
+    /// counted apart, so that a stranger in a friend's group cannot use up the friend's quota.
     pub(super) unanswered_bytes: u64,
 }
 
@@ -75,21 +77,21 @@ impl Usage {
     }
 }
 
-/// Accounts by party. `None` stands for all strangers.
+/// Usage by party. `None` stands for all strangers.
 type UsageByParty = LiteMap<Option<Party>, UsageRow>;
 
-/// The accounts of all contacts and authors, and the strangers' total.
+/// The usage of all contacts and authors, and the strangers' total.
 #[derive(Debug)]
 pub(super) struct UsageTracker {
     local_id: AgentId,
     own_user: Option<PrincipalId>,
-    /// A contact's first share.
+    /// A contact's first quota.
     contact_bytes: u64,
-    /// The days since the clock's start. The contacts' shares grow with it.
+    /// The days since the clock's start. The contacts' quotas grow with it.
     today: u64,
     parties: Parties,
     totals: UsageByParty,
-    /// The part of some accounts that comes from entries which are not loaded.
+    /// The part of some totals that comes from entries which are not loaded.
     unloaded: UsageByParty,
     /// What each conversation was last charged.
     charges: LiteMap<ConversationId, Vec<UsageRow>>,
@@ -112,7 +114,7 @@ impl UsageTracker {
         }
     }
 
-    /// Notes the day. Returns whether it has changed, and with it the shares.
+    /// Notes the day. Returns whether it has changed, and with it the quotas.
     pub(super) fn set_day(&mut self, today: u64) -> bool {
         std::mem::replace(&mut self.today, today) != today
     }
@@ -122,7 +124,7 @@ impl UsageTracker {
         self.parties.of(agent)
     }
 
-    /// The account of a member of some entry.
+    /// The usage of a member of some entry.
     pub(super) fn usage(&self, agent: &AgentId) -> Usage {
         self.usage_of(self.party(agent))
     }
@@ -134,7 +136,7 @@ impl UsageTracker {
         }
     }
 
-    /// A block of any of a party's agents counts. A contact's share is `contact_bytes` more than the owner last agreed to. It
+    /// A block of any of a party's agents counts. A contact's quota is `contact_bytes` more than the owner last agreed to. It
     /// grows each day, and with the owner's own posts.
     pub(super) fn usage_from(&self, row: &UsageRow) -> Usage {
         let is_own = self.own_user.is_some() && row.party == self.own_user.map(Party::User);
@@ -193,8 +195,8 @@ impl UsageTracker {
         cards.find(is_blocked).map(AgentCard::agent_id)
     }
 
-    /// Whether an author's posts in this conversation count against a share of its own. Until the owner accepts it, the
-    /// beginner pays for all posts. Otherwise a stranger could make a contact reply until that one's share is used up.
+    /// Whether an author's posts in this conversation count against a quota of its own. Until the owner accepts it, the
+    /// beginner pays for all posts. Otherwise a stranger could make a contact reply until that one's quota is used up.
     pub(super) fn has_own_quota(&self, author: &AgentId, watched: &Watched) -> bool {
         let is_beginner = self.party(author) == self.party(&watched.row().beginner_agent_id);
         watched.row().consent.is_decided() || (is_beginner && self.usage(author).standing == Standing::Known)
@@ -239,7 +241,7 @@ impl UsageTracker {
         }
     }
 
-    /// All that an entry adds to the accounts. `notices` are the bytes of each member's open notices.
+    /// All charges of an entry. `notices` are the bytes of each member's open notices.
     pub(super) fn charges(
         &self,
         watched: &Watched,
@@ -299,23 +301,24 @@ impl UsageTracker {
         charges
     }
 
-    /// What the entries that are not loaded add to an account; `None` if that was not read.
+    /// What the entries that are not loaded add to a party's usage; `None` if that was not read.
     pub(super) fn unloaded(&self, party: Option<Party>) -> Option<&UsageRow> {
         self.unloaded.get(&party)
     }
 
-    /// Takes a stored account. No loaded entry may have a part in it.
+    /// Adds a stored usage row. It must include no charge of a loaded entry.
     pub(super) fn add_usage(&mut self, usage: UsageRow) {
         self.totals.insert(usage.party, usage.clone());
         self.unloaded.insert(usage.party, usage);
     }
 
-    /// Adds an entry's stored bill to the unloaded part or takes it out, as `change` does. [`count`](Self::count) must follow.
+    /// Adds an entry's stored charges to the unloaded usage or subtracts them, as `change` does. [`count`](Self::count)
+    /// must follow.
     pub(super) fn move_charges(&mut self, charges: &[UsageRow], change: fn(&mut UsageRow, &UsageRow)) {
         apply_charges(&mut self.unloaded, charges, change);
     }
 
-    /// Forgets all accounts but these and the strangers'.
+    /// Forgets the usage of all but these parties and the strangers.
     pub(super) fn retain_usage(&mut self, parties: &[Option<Party>]) {
         for totals in [&mut self.totals, &mut self.unloaded] {
             totals.retain(|party, _| party.is_none() || parties.contains(party));
@@ -332,7 +335,7 @@ fn apply_charges(totals: &mut UsageByParty, charges: &[UsageRow], change: fn(&mu
     }
 }
 
-/// A party's part of a bill.
+/// Finds a party's charge, or adds an empty one.
 fn charge_of(charges: &mut Vec<UsageRow>, party: Option<Party>) -> &mut UsageRow {
     let index = charges
         .iter()

@@ -47,6 +47,6 @@ pub struct ContactView<'a> {
     pub standing: Standing,
     /// The estimated bytes of its posts before they are packed. They take fewer in the store.
     pub used_bytes: u64,
-    /// The value of `used_bytes` at which its posts wait for the owner, or for the share to grow.
+    /// The value of `used_bytes` at which its posts wait for the owner, or for the quota to grow.
     pub quota_bytes: u64,
 }

@@ -1,4 +1,5 @@
-//! Keeps the strangers' envelopes that are beyond the budget, and gives their feeds turns (decision 0024).
+//! A bounded queue for the strangers' envelopes that are over the rate limit. It serves their feeds round robin, one
+//! envelope at a time, so that one flood cannot starve the other strangers.
 //!
 //! When the backlog is full, the longest feed is closed and later read again from its cursor.
 
@@ -15,11 +16,11 @@ struct Waiting {
     bytes: usize,
 }
 
-/// The strangers' feeds that wait for their turn, in order.
+/// The strangers' waiting feeds, the next to be served first.
 #[derive(Debug, Default)]
 pub(super) struct Backlog(Vec<Waiting>);
 
-/// One feed's turn.
+/// The result of serving one feed.
 #[derive(Debug)]
 pub(crate) struct Dequeued {
     pub(crate) feed: Feed,
@@ -77,13 +78,13 @@ impl Backlog {
         Some(longest.feed)
     }
 
-    /// The feeds that may have the next turn. All conversations have one budget, and only one feed is no conversation.
-    /// So the first two decide.
+    /// The feeds that may be served next. All conversations have one budget, and only one feed is no conversation. So the
+    /// first two decide.
     pub(super) fn next_feeds(&self) -> impl Iterator<Item = Feed> {
         self.0.iter().take(2).map(|waiting| waiting.feed)
     }
 
-    /// Takes a feed's first envelope, and moves the feed to the end of the line.
+    /// Takes a feed's first envelope, and moves the feed to the end of the queue.
     pub(super) fn dequeue(&mut self, feed: Feed) -> Option<Dequeued> {
         let mut waiting = self.0.remove(self.index_of(feed)?);
         let envelope = waiting.envelopes.pop_front();

@@ -1,8 +1,9 @@
-//! Charges other agents for the bytes that they make the endpoint download (decision 0024). Start at `Downloads::charge`.
+//! Limits the bytes that other agents make the endpoint download, with a leaky bucket for each payer (decision 0024). Start
+//! at `Downloads::charge`.
 //!
-//! A deployment limits what each agent reads, and all feeds travel on one connection. So a payer that is over its budget
-//! is *paused*: its feeds are closed until its debt is paid, and their envelopes wait at the backend. A debt outlasts the
-//! feed, because a member can make the engine read a topic again from its start.
+//! A deployment limits what each agent reads, and all feeds travel on one connection. So a payer that is over its budget is
+//! *paused*: its feeds are closed until its bucket has drained, and their envelopes wait at the backend. A bucket outlasts
+//! the feed, because a member can make the engine read a topic again from its start.
 
 use conclave_crypto::AgentId;
 
@@ -57,7 +58,7 @@ pub(super) struct Downloads {
     strangers: LeakyBucket,
     /// The feeds that are to be read when their payer resumes, oldest first.
     waiting: Vec<(Feed, Payer)>,
-    /// The stranger that resumed last. Its feeds have waited for their turn, and open without another.
+    /// The stranger that resumed last. Its feeds have queued already, and open at once.
     last_resumed: Option<Payer>,
 }
 
@@ -91,7 +92,8 @@ impl Downloads {
     }
 
     /// Like [`admits`](Self::admits), for a feed that has no reader. A new name costs nothing, so while all strangers are
-    /// over their budget, even one that owes nothing waits for a turn. It does not wait for their debt, as a paused one does.
+    /// over their budget, even one with an empty bucket must queue. Unlike a paused one, it does not wait for their common
+    /// bucket to drain.
     pub(super) fn admits_new(&mut self, feed: Feed, payer: Payer, now_ms: u64) -> bool {
         if !self.admits(feed, payer, now_ms) {
             return false;
@@ -110,7 +112,8 @@ impl Downloads {
         self.waiting.retain(|(waiting, _)| *waiting != feed);
     }
 
-    /// Returns the waiting feeds whose payers have paid. Of the strangers, only the one that has waited longest resumes.
+    /// Returns the waiting feeds whose payers' buckets have drained. Of the strangers, only the one that has waited longest
+    /// resumes.
     pub(super) fn resume(&mut self, now_ms: u64) -> Vec<Feed> {
         let (mut resumed, mut stranger) = (Vec::new(), None);
         for (feed, payer) in std::mem::take(&mut self.waiting) {
@@ -135,7 +138,7 @@ impl Downloads {
         Some((at_ms + 1).next_multiple_of(RESUME_INTERVAL_MS))
     }
 
-    /// Appends all debts.
+    /// Appends the levels of all buckets.
     pub(super) fn list(&mut self, buckets: &mut Vec<StoredBucket>, now_ms: u64) {
         buckets.push(StoredBucket::total(
             Budget::Downloads,
@@ -152,7 +155,8 @@ impl Downloads {
         }
     }
 
-    /// Takes a debt that was counted at `counted_ms`, if it is for downloads. A payer that was over its budget is paused.
+    /// Restores a level that was counted at `counted_ms`, if it is for downloads. A payer that was over its budget is
+    /// paused.
     pub(super) fn restore(&mut self, stored: &StoredBucket, counted_ms: u64) {
         let payer = match (stored.budget, stored.agent_id, stored.conversation_id) {
             (Budget::InvitationDownloads, ..) => Payer::Invitations,

@@ -1,6 +1,7 @@
 //! Tells the shell which feeds to read, and decides when a delivered envelope is handled. Start at `Feeds`.
 //!
-//! This part does not look into envelopes. The engine says which feeds are strangers'.
+//! A *feed* is a topic that the engine reads: the agent's invitations, or one conversation. This part does not look into
+//! envelopes. The engine says which feeds are strangers'.
 
 mod backlog;
 mod cursors;
@@ -44,7 +45,7 @@ pub(crate) enum Opened {
     Message(AgentId, MessageId),
 }
 
-/// The readers and cursors of all feeds, and other agents' shares of the time and of the downloads.
+/// The readers and cursors of all feeds, and the rate limits on other agents.
 #[derive(Debug)]
 pub(crate) struct Feeds {
     cursors: Cursors,
@@ -84,13 +85,13 @@ impl Feeds {
         &mut self.pacer
     }
 
-    /// Appends what other agents owe for downloads, and strangers for what was sent in their conversations.
+    /// Appends the levels of the buckets that limit downloads, and publishes in strangers' conversations.
     pub(crate) fn list_buckets(&mut self, buckets: &mut Vec<StoredBucket>, now_ms: u64) {
         self.downloads.list(buckets, now_ms);
         self.pacer.list(buckets, now_ms);
     }
 
-    /// Takes a debt that was counted at `counted_ms`, if it is one of those.
+    /// Restores a level that was counted at `counted_ms`, if it is one of those.
     pub(crate) fn restore_bucket(&mut self, bucket: &StoredBucket, counted_ms: u64) {
         self.downloads.restore(bucket, counted_ms);
         self.pacer.restore(bucket, counted_ms);
@@ -175,7 +176,7 @@ impl Feeds {
     /// Handles the timer of the paused payers. Returns the feeds to [`start`](Self::start) again.
     pub(crate) fn resume(&mut self, builder: &mut StepBuilder<'_>) -> Vec<Feed> {
         let mut feeds = self.downloads.resume(builder.now_ms);
-        // A feed in the backlog starts again after its last turn.
+        // A feed in the backlog starts again when it leaves the backlog.
         feeds.retain(|feed| !self.is_waiting(*feed));
         self.schedule_resuming(builder);
         feeds
@@ -233,17 +234,17 @@ impl Feeds {
         self.opened.push_back((reading, opened));
     }
 
-    /// Whether a feed waits for its turn.
+    /// Whether a feed waits in the backlog.
     pub(crate) fn is_waiting(&self, feed: Feed) -> bool {
         self.backlog.contains(feed)
     }
 
-    /// The bytes of all envelopes that wait for their turn.
+    /// The bytes of all envelopes that wait in the backlog.
     pub(crate) fn backlog_bytes(&self) -> usize {
         self.backlog.bytes()
     }
 
-    /// Returns an envelope of a stranger's feed if it may be handled now. Otherwise keeps it for its turn.
+    /// Returns an envelope of a stranger's feed if it may be handled now. Otherwise adds it to the backlog.
     pub(crate) fn admit(
         &mut self,
         mut delivered: Delivered,
@@ -274,7 +275,8 @@ impl Feeds {
         None
     }
 
-    /// Gives one waiting feed its turn, if the budget allows. Call [`schedule_backlog`](Self::schedule_backlog) after handling it.
+    /// Serves the next feed of the backlog, if the budget allows. Call [`schedule_backlog`](Self::schedule_backlog) after
+    /// handling it.
     pub(crate) fn dequeue(&mut self, now_ms: u64) -> Option<Dequeued> {
         let feed = self.next_ready(now_ms)?;
         let dequeued = self.backlog.dequeue(feed)?;
@@ -291,7 +293,7 @@ impl Feeds {
             .find(|feed| self.pacer.wait_ms(*feed, now_ms) == 0)
     }
 
-    /// Sets the timer for the next turn, if a feed waits.
+    /// Sets the backlog's timer, if a feed waits.
     pub(crate) fn schedule_backlog(&mut self, builder: &mut StepBuilder<'_>) {
         let waits = self
             .backlog

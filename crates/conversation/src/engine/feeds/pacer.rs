@@ -1,4 +1,4 @@
-//! Gives all strangers together a share of the time (decision 0024).
+//! Limits the CPU time and the publishes that all strangers together can cause, with leaky buckets (decision 0024).
 //!
 //! The engine cannot measure time within a step, so it charges estimates for a browser.
 
@@ -21,7 +21,7 @@ const SENDING_US: u64 = 2_000;
 /// The clock time that pays for a full burst.
 const BURST_CLOCK_MS: u64 = STRANGERS_BURST_MS * STRANGERS_TIME_DIVISOR;
 const INVITATION_INTERVAL_MS: u64 = 1_000 / INVITATIONS_PER_SECOND_MAX;
-/// The debt up to which one more invitation is opened.
+/// The level up to which one more invitation is opened.
 const INVITATIONS_BURST_MS: u64 = 1_000 - INVITATION_INTERVAL_MS;
 /// Waiting invitations are opened in groups of this many, because waking an idle thread for each is expensive.
 const INVITATIONS_PER_WAKE: u64 = INVITATIONS_PER_SECOND_MAX;
@@ -88,7 +88,7 @@ impl Pacer {
         }
     }
 
-    /// Appends the debts for what was sent. Those for time last only seconds.
+    /// Appends the levels of the buckets that limit sending. The others drain within seconds, and are not worth storing.
     pub(super) fn list(&mut self, buckets: &mut Vec<StoredBucket>, now_ms: u64) {
         buckets.extend([
             StoredBucket::total(Budget::StrangersAnswers, self.catch_up.wait_ms(0, now_ms)),

@@ -1,4 +1,5 @@
-//! Remembers how far a feed's unread envelopes were searched, and the certified records found there (decision 0032).
+//! Scans a feed's unread envelopes for certified records, so that a member that is behind can apply them early (decision
+//! 0032).
 //!
 //! Each envelope is searched once. So whatever a member writes, the look-ahead opens at most one message of it.
 

@@ -101,9 +101,9 @@ impl Engine {
         }
     }
 
-    /// Gives a new share to each member whose share is used up.
+    /// Gives a new quota to each member whose quota is used up.
     fn renew_quotas(&mut self, membership: &Membership, builder: &mut StepBuilder<'_>) {
-        // Accepting may have moved bytes from the strangers' share to the members' own.
+        // Accepting may have moved bytes from the strangers' quota to the members' own.
         self.contacts.count(&self.topics, &self.conversations);
         for card in membership.cards() {
             if let Some(used_bytes) = self.contacts.used_up_bytes(&card.agent_id())

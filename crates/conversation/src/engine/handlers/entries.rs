@@ -1,4 +1,6 @@
 //! Stores the entries of `topics`, and opens and closes their feeds as `contacts` decides. Start at `review`.
+//!
+//! An *entry* is the engine's row about one conversation, pending invitation or contact.
 
 use conclave_crypto::invitation_topic;
 
@@ -109,7 +111,7 @@ impl Engine {
         self.shared.local().policy.is_paced.then_some(payer)
     }
 
-    /// Whether a feed takes its time from the strangers' share.
+    /// Whether a feed takes its time from the strangers' quota.
     pub(super) fn is_paced(&self, feed: Feed) -> bool {
         self.is_strangers(feed) && self.shared.local().policy.is_paced
     }

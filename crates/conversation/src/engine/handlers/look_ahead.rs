@@ -46,13 +46,13 @@ impl Engine {
             && conversation.apply_early(record, successor, &mut self.shared, builder)
         {
             builder.step.is_behind = true;
-            // The record may have used up a share, and the envelope must then wait.
+            // The record may have used up a quota, and the envelope must then wait.
             self.review(builder);
         }
     }
 }
 
-/// Searches the `next` envelopes until the lookout has two records, within the limits of one step. Returns how many
+/// Searches the `next` envelopes until the scanner has two records, within the limits of one step. Returns how many
 /// messages it opened. An invalid one is left to the usual path, which reports it and charges for it.
 fn search(
     scanner: &mut Scanner,

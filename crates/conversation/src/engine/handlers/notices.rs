@@ -57,7 +57,7 @@ impl Engine {
         })
     }
 
-    /// Counts a notice, and stores it if it fits. A locked conversation is read whatever the shares say, so this check
+    /// Counts a notice, and stores it if it fits. A locked conversation is read whatever the quotas say, so this check
     /// is all that limits notices.
     fn store_notice(&mut self, post: &PostIntent, builder: &mut StepBuilder<'_>) -> Result<(), Ignored> {
         let fits = self.notices.count(&post.conversation_id, post.author_agent_id) < UNFINISHED_SENDS_MAX

@@ -29,7 +29,7 @@ impl Engine {
         }
     }
 
-    /// The conversations that publish now: all that are ready, except those whose new proposal gets no place.
+    /// The conversations that publish now: all that are ready, except those whose new proposal gets no slot.
     fn next_to_publish(&mut self, builder: &mut StepBuilder<'_>) -> Vec<ConversationId> {
         let outbox = self.shared.outbox();
         // The proposal of a conversation that is not read never comes back.

@@ -56,7 +56,7 @@ impl Engine {
                 .is_some_and(|watched| !watched.row().has_signed)
     }
 
-    /// Handles the backlog timer: gives one stranger's feed its turn.
+    /// Handles the backlog timer: takes one envelope from the next stranger's feed.
     pub(crate) fn serve_backlog(&mut self, builder: &mut StepBuilder<'_>) {
         if let Some(dequeued) = self.feeds.dequeue(builder.now_ms) {
             if let Some(delivered) = &dequeued.envelope {
@@ -201,7 +201,8 @@ impl Engine {
                 break;
             }
             if index > 0 {
-                // A head may have used up a share. The proposal behind it must then wait, or no share would ever hold.
+                // A head may have used up a quota. The proposal behind it must then wait, or no quota would ever stop a
+                // conversation.
                 self.review(builder);
                 if !self.topics.is_read(&id) {
                     return Err(Ignored::NoRoom);

@@ -30,7 +30,7 @@ pub use {
 /// Maximum statements to verify per page. Pages of large groups have fewer items, but room for at least one.
 pub const HISTORY_PAGE_STATEMENTS_MAX: usize = 1_024;
 
-/// A place in a chain, given by the number of records and re-anchors before it.
+/// A position in a chain, given by the number of records and re-anchors before it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct HistoryCursor {
     /// Records before it.
@@ -51,7 +51,7 @@ pub struct HistorySnapshot {
 /// Where a page begins.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum HistoryStart {
-    /// At the place that the previous page returned.
+    /// At the cursor that the previous page returned.
     Cursor(HistoryCursor),
     /// After this many records.
     AfterRecords(u64),
@@ -65,7 +65,7 @@ pub enum HistoryStart {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum HistoryError {
     /// The conversation is not stored here.
-    #[error("no conversation is held at this address")]
+    #[error("no conversation is stored at this address")]
     UnknownConversation,
     /// The conversation has no such record.
     #[error("the conversation has no such record")]

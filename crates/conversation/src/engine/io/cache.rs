@@ -1,4 +1,4 @@
-//! What a shell and a [lazy](crate::engine::Engine::open_lazy) engine say to each other about loading (decision 0074).
+//! The inputs and events of a [lazy](crate::engine::Engine::open_lazy) engine's conversation cache.
 
 use super::error::OpenError;
 use super::input::RequestId;
@@ -32,14 +32,14 @@ pub enum CacheInput {
 pub enum CacheEvent {
     /// The conversation was verified, and is in memory now.
     Loaded(ConversationId),
-    /// The conversation has left the memory. Its unacknowledged deliveries can still be acknowledged.
+    /// The conversation was evicted. Its unacknowledged deliveries can still be acknowledged.
     Unloaded {
         /// The conversation.
         conversation_id: ConversationId,
         /// Its canonical address.
         address: String,
     },
-    /// The conversation is not loaded, and the others go on. Its turn comes again after a day.
+    /// The conversation cannot be loaded, and is tried again after a day. The others go on.
     Quarantined {
         /// Its canonical address.
         address: String,

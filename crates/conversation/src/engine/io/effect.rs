@@ -321,12 +321,12 @@ pub enum Effect {
         /// The conversation; see [`Engine::pending_invitations`](crate::engine::Engine::pending_invitations).
         conversation_id: ConversationId,
     },
-    /// The engine stopped reading a conversation because a share of the store is used up, or that has ended.
+    /// The engine stopped reading a conversation because a storage quota is used up, or that has ended.
     /// [`Choice::Accept`](super::Choice::Accept) ends it. Repeated when the engine opens.
     Quota {
         /// The conversation.
         conversation_id: ConversationId,
-        /// The agent whose posts wait; `None` if no share holds the conversation back any more.
+        /// The agent whose posts wait; `None` if no quota stops the conversation any more.
         used_up_by: Option<AgentId>,
     },
     /// Another member stopped reading a conversation until its owner agrees to store more.
@@ -336,7 +336,7 @@ pub enum Effect {
         /// The member.
         agent_id: AgentId,
     },
-    /// A lazy engine loaded a conversation, unloaded it or set it aside.
+    /// A lazy engine loaded a conversation, evicted it or quarantined it.
     Cache(super::CacheEvent),
     /// The engine stopped permanently. It sends nothing more and repeats this effect for every input.
     Fatal {

@@ -47,7 +47,7 @@ pub enum Ignored {
     /// The message was handled, and showed that an earlier notice had another content. That notice is dropped.
     #[error("the post differs from its notice, and replaces it")]
     FalseNotice,
-    /// The notice's author is blocked, has used up its share, or has too many open notices. The post shows when it is
+    /// The notice's author is blocked, has used up its quota, or has too many open notices. The post shows when it is
     /// proposed.
     #[error("the store has no room for the notice")]
     NoticeDropped,
@@ -85,7 +85,7 @@ pub enum Ignored {
     #[error("another copy of the statement is kept")]
     DifferentCopy,
     /// The evidence is about an action or record that is not in memory.
-    #[error("nothing is held that it is about")]
+    #[error("its action or record is not in memory")]
     NoSubject,
     /// The record is not staged, so its vote cannot be kept.
     #[error("the vote's record is not staged")]
@@ -114,7 +114,7 @@ pub enum Ignored {
     /// The local agent voted to leave the anchor, so it no longer stages or votes for records under it.
     #[error("a re-anchor away from the anchor is staged")]
     CandidateStaged,
-    /// The strangers' share of the store has no room for the post. The message is read again when it has.
+    /// The strangers' storage quota has no room for the post. The message is read again when it has.
     #[error("the store has no room for the post")]
     NoRoom,
     /// The invitation comes from a blocked agent, or includes one.

@@ -65,7 +65,7 @@ pub enum TimerId {
     Attach(RequestId),
     /// The timeout for the Router to accept a bound send's envelopes.
     Delivery(ConversationId, RequestId),
-    /// The time at which a proposal gives up its place to one that waits.
+    /// The time at which a proposal gives up its slot in the send window to one that waits.
     ProposalSlot,
     /// The next retry of a catch-up request or, at a settled position, of the messages sent there.
     CatchUp(ConversationId),
@@ -75,17 +75,17 @@ pub enum TimerId {
     Stall(ConversationId),
     /// The next attempt to send a conversation's invitations or other envelopes that accompany no message.
     Announce(ConversationId),
-    /// The next turn of the strangers' waiting envelopes.
+    /// The time to handle the next of the strangers' waiting envelopes.
     Backlog,
     /// The time at which a feed that was paused for its downloads is read again.
     Downloads,
-    /// The time at which a share of the store grows.
+    /// The time at which a storage quota grows.
     Room,
     /// The time to store the invitation feed's cursor, after many envelopes that changed nothing.
     InvitationCursor,
-    /// The time to commit the held steps. The shell calls [`Batch::hurry`](crate::engine::Batch::hurry).
+    /// The time to commit the deferred steps. The shell calls [`Batch::hurry`](crate::engine::Batch::hurry).
     Commit,
-    /// The time of a lazy engine's next round. The shell calls [`Engine::tick_cache`](crate::engine::Engine::tick_cache).
+    /// The time of a lazy engine's next tick. The shell calls [`Engine::tick_cache`](crate::engine::Engine::tick_cache).
     CacheTick,
 }
 
@@ -130,10 +130,10 @@ pub struct ReadId {
 /// The owner's choice about a conversation or an agent. It needs no connection, and repeating it changes nothing.
 #[derive(Clone, Debug)]
 pub enum Choice {
-    /// Read this conversation, even without an invitation. Its members become known, and those whose share of the store is
+    /// Read this conversation, even without an invitation. Its members become known, and those whose storage quota is
     /// used up get a new one. Accepting a direct conversation also lifts a block.
     Accept(Membership),
-    /// Read this invitation's conversation within the strangers' shares. Its members stay strangers.
+    /// Read this invitation's conversation within the strangers' quotas. Its members stay strangers.
     Admit(ConversationId),
     /// Make an agent known, unless it is blocked.
     Know(AgentCard),

@@ -77,18 +77,18 @@ pub const STRANGERS_CATCH_UP_BYTES_MAX: u64 = 64 << 20;
 /// Maximum conversations of strangers that resume or recover without waiting for a member's message.
 pub const STRANGERS_WOKEN_MAX: usize = 64;
 
-/// The third quarter of the strangers' share is kept for beginners that stay within this many bytes: enough for the
-/// longest first post of a pair. So a few strangers cannot fill the share.
+/// The third quarter of the strangers' quota is kept for beginners that stay within this many bytes: enough for the
+/// longest first post of a pair. So a few strangers cannot fill the quota.
 pub const NEWCOMER_BYTES_MAX: u64 = 128 << 10;
 
 /// The same for the last quarter: enough for a short first post among four members.
 pub const GREETING_BYTES_MAX: u64 = 32 << 10;
 
-/// A known agent's share grows by its first size in this many days. So no share ends a conversation for good, even on a
+/// A known agent's quota grows by its first size in this many days. So no quota ends a conversation for good, even on a
 /// device that only reads.
 pub const QUOTA_GROWTH_DAYS: u64 = 32;
 
-/// So many bytes of the owner's own direct posts add one byte to the addressee's share. That pays for the answer to each
+/// So many bytes of the owner's own direct posts add one byte to the addressee's quota. That pays for the answer to each
 /// question. It is more than 1, so that an agent which echoes every post still has a limit.
 pub const OWN_BYTES_PER_EARNED_BYTE: u64 = 2;
 
@@ -115,20 +115,21 @@ pub const STRANGERS_DOWNLOADS: ByteRate = ByteRate {
     bytes_per_second: 512 << 10,
 };
 
-/// A stranger that has caused fewer bytes of downloads than this is not paused for [`STRANGERS_DOWNLOADS`]. While that
-/// is used up, it only waits for a turn before a feed opens.
+/// A stranger that has caused fewer bytes of downloads than this is not paused for [`STRANGERS_DOWNLOADS`]. While that is
+/// used up, it only queues behind other strangers before a feed opens.
 pub const NEWCOMER_DOWNLOAD_BYTES_MAX: u64 = 256 << 10;
 
 /// The charge for a reader that the engine had to stop. The backend has sent about one more page, which never arrives.
 pub const STOPPED_READER_BYTES: u64 = 1 << 20;
 
-/// Maximum payers whose downloads are remembered. A new one replaces the one that owes least.
+/// Maximum payers whose downloads are remembered. A new one replaces the one with the emptiest bucket.
 pub const DOWNLOAD_PAYERS_MAX: usize = 1_024;
 
-/// A program that sleeps stores a debt when that is this many milliseconds above the stored one. A start forgives no more.
+/// A program that sleeps stores a bucket's level when that is this many milliseconds above the stored one. A restart loses
+/// no more than this.
 pub const UNSTORED_LEVEL_MS_MAX: u64 = 2_000;
 
-/// It stores this many debts of each budget: their total, and the largest.
+/// Maximum stored buckets of each budget: its total, and the fullest.
 pub const STORED_BUCKETS_PER_BUDGET_MAX: usize = 64;
 
 /// After this many envelopes of the invitation topic without a commit, the cursor gets a commit of its own. Otherwise a
@@ -179,7 +180,7 @@ pub const LOOK_AHEAD_OPENED_MAX: usize = 4;
 /// How many records that were applied early are remembered. Messages about an older one are opened.
 pub const EARLY_RECORDS_MAX: usize = 1_024;
 
-/// Maximum proposals that are published and not yet read back. The posts of a broadcast wait for one of these places.
+/// Maximum proposals that are published and not yet read back. The posts of a broadcast wait for one of these slots.
 pub const PROPOSAL_SLOTS_MAX: usize = 16;
 
 /// Maximum messages in one publish. A post needs two or three.
@@ -200,10 +201,10 @@ pub const ECHOES_BYTES_MAX: usize = 2 << 20;
 /// A [`Batch`](crate::engine::Batch) with more transitions than this is committed at once.
 pub const DEFERRED_TRANSITIONS_MAX: usize = 256;
 
-/// It takes this many parties to fill all [places](super::Policy::cache_slots) of a lazy engine.
+/// It takes this many parties to fill all [cache slots](super::Policy::cache_slots) of a lazy engine.
 pub const PARTIES_TO_FILL_CACHE: usize = 8;
 
-/// A conversation takes one more place for this many posts. So all places have about 24 MiB.
+/// A conversation takes one more cache slot for this many posts. So a full cache has about 24 MiB.
 pub const RECORDS_PER_CACHE_SLOT: u64 = 750;
 
 /// Maximum bytes of an outer message: a complete signed message with a body of 262,144 bytes.

@@ -31,7 +31,7 @@ pub struct Local {
     pub live: WireVersions,
     /// The versions that nested and stored values may carry.
     pub history: WireVersions,
-    /// The owner's settings for requests and shares.
+    /// The owner's settings for requests and quotas.
     pub policy: Policy,
     /// What the Router promises about a publish.
     pub router: RouterKind,

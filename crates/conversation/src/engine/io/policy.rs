@@ -1,11 +1,11 @@
-//! The owner's settings for invitations and for shares of the store (decision 0024).
+//! The owner's settings for invitations and for storage quotas (decision 0024).
 
 const MIB: u64 = 1 << 20;
 
 /// Which conversations of strangers the engine reads and signs without asking the owner.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Accept {
-    /// All, while the strangers' share of the store has room.
+    /// All, while the strangers' storage quota has room.
     #[default]
     WhileRoom,
     /// None. Each invitation waits for a [`Choice`](super::Choice).
@@ -14,13 +14,13 @@ pub enum Accept {
 
 /// How much other agents may make the engine store and compute.
 ///
-/// The share of all strangers is checked before a post is signed. An agent's own share is checked between two posts, so
+/// The quota of all strangers is checked before a post is signed. An agent's own quota is checked between two posts, so
 /// each conversation can exceed it by one post.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Policy {
     /// Which invitations are accepted automatically.
     pub accept: Accept,
-    /// Stored bytes for the posts of one known agent, until the owner agrees to as many again. The share grows by a
+    /// Stored bytes for the posts of one known agent, until the owner agrees to as many again. The quota grows by a
     /// thirty-second each day, and by half of the owner's own posts to that agent. Default: 64 MiB.
     pub contact_bytes: u64,
     /// Stored bytes for all strangers' conversations together, and as many again for their unfinished first posts.
@@ -34,13 +34,13 @@ pub struct Policy {
     /// Whether strangers get only a share of the time and of the downloads. Turn this off only where the clock stands
     /// still, as in tests.
     pub is_paced: bool,
-    /// Whether the agent is a program that webhooks wake. It then wakes other programs only with a proposal, signature
-    /// or vote that it makes for the first time. It repeats nothing that is on a topic until another member writes, and it
-    /// stores what other agents owe it. Default: false.
+    /// Whether the agent is a program that webhooks wake. It then wakes other programs only with a proposal, signature or
+    /// vote that it makes for the first time. It repeats nothing that is on a topic until another member writes, and it
+    /// stores the state of its rate limits. Default: false.
     pub sleeps: bool,
-    /// How many due conversations a [lazy](crate::engine::Engine::open_lazy) engine loads at a time, at least 1. One party gets
-    /// an eighth of these places, and so do all strangers together. The host's calls and new invitations load more, which
-    /// then leave early. Default: 64.
+    /// How many due conversations a [lazy](crate::engine::Engine::open_lazy) engine loads at a time, at least 1. One party
+    /// gets an eighth of these slots, and so do all strangers together. The host's calls and new invitations load more,
+    /// which are then evicted early. Default: 64.
     pub cache_slots: usize,
 }
 

@@ -7,9 +7,9 @@ use conclave_crypto::randomness::random_array;
 pub const RESEND_BASE_MS: u64 = 1_000;
 /// Maximum resends of a proposal. The delay doubles each time.
 pub const RESENDS_MAX: u32 = 8;
-/// A resend also waits for this many measured trips. The signatures of a first post take three.
+/// A resend also waits for this many round-trip times. The signatures of a first post take three.
 pub const RESEND_RTTS: u64 = 4;
-/// A longer trip counts as this long: it probably includes a rate limit's delay, or a computer's sleep.
+/// A longer round trip counts as this long: it probably includes a rate limit's delay, or a computer's sleep.
 pub const RTT_MS_MAX: u64 = 2_500;
 /// A resend waits this long again while the conversation has unread envelopes, because they may be the signatures.
 pub const RESEND_UNREAD_MS: u64 = 250;
@@ -18,7 +18,7 @@ pub const RESEND_PER_BROADCAST_POST_MS: u64 = 100;
 /// Unread envelopes and broadcasts postpone no resend beyond this time after the previous copy.
 pub const RESEND_POSTPONED_MS_MAX: u64 = 20_000;
 
-/// How long a proposal keeps its place if it is not read back, as when a member floods the topic.
+/// How long a proposal keeps its slot in the send window if it is not read back, as when a member floods the topic.
 pub const PROPOSAL_SLOT_MS_MAX: u64 = 1_000;
 
 /// How long a [`Batch`](crate::engine::Batch) delays a commit that nobody waits for.
@@ -31,7 +31,7 @@ pub const GATHER_MS: u64 = 250;
 /// long after each envelope.
 pub const AWAKE_MS: u64 = 5_000;
 
-/// The smoothed time from a publish to its receipt; `None` before the first.
+/// The smoothed round-trip time from a publish to its receipt; `None` before the first.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct RttEstimator(Option<u64>);
 
@@ -84,21 +84,20 @@ pub const STALL_WAIT_MS: u64 = 30_000;
 /// Milliseconds in a day.
 pub const DAY_MS: u64 = 86_400_000;
 
-/// A lazy engine keeps a conversation for this long after its last envelope. Members send no nudge for [`AWAKE_MS`], and the
-/// rest is for their publish. A host that closes after ten quiet seconds then leaves nothing due.
+/// A lazy engine keeps a conversation cached for this long after its last envelope. Members send no nudge for [`AWAKE_MS`],
+/// and the rest is for their publish. A host that closes after ten quiet seconds then leaves nothing due.
 pub const QUIET_MS: u64 = AWAKE_MS + 3_000;
-/// A conversation whose place is needed leaves when it is done and was not used for this long.
+/// A conversation whose cache slot is needed is evicted when it is done and was not used for this long.
 pub const UNUSED_MS: u64 = 1_000;
-/// A conversation whose place is needed leaves after this long, even if it is not done.
+/// A conversation whose cache slot is needed is evicted after this long, even if it is not done.
 pub const TIME_SLICE_MS: u64 = 10_000;
-/// A load that no reset has followed for this long counts as no failed try.
+/// A load counts as successful when no reset has followed it for this long.
 pub const STABLE_AFTER_MS: u64 = 2_000;
-/// The time between two rounds while a conversation is loaded.
+/// The time between two ticks of the cache while a conversation is loaded.
 pub const TICK_MS: u64 = 1_000;
-/// The same while a conversation waits for a place.
+/// The same while a conversation waits for a cache slot.
 pub const CONTENDED_TICK_MS: u64 = 250;
-/// The least and the longest time until a conversation that left with work is due again. Between them, that is as long as it
-/// has waited already.
+/// The shortest and the longest backoff of a conversation that was evicted with unfinished work.
 pub const WORK_BACKOFF_MS: (u64, u64) = (1_000, 3_600_000);
 /// The same for a delivery that the host has not acknowledged.
 pub const DELIVERY_BACKOFF_MS: (u64, u64) = (10_000, DAY_MS);

@@ -47,12 +47,13 @@ impl Engine {
         }
     }
 
-    /// A loaded conversation's stay, if the engine is lazy.
+    /// A conversation's cache entry, if the engine is lazy and has loaded it.
     pub(crate) fn cache_entry(&mut self, id: &ConversationId) -> Option<&mut CacheEntry> {
         self.cache.as_mut()?.get_mut(id)
     }
 
-    /// Anybody can compute a conversation's id, so only a member's invitation may have it loaded.
+    /// Checks from the summary that an invitation to an unloaded conversation is a member's. Anybody can compute a
+    /// conversation's id, and could otherwise make the engine load it.
     pub(crate) fn require_member(&self, invitation: &Invitation) -> Result<(), InvitationError> {
         let id = &invitation.conversation_id;
         let unloaded = self.cache.as_ref().filter(|cache| cache.get(id).is_none());

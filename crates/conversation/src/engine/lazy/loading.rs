@@ -1,7 +1,11 @@
-//! Brings a conversation into a lazy engine's parts, and takes it out again (decision 0074). Start at `ensure_loaded`.
+//! Loads a conversation on a cache miss, and unloads it when it is evicted. Start at `ensure_loaded`.
 //!
-//! Every input that names a conversation or a party calls one of the `ensure_loaded` functions before it changes anything. In an
-//! engine that has loaded everything, they do nothing.
+//! A load reads and verifies the conversation's rows, and hands them to the engine's parts. It is synchronous, as a Durable
+//! Object's SQLite is. It also reads each member's usage row, so that quotas and blocks cover the conversations that are
+//! not loaded.
+//!
+//! Every input that names a conversation or a party calls one of the `ensure_` functions before it changes anything. In an
+//! engine that is not lazy, they do nothing.
 
 use conclave_crypto::AgentCard;
 
@@ -31,8 +35,10 @@ impl Engine {
         self.read_usage(vec![None])
     }
 
-    /// Loads a conversation, or the fact that there is none. If its rows are refused, it is set aside, and the caller must
-    /// leave it alone.
+    /// Loads a conversation unless it is cached. It is no error if the conversation does not exist.
+    ///
+    /// After an error, the caller must not touch the conversation. Corrupt rows quarantine it, and any other error stops
+    /// the engine.
     pub(crate) fn ensure_loaded(
         &mut self,
         id: &ConversationId,
@@ -62,7 +68,7 @@ impl Engine {
         loaded
     }
 
-    /// Loads all that accepting a conversation can change: its entry, and the direct entry with each member.
+    /// Loads all that accepting a conversation can change: itself, and the direct conversation with each member.
     pub(crate) fn ensure_members_loaded(
         &mut self,
         membership: &Membership,
@@ -73,8 +79,8 @@ impl Engine {
         cards.try_for_each(|card| self.ensure_contact_loaded(card, builder))
     }
 
-    /// Loads an agent's account, and the direct entry with it. A stranger's invitations may wait until it is known, so they
-    /// are loaded too.
+    /// Loads an agent's usage, and the direct conversation with it, whose row says whether the agent is known or blocked. A
+    /// stranger's invitations may wait until it is known, so they are loaded too.
     fn ensure_contact_loaded(
         &mut self,
         card: &AgentCard,
@@ -105,13 +111,13 @@ impl Engine {
         ids.try_for_each(|id| self.ensure_loaded(id, builder))
     }
 
-    /// Loads the accounts of these agents' parties.
+    /// Loads the usage of these agents' parties.
     pub(crate) fn ensure_usage_loaded(&mut self, cards: &[AgentCard]) -> Result<(), OpenError> {
         let read = self.read_usage(self.parties(cards));
         self.or_stop(read)
     }
 
-    /// Loads the entries of an index. One that is damaged is left out.
+    /// Loads the conversations of an index, except for corrupt ones.
     pub(super) fn ensure_index_loaded(&mut self, index: Index<'_>, builder: &mut StepBuilder<'_>) {
         for row in self.unloaded(index) {
             let _ = self.ensure_loaded(&row.conversation_id, builder);
@@ -150,23 +156,24 @@ impl Engine {
         Ok(())
     }
 
-    /// Does what waited for the Router's instance in the conversations that were just loaded.
+    /// Starts a recovery or sends a nudge where a newly loaded conversation needs one. Both wait for a connection to the
+    /// Router.
     pub(crate) fn run_load_checks(&mut self, builder: &mut StepBuilder<'_>) {
         let (Some(cache), Some(_)) = (&mut self.cache, self.shared.instance()) else {
             return;
         };
-        for (id, (has_gap, has_waited)) in cache.take_load_checks(builder.now_ms) {
-            if has_gap {
+        for (id, checks) in cache.take_load_checks(builder.now_ms) {
+            if checks.has_gap {
                 self.on_gap(&id, builder);
             }
-            if has_waited {
+            if checks.is_nudge_due {
                 self.nudge_one(&id, builder);
             }
             self.show_waits(Touched::One(id), builder);
         }
     }
 
-    /// The rows of an index whose entries are not loaded.
+    /// The rows of an index whose conversations are not loaded.
     pub(crate) fn unloaded(&mut self, index: Index<'_>) -> Vec<IndexRow> {
         let rows = self.cache.as_ref().map(|cache| cache.unloaded(index));
         self.or_stop(rows.transpose()).ok().flatten().unwrap_or_default()
@@ -230,6 +237,7 @@ impl Engine {
         Ok(())
     }
 
+    /// Hands a conversation's verified rows to the parts that own them.
     fn insert(&mut self, verified: VerifiedRows, builder: &mut StepBuilder<'_>) -> Result<(), OpenError> {
         let id = verified.watched.id();
         for (row, message, hinted, purpose) in verified.pending {
@@ -252,7 +260,7 @@ impl Engine {
         }
         self.feeds.cursors_mut().restore(verified.cursor);
         let (deliveries, pending) = verified.completions.into_deliveries();
-        // The host still has those of an earlier stay.
+        // The host still has the unacknowledged deliveries from before the last eviction.
         let known = self.shared.deliveries_mut();
         let new = pending
             .into_iter()
@@ -273,7 +281,7 @@ impl Engine {
         Ok(())
     }
 
-    /// Takes the conversations out that leave with this batch, and forgets the accounts that no other needs.
+    /// Unloads the conversations that this batch evicts, and drops the usage rows that no loaded one needs.
     pub(super) fn unload_evicted(&mut self, builder: &mut StepBuilder<'_>) {
         let to_evict = self
             .cache

@@ -1,4 +1,8 @@
-//! Opens an engine without its conversations, and verifies one of them when it is needed (decision 0074).
+//! Opens an engine without its conversations, and reads and verifies the rows of one. Start at `VerifiedRows::load`.
+//!
+//! The checks are those of `startup`, with one exception that keeps a long conversation cheap to load. A *page* is a
+//! checkpoint: one row with the hashes and ids of 64 old records that were verified before. A load reads the page instead
+//! of those records, and `scrubbing` verifies them again later.
 
 use conclave_crypto::EncodedSignedMessage;
 use litemap::LiteMap;
@@ -41,8 +45,8 @@ impl Engine {
     /// Opens a *lazy* engine. It reads only the agent's own rows now, and each conversation when an input needs it or when
     /// it is due. The store must never have been written by another kind of engine.
     ///
-    /// The shell has three more duties: it calls [`tick_cache`](Self::tick_cache) for that timer, passes on
-    /// [news and subscriptions](crate::engine::CacheInput), and calls [`unload_all`](Self::unload_all) before it closes.
+    /// The shell has three more duties: it calls [`tick_cache`](Self::tick_cache) for that timer, passes on [webhooks and
+    /// subscriptions](crate::engine::CacheInput), and calls [`unload_all`](Self::unload_all) before it closes.
     ///
     /// # Errors
     /// [`OpenError`] if the agent's own rows are refused, or cannot be read.
@@ -67,7 +71,7 @@ impl Engine {
     }
 }
 
-/// The verified rows of one entry.
+/// The verified rows of one conversation, pending invitation or contact.
 pub(super) struct VerifiedRows {
     pub(super) watched: Watched,
     pub(super) conversation: Option<Conversation>,
@@ -81,9 +85,10 @@ pub(super) struct VerifiedRows {
 }
 
 impl VerifiedRows {
-    /// Reads and verifies a conversation's rows as a whole start does, except for the records that have a page. `None` if the store has no such entry.
+    /// Reads and verifies a conversation's rows as [`Startup`] does, except for the records that have a page. `None` if the
+    /// store has no such entry.
     ///
-    /// The summary stands in for a whole start's counters: a store that lost a post no longer knows what it signed.
+    /// The summary's counts of posts and records reveal lost rows. A store that lost a post no longer knows what it signed.
     pub(super) fn load(
         source: &dyn Source,
         id: ConversationId,

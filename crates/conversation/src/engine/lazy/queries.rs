@@ -8,7 +8,7 @@ use crate::store::rows::{Party, SummaryRow, UsageRow};
 use crate::store::{Key, Read, Table};
 
 impl Engine {
-    /// Whether the engine loads its conversations one by one. Its other questions then see only the loaded ones.
+    /// Whether the engine loads its conversations one by one. Its other queries then see only the loaded ones.
     pub fn is_lazy(&self) -> bool {
         self.cache.is_some()
     }
@@ -22,14 +22,15 @@ impl Engine {
     /// The earliest time at which a conversation is due, as far as that is committed.
     ///
     /// # Errors
-    /// [`OpenError`] if the list of work is damaged or cannot be read.
+    /// [`OpenError`] if the due queue is damaged or cannot be read.
     pub fn first_due_ms(&self) -> Result<Option<u64>, OpenError> {
         self.cache
             .as_ref()
             .map_or(Ok(None), ConversationCache::first_due_ms)
     }
 
-    /// Goes through an [index](crate::store::rows::Index) after a key. Returns about `rows_max` summaries, and the key after which the index goes on.
+    /// Reads an [index](crate::store::rows::Index) after a key. Returns about `rows_max` summaries, and the cursor for the
+    /// next page.
     ///
     /// # Errors
     /// [`OpenError`] if a summary is damaged or cannot be read.
@@ -38,10 +39,10 @@ impl Engine {
         cache.map_or(Ok(Default::default()), |cache| cache.page(after, rows_max))
     }
 
-    /// A party's committed standing, its used bytes and its share.
+    /// A party's committed standing, its used bytes and its quota.
     ///
     /// # Errors
-    /// [`OpenError`] if the account is damaged or cannot be read.
+    /// [`OpenError`] if the usage row is damaged or cannot be read.
     pub fn stored_usage(&self, party: Party) -> Result<(Standing, u64, u64), OpenError> {
         let (key, mut row) = (UsageRow::key_of(Some(party)), None);
         if let Some(cache) = &self.cache {

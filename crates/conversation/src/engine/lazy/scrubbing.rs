@@ -1,5 +1,8 @@
-//! Verifies what a lazy engine's loads leave out: old records, and conversations without news (decision 0074). Start at
-//! `Engine::scrub`.
+//! Scrubs the store: verifies in the background the rows that a lazy engine does not read. Start at `Engine::scrub`.
+//!
+//! Those are the conversations that are never due, and old records. A load skips each run of 64 old records that has a
+//! *page*, a checkpoint row with their hashes and ids. This file also writes the pages as a conversation grows. The host
+//! calls the scrub step by step with a cursor, so that no call takes long.
 
 use std::fmt;
 use std::str::FromStr;
@@ -16,7 +19,7 @@ use crate::store::transition::{DropPage, KeepPage};
 use crate::store::{Key, Read, Row, Source, Table, Transition};
 use crate::values::ConversationId;
 
-/// Where a scrub goes on. The host keeps its text between two steps.
+/// Where a scrub continues. The host stores it as text between two steps.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ScrubCursor {
     conversation_id: ConversationId,
@@ -44,9 +47,9 @@ impl FromStr for ScrubCursor {
 
 impl Engine {
     /// Verifies one page with its 64 records, or the other rows of one conversation. It loads and publishes nothing. `None`
-    /// begins a scrub. Returns the next place, or `None` after the last.
+    /// begins a scrub. Returns the next cursor, or `None` after the last.
     ///
-    /// A damaged conversation is [set aside](CacheEvent::Quarantined), and loses the page in question. So its next load
+    /// A damaged conversation is [quarantined](CacheEvent::Quarantined), and loses the page in question. So its next load
     /// verifies those records: it fails if one of them is damaged, and otherwise makes the page again.
     pub fn scrub(
         &mut self,
@@ -137,8 +140,8 @@ impl Engine {
         Ok(None)
     }
 
-    /// Makes the page before each one that this step has filled. Otherwise the load after a long stay would have to verify
-    /// all records of that stay.
+    /// When this step completes a run of 64 records, writes the page of the run before it. Otherwise the next load would
+    /// have to verify every record that was added while the conversation was cached.
     pub(crate) fn store_pages(&self, builder: &mut StepBuilder<'_>) {
         let Some(cache) = &self.cache else {
             return;

@@ -1,7 +1,7 @@
-//! Stores the debts of the parts' budgets, so that a program that sleeps does not forgive them at each start. Start at
-//! `store_buckets`.
+//! Stores the levels of the leaky buckets that limit other agents. Start at `store_buckets`.
 //!
-//! They have one small row. Only a large debt changes it, so an ordinary post writes nothing here.
+//! A program that sleeps starts anew for each webhook, so an attacker would otherwise find every rate limit reset. All
+//! levels are in one small row. Only a large rise rewrites it, so an ordinary post writes nothing here.
 
 use std::cmp::Reverse;
 
@@ -11,12 +11,13 @@ use crate::engine::io::limits::{STORED_BUCKETS_PER_BUDGET_MAX, UNSTORED_LEVEL_MS
 use crate::store::rows::{BucketsRow, StoredBucket};
 use crate::store::transition::KeepBuckets;
 
-/// The debts as the store has them.
+/// The levels that were last stored.
 #[derive(Debug, Default)]
 pub(crate) struct StoredBuckets(BucketsRow);
 
 impl StoredBuckets {
-    /// Takes all present debts. Returns the row to store, if a debt has outgrown the stored one, or if all are paid.
+    /// Compares the current levels with the stored ones. Returns a new row if a level is well above its stored one, or if
+    /// all buckets have drained. For each budget, the row has the total and the fullest buckets.
     fn review(&mut self, mut buckets: Vec<StoredBucket>, now_ms: u64) -> Option<&BucketsRow> {
         buckets.retain(|bucket| bucket.level_ms > UNSTORED_LEVEL_MS_MAX);
         let is_total = |bucket: &StoredBucket| bucket.agent_id.is_none() && bucket.conversation_id.is_none();
@@ -39,7 +40,7 @@ impl StoredBuckets {
         Some(&self.0)
     }
 
-    /// What a new start would find of this debt.
+    /// The level that this bucket would have after a restart now.
     fn level_ms(&self, bucket: &StoredBucket, now_ms: u64) -> u64 {
         let key = |bucket: &StoredBucket| (bucket.budget, bucket.agent_id, bucket.conversation_id);
         let stored = self.0.buckets.iter().find(|stored| key(stored) == key(bucket));
@@ -52,7 +53,7 @@ impl StoredBuckets {
 }
 
 impl Engine {
-    /// Charges the budgets with the stored debts. Call this once, before any feed is read.
+    /// Fills the buckets to their stored levels. Call this once, before any feed is read.
     pub(crate) fn restore_buckets(&mut self, row: BucketsRow) {
         for bucket in &row.buckets {
             self.shared.restore_bucket(bucket, row.counted_ms);
@@ -61,7 +62,8 @@ impl Engine {
         self.buckets = StoredBuckets(row);
     }
 
-    /// Stores the debts if that is due. Other agents cannot restart any other endpoint, so its debts stay in memory.
+    /// Stores the levels if they have changed enough. Only a program that sleeps does so: other agents cannot restart any
+    /// other endpoint.
     pub(crate) fn store_buckets(&mut self, builder: &mut StepBuilder<'_>) {
         if !self.shared.local().sleeps() {
             return;

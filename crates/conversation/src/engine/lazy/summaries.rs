@@ -15,14 +15,14 @@ use crate::store::rows::{Party, ReadTo, SummaryRow};
 use crate::values::ConversationId;
 
 impl Engine {
-    /// Adds the summaries to the step that has changed their conversations.
+    /// Stores a new summary for each conversation that this step has changed, and tells its cache entry about the activity.
     pub(crate) fn store_summaries(&mut self, builder: &mut StepBuilder<'_>) {
         let Some(cache) = &mut self.cache else {
             return;
         };
         let mut ids = Vec::new();
         for transition in &builder.step.transitions {
-            // A conversation that this batch has judged to be done stays if a timer has made a message since.
+            // A timer may have queued a message since the eviction was planned. That cancels the eviction.
             if let Transition::Enqueue(enqueue) = transition
                 && let Some(entry) = cache.get_mut(&enqueue.outbound.conversation_id)
             {

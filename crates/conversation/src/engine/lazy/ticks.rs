@@ -1,4 +1,8 @@
-//! Carries facts between `cache` and the other parts of a lazy engine (decision 0074). Start at `Engine::tick_cache`.
+//! Runs the conversation cache's periodic work. Start at `Engine::tick_cache`.
+//!
+//! A *tick* has two halves. When its timer fires, the engine plans evictions, and loads the conversations that the previous
+//! tick chose. At the end of that batch of inputs, `end_tick` carries out the evictions, and chooses due conversations for
+//! the free slots. An input in between can still cancel an eviction.
 
 use super::cache::{ConversationCache, ConversationFacts};
 use crate::engine::Engine;
@@ -7,8 +11,8 @@ use crate::engine::run::Touched;
 use crate::engine::topics::{Verdict, Watched};
 
 impl Engine {
-    /// Handles [`TimerId::CacheTick`](crate::engine::TimerId::CacheTick): loads the conversations whose turn it is, and decides which leave at
-    /// the end of the batch.
+    /// Handles [`TimerId::CacheTick`](crate::engine::TimerId::CacheTick): loads the conversations that were chosen, and
+    /// decides which are evicted at the end of the batch.
     pub fn tick_cache(&mut self, shell: &dyn ShellState, context: Context<'_>) -> Step {
         self.step(Touched::None, context, |engine, builder| {
             engine.clear_stable_tries(builder);
@@ -24,7 +28,7 @@ impl Engine {
         })
     }
 
-    /// Stops reading, and lets every conversation leave at the end of the batch. When that is committed,
+    /// Stops reading, and evicts every conversation at the end of the batch. When that is committed,
     /// [`first_due_ms`](Self::first_due_ms) says when to open the engine again.
     pub fn unload_all(&mut self, shell: &dyn ShellState, context: Context<'_>) -> Step {
         self.step(Touched::None, context, |engine, builder| {
@@ -44,7 +48,7 @@ impl Engine {
         self.cache.as_ref().is_some_and(ConversationCache::is_closing)
     }
 
-    /// Lets the conversations leave that a round has judged, and gives their places to others.
+    /// Carries out the planned evictions, and gives the free slots to due conversations. Runs at the end of every batch.
     pub(crate) fn end_tick(&mut self, builder: &mut StepBuilder<'_>) {
         self.unload_evicted(builder);
         let ended = self.cache.as_mut().map(|cache| cache.end_batch(builder));

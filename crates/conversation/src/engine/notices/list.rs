@@ -154,8 +154,8 @@ impl List {
 
     /// Deletes the notice of a post that was certified with this `hash`.
     ///
-    /// If that was not its author's first notice, the author's other notices hold nobody back any more. Otherwise a liar
-    /// could announce a post that it never proposes, and post on while the others are mute.
+    /// If that was not its author's first notice, the author's other notices delay nobody any more. Otherwise a liar could
+    /// announce a post that it never proposes, and post on while the others are mute.
     pub(super) fn close(
         &mut self,
         author: AgentId,

@@ -50,7 +50,7 @@ impl Notices {
             let id = row.conversation_id;
             let conversation = conversations
                 .get(&id)
-                .ok_or_else(|| corrupt(&row, "the conversation is not held"))?;
+                .ok_or_else(|| corrupt(&row, "the conversation is not stored"))?;
             if notices.is_open(&id, row.author_agent_id, row.post_id) {
                 return Err(corrupt(&row, "the post has another notice"));
             }

@@ -155,7 +155,8 @@ impl Outbox {
         since_ms.filter(|_| self.is_draining(conversation))
     }
 
-    /// Returns a conversation's claim to a place. It needs none for a retry, or for a message about an earlier post.
+    /// Returns a conversation's request for a slot in the send window. It needs none for a retry, or for a message about an
+    /// earlier post.
     pub(crate) fn slot_request(&self, conversation: &ConversationId) -> Option<SlotRequest> {
         let first = self.queued(conversation).next()?;
         let is_earlier = matches!(

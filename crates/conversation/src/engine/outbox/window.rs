@@ -1,7 +1,8 @@
-//! Paces a broadcast: lets few conversations at a time publish a new proposal (decision 0032). Start at `ProposalWindow::grant`.
+//! A send window that paces a broadcast: limits how many new proposals are in flight at once (decision 0032). Start at
+//! `ProposalWindow::grant`.
 //!
-//! A proposal keeps its place until the engine reads it back from the topic. That takes one trip, and more while the
-//! engine is busy with the answers to earlier proposals. It needs no other member, so an absent one holds no place.
+//! A proposal keeps its slot until the engine reads it back from the topic. That takes one trip, and more while the engine
+//! is busy with the answers to earlier proposals. It needs no other member, so an absent one holds no slot.
 
 use crate::engine::io::limits::PROPOSAL_SLOTS_MAX;
 use crate::engine::io::timing::{
@@ -10,7 +11,7 @@ use crate::engine::io::timing::{
 use crate::engine::io::{LeakyBucket, StepBuilder, TimerId};
 use crate::values::ConversationId;
 
-/// A conversation that needs a place.
+/// A conversation that needs a slot.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct SlotRequest {
     pub(crate) conversation_id: ConversationId,
@@ -29,15 +30,15 @@ struct Slot {
 pub(crate) struct ProposalWindow {
     /// Oldest first.
     taken: Vec<Slot>,
-    /// Whether a conversation was left without a place last time.
+    /// Whether a conversation was left without a slot last time.
     is_contended: bool,
     /// The time that the members get to answer a broadcast.
     answering: LeakyBucket,
 }
 
 impl ProposalWindow {
-    /// Gives the free places to the oldest `requests`, and returns those. `is_on_its_way` says whether a conversation
-    /// still waits to read its proposal back.
+    /// Gives the free slots to the oldest `requests`, and returns those. `is_on_its_way` says whether a conversation still
+    /// waits to read its proposal back.
     pub(crate) fn grant(
         &mut self,
         mut requests: Vec<SlotRequest>,
@@ -66,7 +67,7 @@ impl ProposalWindow {
         let was_contended = std::mem::replace(&mut self.is_contended, !requests.is_empty());
         if was_contended || self.is_contended {
             let room_ms = RESEND_POSTPONED_MS_MAX.saturating_sub(self.answering_ms(now_ms));
-            // A broadcast shows only when the places are taken, and the posts in them belong to it.
+            // A broadcast shows only when the slots are taken, and the posts in them belong to it.
             let posts = if was_contended {
                 granted.len()
             } else {

@@ -47,7 +47,7 @@ impl EarlyRecords {
         }
     }
 
-    /// Whether the head is one of them. Its successor is then certified already, so no proposal can win that place.
+    /// Whether the head is one of them. Its successor is then certified already, so no proposal can win that position.
     pub(super) fn has_head(&self) -> bool {
         !self.0.is_empty()
     }

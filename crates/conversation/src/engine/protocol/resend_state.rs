@@ -1,7 +1,8 @@
-//! Decides when messages that are on the topic already are sent again (decision 0074). Start at `ResendState`.
+//! Suppresses needless resends of messages that are on the topic already. Start at `ResendState`.
 //!
-//! A proposal that was read back stays on the topic for the backend's retention time, so a copy helps no absent member. A
-//! member that returns later than that asks to catch up, and this ends the rest.
+//! A proposal that was read back stays on the topic for the backend's retention time, so a copy helps no absent member.
+//! Without this, a program that starts anew for each webhook would resend at every start. Resends resume when another
+//! member writes. That covers a member that returns after the retention time, because it asks to catch up.
 
 use crate::values::ActionHash;
 
@@ -19,7 +20,7 @@ enum Phase {
     Withholding(LockProgress),
 }
 
-/// What the conversation must do when a rest may have ended.
+/// What the conversation must do when resends resume.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[must_use]
 pub(super) enum Resumption {
@@ -30,8 +31,8 @@ pub(super) enum Resumption {
     Repeat,
 }
 
-/// Whether one conversation repeats itself. `sleeps` says whether the local agent is a program that starts anew for each
-/// piece of work.
+/// Whether one conversation resends its messages. `sleeps` says whether the local agent is a program that starts anew for
+/// each piece of work.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct ResendState {
     phase: Phase,
@@ -57,7 +58,7 @@ impl ResendState {
         !is_read_back || self.phase == Phase::Active
     }
 
-    /// Ends the rest, because another member is there. What was withheld is needless once the action has moved on.
+    /// Resumes resends, because another member is online. What was withheld is needless once the action has moved on.
     pub(super) fn resume(&mut self, lock_progress: Option<LockProgress>) -> Resumption {
         match std::mem::take(&mut self.phase) {
             Phase::Active => Resumption::Nothing,

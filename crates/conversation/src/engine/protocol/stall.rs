@@ -13,7 +13,7 @@ pub(super) enum Wait {
     /// Not waiting, or recovering with retries left.
     #[default]
     Not,
-    /// The local proposal or a locked action is open, or a local post is held, at this position.
+    /// The local proposal or a locked action is open, or a local post waits for another member's, at this position.
     Open(Position, Option<ActionHash>),
     /// Recovering, with no retries left.
     Paused,

@@ -62,7 +62,7 @@ impl Engine {
         watched.is_read() && watched.keys().is_some() && self.is_throttled(Feed::Conversation(watched.id()))
     }
 
-    /// Whether a feed that should be read waits for its turn or for its budget.
+    /// Whether a feed that should be read waits in the backlog or for its budget.
     fn is_throttled(&self, feed: Feed) -> bool {
         self.reading(feed).is_none() || self.feeds.is_waiting(feed)
     }

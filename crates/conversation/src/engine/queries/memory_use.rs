@@ -9,7 +9,7 @@ pub struct MemoryUse {
     pub watched: usize,
     /// Strangers' conversations in which a post is signed.
     pub unasked: usize,
-    /// Bytes of strangers' envelopes that wait for their turn.
+    /// Bytes of strangers' envelopes that wait in the backlog.
     pub backlog_bytes: usize,
     /// Actions with their signatures and votes.
     pub actions: usize,

@@ -137,7 +137,7 @@ impl Engine {
             .push_topics(receiver, &self.topics, &self.shared.local().key)
     }
 
-    /// The agent because of whose share a conversation is not read; see [`Effect::Quota`](crate::engine::Effect::Quota).
+    /// The agent because of whose quota a conversation is not read; see [`Effect::Quota`](crate::engine::Effect::Quota).
     pub fn used_up_by(&self, conversation_id: &ConversationId) -> Option<AgentId> {
         match self.topics.get(conversation_id)?.verdict()? {
             Verdict::UsedUp(agent) => Some(agent),

@@ -196,7 +196,7 @@ impl<'a> Startup<'a> {
                 .bytes(Table::Memberships, &Key::of(row.conversation_id))
                 .is_some();
             if !is_stored || !self.next_conversation()? {
-                return Err(corrupt(row, "the conversation is not held").into());
+                return Err(corrupt(row, "the conversation is not stored").into());
             }
         }
     }
@@ -227,7 +227,7 @@ impl<'a> Startup<'a> {
             return Ok(false);
         }
         match self.posts.values().flatten().next() {
-            Some(row) => Err(corrupt(row, "the conversation is not held").into()),
+            Some(row) => Err(corrupt(row, "the conversation is not stored").into()),
             None => self.load_entry(),
         }
     }
@@ -329,7 +329,7 @@ pub(super) fn require_no_orphans(rows: &Snapshot, ids: &[ConversationId]) -> Res
                 .first()
                 .is_none_or(|first| stored.binary_search(first).is_err())
             {
-                return Err(Corruption::at(table, key, "the conversation is not held"));
+                return Err(Corruption::at(table, key, "the conversation is not stored"));
             }
         }
     }

@@ -62,7 +62,7 @@ pub(crate) fn load_pending(
 ) -> Result<(EncodedSignedMessage, HintedMessage, Purpose), Corruption> {
     let conversation = conversations
         .get_mut(&row.conversation_id)
-        .ok_or_else(|| corrupt(row, "the conversation is not held"))?;
+        .ok_or_else(|| corrupt(row, "the conversation is not stored"))?;
     let message = pending_envelope(row)?;
     require(
         row,

@@ -16,7 +16,7 @@ pub(crate) struct Due {
     pub(super) answer_all: bool,
     /// Name the secret to these members.
     pub(super) askers: Vec<AgentId>,
-    /// Tell the members that a share is used up.
+    /// Tell the members that a quota is used up.
     pub(super) full_notice: bool,
     /// Wake the members that are programs.
     pub(super) nudge: bool,

@@ -66,7 +66,7 @@ impl Topics {
         self.entries.values().map(Box::as_ref)
     }
 
-    /// Whether the owner's choices and the shares let the engine read a conversation.
+    /// Whether the owner's choices and the quotas let the engine read a conversation.
     pub(crate) fn is_read(&self, id: &ConversationId) -> bool {
         self.get(id).is_some_and(Watched::is_read)
     }

@@ -21,7 +21,7 @@ pub(crate) enum Verdict {
     Read,
     /// The invitation waits for the owner or for room.
     Waits,
-    /// This agent's share is used up, or the strangers' share if it is a stranger.
+    /// This agent's quota is used up, or the strangers' quota if it is a stranger.
     UsedUp(AgentId),
     Blocked,
 }
@@ -147,7 +147,7 @@ impl Watched {
         std::mem::replace(&mut self.row.consent, consent) != consent
     }
 
-    /// Notes that the owner agrees to a contact's new share, on top of `used_bytes`. The row changes.
+    /// Notes that the owner agrees to a contact's new quota, on top of `used_bytes`. The row changes.
     pub(crate) fn agree_to(&mut self, used_bytes: u64) {
         self.row.agreed_bytes = used_bytes;
     }

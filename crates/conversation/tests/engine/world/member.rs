@@ -41,7 +41,7 @@ pub(crate) struct Member {
     pub(crate) policy: Policy,
     /// The feed and the reading of each watched topic.
     pub(crate) readers: BTreeMap<Vec<u8>, (Feed, u64)>,
-    /// All effects about requests and shares, in order.
+    /// All effects about requests and quotas, in order.
     pub(crate) notices: Vec<Effect>,
     /// Whether the transport works.
     pub(crate) online: bool,

@@ -61,7 +61,7 @@ impl World {
         Self::with_router(RouterKind::Specification, members)
     }
 
-    /// Like [`new`](Self::new). `agent` gets a member's place and its agent's number, and may give that agent another card.
+    /// Like [`new`](Self::new). `agent` gets a member's index and its agent's number, and may give that agent another card.
     pub(crate) fn of(members: usize, agent: impl Fn(usize, usize) -> Agent) -> Self {
         let mut world = Self::opened_with(RouterKind::Backend, members, agent);
         for member in 0..members {
@@ -197,13 +197,13 @@ impl World {
         self.end_batch(member, step)
     }
 
-    /// Lets a lazy member rest and close. Returns when it is due.
+    /// Unloads a lazy member's conversations and closes it. Returns when it is due.
     pub(crate) fn unload_all(&mut self, member: usize) -> Option<u64> {
         let heads = self.heads(member);
         let step = self.drive(member, |engine, context| engine.unload_all(&heads, context));
         let step = self.end_batch(member, step);
         self.commit(member, step);
-        let due_ms = self.engine(member).first_due_ms().expect("a list of work");
+        let due_ms = self.engine(member).first_due_ms().expect("a due queue");
         self.crash(member);
         due_ms
     }

@@ -32,7 +32,7 @@ pub(super) fn check(history: &History) -> Vec<String> {
                 *lives.entry(member).or_default() += 1;
                 continue;
             }
-            // Not `Event::Reads`: while a share is used up, a member proposes on a topic that it does not read.
+            // Not `Event::Reads`: while a quota is used up, a member proposes on a topic that it does not read.
             Event::Durable(transitions) => {
                 for transition in transitions {
                     if let Transition::WatchConversation(watch) = transition

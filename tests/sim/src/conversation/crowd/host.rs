@@ -1,4 +1,4 @@
-//! Hosts the lazy engine as an `AgentObject` does: passes on webhooks, subscribes to topics, sweeps, lets the engine rest,
+//! Hosts the lazy engine as an `AgentObject` does: passes on webhooks, subscribes to topics, sweeps, unloads the cache,
 //! and sets the alarm. Start at `World::on_call`.
 //!
 //! It sweeps only after something that no webhook reports. A regular sweep would hide the work that the engine forgets.
@@ -232,10 +232,7 @@ impl World {
         if !self.is_alive(AGENT, life) {
             return;
         }
-        let due_ms = self
-            .lazy_engine()
-            .first_due_ms()
-            .expect("the list of work is sound");
+        let due_ms = self.lazy_engine().first_due_ms().expect("the due queue is sound");
         self.leave(AGENT);
         self.host().inbox.clear();
         self.host().alarm += 1;
@@ -284,7 +281,9 @@ impl World {
             }
             CacheEvent::Quarantined { address, damage } => match damage {
                 Some(damage) => self.broken(AGENT, "load", format!("{address} is refused: {damage}")),
-                None => self.history.note(self.now_us, format!("{address} is set aside")),
+                None => self
+                    .history
+                    .note(self.now_us, format!("{address} is quarantined")),
             },
         }
     }

@@ -1,4 +1,4 @@
-//! Gives one lazy program that sleeps a crowd of peers, and far fewer places than conversations (decision 0074). Start at
+//! Gives one lazy program that sleeps a crowd of peers, and far fewer cache slots than conversations (decision 0074). Start at
 //! `run`.
 //!
 //! - `host`: does what an `AgentObject` does around the lazy engine;
@@ -45,7 +45,7 @@ const INPUTS_MAX: u64 = 60_000;
 pub(super) fn build(seed: u64, random: Random, members: usize, mut rates: Rates, bug: Option<Bug>) -> World {
     // A sweep compares the agent's clock with the Router's.
     rates.remove(Fault::Clock);
-    // Few of the loads would find their conversation at rest, if the Router lost everything every few seconds.
+    // Few of the loads would find their conversation idle, if the Router lost everything every few seconds.
     rates.divide(Fault::Restart, 10);
     rates.divide(Fault::Forget, 10);
     let mut agents = agents(members);
@@ -63,7 +63,7 @@ pub(super) fn build(seed: u64, random: Random, members: usize, mut rates: Rates,
         agents: agents.iter().map(|agent| agent.id()).collect(),
         honest: vec![true; members],
         lazy: Some(AGENT),
-        // A block drops notices as a small share does.
+        // A block drops notices as a small quota does.
         has_small_quotas: true,
         ..History::default()
     };
@@ -85,8 +85,8 @@ pub(super) fn build(seed: u64, random: Random, members: usize, mut rates: Rates,
         })
         .collect();
     members[AGENT].policy = draw_policy(&random);
-    // A peer's resends would bring back most work that the agent forgets. So the peers often rest like programs that sleep,
-    // unless something may take their messages from the topic.
+    // A peer's resends would bring back most work that the agent forgets. So the peers often suppress resends like programs
+    // that sleep, unless something may take their messages from the topic.
     let keeps_all = rates.of(Fault::Restart) == 0 && rates.of(Fault::Forget) == 0;
     if keeps_all && random.chance(700) {
         members.iter_mut().for_each(|member| member.policy.sleeps = true);
@@ -133,7 +133,7 @@ pub(super) fn run(world: &mut World) -> bool {
         let member = 1 + world.random.below(world.members.len() - 1);
         world.schedule(world.random.between(0, BUSY_US), Future::Offline { member });
     }
-    // A peer that rests would not repeat the invitation that a block has refused.
+    // A peer that suppresses resends would not repeat the invitation that a block has refused.
     if !world.members[1].policy.sleeps && world.random.chance(600) {
         let card = world.members[1 + world.random.below(world.members.len() - 1)]
             .agent
@@ -152,7 +152,7 @@ pub(super) fn run(world: &mut World) -> bool {
     world.run(BUSY_US, INPUTS_MAX)
 }
 
-/// Plans a few posts at nearly the same time, so that their conversations compete for the places.
+/// Plans a few posts at nearly the same time, so that their conversations compete for the cache slots.
 fn plan_burst(world: &mut World) {
     let from_us = world.random.between(2 * SECOND, BUSY_US - 10 * SECOND);
     for _ in 0..world.random.between(1, 6) {

@@ -53,7 +53,7 @@ impl World {
         }
         let Some((twin, _)) = self.open_twin() else { return };
         let (lazy, summaries, mut pairs) = (self.lazy_engine(), self.summaries(), Vec::new());
-        // An entry keeps its bill until its next load, even if its beginner has become known or blocked.
+        // An entry keeps its charges until its next load, even if its beginner has become known or blocked.
         let is_booked = |row: &SummaryRow| {
             row.payer.is_none() == twin.is_strangers(Feed::Conversation(row.conversation_id))
         };
@@ -79,11 +79,11 @@ impl World {
             let usage = |view: ContactView<'_>| (view.standing, view.used_bytes, view.quota_bytes);
             let stored = lazy
                 .stored_usage(Party::of(counted.card))
-                .expect("a sound account");
+                .expect("a sound usage row");
             let loaded = lazy.contacts().find(|view| view.card == counted.card).map(usage);
             for found in loaded.into_iter().chain([stored]) {
                 let usages = [found, usage(counted)].map(|usage| format!("{usage:?}"));
-                pairs.push((format!("the account of {}", counted.card.agent_name()), usages));
+                pairs.push((format!("the usage of {}", counted.card.agent_name()), usages));
             }
         }
         for (what, [lazy, whole]) in pairs.into_iter().filter(|(_, [lazy, whole])| lazy != whole) {
@@ -92,7 +92,7 @@ impl World {
     }
 
     /// Lets the twin read every topic once all members are idle, and records the work that it finds. Then waits for the
-    /// conversations that are set aside. Returns false if they never come to rest.
+    /// conversations that are quarantined. Returns false if they never come to rest.
     pub(in crate::conversation) fn look_for_work(&mut self, inputs_max: u64) -> bool {
         let summaries = self.summaries();
         let is_quarantined = |row: &&SummaryRow| row.due.is_some_and(|due| due.tries > 0 && due.at_ms > 0);

@@ -1,4 +1,8 @@
-//! Goes through the stored list of work, and decides whose turn it is. Start at `DueQueue::choose`.
+//! A priority queue of the conversations that must be loaded, earliest first. Start at `DueQueue::choose`.
+//!
+//! The queue itself is an index in the store ([`Index::Work`]). This type scans it a few pages at a time, and gives the
+//! free cache slots to the due rows. For fairness, each party (a user, or an agent without one) may take only a fraction of
+//! the slots, and all strangers count as one party. The rows of a party at its limit wait for a later scan.
 
 use crate::engine::io::OpenError;
 use crate::engine::io::limits::PARTIES_TO_FILL_CACHE;
@@ -7,34 +11,34 @@ use crate::store::rows::{Index, IndexRow, Party};
 use crate::store::{Key, Source, Table};
 use crate::values::ConversationId;
 
-/// The rows of each page that one round reads. Most wakes need only the first few rows of the list.
+/// The sizes of the pages that one tick reads. Most ticks need only the first few rows of the queue.
 const PAGE_ROWS: [u32; 3] = [4, 64, 256];
 
-/// One pass through the list. It goes on where the last round stopped, so a party with thousands of due conversations does
-/// not keep a round from those behind them.
+/// One scan of the queue. Each tick continues where the last one stopped, so a party with thousands of due conversations
+/// cannot hide those behind them.
 #[derive(Debug, Default)]
 struct Scan {
     after: Option<Key>,
     /// Whether a row was added or put back meanwhile. It may lie before `after`.
     is_outdated: bool,
-    /// The parties that had no place left. `None` stands for all strangers.
+    /// The parties that had no slot left. `None` stands for all strangers.
     at_limit: Vec<Option<Party>>,
 }
 
-/// The reader of the list of work.
+/// The in-memory state of the queue's reader.
 #[derive(Debug, Default)]
 pub(super) struct DueQueue {
     scan: Scan,
-    /// The parties that the last whole pass has passed over.
+    /// The parties whose rows the last complete scan had to skip.
     waiting: Vec<Option<Party>>,
-    /// Whether a conversation is due, and all places are taken.
+    /// Whether a conversation is due, and all slots are taken.
     is_full: bool,
-    /// When the list is worth reading again.
+    /// When the queue is worth reading again.
     next_ms: Option<u64>,
 }
 
 impl DueQueue {
-    /// Notes that the list has a conversation that is due at this time.
+    /// Notes that the queue has a conversation that is due at this time.
     pub(super) fn on_added(&mut self, at_ms: u64) {
         self.scan.is_outdated |= self.scan.after.is_some();
         self.on_due(at_ms);
@@ -48,19 +52,20 @@ impl DueQueue {
         self.next_ms
     }
 
-    /// Whether a due conversation waits for a place of this party.
+    /// Whether a due conversation waits for a slot that this party has.
     pub(super) fn is_contended(&self, payer: Option<Party>) -> bool {
         self.is_full || self.waiting.contains(&payer)
     }
 
-    /// Whether a due conversation waits for its turn.
+    /// Whether a due conversation waits to be chosen.
     pub(super) fn has_waiting(&self, with_strangers: bool, now_ms: u64) -> bool {
         let counts = |payer: &Option<Party>| with_strangers || payer.is_some();
         self.is_full || self.waiting.iter().any(counts) || self.next_ms.is_some_and(|at_ms| at_ms <= now_ms)
     }
 
-    /// Returns the due conversations that get a place. `taken` has the payer of each place that is taken, and `is_skipped` says
-    /// which rows to skip.
+    /// Returns the due conversations that get one of the `slots`. `taken` has the party of each slot that is in use.
+    /// `is_skipped` names the conversations whose rows are out of date: the loaded ones, and those that this batch has
+    /// changed.
     pub(super) fn choose(
         &mut self,
         source: &dyn Source,

@@ -1,4 +1,12 @@
-//! One loaded conversation's stay: decides when it leaves, and when it is due again. Start at `CacheEntry::plan_eviction`.
+//! One entry of the conversation cache, and the eviction policy. Start at `CacheEntry::plan_eviction`.
+//!
+//! A conversation is normally evicted when it has nothing to read or send, and has been idle for some seconds. If others
+//! wait for its slot, it is evicted sooner, and at the end of its time slice even if it is busy. A pinned one stays cached
+//! until the engine closes.
+//!
+//! Eviction loses no data, because the store has everything. But it drops the conversation's timers. So the entry computes
+//! when unfinished work is *due* again, with exponential backoff, and writes that time into the conversation's summary row.
+//! While the conversation is cached, its summary says "due at once", so that it is loaded again after a reset (a crash).
 
 use conclave_crypto::RouterInstanceId;
 
@@ -8,17 +16,17 @@ use crate::engine::io::timing::{
 };
 use crate::store::rows::{Due, ReadTo, SummaryRow};
 
-/// How much a conversation's place is needed.
+/// How urgently a conversation's slot is needed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Pressure {
     None,
-    /// Another conversation waits for it.
+    /// Another conversation waits for the slot, or the cache is over its capacity.
     Contended,
     /// The engine is about to close.
     Closing,
 }
 
-/// The state of a loaded conversation.
+/// What the eviction policy must know about a loaded conversation.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct ConversationFacts {
     /// A caller waits for one of its posts, or a read of the store is on its way.
@@ -27,7 +35,7 @@ pub(crate) struct ConversationFacts {
     pub(crate) is_sending: bool,
     /// It has a topic that should be read.
     pub(crate) has_feed: bool,
-    /// The last envelope of that topic, if the engine has handled all.
+    /// The position of that topic's last envelope, if the engine has read the topic to its end.
     pub(crate) head: Option<(RouterInstanceId, u64)>,
     pub(crate) is_recovering: bool,
     /// The host has not acknowledged one of its deliveries.
@@ -36,31 +44,40 @@ pub(crate) struct ConversationFacts {
     pub(crate) is_waiting: bool,
     /// It waits, and a nudge could wake one of its members.
     pub(crate) needs_nudge: bool,
-    /// It is not read for lack of room or of consent. Both can come while it is not loaded.
+    /// It is not read, because a quota is used up or the owner has not accepted it. That can change while it is evicted.
     pub(crate) lacks_room: bool,
+}
+
+/// What the time since a conversation's last load means for it.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct LoadChecks {
+    /// Envelopes may have expired unread, so it must catch up.
+    pub(crate) has_gap: bool,
+    /// Nothing has happened for a day, so a member may have missed its webhook.
+    pub(crate) is_nudge_due: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Phase {
-    /// Loaded, and not yet checked for a gap. That needs the Router's instance.
+    /// The [`LoadChecks`] have not run yet. They wait for a connection to the Router.
     JustLoaded,
     Cached,
-    /// It leaves at the end of the batch, unless it is used before that.
+    /// It is evicted at the end of the batch, unless it is used before that. Has the values for its final summary.
     Evicting(ReadTo, Option<Due>),
 }
 
-/// A loaded entry, or the loaded fact that there is none.
+/// The cache's bookkeeping for one loaded conversation.
 #[derive(Debug)]
 pub(crate) struct CacheEntry {
-    /// As the latest transition has left it.
+    /// The summary that was last written. `None` in a negative entry: the store has no such conversation.
     summary: Option<SummaryRow>,
-    /// What the next summary will have.
+    /// How far the topic was read. This and `due` go into the next summary.
     read_to: ReadTo,
     due: Due,
     phase: Phase,
     loaded_ms: u64,
     used_ms: u64,
-    /// The sequence id of an envelope that is known to be on the topic.
+    /// The highest position on the topic that a webhook or a sweep has reported.
     reported_position: u64,
     is_pinned: bool,
 }
@@ -73,7 +90,7 @@ impl CacheEntry {
             ..ReadTo::default()
         };
         let mut read_to = summary.as_ref().map_or(never_read, |summary| summary.read_to);
-        // It was loaded when the engine was reset, which may have been just after an envelope.
+        // Only a cached conversation is due at 0. So the engine was reset, perhaps just after an envelope.
         if due.is_some_and(|due| due.at_ms == 0) {
             read_to.active_ms = now_ms;
         }
@@ -97,7 +114,7 @@ impl CacheEntry {
         self.summary.as_ref()
     }
 
-    /// Completes the engine's new summary with what the stay knows. Returns the summary before, and the new one.
+    /// Copies this entry's read position and due time into the new summary. Returns the old summary and the new one.
     pub(super) fn replace_summary(&mut self, mut next: Option<SummaryRow>) -> [Option<SummaryRow>; 2] {
         if let Some(next) = &mut next {
             let has_moved = self.summary.as_ref().is_none_or(|last| last.topic != next.topic);
@@ -116,7 +133,7 @@ impl CacheEntry {
         [std::mem::replace(&mut self.summary, next.clone()), next]
     }
 
-    /// Ends the stay. Returns the summary before, and the one that it leaves behind.
+    /// Returns the old summary, and the final one that the eviction was planned with.
     pub(super) fn evict(self) -> [Option<SummaryRow>; 2] {
         let mut last = self.summary.clone();
         if let (Some(last), Phase::Evicting(read_to, due)) = (&mut last, self.phase) {
@@ -125,7 +142,7 @@ impl CacheEntry {
         [self.summary, last]
     }
 
-    /// Notes that the host has asked about the conversation, or that it has new work.
+    /// Notes that the host has asked about the conversation, or that it has new work. Cancels a planned eviction.
     pub(crate) fn on_use(&mut self, now_ms: u64) {
         self.used_ms = now_ms;
         if self.is_evicting() {
@@ -133,7 +150,7 @@ impl CacheEntry {
         }
     }
 
-    /// Notes an envelope. One that an earlier stay has read comes again if the cursor stayed behind, and is no activity.
+    /// Notes an envelope. One that was read before the last eviction can come again, and does not count as activity.
     pub(crate) fn on_envelope(&mut self, instance: RouterInstanceId, position: u64, now_ms: u64) {
         self.on_use(now_ms);
         if self.read_to.instance != Some(instance) || position > self.read_to.position {
@@ -147,8 +164,7 @@ impl CacheEntry {
         self.read_to.active_ms = now_ms;
     }
 
-    /// Notes a certified post or an acknowledgment. Whatever is left to do is then tried again soon, and earlier resets no
-    /// longer count against the conversation.
+    /// Notes a certified post or an acknowledgment. Restarts the backoff, and the count of tries that leads to quarantine.
     pub(crate) fn on_progress(&mut self, now_ms: u64) {
         (self.due.since_ms, self.due.tries) = (now_ms, 0);
     }
@@ -158,20 +174,24 @@ impl CacheEntry {
         self.on_use(now_ms);
     }
 
-    /// An envelope that came just before its topic had a subscription may still be on its way.
+    /// Notes that webhooks now report the topic's envelopes. An envelope from just before that gets none and may still be
+    /// on its way, so the quiet time begins again.
     pub(super) fn on_subscribed(&mut self, now_ms: u64) {
         if !std::mem::replace(&mut self.read_to.is_subscribed, true) {
             self.on_activity(now_ms);
         }
     }
 
-    /// Ends the arrival. Returns whether envelopes may have expired unread, and whether a nudge is due.
-    pub(super) fn take_load_checks(&mut self, gap_until_ms: u64, now_ms: u64) -> Option<(bool, bool)> {
+    /// Returns the checks' results, once for each load. A topic that was last read before `gap_until_ms` may have a gap.
+    pub(super) fn take_load_checks(&mut self, gap_until_ms: u64, now_ms: u64) -> Option<LoadChecks> {
         (self.phase == Phase::JustLoaded).then(|| {
             self.phase = Phase::Cached;
             // The echo of a nudge is activity, so no second one follows within a day.
-            let has_waited = self.due.since_ms.max(self.read_to.active_ms) + DAY_MS <= now_ms;
-            (self.read_to.at_ms < gap_until_ms, has_waited)
+            let is_nudge_due = self.due.since_ms.max(self.read_to.active_ms) + DAY_MS <= now_ms;
+            LoadChecks {
+                has_gap: self.read_to.at_ms < gap_until_ms,
+                is_nudge_due,
+            }
         })
     }
 
@@ -180,7 +200,7 @@ impl CacheEntry {
         self.due.tries > super::TRUSTED_TRIES_MAX
     }
 
-    /// Whether it takes a place. The host's own waiting calls take none, or absent members could block all places.
+    /// Whether it counts against the capacity. A pinned entry does not, or posts to absent members could block all slots.
     pub(super) fn takes_slot(&self) -> bool {
         !self.is_pinned && !self.is_evicting()
     }
@@ -189,20 +209,20 @@ impl CacheEntry {
         matches!(self.phase, Phase::Evicting(..))
     }
 
-    /// Stops counting the load as a failed try once no reset has followed it. Returns whether the summary must be stored.
+    /// Clears the count of tries once the load has lasted without a reset. Returns whether the summary must be stored.
     pub(crate) fn clear_tries_if_stable(&mut self, now_ms: u64) -> bool {
         let has_lasted = now_ms.abs_diff(self.loaded_ms) >= STABLE_AFTER_MS;
-        // A first try is not worth a write: the next load that lasts takes it back too.
+        // A count of 1 is not worth a write of its own: the next summary clears it.
         has_lasted && std::mem::take(&mut self.due.tries) > 1
     }
 
-    /// Decides whether the conversation leaves. Leaving is as safe as a crash; the rules only keep its work due.
+    /// Decides whether the conversation is evicted at the end of this batch, and if so, when it is due again.
     pub(crate) fn plan_eviction(&mut self, facts: ConversationFacts, pressure: Pressure, now_ms: u64) {
         let (cached_ms, unused_ms) = (now_ms.abs_diff(self.loaded_ms), now_ms.abs_diff(self.used_ms));
         self.is_pinned = facts.is_pinned;
         let is_caught_up = !facts.has_feed || (facts.head.is_some() && self.read_to.is_subscribed);
         let is_done = is_caught_up && !facts.is_sending;
-        // Until then a member may write without a nudge, because it takes us to be awake.
+        // Until then a member assumes that we are still reading, and may write without the nudge that causes a webhook.
         let quiet_at_ms = self.read_to.active_ms + QUIET_MS;
         let is_quiet = !(self.read_to.active_ms..quiet_at_ms).contains(&now_ms);
         let evicts = match pressure {
@@ -226,8 +246,10 @@ impl CacheEntry {
         }
         let has_unread = facts.has_feed && read_to.position < self.reported_position;
         let waited_ms = now_ms.saturating_sub(self.due.since_ms);
+        // Waiting as long again as it has waited without progress doubles the delay each time.
         let backoff = |(least_ms, most_ms)| now_ms + waited_ms.clamp(least_ms, most_ms);
-        // Each load of a recovery may ask to catch up, and the echo of that begins another quiet time.
+        // If it is evicted before that time, its topic must be read once more. A recovery backs off: each of its loads may
+        // send a catch-up request, whose echo begins another quiet time.
         let recheck_ms = quiet_at_ms.max(if facts.is_recovering {
             backoff(WORK_BACKOFF_MS)
         } else {

@@ -1,13 +1,22 @@
-//! Decides which conversations a lazy engine has in memory, and keeps the others' work due (decision 0074). Start at
-//! `ConversationCache`.
+//! The conversation cache of a lazy engine: decides which conversations are in memory. Start at `ConversationCache`.
+//!
+//! It has only the bookkeeping. The conversations themselves are in the engine's other parts. One is loaded in two ways:
+//!
+//! - **On demand,** when an input names it. This never waits, and may exceed the cache's capacity for a while.
+//! - **On schedule,** when it is due. A periodic *tick* gives the free slots to due conversations, and the next tick loads
+//!   them.
+//!
+//! A conversation that crashes the process, for example by using too much memory, must not cause a crash loop. So each
+//! scheduled load is first counted in the store as a *try*. After too many tries, or if its rows are corrupt, the
+//! conversation is *quarantined*: it is not scheduled for a day.
+//!
+//! The [`Source`] shows only committed rows. So a conversation is evicted only at the end of a batch that is committed at
+//! once, and the summaries that the batch changes are read from memory until then.
 //!
 //! | file | purpose |
 //! | - | - |
-//! | `entry` | decides when one conversation leaves, and when it is due again |
-//! | `due_queue` | decides which due conversations get the free places |
-//!
-//! The [`Source`] shows only committed rows. So a conversation leaves only at the end of a batch that is committed at once,
-//! and the summaries that the batch changes are read from memory until then.
+//! | `entry` | decides when one conversation is evicted, and when it is due again |
+//! | `due_queue` | decides which due conversations get the free slots |
 
 mod due_queue;
 mod entry;
@@ -23,43 +32,46 @@ use crate::store::transition::KeepSummary;
 use crate::store::{Corruption, Key, Read, Source, Table};
 use crate::values::ConversationId;
 
-pub(crate) use self::entry::{CacheEntry, ConversationFacts, Pressure};
+pub(crate) use self::entry::{CacheEntry, ConversationFacts, LoadChecks, Pressure};
 
-/// A conversation with more tries than this is loaded alone, to learn whether the resets are its fault.
+/// Conversations with more tries than this are loaded one at a time, to learn which of them causes the resets.
 const TRUSTED_TRIES_MAX: u32 = 2;
 
-/// A conversation is set aside after this many tries.
+/// A conversation is quarantined after this many tries.
 const TRIES_MAX: u32 = 5;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Phase {
-    /// The time for which the timer of the next round is set, if it is.
+    /// Between two ticks. Has the time of the next one, if its timer is set.
     Waiting(Option<u64>),
-    /// A round has begun, and ends with the batch.
+    /// A tick has begun, and ends with the batch.
     Ticking,
     /// The engine is about to close, and takes no more work.
     Closing,
 }
 
-/// The loaded conversations, and the way to all others.
+/// An entry for each loaded conversation, and access to the stored summaries of all others.
 pub(crate) struct ConversationCache {
     source: Box<dyn Source>,
+    /// The capacity.
     slots: usize,
     entries: LiteMap<ConversationId, CacheEntry>,
     /// The summaries that this batch has changed, of conversations that are not loaded.
     changed: LiteMap<ConversationId, Option<SummaryRow>>,
-    /// The conversations that the next round loads. Their try is stored first, so that it counts if the load ends in a reset.
+    /// The conversations that the next tick loads. Their try is stored first, so that it counts if the load ends in a
+    /// reset.
     chosen: Vec<ConversationId>,
-    /// The conversations that were loaded because it was their turn. Only these keep others from theirs: anybody can have a
-    /// conversation loaded at once, with an invitation.
+    /// The conversations that were loaded on schedule. Only their slots count as taken when due conversations are chosen.
+    /// Otherwise a stranger could starve the due queue, because any invitation loads its conversation on demand.
     scheduled: Vec<ConversationId>,
     due_queue: DueQueue,
+    /// Envelopes may have expired unread on each topic that was last read before this time.
     gap_until_ms: u64,
     phase: Phase,
 }
 
 impl ConversationCache {
-    /// Has nothing loaded. The first round reads the list of work.
+    /// Creates an empty cache. Its first tick comes at once, and reads the due queue.
     pub(crate) fn new(source: Box<dyn Source>, slots: usize, builder: &mut StepBuilder<'_>) -> Self {
         let mut cache = ConversationCache {
             source,
@@ -104,7 +116,7 @@ impl ConversationCache {
             || self.due_queue.has_waiting(with_strangers, now_ms)
     }
 
-    /// The present summary of a conversation, if it has an entry.
+    /// A conversation's latest summary, even if that is not committed yet. `None` if the conversation is unknown.
     pub(crate) fn summary(&self, id: &ConversationId) -> Result<Option<SummaryRow>, OpenError> {
         if let Some(entry) = self.entries.get(id) {
             return Ok(entry.summary().cloned());
@@ -117,7 +129,7 @@ impl ConversationCache {
         Ok(rows.row(&key)?)
     }
 
-    /// Returns the summaries that the next committed rows of an index name, and the key after which more are found.
+    /// Reads one page of an index. Returns the summaries that its rows point to, and the cursor for the next page.
     pub(crate) fn page(
         &self,
         after: &Key,
@@ -144,7 +156,7 @@ impl ConversationCache {
         Ok(found)
     }
 
-    /// The earliest time in the committed list of work.
+    /// The earliest time in the committed due queue.
     pub(crate) fn first_due_ms(&self) -> Result<Option<u64>, OpenError> {
         let mut after = Some(Index::Work.prefix());
         while let Some(key) = after {
@@ -157,7 +169,8 @@ impl ConversationCache {
         Ok(None)
     }
 
-    /// Takes in a conversation that the engine has verified, or the fact that there is none.
+    /// Adds the entry of a conversation that was just loaded. Without a summary, it caches that no such conversation
+    /// exists.
     pub(crate) fn insert(
         &mut self,
         id: ConversationId,
@@ -177,7 +190,7 @@ impl ConversationCache {
         builder: &mut StepBuilder<'_>,
     ) {
         let entry = self.entries.get_mut(&id);
-        // The store refuses a new summary for a conversation that has one, so a load that was left out changes nothing.
+        // If the engine forgot to load a stored conversation, `before` is wrong, and the store refuses the whole commit.
         let [before, after] = match entry {
             Some(entry) => entry.replace_summary(summary),
             None => [None, summary],
@@ -185,7 +198,7 @@ impl ConversationCache {
         commit(id, before, after, builder);
     }
 
-    /// Moves a conversation that is not loaded to another place in the list of work.
+    /// Reschedules a conversation that is not loaded.
     fn set_due(&mut self, summary: SummaryRow, due: Due, builder: &mut StepBuilder<'_>) {
         let (id, due) = (summary.conversation_id, Some(due));
         let after = SummaryRow {
@@ -198,7 +211,8 @@ impl ConversationCache {
         }
     }
 
-    /// Makes a conversation due because its topic has an envelope. `is_read` says whether its summary shows that as read.
+    /// Makes a topic's conversation due, because a webhook or a sweep has reported an envelope at `position`. `is_read`
+    /// says whether a summary shows that this envelope was read already.
     pub(crate) fn on_new_envelope(
         &mut self,
         topic: &str,
@@ -217,7 +231,7 @@ impl ConversationCache {
             else {
                 continue;
             };
-            // More news neither moves a conversation back in the list, nor ends its day aside.
+            // Another webhook neither postpones a due conversation nor ends its quarantine.
             if summary.due.is_none_or(|due| due.at_ms > now_ms && due.tries == 0) {
                 let (at_ms, since_ms) = (now_ms, now_ms);
                 self.set_due(
@@ -253,16 +267,15 @@ impl ConversationCache {
         self.gap_until_ms = self.gap_until_ms.max(until_ms);
     }
 
-    /// Returns the conversations that were loaded since the last call, each with whether envelopes may have expired unread,
-    /// and whether it has waited long enough for a nudge.
-    pub(crate) fn take_load_checks(&mut self, now_ms: u64) -> Vec<(ConversationId, (bool, bool))> {
+    /// Returns the conversations that were loaded since the last call, each with the results of its checks.
+    pub(crate) fn take_load_checks(&mut self, now_ms: u64) -> Vec<(ConversationId, LoadChecks)> {
         let (entries, gap_until_ms) = (self.entries.iter_mut(), self.gap_until_ms);
         entries
             .filter_map(|(id, entry)| Some((*id, entry.take_load_checks(gap_until_ms, now_ms)?)))
             .collect()
     }
 
-    /// Leaves a conversation alone for a day, and tells the host.
+    /// Postpones a conversation for a day, and tells the host. After that day it gets one more try.
     pub(crate) fn quarantine(
         &mut self,
         summary: SummaryRow,
@@ -279,7 +292,7 @@ impl ConversationCache {
         self.set_due(summary, due, builder);
     }
 
-    /// Begins a round. Returns the conversations to load now.
+    /// Begins a tick. Returns the conversations to load now.
     pub(crate) fn begin_tick(&mut self) -> Vec<ConversationId> {
         if self.is_closing() {
             return Vec::new();
@@ -290,7 +303,7 @@ impl ConversationCache {
         std::mem::take(&mut self.chosen)
     }
 
-    /// Gives up all turns, before the engine closes.
+    /// Stops the ticks, and takes back the tries of the conversations that were chosen and are not loaded yet.
     pub(crate) fn close(&mut self, builder: &mut StepBuilder<'_>) -> Result<(), OpenError> {
         self.phase = Phase::Closing;
         builder.cancel_timer(TimerId::CacheTick);
@@ -304,7 +317,7 @@ impl ConversationCache {
         Ok(())
     }
 
-    /// How much a loaded conversation's place is needed.
+    /// How urgently a loaded conversation's slot is needed. `taken` is the result of [`slots_needed`](Self::slots_needed).
     pub(crate) fn pressure(&self, id: &ConversationId, taken: usize) -> Pressure {
         let payer = self
             .get(id)
@@ -319,12 +332,13 @@ impl ConversationCache {
         }
     }
 
-    /// The number of places that all loaded conversations would need.
+    /// The number of slots that all loaded conversations would need.
     pub(crate) fn slots_needed(&self) -> usize {
         self.taken(&self.ids()).len()
     }
 
-    /// The payer of each place that these conversations take. A long one takes several, because it needs more memory.
+    /// Lists the slots that these conversations take, each as the party that it counts against. A long conversation takes
+    /// several, because it needs more memory.
     fn taken(&self, ids: &[ConversationId]) -> Vec<Option<Party>> {
         let mut taken = Vec::new();
         for entry in ids
@@ -343,19 +357,19 @@ impl ConversationCache {
         taken
     }
 
-    /// The conversations that leave at the end of this batch.
+    /// The conversations that are evicted at the end of this batch.
     pub(crate) fn to_evict(&self) -> Vec<ConversationId> {
         let to_evict = self.entries.iter().filter(|(_, entry)| entry.is_evicting());
         to_evict.map(|(id, _)| *id).collect()
     }
 
-    /// Lets a conversation go, after its last [`store_summary`](Self::store_summary). Returns its summary.
+    /// Removes an entry, and stores and returns its final summary. Call [`store_summary`](Self::store_summary) first.
     pub(crate) fn evict(&mut self, id: ConversationId, builder: &mut StepBuilder<'_>) -> Option<SummaryRow> {
         let [before, summary] = self.entries.remove(&id)?.evict();
         commit(id, before, summary.clone(), builder);
         self.changed.insert(id, summary.clone());
         let (conversation_id, address) = (id, summary.as_ref()?.address.clone());
-        // The batch cannot hold this effect back, so it is committed at once.
+        // The batch cannot defer this effect, so it is committed at once.
         builder.effect(Effect::Cache(CacheEvent::Unloaded {
             conversation_id,
             address,
@@ -363,7 +377,7 @@ impl ConversationCache {
         summary
     }
 
-    /// Gives the free places to due conversations if a round ends with this batch, and sets the timer for the next round.
+    /// Gives the free slots to due conversations if a tick ends with this batch, and sets the timer for the next tick.
     pub(crate) fn end_batch(&mut self, builder: &mut StepBuilder<'_>) -> Result<(), OpenError> {
         if self.phase == Phase::Ticking {
             self.phase = Phase::Waiting(None);
@@ -381,6 +395,7 @@ impl ConversationCache {
         Ok(())
     }
 
+    /// Chooses the conversations that the next tick loads, and counts a try for each. Quarantines those with too many.
     fn choose(&mut self, builder: &mut StepBuilder<'_>) -> Result<(), OpenError> {
         let (now_ms, taken) = (builder.now_ms, self.taken(&self.scheduled));
         let is_skipped = |id: &ConversationId| self.entries.contains_key(id) || self.changed.contains_key(id);
@@ -391,7 +406,7 @@ impl ConversationCache {
         {
             let summary = self.summary(&id)?;
             let Some((mut due, summary)) = summary.and_then(|summary| Some((summary.due?, summary))) else {
-                let problem = "the list of work names a conversation that is not due";
+                let problem = "the due queue names a conversation that is not due";
                 return Err(Corruption::at(Table::Summaries, &SummaryRow::key_of(id), problem).into());
             };
             due.tries += 1;
@@ -429,6 +444,7 @@ impl ConversationCache {
     }
 }
 
+/// Adds the change of a summary to the step, if it is one.
 fn commit(
     conversation_id: ConversationId,
     before: Option<SummaryRow>,

@@ -27,7 +27,7 @@ impl Asker {
     }
 }
 
-/// What one agent owes.
+/// One agent's leaky buckets.
 #[derive(Clone, Copy, Debug, Default)]
 struct AgentBuckets {
     own: LeakyBucket,
@@ -76,7 +76,7 @@ impl AnswerBudget {
         }
     }
 
-    /// Appends all debts.
+    /// Appends the levels of all buckets.
     pub(crate) fn list(&mut self, buckets: &mut Vec<StoredBucket>, now_ms: u64) {
         let mut list = |budget, agent_id, bucket: &mut LeakyBucket| {
             buckets.push(StoredBucket {
@@ -92,7 +92,7 @@ impl AnswerBudget {
         }
     }
 
-    /// Takes a debt that was counted at `counted_ms`, if it is one of these budgets'.
+    /// Restores a level that was counted at `counted_ms`, if it is one of these budgets'.
     pub(crate) fn restore(&mut self, stored: &StoredBucket, counted_ms: u64) {
         let bucket = match (stored.budget, stored.agent_id) {
             (Budget::Answers, None) => &mut self.all_agents,

@@ -11,7 +11,8 @@ use crate::engine::io::{Effect, RequestId, SendError, SendKey, SentPost, StepBui
 use crate::engine::protocol::Chain;
 use crate::values::{ConversationId, PostId, PostIntent, RecordHash};
 
-/// A local post that must not be proposed yet. It never keeps the local agent from locking or signing.
+/// A local post that must not be proposed before another member's post is certified. It never keeps the local agent from
+/// locking or signing.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Dependency {
     pub(crate) post_id: PostId,
@@ -37,7 +38,7 @@ pub(crate) struct Intents {
 }
 
 impl Intents {
-    /// The post to propose: the oldest, unless that is held.
+    /// The post to propose: the oldest, unless that waits for another member's.
     pub(crate) fn next(&self) -> Option<&PostIntent> {
         self.posts().next().filter(|_| self.awaited_author().is_none())
     }
@@ -48,7 +49,7 @@ impl Intents {
         (dependency.post_id == oldest.intent.post_id).then_some(dependency.behind)
     }
 
-    /// Replaces the post that must wait. Returns whether the oldest post was held until now.
+    /// Replaces the post that must wait. Returns whether the oldest post had to wait until now.
     pub(crate) fn set_dependency(&mut self, dependency: Option<Dependency>) -> bool {
         let was_waiting = self.awaited_author().is_some();
         self.dependency = dependency;

@@ -33,7 +33,7 @@ impl Conversation {
         builder.cancel_timer(TimerId::CatchUp(self.id()));
     }
 
-    /// Does the work that was put off, if there is any. Call this before the conversation handles anything.
+    /// Does the work that was deferred, if there is any. Call this before the conversation handles anything.
     pub(crate) fn wake(&mut self, shared: &mut Shared, builder: &mut StepBuilder<'_>) {
         let Some(work) = shared.instance.and_then(|_| self.dormancy.wake()) else {
             return;
@@ -76,8 +76,8 @@ impl Conversation {
         }
     }
 
-    /// Recovers, because the Router may have dropped unread messages. A conversation that is dormant or not read puts
-    /// this off until it wakes.
+    /// Recovers, because the Router may have dropped unread messages. A conversation that is dormant or not read defers
+    /// this until it wakes.
     pub(crate) fn on_gap(&mut self, is_read: bool, shared: &mut Shared, builder: &mut StepBuilder<'_>) {
         if !self.dormancy.is_awake() || !is_read {
             return self.dormancy.defer(Work::Recover);

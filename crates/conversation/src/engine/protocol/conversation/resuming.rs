@@ -65,7 +65,8 @@ impl Conversation {
         }
     }
 
-    /// Ends a rest, because another member is there or is being woken. A running recovery does that when it ends.
+    /// Resumes suppressed resends, because another member is online or is being woken. A running recovery does that when it
+    /// ends.
     pub(super) fn resume_resends(&mut self, shared: &mut Shared, builder: &mut StepBuilder<'_>) {
         if !self.is_recovered() {
             return;
@@ -87,7 +88,7 @@ impl Conversation {
         self.resume_resends(shared, builder);
     }
 
-    /// Proposes after the host's new post was bound. Behind a proposal that rests, the post brings one copy of that.
+    /// Proposes after the host's new post was bound. If a restart has withheld the open proposal, sends one copy of it.
     pub(crate) fn on_posted(&mut self, shared: &mut Shared, builder: &mut StepBuilder<'_>) {
         self.try_proposing(shared, builder);
         if self.is_recovered() && self.authoring.is_open() && self.resend_state.on_post() {

@@ -115,12 +115,12 @@ impl Shared {
         &mut self.deliveries
     }
 
-    /// Appends what other agents owe for catch-up answers.
+    /// Appends the levels of the buckets that limit catch-up answers.
     pub(crate) fn list_buckets(&mut self, buckets: &mut Vec<StoredBucket>, now_ms: u64) {
         self.answer_budget.list(buckets, now_ms);
     }
 
-    /// Takes a debt that was counted at `counted_ms`, if it is for catch-up answers.
+    /// Restores a level that was counted at `counted_ms`, if it is for catch-up answers.
     pub(crate) fn restore_bucket(&mut self, bucket: &StoredBucket, counted_ms: u64) {
         self.answer_budget.restore(bucket, counted_ms);
     }

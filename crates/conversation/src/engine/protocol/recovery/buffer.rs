@@ -1,4 +1,4 @@
-//! Keeps the members' messages that a recovering conversation cannot use yet: at most one of each kind for each member.
+//! Buffers the members' messages that a recovering conversation cannot use yet: at most one of each kind for each member.
 
 use conclave_crypto::AgentId;
 use litemap::LiteMap;
@@ -30,7 +30,7 @@ pub(crate) struct MessageBuffer {
 }
 
 impl MessageBuffer {
-    /// Counts the kept messages.
+    /// Counts the buffered messages.
     pub(super) fn len(&self) -> usize {
         let successor = usize::from(self.successor.record.is_some()) + self.successor.votes.len();
         successor + self.reanchor_votes.len() + self.proposals.len()
@@ -45,7 +45,7 @@ impl MessageBuffer {
         Ok(())
     }
 
-    /// Keeps a member's latest vote. A vote for the kept successor stays, so a relayed old vote cannot replace it.
+    /// Keeps a member's latest vote. A vote for the buffered successor stays, so a relayed old vote cannot replace it.
     pub(crate) fn add_successor_vote(&mut self, vote: VerifiedEvidence) -> Result<(), Ignored> {
         let Successor { record, votes, .. } = &mut self.successor;
         let wanted = record

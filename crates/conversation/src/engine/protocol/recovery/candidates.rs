@@ -38,9 +38,9 @@ pub(crate) enum Settlement {
 pub(crate) enum VoteUse {
     /// Count it for the local candidate.
     Count,
-    /// Keep it until the local agent has voted.
+    /// Buffer it until the local agent has voted.
     Buffer,
-    /// Keep it, and ask for the history that the voter has and we lack.
+    /// Buffer it, and ask for the history that the voter has and we lack.
     BufferAndAsk,
     /// It is for another instance, at our position. That re-anchor may be complete, so wait for every member's answer.
     WaitForAll,

@@ -1,4 +1,4 @@
-//! Puts off the work that a conversation has after the engine opens or the Router's instance changes.
+//! Defers the work that a conversation has after the engine opens or the Router's instance changes.
 //!
 //! That work sends messages. So the conversation stays *dormant* until the engine decides to wake it.
 
@@ -40,7 +40,7 @@ impl Resume {
     }
 }
 
-/// The work that one conversation has put off.
+/// The work that one conversation has deferred.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Dormancy {
     /// `None` while the conversation is awake.
@@ -64,17 +64,17 @@ impl Dormancy {
         self.resume.get_or_insert_default().pending.insert(plaintext);
     }
 
-    /// Becomes dormant. Replaces the work that was put off before.
+    /// Becomes dormant. Replaces the work that was deferred before.
     pub(crate) fn defer(&mut self, work: Work) {
         self.work = Some(work);
     }
 
-    /// Returns the work that was put off, if there is any.
+    /// Returns the work that was deferred, if there is any.
     pub(crate) fn wake(&mut self) -> Option<Work> {
         self.work.take()
     }
 
-    /// The work that is put off.
+    /// The work that is deferred.
     pub(crate) fn work(&self) -> Option<Work> {
         self.work
     }

@@ -17,9 +17,9 @@
 //! | file | decides |
 //! | - | - |
 //! | `run` | when a run asks, asks again, pauses, and has found the end of the history |
-//! | `buffer` | which of the members' messages are kept until they can be used |
+//! | `buffer` | which of the members' messages are buffered until they can be used |
 //! | `candidates` | whether the local agent votes for a re-anchor, and which votes count |
-//! | `dormancy` | what is put off until the conversation is needed, after a restart or at a new instance |
+//! | `dormancy` | what is deferred until the conversation is needed, after a restart or at a new instance |
 
 mod buffer;
 mod candidates;
@@ -98,7 +98,7 @@ impl Recovery {
             .map_or(Task::Wait, |run| run.ask(request, needs_everyone))
     }
 
-    /// Leaves a run that is asking without retries, until there is activity.
+    /// Stops the retries of a run's request until there is activity.
     pub(super) fn park(&mut self) {
         if let Some(run) = self.run_mut() {
             run.park();

@@ -64,7 +64,7 @@ impl Loading {
         self.foundations.records()
     }
 
-    /// Takes a page in the place of the next records. They must not be among the last few.
+    /// Takes a page instead of the next records. They must not be among the last few.
     pub(crate) fn step_page(&mut self, mut page: RecordPageRow) -> Result<(), Corruption> {
         self.walk.pass_page(&self.foundations, &page)?;
         for facts in std::mem::take(&mut page.records) {
@@ -145,7 +145,7 @@ impl Loading {
             return Err(Corruption::at(
                 Table::ProtocolEvidence,
                 &key,
-                "a statement is about nothing that is held",
+                "a statement is about nothing that is stored",
             ));
         }
         load_intents(posts, &mut intents, &chain, &membership, local)?;

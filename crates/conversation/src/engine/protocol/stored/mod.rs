@@ -252,7 +252,7 @@ pub(crate) fn load_certified(
     require(
         &row,
         row.record_hash == *record_hash,
-        "another record holds the place",
+        "another record has this index",
     )?;
     let unpacked = verify_row(&row, unpack_action(&row, membership)?, membership, trust.memory)?;
     let key = key_of_anchor(membership, &row.anchor_hash);
@@ -271,7 +271,7 @@ fn load_anchor_at(
     trust: &mut Trust<'_>,
 ) -> Result<VerifiedRouterAnchor, Corruption> {
     let row: AnchorRow = rows.required(&key_of_anchor(membership, hash))?;
-    require(&row, row.position == index, "another anchor holds the place")?;
+    require(&row, row.position == index, "another anchor has this index")?;
     load_anchor(&row, membership, trust)
 }
 

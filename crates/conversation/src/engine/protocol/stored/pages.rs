@@ -1,4 +1,5 @@
-//! Lets one row stand for 64 old records, and verifies such a page against them (decision 0074). Start at `verify_page`.
+//! Builds and verifies *pages*. A page is a checkpoint: one row with the hashes and ids of 64 verified records, which a
+//! lazy engine reads instead of those records. Start at `verify_page`.
 
 use super::{Trust, require, unpack_action, verify_row};
 use crate::engine::io::Corruption;
