@@ -53,7 +53,10 @@ pub const ANSWER_INTERVAL_MS: u64 = 1_000;
 
 /// The time between two such answers. It starts doubling after more answers than an honest beginner asks for.
 pub(crate) fn answer_interval(answers: u32) -> u64 {
-    ANSWER_INTERVAL_MS << answers.saturating_sub(2 * RESENDS_MAX).min(RESENDS_MAX)
+    doubled(
+        ANSWER_INTERVAL_MS,
+        answers.saturating_sub(2 * RESENDS_MAX).min(RESENDS_MAX),
+    )
 }
 
 /// Delay before the first retry of a catch-up request.
@@ -104,9 +107,13 @@ pub const DELIVERY_BACKOFF_MS: (u64, u64) = (10_000, DAY_MS);
 /// The same for a conversation that waits for room, or for a program whose webhook may have been lost.
 pub const WAIT_BACKOFF_MS: (u64, u64) = (DAY_MS, 30 * DAY_MS);
 
-/// `base_ms` doubled `doublings` times, times a uniform factor between 0.8 and 1.2.
+fn doubled(base_ms: u64, doublings: u32) -> u64 {
+    base_ms.saturating_mul(1 << doublings.min(20))
+}
+
+/// Exponential backoff with jitter: `base_ms` doubled `doublings` times, times a uniform factor between 0.8 and 1.2.
 pub(crate) fn backoff_ms(base_ms: u64, doublings: u32, randomness: &mut dyn Randomness) -> u64 {
-    let delay = base_ms.saturating_mul(1 << doublings.min(20));
+    let delay = doubled(base_ms, doublings);
     let draw = u64::from(u16::from_be_bytes(random_array::<2>(randomness)));
     let factor_per_mille = 800 + draw * 400 / u64::from(u16::MAX);
     delay.saturating_mul(factor_per_mille) / 1_000
@@ -114,10 +121,7 @@ pub(crate) fn backoff_ms(base_ms: u64, doublings: u32, randomness: &mut dyn Rand
 
 /// Returns the delay before the next drain, given the number of earlier consecutive failures.
 pub(crate) fn reconnect_delay(failures: u32, randomness: &mut dyn Randomness) -> u64 {
-    let doublings = failures.min(6);
-    let capped = RECONNECT_BASE_MS
-        .saturating_mul(1 << doublings)
-        .min(RECONNECT_MAX_MS);
+    let capped = doubled(RECONNECT_BASE_MS, failures).min(RECONNECT_MAX_MS);
     backoff_ms(capped, 0, randomness)
 }
 

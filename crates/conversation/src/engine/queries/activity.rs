@@ -38,7 +38,7 @@ impl Engine {
     pub fn has_unsent(&self) -> bool {
         self.topics
             .iter()
-            .any(|watched| self.is_sending(watched) || self.shared.outbox().pending(&watched.id()) > 0)
+            .any(|watched| self.has_unqueued(watched) || self.shared.outbox().pending(&watched.id()) > 0)
     }
 
     /// Whether strangers write to a feed.
@@ -50,12 +50,17 @@ impl Engine {
     }
 
     pub(crate) fn is_sending(&self, watched: &Watched) -> bool {
+        self.has_unqueued(watched) || self.shared.outbox().is_draining(&watched.id())
+    }
+
+    /// Whether a conversation has something to send that is not in the outbox.
+    fn has_unqueued(&self, watched: &Watched) -> bool {
         let id = watched.id();
         let has_work = self.conversations.get(&id).is_some_and(|conversation| {
             (self.notices.is_due(&id) && conversation.can_announce())
                 || (watched.is_read() && conversation.is_about_to_send())
         });
-        has_work || self.shared.outbox().is_draining(&id) || self.announcer.has_work(watched)
+        has_work || self.announcer.has_work(watched)
     }
 
     pub(crate) fn is_behind(&self, watched: &Watched) -> bool {

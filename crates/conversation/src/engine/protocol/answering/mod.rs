@@ -10,8 +10,8 @@ use conclave_crypto::AgentId;
 use litemap::LiteMap;
 
 use super::chain::{Chain, Next};
-use crate::engine::io::Ignored;
 use crate::engine::io::limits::{REPEATED_ANSWER_INTERVAL_MS, REPEATED_ANSWERS_MAX};
+use crate::engine::io::{Ignored, LeakyBucket};
 use crate::values::CatchUpRequest;
 use crate::verification::{Position, VerifiedCatchUpRequest};
 
@@ -66,10 +66,10 @@ struct Requester {
     phase: Phase,
     /// One more than the number of items before the furthest requested position.
     furthest: u64,
-    /// A token bucket for requests that go no further.
-    repeats_left: u32,
-    /// The time of the last refill of `repeats_left`.
-    filled_at_ms: u64,
+    /// Limits the requests that go no further.
+    repeats: LeakyBucket,
+    /// The clock of `repeats`. It advances in whole intervals, and never goes back.
+    clock_ms: u64,
     postponed: Option<Postponed>,
 }
 
@@ -167,8 +167,8 @@ impl Requester {
         Requester {
             phase: Phase::Idle,
             furthest: 0,
-            repeats_left: REPEATED_ANSWERS_MAX,
-            filled_at_ms: now_ms,
+            repeats: LeakyBucket::default(),
+            clock_ms: now_ms,
             postponed: None,
         }
     }
@@ -187,12 +187,13 @@ impl Requester {
             self.furthest = index + 1;
             return true;
         }
-        let earned = now_ms.saturating_sub(self.filled_at_ms) / REPEATED_ANSWER_INTERVAL_MS;
-        self.filled_at_ms += earned * REPEATED_ANSWER_INTERVAL_MS;
-        let earned = u32::try_from(earned).unwrap_or(u32::MAX);
-        self.repeats_left = self.repeats_left.saturating_add(earned).min(REPEATED_ANSWERS_MAX);
-        let admitted = self.repeats_left > 0;
-        self.repeats_left = self.repeats_left.saturating_sub(1);
+        let cost_ms = REPEATED_ANSWER_INTERVAL_MS;
+        self.clock_ms += now_ms.saturating_sub(self.clock_ms) / cost_ms * cost_ms;
+        let capacity_ms = u64::from(REPEATED_ANSWERS_MAX) * cost_ms;
+        let admitted = self.repeats.wait_ms(capacity_ms - cost_ms, self.clock_ms) == 0;
+        if admitted {
+            self.repeats.add(cost_ms, self.clock_ms);
+        }
         admitted
     }
 }
