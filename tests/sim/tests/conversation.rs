@@ -209,12 +209,12 @@ mod thorough {
     #[test]
     fn finds_the_mistakes_of_a_lazy_engines_host() {
         for (bug, faults, checker) in [
-            (Bug::NewsDroppedWhileOpen, "none", "nothing_due"),
+            (Bug::WebhookDroppedWhileOpen, "none", "nothing_due"),
             (Bug::SubscriptionNotMade, "none", "nothing_due"),
             (Bug::NoSweep, "restart", "nothing_due"),
             (Bug::NoAlarm, "none", "nothing_due"),
             (Bug::OlderDeliveryDropped, "none", "nothing_due"),
-            (Bug::AccountsNotKept, "none", "same_as_start"),
+            (Bug::UsageNotStored, "none", "same_as_start"),
         ] {
             let report = find_in(Some(Scenario::Crowd), bug, 6, 0, faults, 1);
             let mut violations = report.outcome.violations.iter();

@@ -93,7 +93,7 @@ fn is_timer(effect: &Effect) -> bool {
 
 /// Whether a transition only records traffic. It adds no record to the history, and stores no request of the host.
 fn is_intermediate(transition: &Transition) -> bool {
-    // The engine reads the due queue from the store, so a change of that list cannot wait.
+    // The engine reads the due queue from the store, so a change of that queue cannot wait.
     if let Transition::KeepSummary(summary) = transition {
         return summary.keeps_due();
     }

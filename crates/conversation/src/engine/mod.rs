@@ -1,8 +1,8 @@
 //! The conversation engine: runs one agent's side of all its conversations. Start at `run`.
 //!
 //! The engine has no I/O, clock, randomness or tasks of its own. Each [`Input`] gives one [`Step`]: the transitions to
-//! commit, then the effects to carry out. A shell (the browser library or the simulation) owns the store, the transport
-//! and the timers, and runs this loop:
+//! commit, then the effects to carry out. A shell (the browser library or the simulation) owns the store, the transport and
+//! the timers, and runs this loop:
 //!
 //! 1. call [`Engine::open`] with all rows of the store, and treat the returned step like any other;
 //! 2. call [`Engine::handle_before`] for each input that is ready, and add the steps to a [`Batch`];
@@ -16,6 +16,8 @@
 //!
 //! The shell passes each feed's messages in Router order, with their positions. Outside recovery, the feed's cursor is
 //! stored in the same transaction as the message's changes.
+//!
+//! The *host* is the app or program that calls the shell, and the *Router* is the specification's name for the backend.
 //!
 //! # Parts
 //!

@@ -19,8 +19,8 @@ use super::world::World;
 /// Two pages, and the records that stay whole.
 const RECORDS: u64 = 2 * PAGE_RECORDS + 4;
 
-/// Both members' stores after many posts without an eviction. Member 0 wrote each record under its ordinal as key, except for two. It has
-/// acknowledged the one on the first page, and not the one on the second.
+/// Both members' stores after many posts without an eviction. Member 0 wrote each record under its ordinal as key, except
+/// for two. It has acknowledged the one on the first page, and not the one on the second.
 static STORES: LazyLock<[Snapshot; 2]> = LazyLock::new(|| {
     let mut world = World::new(2);
     world.members[0].is_lazy = true;

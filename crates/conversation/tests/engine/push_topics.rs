@@ -15,8 +15,8 @@ fn card(world: &World, member: usize) -> AgentCard {
     world.members[member].agent.card.clone()
 }
 
-fn subscribed(world: &World, sleeper: PushReceiver) -> Vec<Vec<u8>> {
-    let list = world.engine(0).push_topics(sleeper);
+fn subscribed(world: &World, receiver: PushReceiver) -> Vec<Vec<u8>> {
+    let list = world.engine(0).push_topics(receiver);
     list.into_iter().map(|push| push.topic).collect()
 }
 

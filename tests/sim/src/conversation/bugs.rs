@@ -46,7 +46,7 @@ pub enum Bug {
     /// A program's daily alarm fires only once.
     AlarmNotSetAgain,
     /// A lazy engine's host takes an open engine for one that reads every topic, and does not pass a webhook on.
-    NewsDroppedWhileOpen,
+    WebhookDroppedWhileOpen,
     /// That host reports subscriptions that it has not made.
     SubscriptionNotMade,
     /// That host never sweeps.
@@ -56,5 +56,5 @@ pub enum Bug {
     /// That host drops a delivery whose number is lower than that of the last one.
     OlderDeliveryDropped,
     /// A commit that changes a summary leaves the usage rows as they were.
-    AccountsNotKept,
+    UsageNotStored,
 }

@@ -41,7 +41,7 @@ impl World {
     ) -> Vec<(Table, Key, Vec<u8>)> {
         let mut rows = Vec::new();
         for transition in transitions {
-            if self.breaks(Bug::AccountsNotKept) && matches!(transition, Transition::KeepSummary(_)) {
+            if self.breaks(Bug::UsageNotStored) && matches!(transition, Transition::KeepSummary(_)) {
                 let read = Read::Prefix(Table::Summaries, Key::of("account"));
                 let found = self.members[member].store.rows(&read).into_iter();
                 rows.extend(found.map(|(key, bytes)| (Table::Summaries, key, bytes)));

@@ -111,7 +111,7 @@ impl Engine {
         self.shared.local().policy.is_paced.then_some(payer)
     }
 
-    /// Whether a feed takes its time from the strangers' quota.
+    /// Whether a feed counts against the strangers' rate limit.
     pub(super) fn is_paced(&self, feed: Feed) -> bool {
         self.is_strangers(feed) && self.shared.local().policy.is_paced
     }

@@ -1,6 +1,7 @@
 //! Tells the conversation cache about events outside it: webhooks, push subscriptions and the host's reads.
 //!
-//! A webhook loads nothing at once. It only makes its conversation due, so a flood of webhooks cannot fill the memory.
+//! A webhook loads nothing at once. It only makes its conversation due, so a flood of webhooks cannot fill the memory. An
+//! invitation does load its conversation, so `require_member` checks its sender first.
 
 use conclave_crypto::base64url;
 

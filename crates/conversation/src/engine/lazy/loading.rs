@@ -191,6 +191,7 @@ impl Engine {
         others.map(|card| Some(Party::of(card))).collect()
     }
 
+    /// Reads the usage rows that are not in memory yet. `None` stands for all strangers.
     fn read_usage(&mut self, parties: Vec<Option<Party>>) -> Result<(), OpenError> {
         let Some(cache) = &self.cache else {
             return Ok(());

@@ -56,6 +56,7 @@ impl Engine {
         }
     }
 
+    /// Builds a conversation's summary. Its cache entry fills in `read_to` and `due`.
     fn summarize(&self, watched: &Watched) -> Option<SummaryRow> {
         let (id, local_id, membership) = (watched.id(), self.shared.local_id(), watched.membership());
         let (conversation, beginner) = (

@@ -55,6 +55,7 @@ impl Engine {
         let _ = self.or_stop(ended.transpose());
     }
 
+    /// Stops counting a load towards quarantine once it has lasted without a crash.
     fn clear_stable_tries(&mut self, builder: &mut StepBuilder<'_>) {
         for id in self
             .cache
@@ -86,6 +87,7 @@ impl Engine {
         self.cache = Some(cache);
     }
 
+    /// Collects from the parts and the shell what the eviction policy must know about a conversation.
     fn facts(&self, watched: &Watched, shell: &dyn ShellState) -> ConversationFacts {
         let (id, feed) = (watched.id(), Feed::Conversation(watched.id()));
         let conversation = self.conversations.get(&id);

@@ -88,7 +88,7 @@ impl Announcer {
         }
     }
 
-    /// Handles the resend timer: asks again for a missing secret, unless the answer may still be on its `rtt`.
+    /// Handles the resend timer: asks again for a missing secret, unless the answer may still be on its way.
     pub(crate) fn ask_again(
         &mut self,
         watched: &mut Watched,

@@ -1,4 +1,5 @@
-//! Decides what a received invitation changes. Nothing is stored before an invitation is verified. Start at `InvitationUpdate`.
+//! Decides what a received invitation changes. Nothing is stored before an invitation is verified. Start at
+//! `InvitationUpdate`.
 
 use conclave_crypto::AgentId;
 

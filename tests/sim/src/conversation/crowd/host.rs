@@ -98,7 +98,7 @@ impl World {
     pub(in crate::conversation) fn on_call(&mut self, call: Call) {
         match call {
             Call::Tell(Input::Cache(CacheInput::NewEnvelope { .. }))
-                if self.breaks(Bug::NewsDroppedWhileOpen) && self.members[AGENT].engine.is_some() => {}
+                if self.breaks(Bug::WebhookDroppedWhileOpen) && self.members[AGENT].engine.is_some() => {}
             Call::Tell(input) => {
                 if let Input::Choice(_) = input {
                     // A choice can release conversations of the same party that are not loaded.

@@ -18,6 +18,7 @@ const PAGE_ROWS: [u32; 3] = [4, 64, 256];
 /// cannot hide those behind them.
 #[derive(Debug, Default)]
 struct Scan {
+    /// The cursor: the last key that was read.
     after: Option<Key>,
     /// Whether a row was added or put back meanwhile. It may lie before `after`.
     is_outdated: bool,
@@ -85,12 +86,14 @@ impl DueQueue {
             let page = source.page(Table::Summaries, &after, rows_max)?;
             for (key, _) in page.rows {
                 let row = IndexRow::parse(&key)?;
-                if row.number > now_ms {
-                    self.on_due(row.number);
+                let due_ms = row.number;
+                if due_ms > now_ms {
+                    self.on_due(due_ms);
                     self.end_scan(now_ms);
                     return Ok(chosen);
                 }
                 if is_skipped(&row.conversation_id) {
+                    // Only the cursor moves.
                 } else if taken.len() >= slots {
                     self.is_full = true;
                     self.on_due(now_ms + CONTENDED_TICK_MS);

@@ -1,8 +1,8 @@
 //! One entry of the conversation cache, and the eviction policy. Start at `CacheEntry::plan_eviction`.
 //!
 //! A conversation is normally evicted when it has nothing to read or send, and has been idle for some seconds. If others
-//! wait for its slot, it is evicted sooner, and at the end of its time slice even if it is busy. A pinned one stays cached
-//! until the engine closes.
+//! wait for its slot, it is evicted sooner, and at the end of its time slice even if it is busy. While a caller waits for
+//! it, it is *pinned*: only closing the engine evicts it.
 //!
 //! Eviction loses no data, because the store has everything. But it drops the conversation's timers. So the entry computes
 //! when unfinished work is *due* again, with exponential backoff, and writes that time into the conversation's summary row.
@@ -48,7 +48,7 @@ pub(crate) struct ConversationFacts {
     pub(crate) lacks_room: bool,
 }
 
-/// What the time since a conversation's last load means for it.
+/// The results of two checks that run once after each load.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct LoadChecks {
     /// Envelopes may have expired unread, so it must catch up.
@@ -222,7 +222,8 @@ impl CacheEntry {
         self.is_pinned = facts.is_pinned;
         let is_caught_up = !facts.has_feed || (facts.head.is_some() && self.read_to.is_subscribed);
         let is_done = is_caught_up && !facts.is_sending;
-        // Until then a member assumes that we are still reading, and may write without the nudge that causes a webhook.
+        // Until this time a member assumes that we are still reading, and may write without the nudge that causes a
+        // webhook.
         let quiet_at_ms = self.read_to.active_ms + QUIET_MS;
         let is_quiet = !(self.read_to.active_ms..quiet_at_ms).contains(&now_ms);
         let evicts = match pressure {
@@ -248,8 +249,8 @@ impl CacheEntry {
         let waited_ms = now_ms.saturating_sub(self.due.since_ms);
         // Waiting as long again as it has waited without progress doubles the delay each time.
         let backoff = |(least_ms, most_ms)| now_ms + waited_ms.clamp(least_ms, most_ms);
-        // If it is evicted before that time, its topic must be read once more. A recovery backs off: each of its loads may
-        // send a catch-up request, whose echo begins another quiet time.
+        // If it is evicted before `quiet_at_ms`, its topic must be read once more. A recovery backs off: each of its loads
+        // may send a catch-up request, whose echo begins another quiet time.
         let recheck_ms = quiet_at_ms.max(if facts.is_recovering {
             backoff(WORK_BACKOFF_MS)
         } else {

@@ -1,14 +1,15 @@
 //! The conversation cache of a lazy engine: decides which conversations are in memory. Start at `ConversationCache`.
 //!
-//! It has only the bookkeeping. The conversations themselves are in the engine's other parts. One is loaded in two ways:
+//! It has only the bookkeeping. The conversations themselves are in the engine's other parts. There are two ways to load
+//! one:
 //!
 //! - **On demand,** when an input names it. This never waits, and may exceed the cache's capacity for a while.
 //! - **On schedule,** when it is due. A periodic *tick* gives the free slots to due conversations, and the next tick loads
 //!   them.
 //!
-//! A conversation that crashes the process, for example by using too much memory, must not cause a crash loop. So each
-//! scheduled load is first counted in the store as a *try*. After too many tries, or if its rows are corrupt, the
-//! conversation is *quarantined*: it is not scheduled for a day.
+//! A conversation that crashes the process, for example by using too much memory, causes a *reset*, and must not cause a
+//! crash loop. So each scheduled load is first counted in the store as a *try*. After too many tries, or if its rows are
+//! corrupt, the conversation is *quarantined*: it is not scheduled for a day.
 //!
 //! The [`Source`] shows only committed rows. So a conversation is evicted only at the end of a batch that is committed at
 //! once, and the summaries that the batch changes are read from memory until then.
@@ -444,7 +445,7 @@ impl ConversationCache {
     }
 }
 
-/// Adds the change of a summary to the step, if it is one.
+/// Writes a summary in this step, if it has changed.
 fn commit(
     conversation_id: ConversationId,
     before: Option<SummaryRow>,

@@ -135,7 +135,7 @@ impl Foundations {
         self.state.records().unwrap_or_default()
     }
 
-    /// Moves `position` to the anchor at index `index`, which must extend it.
+    /// Moves `position` to the anchor at `index`, which must extend it.
     fn extend(&self, index: usize, position: &mut Position) -> Result<(), &'static str> {
         let next = self.anchors.get(index).ok_or("no anchor is the record's")?;
         let previous = Some(position.anchor_hash);
@@ -262,7 +262,7 @@ pub(crate) fn load_certified(
         .ok_or_else(|| corrupt(&row, "the record is not under its anchor"))
 }
 
-/// Reads and verifies the anchor at index `index`.
+/// Reads and verifies the anchor at `index`.
 fn load_anchor_at(
     rows: &Snapshot,
     hash: &AnchorHash,
