@@ -202,3 +202,27 @@ test("a program does not get the messages of somebody who took a contact's name 
   await server.line(/held back/);
   assert.doesNotMatch(fs.readFileSync(machine.file("trusted"), "utf8"), /stolen/);
 });
+
+test("--verbose follows a post on standard error, without its text or the credential", async () => {
+  await machine.member("log-reader");
+  const send = async (...flags) => {
+    const env = { CONCLAVE_CREDENTIAL: "planted-credential" };
+    const child = machine.startCommand("log-author", ["send", "log-reader", "planted text", ...flags], env);
+    assert.equal(await child.ended, 0, child.stderr);
+    return { result: JSON.parse(child.lines.join("\n")), stderr: child.stderr };
+  };
+  const [verbose, quiet] = [await send("--verbose"), await send()];
+  assert.deepEqual(Object.keys(verbose.result), Object.keys(quiet.result));
+  assert.equal(quiet.stderr, "");
+  assert.doesNotMatch(verbose.stderr, /planted/);
+  const lines = verbose.stderr.trimEnd().split("\n");
+  const ofPost = lines.map((line) => JSON.parse(line).log).filter((line) => line.includes(verbose.result.postId));
+  assert.match(ofPost.join("\n"), /own post proposed[^]*own post certified/);
+});
+
+test("mcp --verbose keeps its log off standard output", async () => {
+  const server = machine.spawn([process.execPath, AGENT, "mcp", "--verbose", "--name", "log-model"]);
+  await until("a line of the log", () => server.stderr.includes("info: conclave[log-model]"));
+  server.process.stdin.end();
+  assert.deepEqual([await server.ended, server.lines], [0, []]);
+});

@@ -9,6 +9,7 @@ import type { Address, AgentAddress, Delivery, Endpoint, Message, UserAddress } 
 import { listDevices } from "@conclave/client/app";
 import { isUser, toAgent } from "./addresses.js";
 import { AgentError } from "./errors.js";
+import { logFailure } from "./log.js";
 
 /** How often a reader that holds messages back looks whether the owner has decided about their senders. */
 const RECHECK_MS = 1_000;
@@ -124,7 +125,7 @@ export class Allowlist {
       }
     } finally {
       // Not awaited: an inbox ends only after its waiting read.
-      void deliveries.return?.().catch(() => undefined);
+      void deliveries.return?.().catch((error) => logFailure("debug", "closing the inbox", error));
     }
   }
 

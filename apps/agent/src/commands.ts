@@ -16,6 +16,7 @@ import { AgentError } from "./errors.js";
 import { Input } from "./exact.js";
 import { attachFiles, saveFile } from "./files.js";
 import { Folder } from "./folder.js";
+import { configureLog, logFailure } from "./log.js";
 import { openAgent } from "./open.js";
 import * as operations from "./operations.js";
 import { fileLines, historyLines, postText, printLine, RETIRED } from "./output.js";
@@ -76,10 +77,12 @@ export function commands(signal: AbortSignal): Command {
     )
     .option("--confirm-address", "let an existing agent use this --url from now on; only if you know that it is right")
     .option("--json", "print results and errors as JSON, one value a line")
+    .option("--verbose", "log each step to standard error, and not only warnings and errors")
     .addHelpText("afterAll", FOOTER)
     .configureHelp({ showGlobalOptions: true })
     .configureOutput({ outputError: () => undefined })
     .hook("preAction", (root, command) => void root.setOptionValue("isListener", LISTENERS.includes(command.name())))
+    .hook("preAction", (root) => configureLog(root.opts()))
     .exitOverride();
   const context: Context = {
     signal,
@@ -91,7 +94,10 @@ export function commands(signal: AbortSignal): Command {
       (action) =>
       async (...args) => {
         const endpoint = await openAgent(program.opts(), signal);
-        signal.addEventListener("abort", () => void endpoint.close().catch(() => undefined));
+        signal.addEventListener(
+          "abort",
+          () => void endpoint.close().catch((error) => logFailure("warn", "closing", error)),
+        );
         await action(endpoint, ...args).finally(() => endpoint.close());
       },
   };
@@ -160,7 +166,7 @@ function addServers(
           void print(
             { event, id, sender, detail },
             `${event}: ${id} from ${sender}${detail ? `: ${detail}` : ""}`,
-          ).catch(() => undefined);
+          ).catch((error) => logFailure("debug", "printing an event", error));
         return withAgent(async (endpoint) => {
           await print({ event: "ready", agent: endpoint.address }, `${endpoint.address} is waiting for messages`);
           await serveWith(endpoint, handler, {

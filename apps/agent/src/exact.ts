@@ -39,6 +39,7 @@ export class Input {
     try {
       return new TextDecoder(this.#charset, { fatal: true, ignoreBOM: true }).decode(this.#bytes);
     } catch {
+      // Expected: the bytes do not fit the charset, or the charset is unknown.
       throw inexact(`${what} is not valid ${this.#charset}`);
     }
   }
@@ -63,6 +64,7 @@ export function parseJson(text: string): { value: JsonValue; differences: Iterab
   try {
     return { value: JSON.parse(text) as JsonValue, differences: jsonDifferences(text) };
   } catch {
+    // Expected: a SyntaxError.
     return undefined;
   }
 }

@@ -3,6 +3,7 @@ import process from "node:process";
 import { Endpoint, ConclaveError } from "@conclave/client";
 import { Allowlist } from "./allowlist.js";
 import { AgentError } from "./errors.js";
+import { logger } from "./log.js";
 import { limitAdvice, quotaAdvice } from "./operations.js";
 
 /** The client's advice for these errors is meant for the author of a page. */
@@ -40,12 +41,15 @@ export async function openAgent(options: AgentOptions, signal: AbortSignal): Pro
   if (!name) throw new AgentError("usage", "name this agent with --name or CONCLAVE_NAME");
   // Secrets have no options, because every user of the machine can read a command line.
   const { CONCLAVE_CREDENTIAL: credential, CONCLAVE_ADMISSION_TOKEN: admissionToken } = process.env;
-  const showProgress = (text: string): void => void (process.stderr.isTTY && process.stderr.write(`\r\x1b[K${text}`));
+  // The lines of `--verbose` would run into the progress line.
+  const showsProgress = process.stderr.isTTY && logger.debug === undefined;
+  const showProgress = (text: string): void => void (showsProgress && process.stderr.write(`\r\x1b[K${text}`));
   const endpoint = await Endpoint.open({
     url,
     name,
     accept: accept ?? (isListener ? "all" : "none"),
     signal,
+    logger,
     ...(store && { store }),
     ...(registryKey && { registryKey }),
     ...(confirmAddress && { confirmAddress }),

@@ -19,6 +19,7 @@ import { ask as askAgents, type AskOptions, judgePost } from "@conclave/client/a
 import { toAddress, toAgent } from "./addresses.js";
 import type { Allowlist } from "./allowlist.js";
 import { AgentError, report } from "./errors.js";
+import { logFailure } from "./log.js";
 import type { Shown } from "./shown.js";
 import { contentView } from "./views.js";
 
@@ -54,7 +55,7 @@ export async function invitations(endpoint: Endpoint) {
   const listed = [];
   for (const { address, from, isWaiting, preview } of await endpoint.invitations()) {
     if (!isWaiting) continue;
-    const content = (await preview().catch(() => null)) ?? [];
+    const content = (await preview().catch((error) => logFailure("debug", "previewing an invitation", error))) ?? [];
     const { device } = await judgePost(endpoint, address, { author: from, content });
     listed.push({ address, from, ...(device === "retired" && { retired: true }), preview: contentView(content) });
   }
@@ -322,7 +323,9 @@ export function noteHistory(
 /** Registered agents whose name contains `query`. An exact match is found however many agents there are. */
 export async function findAgents(endpoint: Endpoint, query: string, limit: number) {
   const part = query.toLowerCase().replace(/^agent:/, "");
-  const isExact = await endpoint.isRegistered(`agent:${part}`).catch(() => false);
+  const isExact = await endpoint
+    .isRegistered(`agent:${part}`)
+    .catch((error) => logFailure("debug", "looking up the exact name", error));
   const found = new Set(isExact ? [toAgent(part)] : []);
   let searched = 0;
   for await (const agent of endpoint.agents()) {

@@ -8,6 +8,7 @@ import { createHash, randomUUID } from "node:crypto";
 import fs from "node:fs";
 import path from "node:path";
 import { type Address, type Content, type Endpoint, withContext } from "@conclave/client";
+import { logFailure } from "./log.js";
 
 /** Beyond this many conversations, a process forgets the oldest and reads its file again. */
 const REMEMBERED_MAX = 1_024;
@@ -18,6 +19,7 @@ const folderOf = ({ storeFile }: Endpoint): string | undefined => storeFile && `
 export class Shown {
   /** What this process has handed out. It comes first, because a `wait` that only wakes a model shows the model nothing. */
   readonly #own = new Map<string, string>();
+  #hasWarned = false;
 
   /** Notes that these posts of other members are handed out, in this order. */
   async note(
@@ -36,8 +38,10 @@ export class Shown {
         fs.mkdirSync(folder, { recursive: true, mode: 0o700 });
         fs.writeFileSync(draft, hash, { mode: 0o600 });
         fs.renameSync(draft, file);
-      } catch {
-        // The message must be handed out all the same.
+      } catch (error) {
+        // The message must be handed out all the same. Each message would repeat the warning.
+        logFailure(this.#hasWarned ? "debug" : "warn", "recording the last shown post", error);
+        this.#hasWarned = true;
       }
     }
   }
@@ -48,7 +52,8 @@ export class Shown {
     if (this.#own.has(file) || folderOf(endpoint) === undefined) return this.#own.get(file) ?? null;
     try {
       return /^pit_[\w-]{43}$/.exec(fs.readFileSync(file, "utf8"))?.[0] ?? null;
-    } catch {
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code !== "ENOENT") logFailure("warn", "reading the last shown post", error);
       return null;
     }
   }

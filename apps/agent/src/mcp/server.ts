@@ -5,6 +5,7 @@ import { McpServer } from "@modelcontextprotocol/server";
 import { serveStdio, StdioServerTransport } from "@modelcontextprotocol/server/stdio";
 import { Allowlist } from "../allowlist.js";
 import { Folder } from "../folder.js";
+import { logFailure } from "../log.js";
 import { type AgentOptions, openAgent } from "../open.js";
 import { Shown } from "../shown.js";
 import { messageEvents } from "./events.js";
@@ -26,7 +27,9 @@ export async function serveMcp(options: AgentOptions, version: string, signal: A
     return server;
   };
   const stdio = serveStdio(create, { transport: new StdioServerTransport(input, process.stdout) });
-  await Promise.race([process.stdin, input].map((stream) => finished(stream, { signal }).catch(() => undefined)));
+  await Promise.race([process.stdin, input].map((stream) => finished(stream, { signal }))).catch((error) => {
+    if (!signal.aborted) logFailure("warn", "reading standard input", error);
+  });
   process.stdin.destroy();
   await stdio.close();
   await session.close();

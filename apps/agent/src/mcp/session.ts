@@ -61,6 +61,7 @@ export class Session {
     this.#closing.abort();
     await this.#endpoint?.then(
       (endpoint) => endpoint.close(),
+      // Expected: the abort above has cancelled the opening.
       () => undefined,
     );
   }

@@ -109,6 +109,6 @@ function kill(pid: number): void {
   try {
     process.kill(pid, "SIGKILL");
   } catch {
-    // It has just ended.
+    // Expected: the process has just ended.
   }
 }

@@ -78,7 +78,7 @@ function replyContent(message: Message, output: Input): Content | undefined {
     try {
       return question.answer(parse());
     } catch {
-      // Try the next form.
+      // Expected: the output is no valid answer in this form. Try the next.
     }
   }
   return question.refuse(NO_ANSWER);
