@@ -78,3 +78,15 @@ test("a backup goes to the home folder for ~, and into no file that others can r
   await runOperator(deployment.url, ["backup", "~/home"], { HOME: folder.path });
   assert.deepEqual([fs.statSync(page).size > 0, fs.statSync(page).mode & 0o077], [true, 0]);
 });
+
+test("--verbose logs each call and retry to standard error, without the token", async (t) => {
+  const proxy = await startProxy(t, deployment.url);
+  const quiet = await runOperator(proxy.url, ["topics"]);
+  let calls = 0;
+  proxy.refuse = () => ++calls === 2 && 502;
+  const { stdout, stderr } = await runOperator(proxy.url, ["topics", "--verbose"]);
+  assert.equal(stdout, quiet.stdout);
+  assert.doesNotMatch(quiet.stderr, /debug/);
+  assert.match(stderr, /largest-topics status=502\n.*retrying delay=250ms.*\n.*largest-topics status=200/);
+  assert.ok(!stderr.includes(OPERATOR.CONCLAVE_OPERATOR_TOKEN));
+});

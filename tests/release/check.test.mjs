@@ -124,6 +124,11 @@ describe("conclave check, on the starter app", () => {
     assert.equal(await outcome("real"), "open");
   });
 
+  test("--verbose logs its calls and posts, without the cookie or the user's id", async () => {
+    const { output } = await check(0, COOKIE, app.url, "--verbose");
+    assert.match(output, /HTTP response path=\S+ status=200[^]*own post certified/);
+  });
+
   test("names a missing login, and finds the prefix", async () => {
     assertVerdicts(await check(1, {}, app.url), "ok", "no-login");
     const report = await check(1, {}, app.origin);

@@ -57,9 +57,11 @@ export class ConversationSteps {
   /** Retires the devices and closes the agents. Returns what stays on the deployment. */
   async cleanUp() {
     const agents = this.#endpoints.map(async (endpoint) => {
-      await within(REPLY_SECONDS, (signal) => endpoint.settled({ quietMs: 1_000, signal })).catch(() => undefined);
-      const left = endpoint.user ? await retire(endpoint) : `the name ${endpoint.name}, which stays taken`;
-      await within(CLEAN_UP_SECONDS, () => endpoint.close()).catch(() => undefined);
+      await within(REPLY_SECONDS, (signal) => endpoint.settled({ quietMs: 1_000, signal })).catch(
+        this.#link.onFailure("settling"),
+      );
+      const left = endpoint.user ? await retire(endpoint, this.#link) : `the name ${endpoint.name}, which stays taken`;
+      await within(CLEAN_UP_SECONDS, () => endpoint.close()).catch(this.#link.onFailure("closing"));
       return left;
     });
     return [...(await Promise.all(agents)), ...this.#leftovers];
@@ -75,7 +77,8 @@ export class ConversationSteps {
 
   /** Prefers a device, which can be retired. A name is taken for ever. */
   async #open(/** @type {AbortSignal} */ signal) {
-    const options = { ...this.#link.clientOptions, store: ":memory:", storageName: newName(), signal };
+    const { clientOptions, logger } = this.#link;
+    const options = { ...clientOptions, logger, store: ":memory:", storageName: newName(), signal };
     const name = newName();
     const endpoint = await Endpoint.open(options)
       .catch(after("no-user", () => Endpoint.open({ ...options, name })))
@@ -150,10 +153,13 @@ export class ConversationSteps {
 /** A handler for `catch`, which goes on with `next` after an error with this code. @type {<T>(code: string, next: () => Promise<T>) => (error: unknown) => Promise<T>} */
 const after = (code, next) => (error) => (Object(error).code === code ? next() : Promise.reject(error));
 
-function retire(/** @type {Endpoint} */ device) {
+function retire(/** @type {Endpoint} */ device, /** @type {Link} */ link) {
   return within(CLEAN_UP_SECONDS, (signal) => retireDevice(device, device.address, { signal })).then(
     () => `the retired device ${device.name}`,
-    () => `the device ${device.name}, which is still active: retire it in the app`,
+    (error) => {
+      link.onFailure("retiring a device")(error);
+      return `the device ${device.name}, which is still active: retire it in the app`;
+    },
   );
 }
 

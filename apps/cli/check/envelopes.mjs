@@ -70,6 +70,7 @@ export class EnvelopeSteps {
     const { origin } = new URL(this.#link.url);
     const signal = AbortSignal.any([outer, AbortSignal.timeout(GUESS_MS)]);
     const urls = USUAL_PREFIXES.map((prefix) => origin + prefix).filter((url) => url !== this.#link.url);
+    // Expected: no backend answers at any of these paths.
     return Promise.any(urls.map((url) => Backend.connect({ url, signal }).then(() => url))).catch(() => undefined);
   }
 

@@ -3,12 +3,16 @@
 /** @import { Answer } from "./diagnosis.mjs" */
 import { unescape } from "node:querystring";
 import { describeError } from "../shared/foreign_error.mjs";
+import { logger } from "../shared/log.mjs";
 
 /** How many failed responses are kept for one step. */
 const ANSWERS_MAX = 32;
 
 /** How much of a failed response is read. Cloudflare's error pages have their number before that. */
 const BODY_BYTES_MAX = 32 * 1024;
+
+/** A user's address in a log line, with or without quotes. The client logs it before the check learns it. */
+const USER_ADDRESS = /"user:(?:[^"\\]|\\.)*"|\buser:[^\s\]"]+/g;
 
 export class Link {
   #credential;
@@ -38,6 +42,20 @@ export class Link {
     return { url: this.url, fetch: this.fetch, ...(this.#credential && { credential: this.#credential }) };
   }
 
+  /** The logger for `Endpoint.open`. It hides what the report hides, because people copy both from one terminal. */
+  get logger() {
+    const redact = (/** @type {string} */ line) => this.printable(line.replace(USER_ADDRESS, "user:[hidden]"));
+    return Object.fromEntries(
+      Object.entries(logger).map(([level, write]) => [level, (/** @type {string} */ line) => write(redact(line))]),
+    );
+  }
+
+  /** A handler for `catch`, for work that has no line in the report. */
+  onFailure(/** @type {string} */ work) {
+    return (/** @type {unknown} */ error) =>
+      logger.debug?.(`conclave ${work} failed reason=${JSON.stringify(this.printable(error))}`);
+  }
+
   /** @returns {Record<string, string>} The login, for a request that the client does not make. */
   get headers() {
     return {
@@ -53,6 +71,8 @@ export class Link {
     const response = await fetch(url, { ...init, headers: sent, redirect: "manual" });
     const { status, ok } = response;
     const headers = Object.fromEntries(response.headers);
+    const grpcStatus = "grpc-status" in headers ? ` grpc-status=${Number(headers["grpc-status"])}` : "";
+    this.logger.debug?.(`conclave HTTP response path=${new URL(url).pathname} status=${status}${grpcStatus}`);
     this.location = /-([A-Z]{3})$/.exec(headers["cf-ray"] ?? "")?.[1] ?? this.location;
     const isNoGrpc = sent.has("x-grpc-web") && !headers["content-type"]?.startsWith("application/grpc");
     if (ok && !isNoGrpc && (headers["grpc-status"] ?? "0") === "0") return response;

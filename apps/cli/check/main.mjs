@@ -4,6 +4,7 @@
 import { Deployment } from "../operate/deployment.mjs";
 import { EXIT, defineCommand, wholeNumber } from "../shared/command_line.mjs";
 import { UsageFailure, secureUrl } from "../shared/failure.mjs";
+import { VERBOSE_OPTION, enableVerboseLog } from "../shared/log.mjs";
 import { manifest } from "../shared/package.mjs";
 import { operatorTokenFor, secretFor } from "../shared/secrets.mjs";
 import { ConversationSteps } from "./conversations.mjs";
@@ -39,10 +40,12 @@ const check = defineCommand(
       },
       timeout: { type: "string", usage: "--timeout SECONDS", help: "The deadline of each step [default: 30]" },
       json: { type: "boolean", usage: "--json", help: "Print the report as JSON" },
+      verbose: VERBOSE_OPTION,
     },
     details: DETAILS,
   },
-  async ({ agent, ask, timeout = "30", json }, address) => {
+  async ({ agent, ask, timeout = "30", json, verbose }, address) => {
+    if (verbose) enableVerboseLog();
     const { origin, pathname } = secureUrl(address, "URL");
     const url = origin + pathname.replace(/\/+$/, "");
     const seconds = wholeNumber("--timeout", timeout, 600);

@@ -39,6 +39,7 @@ export async function isServing(/** @type {string} */ origin, /** @type {AbortSi
 export async function whyNotServing(origin, signal, token) {
   let givesUpAt = Infinity;
   while (Date.now() < givesUpAt) {
+    // Expected: the runtime does not answer yet.
     const answer = await isServing(origin, signal).catch(() => undefined);
     if (answer) return undefined;
     givesUpAt = answer === undefined ? Infinity : Math.min(givesUpAt, Date.now() + REFUSES_MS_MAX);

@@ -45,6 +45,7 @@ export class Archive {
     try {
       file = JSON.parse(bytes.toString());
     } catch {
+      // Expected: a SyntaxError.
       throw this.#damaged(MANIFEST, "is not JSON");
     }
     if (file?.format !== FORMAT)

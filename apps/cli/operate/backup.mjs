@@ -2,6 +2,7 @@
 
 /** @import { Manifest } from "./archive.mjs" */
 /** @import { Context } from "./commands.mjs" */
+import { logger } from "../shared/log.mjs";
 import { Archive } from "./archive.mjs";
 import { Refusal, forEachObject } from "./deployment.mjs";
 import { PageSender } from "./page_sender.mjs";
@@ -17,7 +18,12 @@ export async function backUp(/** @type {Context} */ { deployment, argument }) {
   const manifest = { ...(await deployment.call("backup-begin")), bytes: 0, pages: {} };
   const { backup, objects } = manifest;
   // If this fails, the deployment discards the snapshot by itself later.
-  const end = () => deployment.call("backup-end", { backup }).catch(() => {});
+  const end = () =>
+    deployment
+      .call("backup-end", { backup })
+      .catch((error) =>
+        logger.debug?.(`conclave discarding the snapshot failed reason=${JSON.stringify(messageOf(error))}`),
+      );
   let [finished, isInterrupted] = [0, false];
   const interrupt = () => (isInterrupted = true);
   process.once("SIGINT", interrupt);

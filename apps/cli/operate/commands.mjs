@@ -1,6 +1,7 @@
 // The operator's commands and options, with their help texts.
 
 /** @import { Deployment } from "./deployment.mjs" */
+import { VERBOSE_OPTION } from "../shared/log.mjs";
 import { abortBackup, backUp, restore, verify } from "./backup.mjs";
 import { devices, retireDevice, rotateKey, suspended, suspension, token } from "./registry.mjs";
 import { callers, deleteFile, deleteTopic, status, topics } from "./storage.mjs";
@@ -31,6 +32,7 @@ export const OPTIONS = /** @type {const} */ ({
     help: "The deployment [default: $CONCLAVE_URL, or http://127.0.0.1:8787]",
   },
   json: { type: "boolean", usage: "--json", help: "Print the result or the error as JSON" },
+  verbose: VERBOSE_OPTION,
   yes: { type: "boolean", short: "y", usage: "-y, --yes", help: "Do not ask for confirmation" },
   help: { type: "boolean", short: "h", usage: "-h, --help", help: "Print help, also for one command" },
   limit: { type: "string", usage: "--limit N", help: "How many to list, up to 1000 [default: 20]" },
@@ -43,7 +45,7 @@ export const OPTIONS = /** @type {const} */ ({
   },
 });
 
-export const COMMON_OPTIONS = /** @type {const} */ (["url", "json", "yes", "help"]);
+export const COMMON_OPTIONS = /** @type {const} */ (["url", "json", "verbose", "yes", "help"]);
 
 const CALLER =
   "CALLER is api_key:NAME[@ADDRESS], jwt:ISSUER#SUBJECT, user:USER_ID, program:NAME, agent:AGENT_ID or ip:ADDRESS,\nas `callers` prints it.";

@@ -107,6 +107,7 @@ export class Deployment {
     try {
       fields = JSON.parse(body.toString("utf8", 0, lineEnd));
     } catch {
+      // Expected: a SyntaxError.
       const advice =
         status === 503
           ? 'a variable may be invalid, so search its log for "nothing is served"'

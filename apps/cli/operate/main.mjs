@@ -2,6 +2,7 @@
 
 import { EXIT, describeOptions, parse, reportFailures, wholeNumber } from "../shared/command_line.mjs";
 import { UsageFailure } from "../shared/failure.mjs";
+import { enableVerboseLog } from "../shared/log.mjs";
 import { operatorTokenFor } from "../shared/secrets.mjs";
 import { confirm, endProgress, table } from "../shared/terminal.mjs";
 import { COMMANDS, COMMON_OPTIONS, OPTIONS } from "./commands.mjs";
@@ -29,6 +30,7 @@ async function run(/** @type {string} */ program, /** @type {string[]} */ words)
   if (count !== (command.argument ? 1 : 0) || rest.includes("")) {
     throw new UsageFailure(`${name} takes ${command.argument ? `one ${command.argument}` : "no argument"}`);
   }
+  if (values.verbose) enableVerboseLog();
   const url = values.url ?? process.env.CONCLAVE_URL ?? "http://127.0.0.1:8787";
   const result = await command.run({
     deployment: new Deployment(url, process.env.CONCLAVE_OPERATOR_TOKEN ?? operatorTokenFor(url)),

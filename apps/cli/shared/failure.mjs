@@ -2,6 +2,7 @@
 
 import { setTimeout } from "node:timers/promises";
 import { describeError, printableAddress } from "./foreign_error.mjs";
+import { logger } from "./log.mjs";
 
 /** The pauses between the attempts of one request, in milliseconds. Together they outlast a restart of the deployment. */
 const RETRY_DELAYS_MS = [250, 1_000, 2_000, 4_000, 8_000];
@@ -33,6 +34,7 @@ export async function withRetries(attempt) {
       return await attempt();
     } catch (error) {
       if (!(error instanceof TemporaryFailure)) throw error;
+      logger.debug?.(`conclave retrying delay=${delay}ms reason=${JSON.stringify(error.message)}`);
       await setTimeout(delay);
     }
   }
@@ -41,11 +43,13 @@ export async function withRetries(attempt) {
 
 /** Sends a request and reads the whole response. Follows no redirect, which could send a backup to another server. */
 export async function exchange(/** @type {Request} */ request) {
+  const { origin, pathname } = new URL(request.url);
   try {
     const response = await fetch(request, { redirect: "manual", signal: AbortSignal.timeout(REQUEST_DEADLINE_MS) });
+    logger.debug?.(`conclave HTTP response path=${pathname} status=${response.status}`);
     return { status: response.status, headers: response.headers, body: Buffer.from(await response.arrayBuffer()) };
   } catch (error) {
-    throw new TemporaryFailure(`cannot reach ${new URL(request.url).origin}: ${messageOf(error)}`);
+    throw new TemporaryFailure(`cannot reach ${origin}: ${messageOf(error)}`);
   }
 }
 

@@ -35,6 +35,7 @@ export function readJson(/** @type {string} */ file) {
   try {
     return JSON.parse(text);
   } catch {
+    // Expected: a SyntaxError.
     throw new Failure(`${file} is not valid JSON`);
   }
 }

@@ -26,6 +26,7 @@ export function findGateway() {
   try {
     return require.resolve(`${GATEWAY_PACKAGE}/${GATEWAY_PROGRAM}`);
   } catch {
+    // Expected: the package is not installed.
     return undefined;
   }
 }

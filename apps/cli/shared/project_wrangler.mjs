@@ -16,6 +16,7 @@ export function findWrangler(folder = ".") {
   try {
     file = require.resolve("wrangler/package.json");
   } catch {
+    // Expected: the package is not installed.
     throw new Failure("this project does not have Cloudflare's tool; run `npm install --save-dev wrangler`");
   }
   const { bin, engines } = readJson(file);

@@ -2,10 +2,10 @@
 
 import { createInterface } from "node:readline/promises";
 import { Failure } from "./failure.mjs";
+import { CLEAR_LINE } from "./log.mjs";
 
 /** The time between progress lines in a log, in milliseconds. A terminal shows one line that changes. */
 const LOG_INTERVAL_MS = 5_000;
-const CLEAR_LINE = "\r\x1b[K";
 
 let loggedAt = Date.now();
 
@@ -35,6 +35,7 @@ export async function confirm(/** @type {string} */ consequence, /** @type {stri
 /** Reads one answer from the terminal. Fails on Ctrl-C and Ctrl-D. */
 export async function ask(/** @type {string} */ question) {
   const lines = createInterface({ input: process.stdin, output: process.stderr });
+  // Expected: an AbortError, after Ctrl-C or Ctrl-D.
   const answer = await lines.question(question).catch(() => undefined);
   lines.close();
   if (answer === undefined) throw new Failure("cancelled; nothing was changed");

@@ -59,7 +59,7 @@ function objectWithId(/** @type {object} */ env, /** @type {string} */ id) {
     try {
       return namespace.get(namespace.idFromString(id));
     } catch {
-      // The id belongs to another namespace.
+      // Expected: the id belongs to another namespace.
     }
   }
   return undefined;
