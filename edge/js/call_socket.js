@@ -30,7 +30,7 @@ export class CallSocket {
       try {
         ours.close(GOING_AWAY_CLOSE_CODE);
       } catch {
-        // It is closed already.
+        // Expected: the socket is closed already.
       }
     };
     let bytes = 0;
@@ -93,7 +93,7 @@ export class CallSocket {
     try {
       this.#socket.send(message);
     } catch {
-      // The socket has closed. The client repeats its unanswered calls over HTTP.
+      // Expected: the socket has closed. The client repeats its unanswered calls over HTTP.
     }
   }
 }

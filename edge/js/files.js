@@ -49,7 +49,7 @@ export class FileBody {
     const skip = async () => {
       for (let piece, left = bytes; left >= 0 && (piece = await this.#next()); ) left -= piece.length;
     };
-    // The client gets the same refusal if its upload fails.
+    // Expected: the upload breaks off. The client gets the same refusal.
     await within(DISCARD_MS, skip()).catch(() => {});
   }
 }
@@ -74,11 +74,13 @@ export function fileResponse(headers, length, source) {
     try {
       source.free();
     } catch {
-      // The WebAssembly instance is lost, and its count of memory with it.
+      // Expected: the WebAssembly instance is lost, and its count of memory with it.
     }
   };
   const sent = Promise.race([send(), watch.lost.then((error) => Promise.reject(error))]);
+  // Expected: the stream has already failed, because its client has gone.
+  const abort = (/** @type {unknown} */ error) => void writer.abort(error).catch(() => {});
   // Otherwise the runtime drops the timer together with a client that has gone.
-  waitUntil(sent.catch((error) => void writer.abort(error).catch(() => {})).finally(release));
+  waitUntil(sent.catch(abort).finally(release));
   return new Response(readable, { headers });
 }

@@ -68,7 +68,7 @@ function tellLost(/** @type {Pick<RequestSink, "lost">} */ requests) {
   try {
     requests.lost();
   } catch {
-    // The body's own watch ends the response.
+    // Expected: the instance is lost, which `instance.js` logs. The body's own watch ends the response.
   }
 }
 
@@ -89,6 +89,7 @@ export function duplexResponse(headers, source, requests, request, lingerMs) {
     }
     requests.end();
   };
+  // Expected: the client has broken off its request.
   const received = receive().catch(() => tellLost(requests));
   return streamResponse(headers, source, () => {
     isOver = true;
@@ -123,7 +124,7 @@ export function sendLast(webSocket, message, code) {
     webSocket.send(message);
     webSocket.close(code);
   } catch {
-    // The client has gone; the close event handles that.
+    // Expected: the client has gone; the close event handles that.
   }
 }
 
@@ -160,7 +161,7 @@ export function runStream(ours, source, requests) {
       source.cancel();
       ours.close();
     } catch {
-      // It is closed already, or its instance is lost.
+      // Expected: the socket is closed already, or its instance is lost.
     }
   };
   ours.addEventListener("message", ({ data }) => {
@@ -169,7 +170,7 @@ export function runStream(ours, source, requests) {
       if (data instanceof ArrayBuffer) requests.message(new Uint8Array(data));
       else requests.text();
     } catch {
-      // The instance is lost, and its watch ends the stream.
+      // Expected: the instance is lost, and its watch ends the stream.
     }
   });
   ours.addEventListener("close", leave);
@@ -198,6 +199,7 @@ export function runStream(ours, source, requests) {
     watch.end();
     ours.close(closeCodeOf(source.status()));
   };
+  // Expected: the socket has closed, or the instance is lost, which `instance.js` logs.
   deliver().catch(leave);
 }
 

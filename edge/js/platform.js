@@ -71,7 +71,7 @@ class Upstream {
     try {
       this.#webSocket.send(message);
     } catch {
-      // The other end has gone; the close event handles that.
+      // Expected: the other end has gone; the close event handles that.
     }
   }
 

@@ -33,6 +33,7 @@ export async function verifySignature(algorithm, key, signed, signature) {
     }
     return await crypto.subtle.verify(PARAMETERS[algorithm], usable, signature, signed);
   } catch {
+    // Expected: WebCrypto finds the key or the signature malformed. Any caller could repeat that, so it is not logged.
     return false;
   }
 }

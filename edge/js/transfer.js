@@ -78,7 +78,7 @@ export class Upload {
   /** Skips the rest of the body without keeping it, unless the body is longer than `bytes`. */
   async discard(/** @type {number} */ bytes) {
     if ((this.length ?? 0) > bytes) return;
-    // The client gets the same refusal if its upload fails.
+    // Expected: the upload breaks off. The client gets the same refusal.
     await within(DISCARD_MS, this.#readTo(bytes + 1, false)).catch(() => {});
   }
 }
@@ -104,7 +104,7 @@ export function largeResponse(headers, parts, memory) {
     try {
       memory.free();
     } catch {
-      // The WebAssembly instance is lost, and its count of memory with it.
+      // Expected: the WebAssembly instance is lost, and its count of memory with it.
     }
   };
   const giveUpAfter = (/** @type {number} */ ms, /** @type {ReadableStreamDefaultController} */ controller) => {

@@ -31,7 +31,7 @@ function ifStorable<T>(use: () => T): T | undefined {
   try {
     return use();
   } catch {
-    // Opening an agent reports blocked storage.
+    // Expected: the browser blocks storage. Opening an agent reports that.
     return undefined;
   }
 }

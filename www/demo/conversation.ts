@@ -8,6 +8,7 @@ import { showFailure } from "./alert.js";
 import { Composer } from "./composer.js";
 import { hint } from "./controls.js";
 import { Details } from "./details.js";
+import { warnUnlessClosed } from "./log.js";
 import { paneButton } from "./panes.js";
 import { avatar, labelOf, titleOf } from "./people.js";
 import type { Experiments } from "./playground/experiments.js";
@@ -125,8 +126,7 @@ export class ConversationView {
     if (this.#phase === "returning" && !document.hidden)
       this.#timeline.markUnread(views.find(({ row }) => row.isUnread)?.element);
     this.#phase = document.hidden ? "returning" : "reading";
-    // The endpoint may be closing. The posts then stay unread.
-    if (!document.hidden) this.#thread.markRead(rows).catch(() => undefined);
+    if (!document.hidden) this.#thread.markRead(rows).catch(warnUnlessClosed);
   }
 
   #viewOf(row: Row, rows: readonly Row[]): PostView {
@@ -140,8 +140,7 @@ export class ConversationView {
 
   #expectLateVotes(): void {
     clearTimeout(this.#lateVotesTimer);
-    // The endpoint may have closed by then.
-    this.#lateVotesTimer = setTimeout(() => this.#readLateVotes().catch(() => undefined), LATE_VOTES.afterMs);
+    this.#lateVotesTimer = setTimeout(() => this.#readLateVotes().catch(warnUnlessClosed), LATE_VOTES.afterMs);
   }
 
   async #readLateVotes(): Promise<void> {

@@ -24,7 +24,7 @@ export class DrawnNames {
     try {
       this.#suffix = localStorage.getItem(this.#key)?.match(/^[a-z0-9]{6}$/)?.[0];
     } catch {
-      // Opening an agent reports blocked storage.
+      // Expected: the browser blocks storage. Opening an agent reports that.
     }
     return this.#suffix !== undefined;
   }

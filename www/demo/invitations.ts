@@ -3,6 +3,7 @@ import { type Address, type Invitation, contentText, type Endpoint } from "@conc
 import { nameOf } from "./addresses.js";
 import { showFailure } from "./alert.js";
 import { element } from "../shared/dom.js";
+import { warnUnlessClosed } from "./log.js";
 import { titleOf } from "./people.js";
 
 /** Strangers choose how many invitations there are, so only some are shown. */
@@ -31,8 +32,7 @@ export class InvitationList {
     while (this.#isStale && !this.#isLoading) {
       this.#isStale = false;
       this.#isLoading = true;
-      // It fails only when the endpoint has closed, and then this page is replaced.
-      await this.#render().catch(() => undefined);
+      await this.#render().catch(warnUnlessClosed);
       this.#isLoading = false;
     }
   }
@@ -72,20 +72,12 @@ export class InvitationList {
     });
     // An admitted invitation is in the list of conversations, with its certified posts.
     if (!isWaiting) return item;
-    preview().then(
-      (content) => {
-        if (content === null) return;
-        item.append(
-          element(
-            "p",
-            { class: "post-text hint" },
-            "Not certified: ",
-            contentText(content).slice(0, PREVIEW_LENGTH_MAX),
-          ),
-        );
-      },
-      () => undefined,
-    );
+    preview().then((content) => {
+      if (content === null) return;
+      item.append(
+        element("p", { class: "post-text hint" }, "Not certified: ", contentText(content).slice(0, PREVIEW_LENGTH_MAX)),
+      );
+    }, warnUnlessClosed);
     return item;
   }
 

@@ -10,6 +10,7 @@ export function invitation(address: Address): HTMLElement {
   const copy = action("Copy link", "copy-invitation", async () => {
     outcome.textContent = await navigator.clipboard.writeText(href).then(
       () => "Copied. Keep this window open.",
+      // Expected: the browser denies access to the clipboard.
       () => `Copy this address: ${href}`,
     );
   });

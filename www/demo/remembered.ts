@@ -8,7 +8,7 @@ export function rememberedAgents(): readonly string[] {
     const stored: unknown = JSON.parse(localStorage.getItem(KEY) ?? "[]");
     return Array.isArray(stored) ? stored.filter((name) => typeof name === "string") : [];
   } catch {
-    // The list is only a convenience, so ignore read errors.
+    // Expected: the browser blocks storage. The list is only a convenience.
     return [];
   }
 }
@@ -25,7 +25,7 @@ function store(names: readonly string[]): void {
   try {
     localStorage.setItem(KEY, JSON.stringify(names.slice(0, 12)));
   } catch {
-    // The list is only a convenience, so ignore write errors.
+    // Expected: storage is blocked or full. The list is only a convenience.
   }
 }
 
@@ -48,7 +48,7 @@ export function conversationOfWindow(): string | undefined {
   try {
     hash = decodeURIComponent(location.hash.slice(1));
   } catch {
-    // A truncated or mistyped link selects no conversation.
+    // Expected: a URIError, from a truncated or mistyped link.
     return undefined;
   }
   return /^(agent|group):[a-z0-9,-]+$/.test(hash) ? hash : undefined;

@@ -89,7 +89,7 @@ export class Room {
     }
     const stop = this.#threads.subscribe(() => this.#render());
     try {
-      // If this fails, the endpoint has ended, and reports why.
+      // Expected: the endpoint has ended, and reports why.
       await this.#threads.load().catch(() => undefined);
       if (address !== undefined && address !== this.#shown?.address) void this.#begin(address);
       // A post's progress, and whether it was read, reach the page through the threads.

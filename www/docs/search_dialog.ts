@@ -39,6 +39,7 @@ function choose(at: number): void {
 
 async function update(): Promise<void> {
   if (loading === undefined) setText(status, "Loading…");
+  // Expected: the download has failed, which the status line reports.
   const search = await (loading ??= loadSearch()).catch(() => undefined);
   if (search === undefined) {
     loading = undefined;

@@ -13,7 +13,7 @@ export function addCopyButtons(): void {
         await navigator.clipboard.writeText(code.textContent.trimEnd());
         button.textContent = "Copied";
       } catch {
-        // A page on plain http has no clipboard.
+        // Expected: the page has no access to the clipboard, as on plain http.
         getSelection()?.selectAllChildren(code);
         button.textContent = "Selected";
       }

@@ -86,7 +86,7 @@ function showError(error: unknown): void {
 
 /** Returns the conversations and receipts among the files. An app may give a receipt any name, so its first line decides. */
 async function evidenceIn(files: readonly File[]): Promise<File[]> {
-  const isEvidence = (file: File) => file.name.toLowerCase().endsWith(".jsonl") || isReceipt(file).catch(() => false);
+  const isEvidence = (file: File) => file.name.toLowerCase().endsWith(".jsonl") || isReceipt(file).catch(console.warn);
   const found = await Promise.all(files.map(isEvidence));
   return files.filter((_, index) => found[index]);
 }
@@ -163,5 +163,6 @@ document.body.classList.toggle("saved", location.protocol === "file:");
 if (location.hash.startsWith("#blob:")) {
   fetch(location.hash.slice(1))
     .then(async (response) => check(new File([await response.blob()], "from another tab")))
+    // Expected: a blob URL ends with the page that made it.
     .catch(() => showError("the page that exported it is closed. Choose the file instead."));
 }

@@ -24,7 +24,10 @@ interface Line {
 
 /** The last sequence id of each topic in the journal. */
 async function positions(path: string): Promise<Map<string, bigint>> {
-  const text = await readFile(path, "utf8").catch(() => "");
+  const text = await readFile(path, "utf8").catch((error) => {
+    if (error.code !== "ENOENT") stderr.write(`cannot read the journal: ${error.message}\n`);
+    return "";
+  });
   const lines = text
     .split("\n")
     .filter((line) => line !== "")

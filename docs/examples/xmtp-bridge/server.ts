@@ -80,6 +80,7 @@ export class Servers {
     try {
       this.#memory.lend(addressOf(socket), whenClosed(socket)).take(BASE_BYTES);
     } catch {
+      // Expected: the memory limit leaves no room for this connection.
       socket.destroy();
     }
   }

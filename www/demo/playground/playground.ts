@@ -7,6 +7,7 @@ import { type Address, ConclaveError, Endpoint, type Message, type RefusalEvent,
 import { deployment } from "../access.js";
 import { showFailure } from "../alert.js";
 import { isNameLost } from "../drawn_names.js";
+import { warnUnlessClosed } from "../log.js";
 import { addressFor, drawCast, hasCast, nameFor, type Role, ROLES, roomAddress, storeFor } from "./cast.js";
 import { answer, FIRST_POST } from "./scripts.js";
 import type { Link } from "./worker.js";
@@ -42,6 +43,7 @@ export class Playground {
       // The guest goes first, so that a refusal by the Registry costs one attempt and not four.
       const guest = await playground.enter("guest");
       const others = ROLES.filter((role) => role !== "guest").map((role) => playground.enter(role));
+      // Expected: a member cannot enter. The next line throws that error, once no opening is under way.
       await Promise.allSettled(others);
       await Promise.all(others);
       await playground.#begin();
@@ -87,7 +89,7 @@ export class Playground {
       // Outside the worker, whose link is cut.
       const options = { ...deployment(), name: nameFor(role), storageName: storeFor(role), worker: false } as const;
       const endpoint = await Endpoint.open(options);
-      // Closing rejects these calls, but the posts stay.
+      // Expected: closing rejects these calls, but the posts stay.
       for (const text of texts) say(endpoint, roomAddress(), text, null).catch(() => undefined);
       await endpoint.settled({ signal: AbortSignal.timeout(SETTLE_WAIT_MS) }).finally(() => endpoint.close());
     } finally {
@@ -151,7 +153,7 @@ export class Playground {
   async #close(): Promise<void> {
     this.#isClosed = true;
     this.onChange = undefined;
-    await Promise.allSettled(ROLES.map((role) => this.leave(role)));
+    await Promise.all(ROLES.map((role) => this.leave(role).catch(warnUnlessClosed)));
     this.#worker.terminate();
   }
 }

@@ -30,6 +30,7 @@ export async function currentUser(): Promise<string> {
   history.replaceState(null, "", location.pathname);
   const user = await accessToken().then(
     () => users.getUser(),
+    // Expected: there is no login that can be renewed.
     () => null,
   );
   if (user !== null) return user.profile.sub;

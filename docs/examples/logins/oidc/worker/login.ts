@@ -6,10 +6,15 @@ import { createRemoteJWKSet, jwtVerify } from "jose";
 const keys = createRemoteJWKSet(new URL(env.CONCLAVE_AUTH_JWKS_URL));
 const expected = { issuer: env.CONCLAVE_AUTH_ISSUERS, audience: env.CONCLAVE_AUTH_AUDIENCES };
 
+/** Anybody can send a bad token. Only a failure to read the issuer's keys is worth a line in the log. */
+function logUnlessBadToken(error: { code?: string }): undefined {
+  if (!/^ERR_(JWT_|JWS_|JWKS_.*MATCHING|JOSE_.*NOT_)/.test(error.code ?? "")) console.warn(error);
+}
+
 /** Says who sent a request. */
 export async function authenticate({ headers }: Request): Promise<{ user: string } | null> {
   const token = headers.get("authorization")?.replace(/^Bearer /, "") ?? "";
-  const verified = await jwtVerify(token, keys, expected).catch(() => null);
+  const verified = await jwtVerify(token, keys, expected).catch(logUnlessBadToken);
   return verified?.payload.sub ? { user: verified.payload.sub } : null;
 }
 
