@@ -15,16 +15,23 @@ const HANDLER_INDEX = new Map([
 
 const isFunction = (/** @type {Node} */ node) => /Function(Expression|Declaration)$/.test(node?.type);
 
+/** Whether a reference reads its variable, other than in `void error` or `error;`. */
+function isUse(/** @type {Node} */ reference) {
+  const { parent } = reference.identifier;
+  return reference.isRead() && parent.operator !== "void" && parent.type !== "ExpressionStatement";
+}
+
 /** @param {Node} context */
 function create(context) {
   const { sourceCode } = context;
 
-  /** Whether a function or a `catch` clause reads its first parameter. */
+  /** Whether a function or a `catch` clause reads its first parameter, or a part of it. */
   function usesError(/** @type {Node} */ handler) {
     const parameter = handler.param ?? handler.params?.[0];
     if (!parameter) return false;
-    if (parameter.type !== "Identifier") return true;
-    const isRead = (/** @type {Node} */ { name, references }) => name === parameter.name && references.length > 0;
+    const isInParameter = (/** @type {Node} */ { start, end }) => start >= parameter.start && end <= parameter.end;
+    const isRead = (/** @type {Node} */ { identifiers, references }) =>
+      identifiers.some(isInParameter) && references.some(isUse);
     return sourceCode.getDeclaredVariables(handler).some(isRead);
   }
 
@@ -56,7 +63,7 @@ function create(context) {
       if (!usesError(clause)) reportUnlessExpected(clause);
     },
     CallExpression(/** @type {Node} */ call) {
-      const method = call.callee.property?.name;
+      const method = call.callee.property?.name ?? call.callee.property?.value;
       if (method === "allSettled") {
         // Its results are read only if they get a name, or if a loop takes them.
         const { parent } = call.parent.type === "AwaitExpression" ? call.parent : call;
