@@ -26,5 +26,7 @@ export function configureLog({ verbose, json }: LogOptions): void {
 /** Logs an error that the command survives. It has no rate limit, so use `debug` if other agents can cause the error. */
 export function logFailure(level: keyof Logger, work: string, error: unknown): undefined {
   const { code, message } = report(error);
-  logger[level]?.(`conclave-agent ${work} failed code=${code} reason=${JSON.stringify(message)}`);
+  // These come from a parser, whose message may quote content.
+  const reason = code === "content-invalid" || code === "corrupt" ? "" : ` reason=${JSON.stringify(message)}`;
+  logger[level]?.(`conclave-agent ${work} failed code=${code}${reason}`);
 }
