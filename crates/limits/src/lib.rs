@@ -5,14 +5,16 @@
 //! | - | - |
 //! | `caller` | who sent a request, and who is charged for it |
 //! | `login` | which user or program of the app a caller is |
-//! | `rate` | the rule that admits or denies one spend |
-//! | `table` | the state of that rule for many keys, in bounded memory |
+//! | `token_bucket` | the algorithm that admits or delays one spend |
+//! | `rate` | the size and refill time of a bucket, as the operator writes them |
+//! | `bucket_table` | the buckets of many keys, in bounded memory |
 //! | `category`, `settings` | what is charged, at the default rates or the operator's |
 //! | `limiter` | counts all callers of one process; start here |
 //! | `pool` | shares something scarce, such as memory, between callers |
 //! | `scale` | turns all limits off, or raises them together |
 //! | `status` | the statuses that tell a caller to wait, or why its agent is refused |
 
+mod bucket_table;
 mod caller;
 mod category;
 mod limiter;
@@ -22,8 +24,9 @@ mod rate;
 mod scale;
 mod settings;
 mod status;
-mod table;
+mod token_bucket;
 
+pub use bucket_table::{BucketTable, Denied};
 pub use caller::{Caller, CallerId, CallerIdError, CallerKind, network_of};
 pub use category::{Category, Flow};
 pub use limiter::{LimitCounters, Limiter, Rejections};
@@ -33,4 +36,4 @@ pub use rate::{Rate, Rates, RatesError};
 pub use scale::Scale;
 pub use settings::RateSettings;
 pub use status::{device_retired, limited_category, proof_refused, rate_limited, retry_delay_ms};
-pub use table::{Denied, Table};
+pub use token_bucket::TokenBucket;

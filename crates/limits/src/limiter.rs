@@ -1,8 +1,8 @@
-//! Counts what every caller spends in one process.
+//! The rate limiter of one process: token buckets for each caller and category, and the counts of refusals.
 
 use conclave_grpc_web::Status;
 
-use crate::{CallerId, CallerKind, Category, RateSettings, Rates, Scale, Table, limited_category};
+use crate::{BucketTable, CallerId, CallerKind, Category, RateSettings, Rates, Scale, limited_category};
 
 /// The most memory for one caller in one category: its longest text, and its place in two half-empty trees.
 const ENTRY_BYTES_MAX: usize = 512;
@@ -23,7 +23,7 @@ pub struct Rejections {
 pub struct LimitCounters {
     /// The refusals. Categories are constants of this program, so the list stays short.
     pub rejections: Vec<Rejections>,
-    /// See [`Table::evictions`].
+    /// See [`BucketTable::evictions`].
     pub evictions: u64,
 }
 
@@ -32,7 +32,7 @@ pub struct LimitCounters {
 pub struct Limiter {
     settings: RateSettings,
     scale: Scale,
-    table: Table<(Category, CallerId)>,
+    table: BucketTable<(Category, CallerId)>,
     rejections: Vec<Rejections>,
 }
 
@@ -40,7 +40,7 @@ impl Limiter {
     /// Creates a limiter in which nothing has been spent.
     #[must_use]
     pub fn new(settings: RateSettings, scale: Scale) -> Self {
-        let table = Table::new(settings.max_memory_mib as usize * ((1 << 20) / ENTRY_BYTES_MAX));
+        let table = BucketTable::new(settings.max_memory_mib as usize * ((1 << 20) / ENTRY_BYTES_MAX));
         Self {
             settings,
             scale,
@@ -69,9 +69,9 @@ impl Limiter {
     }
 
     /// Charges `cost` to all `callers`, even if they have no room.
-    pub fn owe(&mut self, callers: &[CallerId], category: Category, cost: u64, now_ns: u64) {
+    pub fn overdraw(&mut self, callers: &[CallerId], category: Category, cost: u64, now_ns: u64) {
         let spends = self.spends(callers, category, cost);
-        self.table.owe(&spends, now_ns);
+        self.table.overdraw(&spends, now_ns);
     }
 
     /// Gives `cost` back to all `callers`, who have paid it in advance.

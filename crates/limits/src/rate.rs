@@ -1,8 +1,8 @@
-//! The rule that admits or denies one spend (RATE-020 to RATE-024).
-//!
-//! The only state of a rate is the time at which everything that it admitted is earned back.
+//! A rate, such as `6000/60`: the size of a [`TokenBucket`], and the time in which it refills (RATE-020 to RATE-024).
 
 use std::{fmt, str::FromStr};
+
+use crate::TokenBucket;
 
 /// The most rates in one list.
 pub(crate) const RATES_MAX: usize = 3;
@@ -12,7 +12,7 @@ const NS_PER_SECOND: u64 = 1_000_000_000;
 /// The text of an empty list.
 const UNLIMITED: &str = "unlimited";
 
-/// A number of units per window. All may be spent at once, and they are earned back evenly.
+/// A number of units per window. All may be spent at once, and they refill evenly.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Rate {
     count: u64,
@@ -42,18 +42,18 @@ impl Rate {
         self.count
     }
 
-    /// The time in which `units` are earned back, rounded down.
+    /// The time in which `units` refill, rounded down.
     #[must_use]
-    pub fn earning_ns(self, units: u64) -> u64 {
+    pub fn refill_ns(self, units: u64) -> u64 {
         let window_ns = u128::from(self.window_seconds) * u128::from(NS_PER_SECOND);
         u64::try_from(u128::from(units) * window_ns / u128::from(self.count)).unwrap_or(u64::MAX)
     }
 
-    /// How long a spend must wait if earlier spends are earned back in `owed_ns`. A cost above the count waits until
-    /// nothing is owed, so every spend is admitted in the end.
+    /// How long a spend must wait for `bucket`, which counts in nanoseconds. A cost above the count waits until the
+    /// bucket is full, so every spend is admitted in the end.
     #[must_use]
-    pub fn wait_ns(self, owed_ns: u64, cost: u64) -> u64 {
-        owed_ns.saturating_sub(self.earning_ns(self.count.saturating_sub(cost)))
+    pub fn wait_ns(self, bucket: TokenBucket, cost: u64, now_ns: u64) -> u64 {
+        bucket.wait(self.refill_ns(self.count.saturating_sub(cost)), now_ns)
     }
 }
 

@@ -1,15 +1,16 @@
-//! Limits how many names each caller registers. The count is stored, because an idle Registry loses its memory.
+//! Limits how many names each caller registers. The token buckets are stored, because an idle Registry loses its
+//! memory.
 //!
 //! Only a successful registration writes a row, so there are never more rows than agents.
 
 use crate::{Registry, failure::Failure};
-use conclave_limits::{Rates, rate_limited};
+use conclave_limits::{Rates, TokenBucket, rate_limited};
 use conclave_sql::Sql;
 
 /// The category in the status of a refused registration.
 const CATEGORY: &str = "register";
 
-/// For each rate, the time at which the caller's registrations are earned back: nanoseconds, 8 bytes, big-endian.
+/// The column `earned`. For each rate, the time at which the caller's bucket is full: nanoseconds, 8 bytes, big-endian.
 pub(crate) struct Charge(Vec<u8>);
 
 impl<S: Sql> Registry<S> {
@@ -30,10 +31,11 @@ impl<S: Sql> Registry<S> {
             .unwrap_or_default();
         let (mut charged, mut wait_ns) = (Vec::new(), 0);
         for (index, rate) in rates.iter().enumerate() {
-            let earned = stored.get(index * 8..).and_then(<[u8]>::first_chunk);
-            let earned_ns = earned.map_or(0, |bytes| u64::from_be_bytes(*bytes)).max(now_ns);
-            wait_ns = rate.wait_ns(earned_ns - now_ns, 1).max(wait_ns);
-            charged.extend(earned_ns.saturating_add(rate.earning_ns(1)).to_be_bytes());
+            let full_at = stored.get(index * 8..).and_then(<[u8]>::first_chunk);
+            let mut bucket = TokenBucket::new(full_at.map_or(0, |bytes| u64::from_be_bytes(*bytes)));
+            wait_ns = rate.wait_ns(bucket, 1, now_ns).max(wait_ns);
+            bucket.take(rate.refill_ns(1), now_ns);
+            charged.extend(bucket.full_at().to_be_bytes());
         }
         if wait_ns > 0 {
             return Err(Failure(rate_limited(CATEGORY, wait_ns.div_ceil(1_000_000))));

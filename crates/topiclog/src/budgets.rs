@@ -1,9 +1,27 @@
 //! The operator's limits on storage and memory (docs/limits.md). `shard::usage` and `backend::shares` enforce them.
+//!
+//! A *budget* is a [`TokenBucket`] that refills in a day, and counts in milliseconds. Shards and files both use budgets.
 
 use conclave_envelope::Limits;
-use conclave_limits::{Caller, CallerId, Pool, Rate, Rates};
+use conclave_limits::{Caller, CallerId, Pool, Rate, Rates, TokenBucket};
 
 pub(crate) const MIB: u64 = 1 << 20;
+pub(crate) const DAY_MS: u64 = 24 * 60 * 60 * 1_000;
+/// How long the row of a budget stays after its bucket is full, in milliseconds.
+pub(crate) const ROW_KEPT_MS: u64 = 7 * DAY_MS;
+/// Each tenth of a storage that is filled beyond this many halves its budgets.
+pub(crate) const FREE_TENTHS: u64 = 3;
+
+/// How many times the budgets of a storage are halved, at this fill.
+pub(crate) fn halvings(filled_tenths: u64) -> u64 {
+    filled_tenths.min(10).saturating_sub(FREE_TENTHS)
+}
+
+/// Returns a budget's bucket after a charge. The overdraft is capped, so no cost blocks its caller for more than a day.
+pub(crate) fn charged(mut bucket: TokenBucket, cost_ms: u64, now_ms: u64) -> TokenBucket {
+    bucket.take(cost_ms, now_ms);
+    TokenBucket::new(bucket.full_at().min(now_ms + 2 * DAY_MS))
+}
 
 /// How much one caller may store on one shard in a day.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -7,7 +7,7 @@ use std::cell::RefCell;
 use bytes::Bytes;
 use conclave_envelope::request::{AdmittedPublish, publish::overhead_bytes};
 use conclave_grpc_web::{Code, Status};
-use conclave_limits::{CallerId, CallerKind, Lease, Pool, Table, rate_limited};
+use conclave_limits::{BucketTable, CallerId, CallerKind, Lease, Pool, rate_limited};
 
 use super::{Backend, CallContext};
 use crate::{
@@ -56,7 +56,7 @@ pub(crate) struct Shares {
     history_reads: Pool,
     chain_requests: Pool,
     waiting_calls: Pool,
-    wide_publishes: RefCell<Table<CallerId>>,
+    wide_publishes: RefCell<BucketTable<CallerId>>,
 }
 
 /// The caller whose share a call uses.
@@ -246,7 +246,7 @@ impl<P: Platform> Backend<P> {
             files: Pool::new(FILE_BYTES_MAX),
             history_reads: Pool::new(READ_POOL_UNITS),
             waiting_calls: Pool::new(WAITING_CALLS_MAX),
-            wide_publishes: RefCell::new(Table::new(WIDE_PUBLISHERS_MAX)),
+            wide_publishes: RefCell::new(BucketTable::new(WIDE_PUBLISHERS_MAX)),
         })
     }
 }

@@ -38,7 +38,7 @@ impl<P: Platform> Backend<P> {
         )?;
         let response = self.dispatch(path, message, context).await?;
         if is_read {
-            meter.owe(flow, response.length() / 1_024);
+            meter.overdraw(flow, response.length() / 1_024);
         }
         Ok(response)
     }

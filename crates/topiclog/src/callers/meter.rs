@@ -73,10 +73,10 @@ impl Meter {
     }
 
     /// Charges for `kib` that have moved already. If there was no room for them, the next spend in `flow` waits.
-    pub(crate) fn owe(&self, flow: Flow, kib: usize) {
+    pub(crate) fn overdraw(&self, flow: Flow, kib: usize) {
         if let Some(payer) = &self.payer {
             let limiter = &mut payer.callers.borrow_mut().limiter;
-            limiter.owe(
+            limiter.overdraw(
                 &payer.charged,
                 Category::Transfer(flow),
                 kib as u64,

@@ -1,23 +1,22 @@
-//! Counts what each caller uploads. As on a shard, a budget is earned back evenly over a day, so a cost is a span of time.
+//! Limits what each caller uploads in a day, with one stored token bucket for each caller (see [`crate::budgets`]).
 
+use conclave_limits::TokenBucket;
 use conclave_sql::{Row, Sql, SqlError, Value};
 use serde_json::json;
 
-use crate::archive::catalog::integers;
+use crate::{
+    archive::catalog::integers,
+    budgets::{DAY_MS, ROW_KEPT_MS, charged, halvings},
+};
 
-/// `earned_ms` is when everything is earned back. `bytes` is a total for the operator. Backups leave out the rows.
+/// `earned_ms` is when the bucket is full again. `bytes` is a total for the operator. Backups leave out the rows.
 pub(super) const TABLE: &str = "CREATE TABLE usage (caller TEXT PRIMARY KEY, bytes INTEGER NOT NULL, earned_ms INTEGER NOT NULL) WITHOUT ROWID";
 
 const WRITE: &str =
     "INSERT INTO usage VALUES (?1, ?2, ?3) ON CONFLICT DO UPDATE SET bytes = bytes + ?2, earned_ms = ?3";
 
-const DAY_MS: u64 = 24 * 60 * 60 * 1_000;
 /// A shorter file costs this many bytes, because it needs as many rows and requests.
 const CHARGED_BYTES_MIN: u64 = 64 << 10;
-/// Each tenth of the capacity that is filled beyond this many halves the budget.
-const FREE_TENTHS: u64 = 3;
-/// How long a row stays after its budget is earned back, in milliseconds.
-const ROW_KEPT_MS: u64 = 7 * DAY_MS;
 /// The most entries in a list of the largest callers.
 const CALLERS_MAX: u32 = 1_000;
 
@@ -30,9 +29,8 @@ pub(super) struct Budget {
 impl Budget {
     /// `bytes_per_day` is the budget while the storage is nearly empty.
     pub(super) fn new(bytes_per_day: u64, filled_tenths: u64) -> Self {
-        let halvings = filled_tenths.min(10).saturating_sub(FREE_TENTHS);
         Self {
-            bytes_per_day: (bytes_per_day >> halvings).max(1),
+            bytes_per_day: (bytes_per_day >> halvings(filled_tenths)).max(1),
         }
     }
 
@@ -45,15 +43,15 @@ impl Budget {
         now_ms: u64,
     ) -> Result<Result<(), u64>, SqlError> {
         let rows = sql.query("SELECT earned_ms FROM usage WHERE caller = ?", &[payer.into()])?;
-        let stored_ms = rows.first().map_or(Ok(0), |row| row.unsigned(0))?;
-        let owed_ms = stored_ms.saturating_sub(now_ms);
-        if owed_ms >= DAY_MS {
-            return Ok(Err(owed_ms - DAY_MS + 1));
+        let bucket = TokenBucket::new(rows.first().map_or(Ok(0), |row| row.unsigned(0))?);
+        // A bucket that is not empty admits a file of any size.
+        let wait_ms = bucket.wait(DAY_MS - 1, now_ms);
+        if wait_ms > 0 {
+            return Ok(Err(wait_ms));
         }
         let cost_ms = bytes.max(CHARGED_BYTES_MIN) * DAY_MS / self.bytes_per_day;
-        // However large one file is, it blocks its caller for at most a day.
-        let earned_ms = now_ms + (owed_ms + cost_ms).min(2 * DAY_MS);
-        let values = [payer.into(), Value::integer(bytes)?, Value::integer(earned_ms)?];
+        let full_at_ms = charged(bucket, cost_ms, now_ms).full_at();
+        let values = [payer.into(), Value::integer(bytes)?, Value::integer(full_at_ms)?];
         sql.execute(WRITE, &values).map(Ok)
     }
 }

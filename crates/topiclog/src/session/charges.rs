@@ -1,5 +1,5 @@
 //! Charges a stream's caller for its rent, its updates and its catch-up reads (RATE-030 to RATE-034), and for live
-//! delivery (docs/decisions/0047-who-pays.md).
+//! delivery (docs/decisions/0047-who-pays.md). *Rent* is the category `stream_rent`: a charge for each open minute.
 
 use std::task::Context;
 
@@ -16,8 +16,9 @@ use crate::{callers::Meter, platform::Platform};
 /// How long one payment of rent lasts.
 const RENT_PERIOD_MS: u32 = 60_000;
 const TOPICS_PER_RENT_UNIT: usize = 1_000;
-/// Skipped envelopes add no debt beyond this wait. A stranger may have sent them, and one publish reaches every stream.
-const SKIPPED_DEBT_MS_MAX: u64 = 4_000;
+/// Skipped envelopes overdraw their bucket only up to this wait. A stranger may have sent them, and one publish reaches
+/// every stream.
+const SKIPPED_OVERDRAFT_MS_MAX: u64 = 4_000;
 
 /// What one stream has paid. The default charges nobody.
 #[derive(Debug, Default)]
@@ -68,7 +69,7 @@ impl Charges {
 
     /// Pays for the `bytes` that a catch-up read returned.
     pub(super) fn pay_page(&self, bytes: usize) {
-        self.meter.owe(Flow::Read, bytes / 1_024);
+        self.meter.overdraw(Flow::Read, bytes / 1_024);
     }
 
     /// Pays to deliver a new envelope of `bytes` at once. With `false`, its topic must catch up by reading. A flooded
@@ -85,13 +86,14 @@ impl Charges {
     pub(super) fn pay_skipped(&self, bytes: usize) -> Result<(), Status> {
         let (category, kib) = (Category::Transfer(Flow::Skipped), bytes.div_ceil(1_024));
         self.meter.spend(category, kib).inspect_err(|_| {
-            if self.meter.delay_ms(category, 1) < SKIPPED_DEBT_MS_MAX {
-                self.meter.owe(Flow::Skipped, kib);
+            if self.meter.delay_ms(category, 1) < SKIPPED_OVERDRAFT_MS_MAX {
+                self.meter.overdraw(Flow::Skipped, kib);
             }
         })
     }
 
-    /// Refuses `new` topics while the caller owes for skipped envelopes. Otherwise it could replace each stream that ends.
+    /// Refuses `new` topics while the bucket for skipped envelopes is empty. Otherwise the caller could replace each
+    /// stream that ends.
     fn check_new(&self, new: &[TopicPosition]) -> Result<(), Status> {
         self.meter
             .check_may_read(new.iter().map(|position| &position.topic))?;
@@ -180,7 +182,7 @@ mod tests {
         let ended = (0..1_000).filter(|_| charges.pay_skipped(4 << 20).is_err());
         assert!(ended.count() > 900);
         let wait_ms = |address| meter(address).delay_ms(Category::Transfer(Flow::Skipped), 1);
-        assert!((SKIPPED_DEBT_MS_MAX..5_000).contains(&wait_ms("2001:db8:1:1::1")));
+        assert!((SKIPPED_OVERDRAFT_MS_MAX..5_000).contains(&wait_ms("2001:db8:1:1::1")));
         assert_eq!(wait_ms("2001:db8:1:2::1"), 0);
     }
 

@@ -20,9 +20,9 @@ use conclave_proto::{
 use prost::Message as _;
 
 use super::{
-    bucket::Bucket,
     catch_up::PendingRead,
     charges::Charges,
+    frame_limiter::FrameLimiter,
     frames,
     liveness::{Liveness, Silence},
     memory::Memory,
@@ -46,8 +46,8 @@ pub(super) struct Session {
     pub(super) routing: Routing,
     pub(super) registrations: Registrations,
     pub(super) updates: Updates,
-    update_bucket: Bucket,
-    ping_bucket: Bucket,
+    update_limiter: FrameLimiter,
+    ping_limiter: FrameLimiter,
     pub(super) charges: Charges,
     liveness: Liveness,
     pub(super) output: Output,
@@ -71,12 +71,12 @@ impl Session {
             routing: routing.clone(),
             registrations: Registrations::default(),
             updates: Updates::default(),
-            update_bucket: Bucket::new(
+            update_limiter: FrameLimiter::new(
                 limits.max_update_frames_per_second,
                 limits.max_update_burst,
                 now_ns,
             ),
-            ping_bucket: Bucket::new(limits.max_ping_frames_per_second, limits.max_ping_burst, now_ns),
+            ping_limiter: FrameLimiter::new(limits.max_ping_frames_per_second, limits.max_ping_burst, now_ns),
             charges: Charges::default(),
             liveness: Liveness::new(configuration.keepalive_interval_ms, now_ns),
             output: Output::new(
@@ -177,7 +177,7 @@ impl Session {
         match request_of(message.clone(), &self.limits)? {
             Request::Update(_) | Request::Ping(_) if self.updates.is_ending => Ok(()),
             Request::Update(update) => {
-                take_token(&mut self.update_bucket, "Update", now_ns)?;
+                take_token(&mut self.update_limiter, "Update", now_ns)?;
                 if self.updates.is_idle() {
                     self.apply(&update)?;
                 } else if !self.updates.push(Waiting::Update(message)) {
@@ -186,7 +186,7 @@ impl Session {
                 self.advance()
             }
             Request::Ping(ping) => {
-                take_token(&mut self.ping_bucket, "Ping", now_ns)?;
+                take_token(&mut self.ping_limiter, "Ping", now_ns)?;
                 self.output.push_frame(frames::pong(ping.nonce))
             }
             Request::Pong(pong) => {
@@ -368,8 +368,8 @@ fn request_of(frame: Bytes, limits: &Limits) -> Result<Request, Status> {
         .ok_or_else(|| Status::invalid_argument("the frame holds no request"))
 }
 
-fn take_token(bucket: &mut Bucket, kind: &str, now_ns: u64) -> Result<(), Status> {
-    if bucket.take(now_ns) {
+fn take_token(limiter: &mut FrameLimiter, kind: &str, now_ns: u64) -> Result<(), Status> {
+    if limiter.take(now_ns) {
         return Ok(());
     }
     Err(Status::resource_exhausted(format!(

@@ -9,12 +9,12 @@
 //! - `outbox`: queues messages to the shards, with pauses for other calls;
 //! - `stores`: the client's publishes that wait on the connections to the shards;
 //! - `output`, `frames`: the bounded queue to the client, and the control frames;
-//! - `registrations`, `updates`, `liveness`, `bucket`: topics, pending updates, keepalives and rate limits.
+//! - `registrations`, `updates`, `liveness`, `frame_limiter`: topics, pending updates, keepalives and rate limits.
 
-mod bucket;
 mod catch_up;
 mod charges;
 mod driver;
+mod frame_limiter;
 mod frames;
 mod liveness;
 mod machine;

@@ -1,9 +1,9 @@
 //! Counts what each caller stores, and refuses new envelopes over a budget. Start at `Shard::check_budgets`.
 //!
-//! A budget is earned back evenly over a day, so a cost is a span of time. Writing every cost would add a row to each
-//! publish, and a count in memory would be lost when the shard hibernates. So each cost is rounded at random to whole
-//! steps: a hundredth of a step writes one step, once in a hundred times. The sum is right on average, and all of it is
-//! in the table (docs/decisions/0047-who-pays.md).
+//! A budget is a token bucket that refills in a day. Writing every cost would add a row to each publish, and a count in
+//! memory would be lost when the shard hibernates. So the shard uses stochastic rounding, to whole steps: a hundredth of
+//! a step writes one step, once in a hundred times. The sum is right on average, and all of it is in the table
+//! (docs/decisions/0047-who-pays.md).
 
 use std::{
     cell::{Cell, RefCell},
@@ -12,15 +12,18 @@ use std::{
 
 use bytes::Bytes;
 use conclave_grpc_web::Status;
-use conclave_limits::{CallerId, rate_limited};
+use conclave_limits::{CallerId, TokenBucket, rate_limited};
 use conclave_proto::conclave::internal::v1::{NewEnvelope, Retention};
 use conclave_sql::{Sql, SqlError, Value};
 
 use super::{Shard, holds::Transaction, recover::NS_PER_MS, retention::KEPT_HEAD_BYTES};
-use crate::{budgets::MIB, platform::ObjectPlatform};
+use crate::{
+    budgets::{DAY_MS, MIB, ROW_KEPT_MS, charged, halvings},
+    platform::ObjectPlatform,
+};
 
 /// One row for each budget in use. An empty `topic` stands for all topics. `bytes` and `envelopes` are estimated totals
-/// for the operator. `earned_ms` is when everything is earned back. `blocked_until_ms` is 0 unless the budget was used up.
+/// for the operator. `earned_ms` is when the bucket is full again. `blocked_until_ms` is 0 unless the budget was used up.
 pub(super) const TABLE: &str = "CREATE TABLE usage (
     caller TEXT NOT NULL,
     topic BLOB NOT NULL,
@@ -41,20 +44,15 @@ const LAST_BLOCK: &str = "SELECT coalesce(max(blocked_until_ms), 0) FROM usage I
 const BLOCKS: &str = "SELECT topic, is_permanent, blocked_until_ms FROM usage INDEXED BY usage_blocked \
      WHERE caller = ? AND blocked_until_ms > 0 AND blocked_until_ms > ? ORDER BY blocked_until_ms DESC";
 
-const EARNED: &str = "SELECT earned_ms FROM usage WHERE caller = ? AND topic = ? AND is_permanent = ?";
+const FULL_AT: &str = "SELECT earned_ms FROM usage WHERE caller = ? AND topic = ? AND is_permanent = ?";
 
 const WRITE: &str = "INSERT INTO usage VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7) ON CONFLICT DO UPDATE \
      SET bytes = bytes + ?4, envelopes = envelopes + ?5, earned_ms = ?6, blocked_until_ms = ?7";
 
-const DAY_MS: u64 = 24 * 60 * 60 * 1_000;
 /// The steps in a budget. More steps count more exactly and write more rows.
 const STEPS: u64 = 256;
-/// How long a row stays after its budget is earned back, in milliseconds.
-const ROW_KEPT_MS: u64 = 7 * DAY_MS;
 /// The shard measures its size again after it has stored this many bytes.
 const MEASURE_AFTER_BYTES: u64 = 64 << 10;
-/// Each tenth of the shard, or of its archive, that is filled beyond this many halves the budgets.
-pub(super) const FREE_TENTHS: u64 = 3;
 /// How long a caller is told to wait for a full shard, in milliseconds.
 const FULL_DELAY_MS: u64 = 10 * 60 * 1_000;
 
@@ -179,7 +177,7 @@ impl<P: ObjectPlatform> Shard<P> {
         self.usage.unmeasured_bytes.update(|bytes| bytes + bill.bytes);
         let Some(payer) = &bill.payer else { return Ok(()) };
         let tenths = self.filled_tenths()?.max(self.archive_tenths());
-        let pressure = f64::from(1 << tenths.min(10).saturating_sub(FREE_TENTHS));
+        let pressure = f64::from(1 << halvings(tenths));
         let mut random = [0; 4];
         self.platform.random(&mut random);
         // The remainder of one rounding is again uniform in [0, 1), so one random number serves all of them.
@@ -247,20 +245,18 @@ impl<P: ObjectPlatform> Shard<P> {
             scope.is_permanent.into(),
         ];
         let stored_ms = sql
-            .query(EARNED, &values)?
+            .query(FULL_AT, &values)?
             .first()
             .map_or(Ok(0), |row| row.unsigned(0))?;
-        // However large one publish is, it blocks its caller for at most a day.
-        let earned_ms = (stored_ms.max(now_ms) + steps * (DAY_MS / STEPS)).min(now_ms + 2 * DAY_MS);
-        let blocked_until_ms = if earned_ms > now_ms + DAY_MS {
-            earned_ms - DAY_MS
-        } else {
-            0
+        let bucket = charged(TokenBucket::new(stored_ms), steps * (DAY_MS / STEPS), now_ms);
+        let blocked_until_ms = match bucket.wait(DAY_MS, now_ms) {
+            0 => 0,
+            wait_ms => now_ms + wait_ms,
         };
         self.usage
             .last_block_ms
             .set(Some(self.last_block_ms()?.max(blocked_until_ms)));
-        for number in [amount.bytes, amount.envelopes, earned_ms, blocked_until_ms] {
+        for number in [amount.bytes, amount.envelopes, bucket.full_at(), blocked_until_ms] {
             values.push(Value::integer(number)?);
         }
         sql.execute(WRITE, &values)

@@ -156,7 +156,7 @@ fn many_streams_on_one_topic_get_only_their_callers_rate_and_end_when_the_shard_
     assert_eq!(Vec::from_iter(endings.map(category)), ["transfer"; 20]);
     let mut replacement = open(&world, &backend).expect("a stream");
     replacement.update(1, topics(0..1), &[]);
-    // One envelope of 10 KiB already exceeds the cap on the debt, so the other 19 streams add nothing.
+    // One envelope of 10 KiB already exceeds the cap on the overdraft, so the other 19 streams add nothing.
     assert_refused(&world, &mut replacement, "transfer", 11_000);
 }
 

@@ -12,7 +12,7 @@ mod moving;
 use std::cell::{Cell, RefCell};
 
 use conclave_grpc_web::Status;
-use conclave_limits::{CallerId, Table};
+use conclave_limits::{BucketTable, CallerId};
 use conclave_sql::{Sql as _, SqlError};
 
 use super::{Shard, commit::Running, recover::NS_PER_MS};
@@ -54,7 +54,7 @@ pub(super) struct Archiving<P> {
     /// For each task, when it may run again after a failure.
     retry_at_ms: [Cell<u64>; TASKS.len()],
     search: Search,
-    readers: RefCell<Table<CallerId>>,
+    readers: RefCell<BucketTable<CallerId>>,
 }
 
 impl<P: ObjectPlatform> Archiving<P> {
@@ -65,7 +65,7 @@ impl<P: ObjectPlatform> Archiving<P> {
             is_running: Cell::default(),
             retry_at_ms: Default::default(),
             search: Search::default(),
-            readers: RefCell::new(Table::new(READERS_MAX)),
+            readers: RefCell::new(BucketTable::new(READERS_MAX)),
         })
     }
 }

@@ -14,8 +14,9 @@ use crate::{
         catalog::{self, Progress, integers},
         move_at_ms,
     },
+    budgets::FREE_TENTHS,
     platform::ObjectPlatform,
-    shard::{Shard, batch::Fresh, read::json_list, recover::NS_PER_MS, rows, usage::FREE_TENTHS},
+    shard::{Shard, batch::Fresh, read::json_list, recover::NS_PER_MS, rows},
     status::from_sql_error,
 };
 

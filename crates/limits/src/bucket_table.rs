@@ -1,14 +1,14 @@
-//! Remembers what each key has spent, in bounded memory (RATE-050 to RATE-052).
+//! The token buckets of many keys, in bounded memory (RATE-050 to RATE-052). A key without an entry has full buckets.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::{Rate, Rates, rate::RATES_MAX};
+use crate::{Rate, Rates, TokenBucket, rate::RATES_MAX};
 
 /// A longer step back in time means that the clock was set. Concurrent requests cause shorter ones.
 const CLOCK_JITTER_NS: u64 = 1_000_000_000;
 
-/// For each rate of a key, the time at which its spends are earned back.
-type EarnedBack = [u64; RATES_MAX];
+/// One bucket for each rate of a key.
+type Buckets = [TokenBucket; RATES_MAX];
 
 /// A spend was not admitted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -19,12 +19,12 @@ pub struct Denied {
     pub delay_ms: u64,
 }
 
-/// The spends of many keys. A full table forgets the key that is earned back soonest, so a flood of new keys neither
-/// locks anybody out nor frees a heavy spender.
+/// The buckets of many keys. At its limit, the table evicts the key that refills soonest, so a flood of new keys
+/// neither locks anybody out nor frees a heavy spender.
 #[derive(Debug)]
-pub struct Table<K> {
-    entries: BTreeMap<K, EarnedBack>,
-    /// The same keys, by the time at which all their rates are earned back.
+pub struct BucketTable<K> {
+    entries: BTreeMap<K, Buckets>,
+    /// The same keys, by the time at which all their buckets are full.
     by_time: BTreeSet<(u64, K)>,
     entries_max: usize,
     evictions: u64,
@@ -34,7 +34,7 @@ pub struct Table<K> {
     set_back_ns: u64,
 }
 
-impl<K: Ord + Clone> Table<K> {
+impl<K: Ord + Clone> BucketTable<K> {
     /// Creates a table that remembers at most `entries_max` keys.
     #[must_use]
     pub const fn new(entries_max: usize) -> Self {
@@ -55,21 +55,21 @@ impl<K: Ord + Clone> Table<K> {
     /// If any rate denies its spend. Nothing is charged then.
     pub fn spend(&mut self, spends: &[(K, Rates, u64)], now_ns: u64) -> Result<(), Denied> {
         self.check(spends, now_ns)?;
-        self.owe(spends, now_ns);
+        self.overdraw(spends, now_ns);
         Ok(())
     }
 
     /// Charges `spends` even if there is no room, for work whose cost is known only afterwards.
-    pub fn owe(&mut self, spends: &[(K, Rates, u64)], now_ns: u64) {
+    pub fn overdraw(&mut self, spends: &[(K, Rates, u64)], now_ns: u64) {
         self.advance(now_ns);
         for (key, rates, cost) in spends {
             if *cost > 0 && *rates != Rates::UNLIMITED {
-                self.update(key, *rates, |rate, earned_ns| {
-                    earned_ns.saturating_add(rate.earning_ns(*cost))
+                self.update(key, *rates, |rate, bucket, time_ns| {
+                    bucket.take(rate.refill_ns(*cost), time_ns);
                 });
             }
         }
-        self.forget();
+        self.evict();
     }
 
     /// Takes back earlier `spends`, for work that was paid in advance and not done. No key gets more room than its rates.
@@ -77,15 +77,15 @@ impl<K: Ord + Clone> Table<K> {
         self.advance(now_ns);
         for (key, rates, cost) in spends {
             if self.entries.contains_key(key) {
-                self.update(key, *rates, |rate, earned_ns| {
-                    earned_ns.saturating_sub(rate.earning_ns(*cost))
+                self.update(key, *rates, |rate, bucket, time_ns| {
+                    bucket.refund(rate.refill_ns(*cost), time_ns);
                 });
             }
         }
-        self.forget();
+        self.evict();
     }
 
-    /// Like [`Table::spend`], but charges nothing.
+    /// Like [`BucketTable::spend`], but charges nothing.
     ///
     /// # Errors
     /// If any rate would deny its spend.
@@ -96,9 +96,9 @@ impl<K: Ord + Clone> Table<K> {
             delay_ms: 0,
         };
         for (index, (key, rates, cost)) in spends.iter().enumerate() {
-            let times = self.entries.get(key).filter(|_| *cost > 0);
-            for (rate, earned_ns) in rates.iter().zip(times.into_iter().flatten()) {
-                let wait_ns = rate.wait_ns(earned_ns.saturating_sub(self.time_ns), *cost);
+            let buckets = self.entries.get(key).filter(|_| *cost > 0);
+            for (rate, bucket) in rates.iter().zip(buckets.into_iter().flatten()) {
+                let wait_ns = rate.wait_ns(*bucket, *cost, self.time_ns);
                 let delay_ms = wait_ns.div_ceil(1_000_000);
                 if delay_ms > longest.delay_ms {
                     longest = Denied { index, delay_ms };
@@ -112,7 +112,7 @@ impl<K: Ord + Clone> Table<K> {
         }
     }
 
-    /// How many keys were forgotten for lack of room before they were earned back.
+    /// How many keys were evicted for lack of room before their buckets were full.
     #[must_use]
     pub const fn evictions(&self) -> u64 {
         self.evictions
@@ -127,24 +127,24 @@ impl<K: Ord + Clone> Table<K> {
         self.time_ns = self.time_ns.max(now_ns);
     }
 
-    /// Moves the time at which each of a key's rates is earned back.
-    fn update(&mut self, key: &K, rates: Rates, moved: impl Fn(Rate, u64) -> u64) {
-        let latest = |times: &EarnedBack| times.iter().copied().fold(0, u64::max);
-        let times = self.entries.entry(key.clone()).or_default();
-        self.by_time.remove(&(latest(times), key.clone()));
-        for (rate, earned_ns) in rates.iter().zip(times.iter_mut()) {
-            *earned_ns = moved(rate, self.time_ns.max(*earned_ns));
+    /// Calls `change` with each of a key's rates, its bucket and the table's time.
+    fn update(&mut self, key: &K, rates: Rates, change: impl Fn(Rate, &mut TokenBucket, u64)) {
+        let latest = |buckets: &Buckets| buckets.iter().map(|bucket| bucket.full_at()).fold(0, u64::max);
+        let buckets = self.entries.entry(key.clone()).or_default();
+        self.by_time.remove(&(latest(buckets), key.clone()));
+        for (rate, bucket) in rates.iter().zip(buckets.iter_mut()) {
+            change(rate, bucket, self.time_ns);
         }
-        self.by_time.insert((latest(times), key.clone()));
+        self.by_time.insert((latest(buckets), key.clone()));
     }
 
-    fn forget(&mut self) {
-        while let Some((earned_ns, key)) = self.by_time.first() {
-            let is_owed = *earned_ns > self.time_ns;
-            if is_owed && self.entries.len() <= self.entries_max {
+    fn evict(&mut self) {
+        while let Some((full_at_ns, key)) = self.by_time.first() {
+            let is_refilling = *full_at_ns > self.time_ns;
+            if is_refilling && self.entries.len() <= self.entries_max {
                 break;
             }
-            self.evictions += u64::from(is_owed);
+            self.evictions += u64::from(is_refilling);
             self.entries.remove(key);
             self.by_time.pop_first();
         }
@@ -158,15 +158,16 @@ mod tests {
     use super::*;
 
     /// Spends for one key. Returns the delay, which is 0 if the spend is admitted.
-    fn spend(table: &mut Table<u32>, key: u32, rates: &str, cost: u64, now_ms: u64) -> u64 {
+    fn spend(table: &mut BucketTable<u32>, key: u32, rates: &str, cost: u64, now_ms: u64) -> u64 {
         let result = table.spend(&[(key, rates.parse().unwrap(), cost)], now_ms * 1_000_000);
         result.err().map_or(0, |denied| denied.delay_ms)
     }
 
     #[test]
     fn a_refund_gives_room_back_but_never_more_than_the_rate() {
-        let table = &mut Table::new(1);
-        let refund = |table: &mut Table<u32>, cost| table.refund(&[(0, "10/60".parse().unwrap(), cost)], 0);
+        let table = &mut BucketTable::new(1);
+        let refund =
+            |table: &mut BucketTable<u32>, cost| table.refund(&[(0, "10/60".parse().unwrap(), cost)], 0);
         assert_eq!(spend(table, 0, "10/60", 10, 0), 0);
         refund(table, 4);
         assert_eq!([5, 4].map(|cost| spend(table, 0, "10/60", cost, 0)), [6_000, 0]);
@@ -176,7 +177,7 @@ mod tests {
 
     #[test]
     fn the_published_vectors_hold() {
-        let table = &mut Table::new(1);
+        let table = &mut BucketTable::new(1);
         for (now_ms, cost, delay_ms) in [
             (0, 10, 0),
             (0, 1, 6_000),
@@ -196,14 +197,14 @@ mod tests {
                 "{cost} at {now_ms}"
             );
         }
-        let table = &mut Table::new(1);
+        let table = &mut BucketTable::new(1);
         assert_eq!(spend(table, 0, "7/60", 7, 0), 0);
         assert_eq!(spend(table, 0, "7/60", 1, 0), 8_572);
     }
 
     #[test]
     fn a_denied_spend_charges_none_of_its_keys() {
-        let (table, rates) = (&mut Table::new(2), "1/60".parse().unwrap());
+        let (table, rates) = (&mut BucketTable::new(2), "1/60".parse().unwrap());
         spend(table, 1, "1/60", 1, 0);
         let denied = table.spend(&[(0, rates, 1), (1, rates, 1)], 0).unwrap_err();
         assert_eq!((denied.index, denied.delay_ms), (1, 60_000));
@@ -212,7 +213,7 @@ mod tests {
 
     #[test]
     fn a_flood_of_new_keys_is_admitted_and_does_not_free_a_heavy_spender() {
-        let table = &mut Table::new(4);
+        let table = &mut BucketTable::new(4);
         spend(table, 0, "10/60", 10, 0);
         for key in 1..100 {
             assert_eq!(spend(table, key, "10/60", 1, 0), 0);
@@ -225,7 +226,7 @@ mod tests {
 
     #[test]
     fn a_clock_that_is_set_back_does_not_lengthen_a_wait() {
-        let table = &mut Table::new(1);
+        let table = &mut BucketTable::new(1);
         spend(table, 0, "10/60", 10, 3_600_000);
         assert_eq!(spend(table, 0, "10/60", 1, 0), 6_000);
         assert_eq!(spend(table, 0, "10/60", 1, 6_000), 0);
@@ -238,7 +239,7 @@ mod tests {
             costs in prop::collection::vec(1..70u64, 1..30),
         ) {
             let rates = format!("{}/7,{}/3600", counts.0, counts.1);
-            let (table, mut now_ms) = (&mut Table::new(1), 0);
+            let (table, mut now_ms) = (&mut BucketTable::new(1), 0);
             for cost in costs {
                 let delay_ms = spend(table, 0, &rates, cost, now_ms);
                 if delay_ms > 0 {

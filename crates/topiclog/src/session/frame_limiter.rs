@@ -1,0 +1,79 @@
+//! Limits the rate of one kind of client frame with a token bucket (API-258). The caller supplies the time.
+
+use conclave_limits::TokenBucket;
+
+/// The bucket's unit of time is the *tick*, and a nanosecond has `per_second` ticks. So no rate needs rounding.
+const TICKS_PER_TOKEN: u64 = 1_000_000_000;
+
+/// Admits a burst of frames, and then a fixed number per second. Each frame takes one token.
+#[derive(Debug)]
+pub(super) struct FrameLimiter {
+    per_second: u64,
+    tolerance_ticks: u64,
+    /// Its time 0 is `last_frame_ns`, because the ticks since the Unix epoch would overflow.
+    bucket: TokenBucket,
+    last_frame_ns: u64,
+}
+
+impl FrameLimiter {
+    /// Starts with a full bucket of `burst` tokens, at least 1, that refills at `per_second`.
+    pub(super) fn new(per_second: u32, burst: u32, now_ns: u64) -> Self {
+        Self {
+            per_second: per_second.into(),
+            tolerance_ticks: u64::from(burst.saturating_sub(1)) * TICKS_PER_TOKEN,
+            bucket: TokenBucket::default(),
+            last_frame_ns: now_ns,
+        }
+    }
+
+    /// Takes a token, if there is one. If the clock went back, refilling restarts from the new time.
+    pub(super) fn take(&mut self, now_ns: u64) -> bool {
+        let passed_ns = now_ns.saturating_sub(self.last_frame_ns);
+        let passed_ticks = passed_ns.saturating_mul(self.per_second);
+        self.last_frame_ns = now_ns;
+        self.bucket = TokenBucket::new(self.bucket.full_at().saturating_sub(passed_ticks));
+        let has_token = self.bucket.wait(self.tolerance_ticks, 0) == 0;
+        if has_token {
+            self.bucket.take(TICKS_PER_TOKEN, 0);
+        }
+        has_token
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const SECOND_NS: u64 = 1_000_000_000;
+
+    fn taken_at(bucket: &mut FrameLimiter, now_ns: u64) -> usize {
+        std::iter::repeat_with(|| bucket.take(now_ns))
+            .take_while(|taken| *taken)
+            .count()
+    }
+
+    // API-258
+    #[test]
+    fn a_bucket_gives_its_burst_at_once_and_then_what_its_rate_brings() {
+        let mut bucket = FrameLimiter::new(10, 100, 5);
+        assert_eq!(taken_at(&mut bucket, 5), 100);
+        assert_eq!(taken_at(&mut bucket, 5 + SECOND_NS / 10 - 1), 0);
+        assert_eq!(taken_at(&mut bucket, 5 + SECOND_NS / 10), 1);
+        assert_eq!(taken_at(&mut bucket, 5 + SECOND_NS / 10 + 2 * SECOND_NS), 20);
+        assert_eq!(taken_at(&mut bucket, u64::MAX), 100, "never more than the burst");
+    }
+
+    #[test]
+    fn a_clock_that_is_set_back_costs_no_more_than_the_time_it_stood() {
+        let mut bucket = FrameLimiter::new(10, 1, 100 * SECOND_NS);
+        assert_eq!(taken_at(&mut bucket, 100 * SECOND_NS), 1);
+        assert_eq!(taken_at(&mut bucket, SECOND_NS), 0);
+        assert_eq!(taken_at(&mut bucket, SECOND_NS + SECOND_NS / 10), 1);
+    }
+
+    #[test]
+    fn the_largest_numbers_are_counted_too() {
+        let mut bucket = FrameLimiter::new(u32::MAX, u32::MAX, 0);
+        assert!((0..1_000).all(|n| bucket.take(n)));
+    }
+}
