@@ -1,5 +1,5 @@
 // @ts-check
-// The bodies of a file's upload and download. Each step has a deadline, because it holds borrowed memory.
+// The bodies of a file's upload and download. Each step has a deadline, because it holds a lease on memory.
 
 /** @import { FileSource } from "./index.js" */
 import { waitUntil } from "cloudflare:workers";

@@ -1,5 +1,5 @@
 // @ts-check
-// Reads and sends the bodies of unary calls. Both have a deadline, because they hold borrowed memory.
+// Reads and sends the bodies of unary calls. Both have a deadline, because they hold a lease on memory.
 
 import { waitUntil } from "cloudflare:workers";
 import { concatenate, within } from "./platform.js";

@@ -133,7 +133,7 @@ impl SocketCalls {
             .socket_call()
             .and_then(|(id, path)| Some((id, CARRIED.into_iter().find(|carried| *carried == path)?)))
             .ok_or("a call on a WebSocket needs an id, and the path of Publish or Lookup")?;
-        let memory = self.borrow_memory().filter(|_| !is_congested);
+        let memory = self.acquire_memory().filter(|_| !is_congested);
         let call = memory.is_some().then(|| self.call(path, frame));
         let body = RequestBody::Arrived(bytes.slice(frame_bytes..));
         Ok(future_to_promise(async move {
@@ -158,10 +158,10 @@ impl SocketCalls {
 
 impl SocketCalls {
     /// Each call counts as the longest. That limits how many calls an address runs at once, over all its sockets.
-    fn borrow_memory(&self) -> Option<Lease> {
+    fn acquire_memory(&self) -> Option<Lease> {
         let settings = environment::settings(&self.platform.env).ok()?;
         let backend = self.platform.backend(&settings.backend);
-        backend.borrow_for_socket_call(
+        backend.acquire_for_socket_call(
             CALL_BYTES_MAX as u64,
             &CallContext::of(caller::anonymous(&self.upgrade)),
         )

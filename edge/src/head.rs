@@ -144,12 +144,12 @@ impl Head {
         (self, RequestBody::Upload(upload))
     }
 
-    /// Borrows memory for bytes that arrive before their caller is admitted. They count for the caller's address.
+    /// Acquires memory for bytes that arrive before their caller is admitted. They count for the caller's address.
     pub(crate) fn early_memory(&self, platform: &WorkerPlatform, bytes: usize) -> Option<Lease> {
         let settings = environment::settings(&platform.env).ok()?;
         platform
             .backend(&settings.backend)
-            .borrow_before_admission(bytes as u64, &CallContext::of(caller::anonymous(self)))
+            .acquire_before_admission(bytes as u64, &CallContext::of(caller::anonymous(self)))
     }
 
     fn may_have_frame(&self, path: &str) -> bool {

@@ -1,4 +1,4 @@
-//! Reads the body of a call that has one message, after checking its length and borrowing its memory.
+//! Reads the body of a call that has one message, after checking its length and acquiring its memory.
 //!
 //! The body of a refused call is never kept. But a client that is still sending would see a network error in place of the
 //! status, so a body of a plausible length is skipped first. A longer one is not read at all.
@@ -106,11 +106,11 @@ impl Call {
                 "the request is longer than {max_bytes} bytes"
             )));
         }
-        let mut memory = backend.borrow_for_request(length as u64, context).await?;
+        let mut memory = backend.acquire_for_request(length as u64, context).await?;
         let bytes = body.read(length + FRAMING_BYTES).await?;
         if declared.is_none() {
             drop(memory);
-            memory = backend.borrow_for_request(bytes.len() as u64, context).await?;
+            memory = backend.acquire_for_request(bytes.len() as u64, context).await?;
         }
         self.recording.request_bytes.add(bytes.len());
         let mut reader = UnaryRequest::new(encoding, max_bytes);

@@ -10,7 +10,7 @@
 //! | `bucket_table` | the buckets of many keys, in bounded memory |
 //! | `category`, `settings` | what is charged, at the default rates or the operator's |
 //! | `limiter` | counts all callers of one process; start here |
-//! | `pool` | shares something scarce, such as memory, between callers |
+//! | `pool` | a semaphore with a quota for each caller, for example of memory |
 //! | `scale` | turns all limits off, or raises them together |
 //! | `status` | the statuses that tell a caller to wait, or why its agent is refused |
 

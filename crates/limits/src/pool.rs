@@ -1,4 +1,5 @@
-//! Shares something scarce between callers, such as bytes of memory or connections to a server.
+//! A counting semaphore with a quota for each caller, for a resource such as bytes of memory or connections to a
+//! server. It never waits. Its permits are [`Lease`]s, which expire unless they are renewed.
 //!
 //! One caller gets at most a third of a [`Pool`]. A reserve on top serves callers that use very little, so small calls
 //! still work while a few callers hold everything else.
@@ -15,7 +16,7 @@ const SMALL_PART: u64 = 128;
 /// running its destructors, and its lease must not stay for ever.
 const CHECK_INTERVAL_NS: u64 = 120_000_000_000;
 
-/// A number of units that callers borrow. Clones share the same units.
+/// A number of units that callers acquire. Clones share the same units.
 #[derive(Clone, Debug)]
 pub struct Pool(Rc<RefCell<State>>);
 
@@ -24,21 +25,21 @@ struct State {
     capacity: u64,
     used: u64,
     by_caller: BTreeMap<CallerId, u64>,
-    loans: BTreeMap<u64, Loan>,
+    entries: BTreeMap<u64, Entry>,
     last_id: u64,
     checked_ns: u64,
 }
 
 #[derive(Debug)]
-struct Loan {
+struct Entry {
     caller: CallerId,
     units: u64,
     is_renewed: bool,
 }
 
 impl Pool {
-    /// How many callers can use their whole share at once.
-    pub const SHARES: u64 = 3;
+    /// How many callers can use their whole quota at once.
+    pub const QUOTAS: u64 = 3;
 
     /// Creates a pool of `capacity` units, plus an eighth as its reserve.
     #[must_use]
@@ -62,7 +63,7 @@ impl Pool {
         }
     }
 
-    /// The units that are lent now.
+    /// The units that are leased now.
     #[must_use]
     pub fn used(&self) -> u64 {
         self.0.borrow().used
@@ -74,18 +75,18 @@ impl State {
         let held = self.by_caller.get(caller).copied().unwrap_or(0);
         let within = |own: u64, all: u64| own.saturating_sub(held).min(all.saturating_sub(self.used));
         let with_reserve = self.capacity.saturating_add(self.capacity / RESERVE_PART);
-        within(self.capacity / Pool::SHARES, self.capacity)
+        within(self.capacity / Pool::QUOTAS, self.capacity)
             .max(within(self.capacity / SMALL_PART, with_reserve))
     }
 
     fn end(&mut self, id: u64) {
-        let Some(loan) = self.loans.remove(&id) else {
+        let Some(entry) = self.entries.remove(&id) else {
             return;
         };
-        self.used -= loan.units;
-        match self.by_caller.get_mut(&loan.caller) {
-            Some(held) if *held > loan.units => *held -= loan.units,
-            _ => drop(self.by_caller.remove(&loan.caller)),
+        self.used -= entry.units;
+        match self.by_caller.get_mut(&entry.caller) {
+            Some(held) if *held > entry.units => *held -= entry.units,
+            _ => drop(self.by_caller.remove(&entry.caller)),
         }
     }
 
@@ -95,8 +96,8 @@ impl State {
         }
         self.checked_ns = now_ns;
         let mut abandoned = Vec::new();
-        for (id, loan) in &mut self.loans {
-            if !std::mem::take(&mut loan.is_renewed) {
+        for (id, entry) in &mut self.entries {
+            if !std::mem::take(&mut entry.is_renewed) {
                 abandoned.push(*id);
             }
         }
@@ -104,7 +105,7 @@ impl State {
     }
 }
 
-/// Units that one caller has borrowed. Dropping the lease returns them. Resize it at least every two minutes to keep it.
+/// Units that one caller has acquired. Dropping the lease returns them. Resize it at least every two minutes to keep it.
 #[derive(Debug, Default)]
 pub struct Lease {
     holder: Option<(Pool, CallerId)>,
@@ -119,7 +120,7 @@ impl Lease {
         self.units
     }
 
-    /// How many more units its caller may borrow now.
+    /// How many more units its caller may acquire now.
     #[must_use]
     pub fn room(&self) -> u64 {
         self.holder
@@ -148,9 +149,9 @@ impl Lease {
         if units > 0 {
             state.used += units;
             *state.by_caller.entry(caller.clone()).or_default() += units;
-            state.loans.insert(
+            state.entries.insert(
                 self.id,
-                Loan {
+                Entry {
                     caller: caller.clone(),
                     units,
                     is_renewed: true,
@@ -170,7 +171,7 @@ impl Drop for Lease {
 mod tests {
     use super::*;
 
-    fn borrow(pool: &Pool, name: &str, units: u64) -> Option<Lease> {
+    fn acquire(pool: &Pool, name: &str, units: u64) -> Option<Lease> {
         let mut lease = pool.lease(Some(&CallerId::api_key(name)), 0);
         lease.try_resize(units, 0).then_some(lease)
     }
@@ -178,9 +179,9 @@ mod tests {
     #[test]
     fn one_caller_gets_a_third_however_it_splits_its_leases() {
         let pool = Pool::new(3_000);
-        let leases: Vec<_> = std::iter::from_fn(|| borrow(&pool, "greedy", 10)).collect();
+        let leases: Vec<_> = std::iter::from_fn(|| acquire(&pool, "greedy", 10)).collect();
         assert_eq!(pool.used(), 1_000);
-        assert!(borrow(&pool, "other", 1_000).is_some());
+        assert!(acquire(&pool, "other", 1_000).is_some());
         drop(leases);
         assert_eq!(pool.used(), 0);
         assert!(pool.0.borrow().by_caller.is_empty());
@@ -189,17 +190,17 @@ mod tests {
     #[test]
     fn a_full_pool_serves_small_callers_until_its_reserve_is_used() {
         let pool = Pool::new(3_840);
-        let _large = ["a", "b", "c"].map(|name| borrow(&pool, name, 1_280).expect("a share"));
-        assert!(borrow(&pool, "a", 1).is_none() && borrow(&pool, "d", 31).is_none());
+        let _large = ["a", "b", "c"].map(|name| acquire(&pool, name, 1_280).expect("a quota"));
+        assert!(acquire(&pool, "a", 1).is_none() && acquire(&pool, "d", 31).is_none());
         let small: Vec<_> = (0..100)
-            .filter_map(|n| borrow(&pool, &n.to_string(), 30))
+            .filter_map(|n| acquire(&pool, &n.to_string(), 30))
             .collect();
         assert_eq!(small.len(), 16);
     }
 
     #[test]
     fn growing_must_leave_the_spare_units_and_shrinking_always_works() {
-        let mut lease = borrow(&Pool::new(300), "a", 50).expect("room");
+        let mut lease = acquire(&Pool::new(300), "a", 50).expect("room");
         assert!(!lease.try_resize(60, 41) && lease.try_resize(60, 40));
         assert!(lease.try_resize(10, u64::MAX));
         assert_eq!(lease.room(), 90);
@@ -208,8 +209,8 @@ mod tests {
     #[test]
     fn a_lease_ends_unless_it_is_renewed() {
         let pool = Pool::new(300);
-        let abandoned = borrow(&pool, "a", 50);
-        let mut renewed = borrow(&pool, "a", 7).expect("room");
+        let abandoned = acquire(&pool, "a", 50);
+        let mut renewed = acquire(&pool, "a", 7).expect("room");
         for check in 1..=2 {
             assert_eq!(pool.used(), 57);
             renewed.resize(7);

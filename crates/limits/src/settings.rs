@@ -8,7 +8,7 @@ use crate::{CallerId, CallerKind, Category, Flow, Rates};
 const ANY_ISSUER: &str = "*";
 
 /// An IPv6 /48 network may spend this many times the rates of one /64, so that one /64 cannot stop its neighbours.
-const SHARES_PER_SITE: u64 = 2;
+const QUOTAS_PER_SITE: u64 = 2;
 
 /// The rates that differ from the defaults.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -90,7 +90,7 @@ impl RateSettings {
             [Some(count), None]
         } else {
             let rates = self.of_kind(category, caller.kind());
-            let site = caller.site().map(|site| (site, rates.times(SHARES_PER_SITE)));
+            let site = caller.site().map(|site| (site, rates.times(QUOTAS_PER_SITE)));
             [Some((caller.clone(), rates)), site]
         };
         counts.into_iter().flatten()

@@ -1,4 +1,4 @@
-//! The operator's limits on storage and memory (docs/limits.md). `shard::usage` and `backend::shares` enforce them.
+//! The operator's limits on storage and memory (docs/limits.md). `shard::usage` and `backend::quotas` enforce them.
 //!
 //! A *budget* is a [`TokenBucket`] that refills in a day, and counts in milliseconds. Shards and files both use budgets.
 
@@ -109,7 +109,7 @@ impl Budgets {
         let largest_call = (4 * limits.max_request_bytes).max(3 * limits.max_response_bytes);
         // A topic takes less than 100 bytes. The rest is for the stream's output.
         let largest_stream = 160 * u64::from(limits.max_stream_topics);
-        let needed = Pool::SHARES * largest_call.max(largest_stream);
+        let needed = Pool::QUOTAS * largest_call.max(largest_stream);
         needed.max(u64::from(self.memory_mib) * MIB)
     }
 }

@@ -10,7 +10,7 @@ use conclave_identity::StateCache;
 use crate::{
     Configuration,
     activity::Activity,
-    backend::shares::Shares,
+    backend::quotas::Quotas,
     callers::Callers,
     chains::{Chains, NoChains},
 };
@@ -26,7 +26,7 @@ pub struct Isolate {
     states: RefCell<StateCache>,
     chains: Rc<dyn Chains>,
     /// Created by the first call, which knows the configuration.
-    pub(crate) shares: OnceCell<Shares>,
+    pub(crate) quotas: OnceCell<Quotas>,
     /// The shard count to route by. `None` while the configured count is the best guess.
     pub(crate) shard_count: Cell<Option<u32>>,
 }
@@ -40,7 +40,7 @@ impl Isolate {
             activity: Activity::default(),
             states: RefCell::new(StateCache::new(STATE_CACHE_BYTES)),
             chains,
-            shares: OnceCell::new(),
+            quotas: OnceCell::new(),
             shard_count: Cell::new(None),
         }
     }

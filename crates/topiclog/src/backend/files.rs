@@ -9,7 +9,7 @@ use conclave_proto::xmtp::backend::v1::{CreateUploadRequest, CreateUploadRespons
 use prost::Message;
 use sha2::{Digest as _, Sha256};
 
-use super::{Backend, CallContext, decode, decode_message, shares::reader};
+use super::{Backend, CallContext, decode, decode_message, quotas::reader};
 use crate::{
     budgets::payers,
     files::{
@@ -192,7 +192,7 @@ impl<P: Platform> Backend<P> {
     pub async fn get_file(self, digest: Digest, context: CallContext) -> Result<Download<P>, Status> {
         let length = self.file_length(digest, &context).await?;
         // Memory comes first, so that a caller who is refused for it has paid nothing.
-        let memory = self.borrow_for_transfer(length, &context).await?;
+        let memory = self.acquire_for_transfer(length, &context).await?;
         self.meter(&context.caller)
             .spend(Category::Download, length.div_ceil(1_024) as usize)?;
         Ok(Download {
@@ -215,7 +215,7 @@ impl<P: Platform> Backend<P> {
     ) -> Result<(), Status> {
         let wrong_length = || Status::invalid_argument(format!("the body does not have {length} bytes"));
         let (mut hash, mut rest) = (Sha256::new(), length);
-        let mut memory = self.borrow_for_transfer(length, context).await?;
+        let mut memory = self.acquire_for_transfer(length, context).await?;
         while rest > 0 {
             let bytes = next_step(&mut memory, rest);
             let data = read(bytes as usize).await?;
@@ -240,8 +240,8 @@ impl<P: Platform> Backend<P> {
         Ok(())
     }
 
-    /// Borrows the memory for a small step. A transfer keeps that much to its end, so it never fails halfway for lack of it.
-    async fn borrow_for_transfer(&self, length: u64, context: &CallContext) -> Result<Lease, Status> {
+    /// Acquires the memory for a small step. A transfer keeps that much to its end, so it never fails halfway for lack of it.
+    async fn acquire_for_transfer(&self, length: u64, context: &CallContext) -> Result<Lease, Status> {
         let bytes = memory_for(length.min(SMALL_STEP_BYTES));
         self.wait_for(self.file_memory(context), bytes, 0, context)
             .await

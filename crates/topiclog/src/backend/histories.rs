@@ -18,7 +18,7 @@ use prost::Message as _;
 
 use super::{
     Backend, CallContext, decode_message,
-    shares::{SMALL_READ_BYTES, reader},
+    quotas::{SMALL_READ_BYTES, reader},
 };
 use crate::{
     meta::topic_of,
@@ -78,7 +78,7 @@ impl<P: Platform> Backend<P> {
         let mut first = 0;
         let mut max_bytes = SMALL_READ_BYTES;
         loop {
-            let _memory = self.borrow_memory(max_bytes, context).await?;
+            let _memory = self.acquire_memory(max_bytes, context).await?;
             let positions = logs[first..].iter().map(|(_, log)| TopicPosition {
                 topic: Bytes::copy_from_slice(log.topic.as_bytes()),
                 after: log.head,

@@ -11,7 +11,7 @@
 //! - `push`: the RPCs for push notifications;
 //! - `operator`: the operator's commands;
 //! - [`health`]: the health protocol;
-//! - `shares`: shares memory and chain nodes between callers;
+//! - `quotas`: limits each caller's use of memory and chain nodes;
 //! - [`streams`]: opens streams;
 //! - `rerouting`: runs an RPC again if it assumed the wrong shard count;
 //! - [`routes`]: maps paths to RPCs.
@@ -28,10 +28,10 @@ mod publish;
 mod publish_cost;
 mod push;
 mod query;
+pub(crate) mod quotas;
 mod registry;
 mod rerouting;
 mod routes;
-pub(crate) mod shares;
 mod streams;
 mod transfer;
 mod validation;

@@ -39,7 +39,7 @@ impl<P: Platform> Backend<P> {
     ) -> Result<(wire::PublishResponse, u32), Status> {
         let meter = self.meter(&context.caller);
         publish_cost::refuse_early(&meter, &message)?;
-        let _memory = self.borrow_for_publish(&message, context).await?;
+        let _memory = self.acquire_for_publish(&message, context).await?;
         let (publish, failure) = AdmittedPublish::decode_prefix(message, &self.configuration.limits);
         let failure = invitations::first_too_large(&publish).or(failure);
         publish_cost::charge(&meter, &context.caller, publish.envelopes())?;

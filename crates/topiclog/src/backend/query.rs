@@ -1,6 +1,6 @@
 //! Query and QueryNewest: calls the shards involved and merges the results (contract section 4).
 //!
-//! The first attempt asks all shards at once, each for an equal part of the memory that the read has borrowed. If that is
+//! The first attempt asks all shards at once, each for an equal part of the memory that the read has acquired. If that is
 //! too little, the next attempt asks one shard after the other for what is left.
 
 use std::collections::BTreeMap;
@@ -15,7 +15,7 @@ use conclave_proto::{
 use futures_util::future::try_join_all;
 use prost::Message as _;
 
-use super::{Backend, CallContext, decode_message, shares::reader};
+use super::{Backend, CallContext, decode_message, quotas::reader};
 use crate::{
     platform::{ObjectName, Platform},
     shard::too_long,

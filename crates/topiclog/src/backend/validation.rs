@@ -245,7 +245,7 @@ impl<P: Platform> Backend<P> {
         if questions.is_empty() {
             return HashMap::new();
         }
-        let Ok(_requests) = self.borrow_chain_requests(questions.len(), context).await else {
+        let Ok(_requests) = self.acquire_chain_requests(questions.len(), context).await else {
             return questions
                 .into_iter()
                 .map(|question| (question.clone(), WalletVerdict::Unavailable))

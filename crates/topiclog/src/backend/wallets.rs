@@ -48,7 +48,7 @@ impl<P: Platform> Backend<P> {
         meter.spend(Category::ChainHeader, cost.headers)?;
         let questions = questions?;
         let _requests = self
-            .borrow_chain_requests(cost.signatures + cost.headers, context)
+            .acquire_chain_requests(cost.signatures + cost.headers, context)
             .await?;
         let verdicts = self
             .isolate

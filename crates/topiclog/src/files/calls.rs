@@ -61,7 +61,7 @@ pub(crate) struct Length {
 pub(crate) struct Put {
     #[prost(bytes = "bytes", tag = "1")]
     pub(crate) data: Bytes,
-    /// The caller whose share of the object's memory is used. Empty for nobody.
+    /// The caller whose quota of the object's memory is used. Empty for nobody.
     #[prost(string, tag = "2")]
     pub(crate) holder: String,
 }

@@ -156,7 +156,7 @@ impl<P: ObjectPlatform> Files<P> {
 
     async fn put(&self, Put { data, holder }: Put) -> Result<Encoded, Status> {
         let bytes = data.len() as u64;
-        let _memory = self.borrow(&holder, bytes)?;
+        let _memory = self.acquire(&holder, bytes)?;
         let (place, name) = self.store.choose().await?;
         // Tickets reserve nothing, or a stranger could fill the storage without sending a byte.
         self.check_room()?;
@@ -193,7 +193,7 @@ impl<P: ObjectPlatform> Files<P> {
         let found = self.shelf().piece_at(&range.digest, range.start);
         let (piece, start) = found.map_err(from_sql_error)?.ok_or_else(no_such_file)?;
         let length = range.length.min(piece.bytes - start);
-        let _memory = self.borrow(&range.holder, length)?;
+        let _memory = self.acquire(&range.holder, length)?;
         let name = piece.name;
         let parts = self
             .store
@@ -222,7 +222,7 @@ impl<P: ObjectPlatform> Files<P> {
         }
     }
 
-    fn borrow(&self, holder: &str, bytes: u64) -> Result<Lease, Status> {
+    fn acquire(&self, holder: &str, bytes: u64) -> Result<Lease, Status> {
         let holder = holder.parse::<CallerId>().ok();
         let mut lease = self.transfers.lease(holder.as_ref(), self.platform.now_ns());
         match lease.try_resize(bytes, 0) {

@@ -1,4 +1,4 @@
-//! Counts a session's topics and queues against its caller's share of the isolate's memory.
+//! Counts a session's topics and queues against its caller's quota of the isolate's memory.
 
 use conclave_grpc_web::Status;
 use conclave_limits::Lease;
@@ -20,7 +20,7 @@ const UNITS_PER_READ: u64 = 6;
 /// The longest pause between two attempts to start a read, in milliseconds.
 const READ_PAUSE_MS_MAX: u32 = 250;
 
-/// What a session has borrowed. The default is not counted.
+/// What a session has acquired. The default is not counted.
 #[derive(Debug, Default)]
 pub(crate) struct Memory {
     lease: Lease,
@@ -45,7 +45,7 @@ impl Memory {
         }
     }
 
-    /// Takes a place among the isolate's history reads, or returns the milliseconds until the next attempt.
+    /// Takes a slot among the isolate's history reads, or returns the milliseconds until the next attempt.
     pub(super) fn begin_read(&mut self) -> Result<(), u32> {
         if self.read.try_resize(UNITS_PER_READ, 0) || self.read.try_resize(1, 0) {
             self.read_pause_ms = 0;
@@ -67,7 +67,7 @@ impl Memory {
 }
 
 impl Session {
-    /// Borrows the memory that the session uses now.
+    /// Acquires the memory that the session uses now.
     ///
     /// # Errors
     /// RESOURCE_EXHAUSTED if the caller has no room. A session must leave as much room as its output takes. So among a

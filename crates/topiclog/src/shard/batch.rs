@@ -113,7 +113,7 @@ impl<P: ObjectPlatform> Shard<P> {
         if let Some(refusal) = conditions::check(self.platform.sql(), content, &fresh)? {
             return Ok(Err(refusal.status));
         }
-        let billed = content.envelopes.iter().filter_map(|envelope| {
+        let charged = content.envelopes.iter().filter_map(|envelope| {
             let key = (envelope.topic.clone(), envelope.hash.clone());
             let Found::New { topic_id } = state.found.get(&key)? else {
                 return None;
@@ -123,8 +123,8 @@ impl<P: ObjectPlatform> Shard<P> {
                 topic_id.is_none() && !state.topic_ids.contains_key(&envelope.topic),
             ))
         });
-        let bill = self.bill(&content.callers, billed);
-        if let Some(refusal) = self.check_budgets(&bill)? {
+        let charges = self.charges_for(&content.callers, charged);
+        if let Some(refusal) = self.check_budgets(&charges)? {
             return Ok(Err(refusal));
         }
         let server_ns = state.server_ns();
@@ -162,7 +162,7 @@ impl<P: ObjectPlatform> Shard<P> {
             };
             receipts.push(receipt);
         }
-        self.charge(&bill)?;
+        self.charge(&charges)?;
         conditions::make_claims(self.platform.sql(), &content.claims)?;
         for association in &content.associations {
             let sequence_id = new_ids.get(&association.envelope).copied().unwrap_or(0);

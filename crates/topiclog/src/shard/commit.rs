@@ -75,9 +75,9 @@ impl<P: ObjectPlatform> Shard<P> {
     pub(super) async fn store(self: &Rc<Self>, request: StoreRequest) -> Result<StoreResponse, Status> {
         self.deployment_record.ensure().await?;
         let callers = parse_callers(&request.callers)?;
-        let _memory = self.borrow_memory(&callers, &request.envelopes)?;
+        let _memory = self.acquire_memory(&callers, &request.envelopes)?;
         if !Placement::of(&request, &self.deployment_record.routing()?).is_all_on(self.index) {
-            let _place = self.borrow(&self.spanning, "concurrent_publishes", &callers, 1)?;
+            let _slot = self.acquire(&self.cross_shard_slots, "concurrent_publishes", &callers, 1)?;
             return self.coordinate(request, &callers).await;
         }
         let content = Content {
@@ -101,7 +101,7 @@ impl<P: ObjectPlatform> Shard<P> {
     }
 
     /// Counts the memory of a publish while it waits. Publishes from many Workers meet here.
-    pub(super) fn borrow_memory(
+    pub(super) fn acquire_memory(
         &self,
         callers: &[CallerId],
         envelopes: &[NewEnvelope],
@@ -109,10 +109,16 @@ impl<P: ObjectPlatform> Shard<P> {
         let bytes = envelopes
             .iter()
             .map(|envelope| envelope.body.len() as u64 + ENVELOPE_OVERHEAD_BYTES);
-        self.borrow(&self.memory, "memory", callers, bytes.sum())
+        self.acquire(&self.memory, "memory", callers, bytes.sum())
     }
 
-    fn borrow(&self, pool: &Pool, category: &str, callers: &[CallerId], units: u64) -> Result<Lease, Status> {
+    fn acquire(
+        &self,
+        pool: &Pool,
+        category: &str,
+        callers: &[CallerId],
+        units: u64,
+    ) -> Result<Lease, Status> {
         let mut lease = pool.lease(
             callers.first().map(CallerId::whole_site).as_ref(),
             self.platform.now_ns(),

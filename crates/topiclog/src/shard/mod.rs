@@ -96,8 +96,8 @@ pub struct Shard<P: ObjectPlatform> {
     archiving: archiving::Archiving<P>,
     /// The memory for publishes and archive reads that wait in this isolate.
     memory: Pool,
-    /// The places for cross-shard publishes that this shard coordinates.
-    spanning: Pool,
+    /// The slots for cross-shard publishes that this shard coordinates.
+    cross_shard_slots: Pool,
 }
 
 impl<P: ObjectPlatform> Shard<P> {
@@ -127,7 +127,7 @@ impl<P: ObjectPlatform> Shard<P> {
             push: push::PushList::load(platform.sql())?,
             archiving: archiving::Archiving::open(platform.clone(), index, &configuration.archive)?,
             memory: platform.shared_memory(configuration.budgets.memory(&configuration.limits)),
-            spanning: Pool::new(
+            cross_shard_slots: Pool::new(
                 configuration
                     .limit_scale
                     .count(coordinate::COORDINATED_MAX as u64),

@@ -79,7 +79,7 @@ impl<P: ObjectPlatform> Shard<P> {
             associations: request.associations,
         };
         self.check_here(&content)?;
-        let _memory = self.borrow_memory(&content.callers, &content.envelopes)?;
+        let _memory = self.acquire_memory(&content.callers, &content.envelopes)?;
         self.queue_prepare(transaction, content, request.wait, false)
             .await
     }
@@ -163,8 +163,8 @@ impl<P: ObjectPlatform> Shard<P> {
         if let Some(refusal) = conditions::check(sql, &content, &topics).map_err(from_sql_error)? {
             return Ok(refused_answer(refusal.index, refusal.status));
         }
-        let bill = self.bill(&content.callers, fresh.iter().zip(is_new_topic));
-        if let Some(refusal) = self.check_budgets(&bill).map_err(from_sql_error)? {
+        let charges = self.charges_for(&content.callers, fresh.iter().zip(is_new_topic));
+        if let Some(refusal) = self.check_budgets(&charges).map_err(from_sql_error)? {
             return Ok(refused_answer(conditions::NO_INDEX, refusal));
         }
         let claims = conditions::new_claims(sql, &content.claims).map_err(from_sql_error)?;
@@ -196,7 +196,7 @@ impl<P: ObjectPlatform> Shard<P> {
                 .insert(transaction, held.clone());
             self.arm();
         }
-        self.usage.prepared.borrow_mut().insert(transaction, bill);
+        self.usage.prepared.borrow_mut().insert(transaction, charges);
         self.commit.holds.borrow_mut().take(transaction, held.keys);
         Ok(self.prepared_answer(found, true))
     }

@@ -137,7 +137,7 @@ struct Entry {
 }
 
 impl Entry {
-    /// How much of the queue the entry takes, in bytes. Each of the queue's places counts as an equal part.
+    /// How much of the queue the entry takes, in bytes. Each of the queue's slots counts as an equal part.
     fn weight(&self) -> usize {
         self.bytes.max(QUEUE_BYTES_MAX / QUEUE_PUBLISHES_MAX)
     }

@@ -64,8 +64,8 @@ pub(super) struct Usage {
     size_bytes: Cell<Option<u64>>,
     unmeasured_bytes: Cell<u64>,
     pruned_ms: Cell<u64>,
-    /// The bills of prepared publishes. One that is applied only after a restart is free.
-    pub(super) prepared: RefCell<BTreeMap<Transaction, Bill>>,
+    /// The charges of prepared publishes. A publish that is applied only after a restart is free.
+    pub(super) prepared: RefCell<BTreeMap<Transaction, Charges>>,
 }
 
 impl Usage {
@@ -91,13 +91,13 @@ struct Amount {
 
 /// What one publish adds to this shard, and who pays.
 #[derive(Debug)]
-pub(super) struct Bill {
+pub(super) struct Charges {
     payer: Option<CallerId>,
     amounts: BTreeMap<Scope, Amount>,
     bytes: u64,
 }
 
-impl Bill {
+impl Charges {
     fn add(&mut self, topic: Bytes, is_permanent: bool, bytes: u64) {
         let amount = self.amounts.entry(Scope { topic, is_permanent }).or_default();
         amount.bytes += bytes;
@@ -107,13 +107,13 @@ impl Bill {
 
 impl<P: ObjectPlatform> Shard<P> {
     /// Adds up the new envelopes of a publish. Each comes with whether its topic is new too.
-    pub(super) fn bill<'a>(
+    pub(super) fn charges_for<'a>(
         &self,
         callers: &[CallerId],
         fresh: impl Iterator<Item = (&'a NewEnvelope, bool)>,
-    ) -> Bill {
+    ) -> Charges {
         let payer = self.configuration.budgets.payer(callers.iter().cloned());
-        let mut bill = Bill {
+        let mut charges = Charges {
             payer: payer.filter(|_| self.configuration.limit_scale.is_enabled),
             amounts: BTreeMap::new(),
             bytes: 0,
@@ -121,24 +121,24 @@ impl<P: ObjectPlatform> Shard<P> {
         let mut new_topics = BTreeSet::new();
         for (envelope, is_new_topic) in fresh {
             let bytes = envelope.body.len() as u64;
-            bill.bytes += bytes;
+            charges.bytes += bytes;
             for topic in [Bytes::new(), envelope.topic.clone()] {
                 if envelope.retention() == Retention::Exempt {
-                    bill.add(topic.clone(), true, bytes);
+                    charges.add(topic.clone(), true, bytes);
                 }
-                bill.add(topic, false, bytes);
+                charges.add(topic, false, bytes);
             }
             // A topic stays for ever, and so does its newest envelope if it is small.
             if is_new_topic && new_topics.insert(&envelope.topic[..]) {
-                bill.add(Bytes::new(), true, KEPT_HEAD_BYTES.into());
+                charges.add(Bytes::new(), true, KEPT_HEAD_BYTES.into());
             }
         }
-        bill
+        charges
     }
 
-    /// Returns a refusal if the shard is full, or if the bill needs a budget that is used up. Duplicates always pass.
-    pub(super) fn check_budgets(&self, bill: &Bill) -> Result<Option<Status>, SqlError> {
-        if bill.amounts.is_empty() {
+    /// Returns a refusal if the shard is full, or if the charges need a budget that is used up. Duplicates always pass.
+    pub(super) fn check_budgets(&self, charges: &Charges) -> Result<Option<Status>, SqlError> {
+        if charges.amounts.is_empty() {
             return Ok(None);
         }
         if self.filled_tenths()? >= 10 {
@@ -146,7 +146,9 @@ impl<P: ObjectPlatform> Shard<P> {
             self.usage.forget_size();
             return Ok(Some(rate_limited("shard_capacity", FULL_DELAY_MS)));
         }
-        let Some(payer) = &bill.payer else { return Ok(None) };
+        let Some(payer) = &charges.payer else {
+            return Ok(None);
+        };
         let now_ms = self.platform.now_ns() / NS_PER_MS;
         if self.last_block_ms()? <= now_ms {
             return Ok(None);
@@ -160,7 +162,7 @@ impl<P: ObjectPlatform> Shard<P> {
                 topic: row.blob(0)?,
                 is_permanent: row.unsigned(1)? != 0,
             };
-            if bill.amounts.contains_key(&scope) {
+            if charges.amounts.contains_key(&scope) {
                 let category = match (scope.topic.is_empty(), scope.is_permanent) {
                     (true, false) => "storage",
                     (true, true) => "permanent_storage",
@@ -172,18 +174,20 @@ impl<P: ObjectPlatform> Shard<P> {
         Ok(None)
     }
 
-    /// Charges a bill. Call it in the transaction that stores its envelopes.
-    pub(super) fn charge(&self, bill: &Bill) -> Result<(), SqlError> {
-        self.usage.unmeasured_bytes.update(|bytes| bytes + bill.bytes);
-        let Some(payer) = &bill.payer else { return Ok(()) };
+    /// Takes `charges` from the budgets. Call it in the transaction that stores their envelopes.
+    pub(super) fn charge(&self, charges: &Charges) -> Result<(), SqlError> {
+        self.usage.unmeasured_bytes.update(|bytes| bytes + charges.bytes);
+        let Some(payer) = &charges.payer else {
+            return Ok(());
+        };
         let tenths = self.filled_tenths()?.max(self.archive_tenths());
         let pressure = f64::from(1 << halvings(tenths));
         let mut random = [0; 4];
         self.platform.random(&mut random);
         // The remainder of one rounding is again uniform in [0, 1), so one random number serves all of them.
         let mut remainder = f64::from(u32::from_le_bytes(random)) / (f64::from(u32::MAX) + 1.0);
-        for (scope, amount) in &bill.amounts {
-            let exact_steps = self.share_of_budget(scope, *amount) * pressure * STEPS as f64;
+        for (scope, amount) in &charges.amounts {
+            let exact_steps = self.fraction_of_budget(scope, *amount) * pressure * STEPS as f64;
             let steps = (remainder + exact_steps).floor();
             remainder = (remainder + exact_steps).fract();
             if steps > 0.0 {
@@ -204,11 +208,11 @@ impl<P: ObjectPlatform> Shard<P> {
             .prepared
             .borrow()
             .get(&transaction)
-            .map_or(Ok(()), |bill| self.charge(bill))
+            .map_or(Ok(()), |charges| self.charge(charges))
     }
 
     /// The part of a day's budget that `amount` takes: by bytes or by envelopes, whichever is more.
-    fn share_of_budget(&self, scope: &Scope, amount: Amount) -> f64 {
+    fn fraction_of_budget(&self, scope: &Scope, amount: Amount) -> f64 {
         let budgets = &self.configuration.budgets;
         let budget = if scope.is_permanent {
             budgets.permanent
@@ -220,10 +224,10 @@ impl<P: ObjectPlatform> Shard<P> {
         } else {
             budgets.topic_percent
         };
-        let share =
+        let fraction =
             |used: u64, allowed: u64| used as f64 / self.configuration.limit_scale.count(allowed) as f64;
-        let by_bytes = share(amount.bytes, u64::from(budget.mib) * MIB);
-        by_bytes.max(share(amount.envelopes, budget.envelopes.into())) * 100.0 / f64::from(percent)
+        let by_bytes = fraction(amount.bytes, u64::from(budget.mib) * MIB);
+        by_bytes.max(fraction(amount.envelopes, budget.envelopes.into())) * 100.0 / f64::from(percent)
     }
 
     fn write_usage(

@@ -272,7 +272,7 @@ fn a_caller_that_loads_too_many_ranges_is_refused_and_its_stream_waits() {
 }
 
 #[test]
-fn reads_that_wait_for_a_slow_archive_use_only_their_callers_share_of_the_shards_memory() {
+fn reads_that_wait_for_a_slow_archive_use_only_their_callers_quota_of_the_shards_memory() {
     let world = world_with(false, |_| {});
     fill(&world, 0..60);
     assert_at_rest(&world, 2);

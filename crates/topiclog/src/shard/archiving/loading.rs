@@ -109,7 +109,7 @@ impl<P: ObjectPlatform> Shard<P> {
         Ok(())
     }
 
-    /// Charges one unit for each range, which costs about as much as a call. Borrows the memory for the wait.
+    /// Charges one unit for each range, which costs about as much as a call. Acquires the memory for the wait.
     fn charge_reader(
         &self,
         reader: Option<CallerId>,

@@ -105,7 +105,7 @@ fn a_call_waits_for_its_callers_memory_and_is_refused_if_none_comes_free() {
 
 // API-240, API-283
 #[test]
-fn a_read_that_needs_more_memory_than_it_first_borrowed_is_complete() {
+fn a_read_that_needs_more_memory_than_it_first_acquired_is_complete() {
     let world = World::new(4);
     let groups = [0, 1, 3].map(|shard| group_on(&world, shard, 0));
     let topics = groups.map(|group| group_topic(&group));
@@ -132,10 +132,10 @@ fn a_read_that_needs_more_memory_than_it_first_borrowed_is_complete() {
 
 // API-254, API-281
 #[test]
-fn unread_streams_end_at_their_callers_share_and_return_its_memory() {
+fn unread_streams_end_at_their_callers_quota_and_return_its_memory() {
     let world = World::new(1);
     let backend = world.client();
-    let share = backend.memory(&by("eve")).room();
+    let quota = backend.memory(&by("eve")).room();
     let mut streams =
         ["alice", "eve", "eve", "eve", "eve", "eve", "eve"].map(|name| open(&world, &backend, name));
     for stream in &streams {
@@ -152,7 +152,7 @@ fn unread_streams_end_at_their_callers_share_and_return_its_memory() {
         ["memory"; 3]
     );
     drop(streams);
-    assert_eq!(backend.memory(&by("eve")).room(), share);
+    assert_eq!(backend.memory(&by("eve")).room(), quota);
 }
 
 // API-254

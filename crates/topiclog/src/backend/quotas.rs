@@ -1,6 +1,7 @@
-//! Shares an isolate's memory and its connections to chain nodes between callers (docs/limits.md).
+//! Gives each caller a quota of an isolate's memory and of its connections to chain nodes (docs/limits.md).
 //!
-//! A call borrows before it allocates. If its caller has no room, the call waits a few seconds and is then refused.
+//! Each resource is a [`Pool`], and a call acquires a lease before it allocates. If its caller has no room, the call
+//! retries with exponential backoff for a few seconds, and is then refused.
 
 use std::cell::RefCell;
 
@@ -24,8 +25,8 @@ const CHAIN_REQUESTS_MAX: u64 = 36;
 const WAITING_CALLS_MAX: u64 = 768;
 /// How long a call waits for room, in milliseconds.
 const WAIT_MS_MAX: u32 = 5_000;
-/// The longest pause between two attempts to borrow, in milliseconds.
-const PAUSE_MS_MAX: u32 = 200;
+/// The longest pause between two attempts to get a lease, in milliseconds.
+const BACKOFF_MS_MAX: u32 = 200;
 
 /// The memory of a call apart from its messages, in bytes.
 const CALL_BYTES: u64 = 4 << 10;
@@ -35,9 +36,9 @@ const UNADMITTED_BYTES_MAX: u64 = 8 << 20;
 const FILE_BYTES_MAX: u64 = 16 << 20;
 /// The room that calls on WebSockets leave for other calls, in bytes. A request of the default maximum fits into it.
 const SOCKET_CALLS_SPARE_BYTES: u64 = 12 << 20;
-/// What a read borrows first, in bytes, if its caller has little else under way.
+/// What a read acquires first, in bytes, if its caller has little else under way.
 const GENEROUS_READ_BYTES: u64 = 2 << 20;
-/// What a read borrows first otherwise, in bytes.
+/// What a read acquires first otherwise, in bytes.
 pub(super) const SMALL_READ_BYTES: u64 = 64 << 10;
 /// A read that does not fit is repeated with this many times the memory.
 const READ_GROWTH: u64 = 8;
@@ -47,9 +48,9 @@ const FREE_TOPICS: usize = 16;
 /// The callers whose wide publishes an isolate remembers.
 const WIDE_PUBLISHERS_MAX: usize = 1_024;
 
-/// What the calls of one isolate share.
+/// The limited resources of one isolate.
 #[derive(Debug)]
-pub(crate) struct Shares {
+pub(crate) struct Quotas {
     memory: Pool,
     unadmitted: Pool,
     files: Pool,
@@ -59,7 +60,7 @@ pub(crate) struct Shares {
     wide_publishes: RefCell<BucketTable<CallerId>>,
 }
 
-/// The caller whose share a call uses.
+/// The caller whose quota a call uses.
 fn holder(context: &CallContext) -> Option<CallerId> {
     let (account, address) = (context.caller.account(), context.caller.address());
     // All users of an app may share one API key, and one of them must not take the others' memory.
@@ -81,73 +82,73 @@ impl<P: Platform> Backend<P> {
     /// Starts an empty lease on the isolate's memory, in bytes, for the caller.
     #[must_use]
     pub fn memory(&self, context: &CallContext) -> Lease {
-        self.lease(&self.shares().memory, context)
+        self.lease(&self.quotas().memory, context)
     }
 
     /// Starts an empty lease on the memory for files, in bytes.
     pub(super) fn file_memory(&self, context: &CallContext) -> Lease {
-        self.lease(&self.shares().files, context)
+        self.lease(&self.quotas().files, context)
     }
 
     pub(super) fn stream_memory(&self, context: &CallContext) -> Memory {
         Memory::new(
             self.memory(context),
-            self.lease(&self.shares().history_reads, context),
+            self.lease(&self.quotas().history_reads, context),
             reader(context),
         )
     }
 
-    /// Borrows the memory for a request body of `bytes`. Call it before reading the body.
+    /// Acquires the memory for a request body of `bytes`. Call it before reading the body.
     ///
     /// # Errors
     /// RESOURCE_EXHAUSTED if the caller gets no room within five seconds.
-    pub async fn borrow_for_request(&self, bytes: u64, context: &CallContext) -> Result<Lease, Status> {
+    pub async fn acquire_for_request(&self, bytes: u64, context: &CallContext) -> Result<Lease, Status> {
         // A request is copied on its way to a shard. The spare room lets the calls that have arrived finish.
         self.wait_for(self.memory(context), CALL_BYTES + 2 * bytes, bytes / 2, context)
             .await
             .ok_or_else(|| status::busy("memory"))
     }
 
-    /// Borrows `bytes` for a caller that is not admitted yet. Never waits.
+    /// Acquires `bytes` for a caller that is not admitted yet. Never waits.
     #[must_use]
-    pub fn borrow_before_admission(&self, bytes: u64, context: &CallContext) -> Option<Lease> {
-        let mut lease = self.lease(&self.shares().unadmitted, context);
+    pub fn acquire_before_admission(&self, bytes: u64, context: &CallContext) -> Option<Lease> {
+        let mut lease = self.lease(&self.quotas().unadmitted, context);
         lease.try_resize(bytes, 0).then_some(lease)
     }
 
-    /// Borrows `bytes` for a call on an admitted WebSocket, if there is plenty of room. Never waits.
+    /// Acquires `bytes` for a call on an admitted WebSocket, if there is plenty of room. Never waits.
     #[must_use]
-    pub fn borrow_for_socket_call(&self, bytes: u64, context: &CallContext) -> Option<Lease> {
+    pub fn acquire_for_socket_call(&self, bytes: u64, context: &CallContext) -> Option<Lease> {
         let mut lease = self.memory(context);
         lease.try_resize(bytes, SOCKET_CALLS_SPARE_BYTES).then_some(lease)
     }
 
-    pub(super) async fn borrow_memory(&self, bytes: u64, context: &CallContext) -> Result<Lease, Status> {
+    pub(super) async fn acquire_memory(&self, bytes: u64, context: &CallContext) -> Result<Lease, Status> {
         self.wait_for(self.memory(context), bytes, 0, context)
             .await
             .ok_or_else(|| status::busy("memory"))
     }
 
-    /// Borrows the memory to decode a publish. Many small envelopes need far more than their length.
-    pub(super) async fn borrow_for_publish(
+    /// Acquires the memory to decode a publish. Many small envelopes need far more than their length.
+    pub(super) async fn acquire_for_publish(
         &self,
         message: &Bytes,
         context: &CallContext,
     ) -> Result<Lease, Status> {
-        self.borrow_memory(
+        self.acquire_memory(
             (overhead_bytes(message) as u64).saturating_sub(CALL_BYTES),
             context,
         )
         .await
     }
 
-    /// Borrows the connections to check this many wallet signatures.
-    pub(super) async fn borrow_chain_requests(
+    /// Acquires the connections to check this many wallet signatures.
+    pub(super) async fn acquire_chain_requests(
         &self,
         signatures: usize,
         context: &CallContext,
     ) -> Result<Lease, Status> {
-        let lease = self.lease(&self.shares().chain_requests, context);
+        let lease = self.lease(&self.quotas().chain_requests, context);
         self.wait_for(lease, signatures.min(CONCURRENT_REQUESTS) as u64, 0, context)
             .await
             .ok_or_else(|| status::busy("chain_requests"))
@@ -155,7 +156,7 @@ impl<P: Platform> Backend<P> {
 
     /// Runs a read whose size is unknown. `read` gets the bytes that it may load, and fails with OUT_OF_RANGE if it needs
     /// more. It then runs again with more, up to `max_response_bytes`. Its second argument is true on the first run.
-    /// Merging the answers of several shards copies them, so such a read borrows twice as much.
+    /// Merging the answers of several shards copies them, so such a read acquires twice as much.
     pub(super) async fn read_within_memory<T>(
         &self,
         context: &CallContext,
@@ -172,7 +173,7 @@ impl<P: Platform> Backend<P> {
         let mut is_first = true;
         loop {
             let _memory = self
-                .borrow_memory(if is_merged { 2 * bytes } else { bytes }, context)
+                .acquire_memory(if is_merged { 2 * bytes } else { bytes }, context)
                 .await?;
             match read(bytes, is_first).await {
                 Err(status) if status.code == Code::OutOfRange && (is_first || bytes < max_bytes) => {}
@@ -199,7 +200,7 @@ impl<P: Platform> Backend<P> {
                 topics as u64,
             );
             let spent = self
-                .shares()
+                .quotas()
                 .wide_publishes
                 .borrow_mut()
                 .spend(&[spend], self.platform.now_ns());
@@ -220,10 +221,10 @@ impl<P: Platform> Backend<P> {
         if lease.try_resize(units, spare) {
             return Some(lease);
         }
-        let mut place = self.lease(&self.shares().waiting_calls, context);
+        let mut slot = self.lease(&self.quotas().waiting_calls, context);
         let mut waited_ms = 0;
-        while waited_ms < WAIT_MS_MAX && place.try_resize(1, 0) {
-            let pause_ms = (waited_ms / 2).clamp(2, PAUSE_MS_MAX);
+        while waited_ms < WAIT_MS_MAX && slot.try_resize(1, 0) {
+            let pause_ms = (waited_ms / 2).clamp(2, BACKOFF_MS_MAX);
             self.platform.delay(pause_ms).await;
             waited_ms += pause_ms;
             if lease.try_resize(units, spare) {
@@ -237,9 +238,9 @@ impl<P: Platform> Backend<P> {
         pool.lease(holder(context).as_ref(), self.platform.now_ns())
     }
 
-    fn shares(&self) -> &Shares {
+    fn quotas(&self) -> &Quotas {
         let configuration = &self.configuration;
-        self.isolate.shares.get_or_init(|| Shares {
+        self.isolate.quotas.get_or_init(|| Quotas {
             memory: configuration.budgets.memory(&configuration.limits),
             chain_requests: Pool::new(configuration.limit_scale.count(CHAIN_REQUESTS_MAX)),
             unadmitted: Pool::new(UNADMITTED_BYTES_MAX),
