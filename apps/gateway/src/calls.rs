@@ -20,13 +20,13 @@ use crate::{
     heads::{remove_fields_of_one_connection, to_native, to_upstream},
     kind::{Kind, text},
     log::CallLog,
-    pace::Lanes,
+    quota::{Permit, Pool},
     reply,
     request_body::{Refusal, RequestBody},
     response_body::{Ending, Form, ResponseBody, deadline_exceeded, shutting_down},
-    settings::{ANSWER_WITHIN, BIDIRECTIONAL_PATH, CALLS_PER_TURN, DEADLINE_GRACE, FILE_WITHIN, Settings},
-    share::{Permit, Pool},
+    settings::{ANSWER_WITHIN, BIDIRECTIONAL_PATH, CALLS_PER_PERMIT, DEADLINE_GRACE, FILE_WITHIN, Settings},
     socket_messages::Messages,
+    throttle::Throttle,
     tunnel, upload,
     upstream::Backend,
 };
@@ -36,12 +36,12 @@ use crate::{
 pub(crate) struct Peer {
     pub(crate) address: IpAddr,
     /// Counts the connection.
-    pub(crate) _place: Permit,
+    pub(crate) _permit: Permit,
 }
 
 /// An admitted call. It counts towards the limits until this is dropped.
 #[derive(Debug)]
-pub(crate) struct Place {
+pub(crate) struct AdmittedCall {
     /// The client's address.
     address: IpAddr,
     _call: Permit,
@@ -55,17 +55,17 @@ pub(crate) struct Calls {
     pub(crate) settings: Settings,
     backend: Backend,
     pub(crate) drain: DrainWatch,
-    places: Pool,
+    call_slots: Pool,
     upload_bytes: Pool,
-    lanes: Lanes,
+    throttle: Throttle,
 }
 
 impl Calls {
     pub(crate) fn new(settings: Settings, drain: DrainWatch) -> Calls {
         Calls {
-            places: Pool::new(settings.max_calls, settings.max_calls_per_address),
+            call_slots: Pool::new(settings.max_calls, settings.max_calls_per_address),
             upload_bytes: Pool::new(settings.max_upload_bytes, settings.max_upload_bytes / 2),
-            lanes: Lanes::new(settings.max_calls_per_address.div_ceil(CALLS_PER_TURN)),
+            throttle: Throttle::new(settings.max_calls_per_address.div_ceil(CALLS_PER_PERMIT)),
             backend: Backend::new(),
             settings,
             drain,
@@ -84,53 +84,53 @@ impl Calls {
             (Kind::Refused(status), _) => reply::plain(status, "not carried here"),
             (Kind::Preflight, Err(_)) => reply::preflight(request.headers()),
             (_, Err(status)) => reply::failure(kind, &status, StatusCode::SERVICE_UNAVAILABLE, log, None),
-            (Kind::Upgrade, Ok(place)) => tunnel::open(&self, request, place, log).await,
-            (_, Ok(place)) => self.forward(kind, request, place, log).await,
+            (Kind::Upgrade, Ok(admitted)) => tunnel::open(&self, request, admitted, log).await,
+            (_, Ok(admitted)) => self.forward(kind, request, admitted, log).await,
         })
     }
 
-    /// Acquires a call permit. Fails during shutdown or beyond the client's share.
-    fn admit(&self, peer: Arc<Peer>, headers: &HeaderMap) -> Result<Place, Status> {
+    /// Acquires a call permit. Fails during shutdown or beyond the client's quota.
+    fn admit(&self, peer: Arc<Peer>, headers: &HeaderMap) -> Result<AdmittedCall, Status> {
         if self.drain.has_begun() {
             return Err(shutting_down());
         }
         let address = self.settings.trusted_proxies.client(peer.address, headers);
         let call = self
-            .places
+            .call_slots
             .take(Some(address.into()))
             .ok_or_else(|| Status::unavailable("too many calls at once"))?;
-        Ok(Place {
+        Ok(AdmittedCall {
             address,
             _call: call,
             _connection: peer,
         })
     }
 
-    /// Starts to collect the messages of the WebSocket at `place`. They use the same memory as request bodies.
-    pub(crate) fn socket_messages(&self, place: &Place) -> Messages {
+    /// Starts to collect the messages of an admitted WebSocket. They use the same memory as request bodies.
+    pub(crate) fn socket_messages(&self, admitted: &AdmittedCall) -> Messages {
         let max_bytes = self.settings.max_socket_message_bytes;
-        Messages::new(self.upload_bytes.clone(), place.address.into(), max_bytes)
+        Messages::new(self.upload_bytes.clone(), admitted.address.into(), max_bytes)
     }
 
-    /// Sends a request to the backend when it is the client's turn.
+    /// Sends a request to the backend as soon as the client's throttle allows it.
     pub(crate) async fn send(
         &self,
         mut request: Request<Body>,
-        place: &Place,
+        admitted: &AdmittedCall,
     ) -> Result<Response<Incoming>, legacy::Error> {
-        set_client_header(request.headers_mut(), place.address);
+        set_client_header(request.headers_mut(), admitted.address);
         // A stream's announced length is not checked, so it must not decide how long others at its address wait.
         let bytes = if request.uri().path() == BIDIRECTIONAL_PATH {
             0
         } else {
             request.body().size_hint().lower()
         };
-        let turn = self.lanes.turn(place.address.into(), bytes).await;
+        let in_flight = self.throttle.acquire(admitted.address.into(), bytes).await;
         let answer = self.backend.send(request).await;
         let is_rate_limited = answer
             .as_ref()
             .is_ok_and(|answer| answer.headers().contains_key(RETRY_AFTER));
-        turn.finish(is_rate_limited).await;
+        in_flight.finish(is_rate_limited).await;
         answer
     }
 
@@ -138,7 +138,7 @@ impl Calls {
         &self,
         kind: Kind,
         request: Request<Incoming>,
-        place: Place,
+        admitted: AdmittedCall,
         mut log: CallLog,
     ) -> Response<Body> {
         let (mut parts, body) = request.into_parts();
@@ -157,10 +157,10 @@ impl Calls {
                 if matches!(kind, Kind::Native | Kind::Web(_)) && parts.uri.path() == BIDIRECTIONAL_PATH {
                     body.boxed_unsync()
                 } else {
-                    let memory = self.upload_bytes.permit(Some(place.address.into()));
+                    let memory = self.upload_bytes.permit(Some(admitted.address.into()));
                     reply::full(upload::read(body, &refusal, memory, self.settings.max_message_bytes).await?)
                 };
-            Ok(self.send(Request::from_parts(parts, body), &place).await)
+            Ok(self.send(Request::from_parts(parts, body), &admitted).await)
         };
 
         let failed = tokio::select! {
@@ -168,7 +168,7 @@ impl Calls {
                 Err(upload_failed) => upload_failed,
                 Ok(Ok(answer)) => {
                     log.request_id = text(answer.headers(), REQUEST_ID_HEADER).map(str::to_owned);
-                    let ending = Ending { deadline, drain: self.drain.clone(), refusal, call, place, log };
+                    let ending = Ending { deadline, drain: self.drain.clone(), refusal, call, admitted, log };
                     return self.carry_back(kind, answer, ending);
                 }
                 Ok(Err(error)) => match (refusal.get(), asked) {

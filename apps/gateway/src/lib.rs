@@ -11,7 +11,7 @@
 //! - [`request_body`], [`response_body`]: the two directions of a call; [`tunnel`]: WebSockets;
 //! - [`upload`]: reads a request completely before it is forwarded; [`socket_messages`] does so for a WebSocket's
 //!   messages, which [`socket_frames`] finds;
-//! - [`address`]: identifies a client; [`share`] and [`pace`] limit it; [`descriptors`] sets the totals;
+//! - [`address`]: identifies a client; [`quota`] and [`throttle`] limit it; [`descriptors`] sets the totals;
 //! - [`upstream`]: the connection pool to the backend;
 //! - [`reply`]: responses that the gateway generates itself;
 //! - [`log`]: logging to standard error;
@@ -26,16 +26,16 @@ mod drain;
 mod heads;
 mod kind;
 pub mod log;
-mod pace;
 mod protocol;
+mod quota;
 mod reply;
 mod request_body;
 mod response_body;
 mod server;
 pub mod settings;
-mod share;
 mod socket_frames;
 mod socket_messages;
+mod throttle;
 #[cfg(feature = "tls")]
 mod tls;
 mod tunnel;

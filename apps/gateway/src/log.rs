@@ -17,18 +17,18 @@ const PATH_CHARACTERS_MAX: usize = 128;
 /// The most calls logged in a second. Any client can make calls fail, and must not fill the disk that way.
 const CALLS_PER_SECOND_MAX: u32 = 100;
 
-static CALL_LINES: Mutex<Throttle> = Mutex::new(Throttle {
+static CALL_LINES: Mutex<LineLimiter> = Mutex::new(LineLimiter {
     since: None,
     lines: 0,
 });
 
 /// Counts the lines of the current second.
-struct Throttle {
+struct LineLimiter {
     since: Option<Instant>,
     lines: u32,
 }
 
-impl Throttle {
+impl LineLimiter {
     fn admits(&mut self, now: Instant) -> bool {
         if self
             .since
@@ -112,7 +112,7 @@ mod tests {
     #[test]
     fn a_flood_of_failures_is_logged_in_part() {
         let (mut throttle, now) = (
-            Throttle {
+            LineLimiter {
                 since: None,
                 lines: 0,
             },

@@ -19,7 +19,7 @@ use tokio::time::{Instant, Sleep, sleep_until};
 
 use crate::{
     BoxError,
-    calls::Place,
+    calls::AdmittedCall,
     drain::{DrainWatch, Phase},
     heads::trailer_map,
     log::CallLog,
@@ -48,7 +48,7 @@ pub(crate) struct Ending {
     /// Stops the request body when dropped.
     pub(crate) call: CallHandle,
     /// The permit that counts this call towards `max_calls`.
-    pub(crate) place: Place,
+    pub(crate) admitted: AdmittedCall,
     /// Logs an early end.
     pub(crate) log: CallLog,
 }
@@ -68,7 +68,7 @@ pub(crate) struct ResponseBody {
     has_begun: bool,
     log: CallLog,
     _call: CallHandle,
-    _place: Place,
+    _admitted: AdmittedCall,
 }
 
 /// The framing state for the client's protocol.
@@ -125,7 +125,7 @@ impl ResponseBody {
             has_begun: false,
             log: ending.log,
             _call: ending.call,
-            _place: ending.place,
+            _admitted: ending.admitted,
         }
     }
 

@@ -31,12 +31,12 @@ use crate::{
     drain::{Drain, DrainWatch, Phase},
     log,
     protocol::{self, Protocol},
+    quota::Pool,
     settings::{
         BEGIN_WITHIN, CONNECTION_WINDOW_BYTES, FLUSH_WITHIN, HEAD_WITHIN, MAX_HEAD_BYTES,
         MAX_STREAMS_PER_CONNECTION, PING_EVERY, PING_WITHIN, SEND_BUFFER_BYTES, STREAM_WINDOW_BYTES,
         Settings,
     },
-    share::Pool,
 };
 
 /// The pause after a failed `accept`, for example when file descriptors run out.
@@ -64,7 +64,7 @@ pub async fn serve_tls(listener: TcpListener, certificate: Certificate, settings
 }
 
 async fn serve_with(listener: TcpListener, opening: Opening, settings: Settings, drain: Drain) {
-    let places = Pool::new(settings.max_connections, settings.max_connections_per_address);
+    let connection_slots = Pool::new(settings.max_connections, settings.max_connections_per_address);
     let drain_within = settings.drain_within;
     let calls = Arc::new(Calls::new(settings, drain.watch()));
     let mut connections = JoinSet::new();
@@ -81,13 +81,13 @@ async fn serve_with(listener: TcpListener, opening: Opening, settings: Settings,
                 let address = from.ip();
                 let client = (!calls.settings.trusted_proxies.contains(address)).then(|| address.into());
                 // Close an excess connection. In the system's queue it would block the clients behind it.
-                let Some(place) = places.take(client) else {
+                let Some(permit) = connection_slots.take(client) else {
                     let _ = stream.set_zero_linger();
                     continue;
                 };
                 let peer = Arc::new(Peer {
                     address,
-                    _place: place,
+                    _permit: permit,
                 });
                 let (opening, calls, watch) = (opening.clone(), calls.clone(), drain.watch());
                 connections.spawn(async move {

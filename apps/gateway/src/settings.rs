@@ -25,7 +25,7 @@ pub const MAX_UPLOAD_BYTES: usize = 256 * 1024 * 1024;
 /// The only RPC whose request is forwarded before it is complete.
 pub const BIDIRECTIONAL_PATH: &str = "/xmtp.backend.v1.SubscriptionService/Subscribe";
 /// One in this many of an address's allowed calls may wait for the backend's response at once.
-pub(crate) const CALLS_PER_TURN: usize = 8;
+pub(crate) const CALLS_PER_PERMIT: usize = 8;
 /// The time for a request body, in addition to the time that its bytes earn.
 pub(crate) const UPLOAD_WITHIN: Duration = Duration::from_secs(10);
 /// The bytes of a request body that earn it another second.

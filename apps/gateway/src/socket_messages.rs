@@ -8,7 +8,7 @@ use tokio::time::Instant;
 
 use crate::{
     address::Client,
-    share::Pool,
+    quota::Pool,
     socket_frames::{FrameHead, Frames, Opcode},
     upload::Upload,
 };
@@ -24,7 +24,7 @@ pub(crate) enum Violation {
     Malformed,
     TooSlow,
     TooLong,
-    /// The client has used its share of the memory for uploads.
+    /// The client has used its quota of the memory for uploads.
     NoRoom,
 }
 

@@ -22,7 +22,7 @@ use tokio::{
 
 use crate::{
     Body,
-    calls::{Calls, Place, no_answer},
+    calls::{AdmittedCall, Calls, no_answer},
     drain::{DrainWatch, Phase},
     heads::{remove_fields_of_one_connection, to_upstream},
     kind::Kind,
@@ -38,14 +38,14 @@ use crate::{
 pub(crate) async fn open(
     calls: &Calls,
     mut request: Request<Incoming>,
-    place: Place,
+    admitted: AdmittedCall,
     log: CallLog,
 ) -> Response<Body> {
     let caller = upgrade::on(&mut request);
     let (mut parts, _) = request.into_parts();
     to_upstream(&mut parts, Kind::Upgrade, calls.settings.upstream.authority());
     let request = Request::from_parts(parts, reply::empty());
-    let mut answer = match timeout(ANSWER_WITHIN, calls.send(request, &place)).await {
+    let mut answer = match timeout(ANSWER_WITHIN, calls.send(request, &admitted)).await {
         Ok(Ok(answer)) => answer,
         Ok(Err(error)) => return no_answer(Kind::Upgrade, &error, log),
         Err(_) => {
@@ -72,14 +72,20 @@ pub(crate) async fn open(
         .headers
         .insert(CONNECTION, HeaderValue::from_static("upgrade"));
     parts.headers.insert(UPGRADE, protocol);
-    let messages = calls.socket_messages(&place);
-    tokio::spawn(join(caller, backend, messages, calls.drain.clone(), place));
+    let messages = calls.socket_messages(&admitted);
+    tokio::spawn(join(caller, backend, messages, calls.drain.clone(), admitted));
     Response::from_parts(parts, reply::empty())
 }
 
 /// Copies both ways until a connection fails, shutdown begins, or one direction has ended and the other has had time to
 /// finish.
-async fn join(caller: OnUpgrade, backend: OnUpgrade, messages: Messages, drain: DrainWatch, _place: Place) {
+async fn join(
+    caller: OnUpgrade,
+    backend: OnUpgrade,
+    messages: Messages,
+    drain: DrainWatch,
+    _admitted: AdmittedCall,
+) {
     let (Ok(caller), Ok(backend)) = tokio::join!(caller, backend) else {
         return;
     };

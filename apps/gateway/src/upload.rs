@@ -9,15 +9,15 @@ use hyper::StatusCode;
 use tokio::time::{Instant, timeout_at};
 
 use crate::{
+    quota::Permit,
     request_body::{Refusal, RequestBody, client_left},
     settings::{UPLOAD_BYTES_PER_SECOND_MIN, UPLOAD_PAUSE_MAX, UPLOAD_WITHIN},
-    share::Permit,
 };
 
 /// More than the frame header and the padding of one message.
 const FRAMING_BYTES: usize = 64;
 
-/// A request body or a WebSocket message that is arriving. It counts towards its client's share until the backend has
+/// A request body or a WebSocket message that is arriving. It counts towards its client's quota until the backend has
 /// read it.
 pub(crate) struct Upload {
     bytes: Vec<u8>,
@@ -43,7 +43,7 @@ impl Upload {
         (self.began_at + UPLOAD_WITHIN + earned).min(self.grew_at + UPLOAD_PAUSE_MAX)
     }
 
-    /// Adds `data`. Returns `false` if the client's share has no room for it.
+    /// Adds `data`. Returns `false` if the client's quota has no room for it.
     #[must_use]
     pub(crate) fn push(&mut self, data: &[u8]) -> bool {
         let has_room = self.memory.grow(data.len());
@@ -70,7 +70,7 @@ impl AsRef<[u8]> for Upload {
 /// Reads `body` to its end. Memory is taken as bytes arrive, so announcing a large body reserves nothing.
 ///
 /// # Errors
-/// The gRPC and HTTP status if the body is malformed, too slow, too large, or beyond the client's share of memory.
+/// The gRPC and HTTP status if the body is malformed, too slow, too large, or beyond the client's quota of memory.
 pub(crate) async fn read(
     mut body: RequestBody,
     refusal: &Refusal,

@@ -82,7 +82,7 @@ async fn connect(uri: Uri) -> io::Result<BackendStream> {
     stream.set_zero_linger()?;
     Ok(BackendStream {
         stream: TokioIo::new(stream),
-        is_deaf: false,
+        has_stopped_reading: false,
     })
 }
 
@@ -98,7 +98,7 @@ fn too_slow(limit: Duration) -> String {
 pub(crate) struct BackendStream {
     stream: TokioIo<TcpStream>,
     /// The backend has stopped reading.
-    is_deaf: bool,
+    has_stopped_reading: bool,
 }
 
 impl BackendStream {
@@ -106,7 +106,7 @@ impl BackendStream {
     fn written(&mut self, result: Poll<io::Result<usize>>, length: usize) -> Poll<io::Result<usize>> {
         match result {
             Poll::Ready(Err(error)) if has_closed(&error) => {
-                self.is_deaf = true;
+                self.has_stopped_reading = true;
                 Poll::Ready(Ok(length))
             }
             other => other,
@@ -144,7 +144,7 @@ impl Write for BackendStream {
         context: &mut Context<'_>,
         bytes: &[u8],
     ) -> Poll<io::Result<usize>> {
-        if self.is_deaf {
+        if self.has_stopped_reading {
             return Poll::Ready(Ok(bytes.len()));
         }
         let result = Pin::new(&mut self.stream).poll_write(context, bytes);
@@ -169,7 +169,7 @@ impl Write for BackendStream {
         parts: &[io::IoSlice<'_>],
     ) -> Poll<io::Result<usize>> {
         let length = parts.iter().map(|part| part.len()).sum();
-        if self.is_deaf {
+        if self.has_stopped_reading {
             return Poll::Ready(Ok(length));
         }
         let result = Pin::new(&mut self.stream).poll_write_vectored(context, parts);

@@ -181,7 +181,7 @@ async fn what_is_not_answered_when_the_drain_is_over_is_unavailable() {
 }
 
 #[tokio::test]
-async fn one_call_too_many_is_unavailable_and_its_place_is_given_back() {
+async fn one_call_too_many_is_unavailable_and_its_slot_is_given_back() {
     let gateway = Gateway::start_with(|settings| settings.max_calls = 1).await;
     let mut caller = Caller::connect(gateway.address).await;
     let mut first = caller.call("/a.B/C", &[]).await;

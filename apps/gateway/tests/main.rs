@@ -2,7 +2,7 @@
 
 mod bounds;
 mod endings;
-mod shares;
+mod quotas;
 mod sockets;
 mod support;
 #[cfg(feature = "tls")]

@@ -88,7 +88,7 @@ impl Caller {
                 .headers_mut()
                 .insert(name, value.parse().expect("a value"));
         }
-        let mut requests = soon("a place for a call", self.requests.clone().ready())
+        let mut requests = soon("a slot for a call", self.requests.clone().ready())
             .await
             .expect("open");
         let (response, request) = requests.send_request(request, false).expect("sent");

@@ -1,4 +1,4 @@
-//! Tests that one client gets only its share, and that incomplete calls stay in the gateway.
+//! Tests that one client gets only its quota, and that incomplete calls stay in the gateway.
 
 use std::time::Duration;
 
@@ -141,7 +141,7 @@ async fn an_unfinished_head_or_body_is_closed_long_before_an_idle_connection() {
 }
 
 #[tokio::test]
-async fn a_body_beyond_the_memory_share_is_refused_and_frees_its_memory() {
+async fn a_body_beyond_the_memory_quota_is_refused_and_frees_its_memory() {
     let gateway = Gateway::start_with(|settings| settings.max_upload_bytes = 100_000).await;
     let mut caller = Caller::connect(gateway.address).await;
     assert_eq!(
@@ -171,7 +171,7 @@ async fn an_oversized_body_is_refused_without_the_backend() {
 
 #[tokio::test]
 async fn stalled_streams_leave_the_connection_window_to_other_calls() {
-    // Each address has one turn. Its first stream keeps it, so nobody reads the others.
+    // Each address has one permit. Its first stream keeps it, so nobody reads the others.
     let gateway = Gateway::start_with(|settings| {
         settings.trusted_proxies = "127.0.0.1".parse().expect("an address");
         settings.max_calls_per_address = 8;

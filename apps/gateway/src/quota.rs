@@ -1,4 +1,5 @@
-//! Shares a limited resource among clients: connections, calls, or bytes of uploads.
+//! A counting semaphore with a quota for each client. It limits connections, calls, or bytes of uploads, and never
+//! waits.
 //!
 //! A client gets more only while it has less than is still free. So each greedy client leaves at least half of the
 //! rest to others, however small the resource is.
@@ -11,8 +12,8 @@ use std::{
 
 use crate::address::Client;
 
-/// All clients of one IPv6 /48 network together get this many shares.
-pub(crate) const SHARES_PER_SITE: u32 = 2;
+/// All clients of one IPv6 /48 network together get this many quotas.
+pub(crate) const QUOTAS_PER_SITE: u32 = 2;
 
 /// A client, or the IPv6 /48 network around it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -21,11 +22,11 @@ pub(crate) enum Holder {
     Site(Ipv6Addr),
 }
 
-/// The holders that a client's use counts for, each with its number of shares.
+/// The holders that a client's use counts for, each with its number of quotas.
 fn holders(client: Option<Client>) -> impl Iterator<Item = (Holder, usize)> {
     let site = client
         .and_then(Client::site)
-        .map(|site| (Holder::Site(site), SHARES_PER_SITE as usize));
+        .map(|site| (Holder::Site(site), QUOTAS_PER_SITE as usize));
     client
         .map(|client| (Holder::Client(client), 1))
         .into_iter()
@@ -62,7 +63,7 @@ impl Pool {
         }
     }
 
-    /// Takes one unit, if the client's share allows it.
+    /// Takes one unit, if the client's quota allows it.
     pub(crate) fn take(&self, client: Option<Client>) -> Option<Permit> {
         let mut permit = self.permit(client);
         permit.grow(1).then_some(permit)
@@ -82,16 +83,16 @@ pub(crate) struct Permit {
 }
 
 impl Permit {
-    /// Takes more units. Returns `false` and takes none if the client's share does not allow it.
+    /// Takes more units. Returns `false` and takes none if the client's quota does not allow it.
     pub(crate) fn grow(&mut self, units: usize) -> bool {
         let mut counts = self.pool.lock();
         if units > counts.free {
             return false;
         }
         let client = self.client.filter(|_| units > 0);
-        for (holder, shares) in holders(client) {
+        for (holder, quotas) in holders(client) {
             let used = counts.used.get(&holder).copied().unwrap_or(0);
-            if used >= counts.free || used + units > counts.client_max.saturating_mul(shares) {
+            if used >= counts.free || used + units > counts.client_max.saturating_mul(quotas) {
                 return false;
             }
         }
@@ -131,7 +132,7 @@ mod tests {
     }
 
     #[test]
-    fn the_clients_of_one_ipv6_site_get_two_shares_together() {
+    fn the_clients_of_one_ipv6_site_get_two_quotas_together() {
         let pool = Pool::new(100, 10);
         let take = |site, subnet| {
             pool.take(Some(

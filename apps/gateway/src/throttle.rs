@@ -1,0 +1,276 @@
+//! Limits how much of the backend's time one client gets. Start at `Throttle::acquire`.
+//!
+//! Each client has a semaphore and a leaky bucket. The semaphore limits how many of its calls wait for the backend at
+//! once; the rest wait here. The bucket fills with *wasted* calls: those that a rate limit refuses, or that the client
+//! cancels before the response. While its level is high, the client is *throttled*: each of its calls is delayed.
+//!
+//! An IPv6 /48 network has both too, of twice the size. So a new /64 for each call gains little.
+
+use std::{
+    collections::HashMap,
+    sync::{Arc, Mutex, MutexGuard, PoisonError},
+    time::Duration,
+};
+
+use tokio::{
+    sync::{Mutex as FairMutex, OwnedSemaphorePermit, Semaphore},
+    time::{Instant, sleep},
+};
+
+use crate::{
+    address::Client,
+    quota::{Holder, QUOTAS_PER_SITE},
+};
+
+/// What one wasted call adds to the level. So a client may waste two calls a second for ever.
+const LEVEL_PER_CALL: Duration = Duration::from_millis(500);
+/// The level above which a client is throttled: 50 wasted calls in a row.
+const THROTTLED_ABOVE: Duration = Duration::from_secs(25);
+/// The highest level. A client is back to normal five seconds after its last wasted call.
+const LEVEL_MAX: Duration = Duration::from_secs(30);
+/// The pause before each call of a throttled client, one call after another.
+const THROTTLED_PAUSE: Duration = Duration::from_millis(20);
+/// Added to that pause for each byte of the request: 4 MB a second.
+const THROTTLED_PAUSE_PER_BYTE: Duration = Duration::from_nanos(250);
+/// How long a throttled client waits for a refusal. This keeps a retry loop from crowding out others at its address.
+const REFUSAL_DELAY: Duration = Duration::from_millis(500);
+/// The smallest table that is searched for unused entries.
+const SWEEP_FROM: usize = 1024;
+
+/// The limiters of all clients that have a call, or whose bucket is not empty.
+#[derive(Debug)]
+pub(crate) struct Throttle {
+    permits_per_client: usize,
+    table: Mutex<Table>,
+}
+
+#[derive(Debug, Default)]
+struct Table {
+    limiters: HashMap<Holder, Arc<Limiter>>,
+    sweep_at: usize,
+}
+
+/// The state of one client or site.
+#[derive(Debug)]
+struct Limiter {
+    semaphore: Arc<Semaphore>,
+    throttled_queue: FairMutex<()>,
+    waste: LeakyBucket,
+}
+
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+/// A leaky bucket whose level is the time that it needs to drain.
+#[derive(Debug)]
+struct LeakyBucket {
+    empty_at: Mutex<Instant>,
+}
+
+impl LeakyBucket {
+    fn new() -> LeakyBucket {
+        LeakyBucket {
+            empty_at: Mutex::new(Instant::now()),
+        }
+    }
+
+    fn level(&self) -> Duration {
+        lock(&self.empty_at).duration_since(Instant::now())
+    }
+
+    fn add(&self, amount: Duration) {
+        let (now, mut empty_at) = (Instant::now(), lock(&self.empty_at));
+        *empty_at = (now.max(*empty_at) + amount).min(now + LEVEL_MAX);
+    }
+}
+
+impl Limiter {
+    fn is_throttled(&self) -> bool {
+        self.waste.level() > THROTTLED_ABOVE
+    }
+}
+
+impl Throttle {
+    pub(crate) fn new(permits_per_client: usize) -> Throttle {
+        Throttle {
+            permits_per_client,
+            table: Mutex::default(),
+        }
+    }
+
+    /// Waits until `client` may send a request of `bytes` to the backend.
+    pub(crate) async fn acquire(&self, client: Client, bytes: u64) -> InFlightCall {
+        let own = self.enter(Holder::Client(client), 1).await;
+        let site = match client.site() {
+            Some(site) => Some(self.enter(Holder::Site(site), QUOTAS_PER_SITE).await),
+            None => None,
+        };
+        let permits = Permits { own, site };
+        if permits.is_throttled() {
+            // The throttled clients of one site wait in one queue.
+            let widest = permits.site.as_ref().unwrap_or(&permits.own);
+            let _first = widest.limiter.throttled_queue.lock().await;
+            if permits.is_throttled() {
+                sleep(THROTTLED_PAUSE + THROTTLED_PAUSE_PER_BYTE * u32::try_from(bytes).unwrap_or(u32::MAX))
+                    .await;
+            }
+        }
+        InFlightCall {
+            permits,
+            is_wasted: true,
+        }
+    }
+
+    async fn enter(&self, holder: Holder, quotas: u32) -> LimiterPermit {
+        let limiter = self.limiter(holder, quotas);
+        let permit = limiter.semaphore.clone().acquire_owned().await;
+        LimiterPermit {
+            limiter,
+            _permit: permit.expect("the semaphore is never closed"),
+        }
+    }
+
+    fn limiter(&self, holder: Holder, quotas: u32) -> Arc<Limiter> {
+        let mut table = lock(&self.table);
+        if table.limiters.len() >= table.sweep_at {
+            table
+                .limiters
+                .retain(|_, limiter| Arc::strong_count(limiter) > 1 || !limiter.waste.level().is_zero());
+            table.sweep_at = SWEEP_FROM.max(2 * table.limiters.len());
+        }
+        let limiter = table.limiters.entry(holder).or_insert_with(|| {
+            Arc::new(Limiter {
+                semaphore: Arc::new(Semaphore::new(self.permits_per_client * quotas as usize)),
+                throttled_queue: FairMutex::default(),
+                waste: LeakyBucket::new(),
+            })
+        });
+        limiter.clone()
+    }
+}
+
+/// One of a limiter's permits.
+struct LimiterPermit {
+    limiter: Arc<Limiter>,
+    _permit: OwnedSemaphorePermit,
+}
+
+/// A call's permits from the limiter of its client, and from that of its site.
+struct Permits {
+    own: LimiterPermit,
+    site: Option<LimiterPermit>,
+}
+
+impl Permits {
+    fn is_throttled(&self) -> bool {
+        self.own.limiter.is_throttled() || self.site.as_ref().is_some_and(|site| site.limiter.is_throttled())
+    }
+
+    fn count_wasted_call(&self) {
+        // A client that is throttled already costs its site nothing, so one client alone cannot slow its neighbours.
+        if let Some(site) = self.site.as_ref().filter(|_| !self.own.limiter.is_throttled()) {
+            site.limiter.waste.add(LEVEL_PER_CALL / QUOTAS_PER_SITE);
+        }
+        self.own.limiter.waste.add(LEVEL_PER_CALL);
+    }
+}
+
+/// A call that waits for the backend's response head. Dropping it counts the call as wasted.
+pub(crate) struct InFlightCall {
+    permits: Permits,
+    is_wasted: bool,
+}
+
+impl InFlightCall {
+    /// Releases the permits, and waits until the response may go to the client.
+    pub(crate) async fn finish(mut self, is_rate_limited: bool) {
+        self.is_wasted = is_rate_limited;
+        let is_delayed = is_rate_limited && self.permits.is_throttled();
+        drop(self);
+        if is_delayed {
+            sleep(REFUSAL_DELAY).await;
+        }
+    }
+}
+
+impl Drop for InFlightCall {
+    fn drop(&mut self) {
+        if self.is_wasted {
+            self.permits.count_wasted_call();
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::net::IpAddr;
+
+    use tokio::time::{advance, timeout};
+
+    use super::*;
+
+    fn client(number: u32) -> Client {
+        IpAddr::from(number.to_be_bytes()).into()
+    }
+
+    /// Makes one call and returns its delay on the test's paused clock.
+    async fn delay(throttle: &Throttle, number: u32, is_rate_limited: bool) -> Duration {
+        let start = Instant::now();
+        throttle
+            .acquire(client(number), 0)
+            .await
+            .finish(is_rate_limited)
+            .await;
+        start.elapsed()
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn only_a_client_that_keeps_being_refused_is_throttled_until_it_stops() {
+        let throttle = Throttle::new(1);
+        for _ in 0..=50 {
+            assert!(delay(&throttle, 1, true).await.is_zero());
+            assert!(delay(&throttle, 2, false).await.is_zero());
+        }
+        assert_eq!(delay(&throttle, 1, true).await, THROTTLED_PAUSE + REFUSAL_DELAY);
+        assert_eq!(delay(&throttle, 1, false).await, THROTTLED_PAUSE);
+        assert!(delay(&throttle, 2, true).await.is_zero());
+        advance(LEVEL_MAX - THROTTLED_ABOVE).await;
+        assert!(delay(&throttle, 1, false).await.is_zero());
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn cancelling_calls_does_not_avoid_being_throttled() {
+        let throttle = Throttle::new(1);
+        for _ in 0..100 {
+            drop(throttle.acquire(client(1), 0).await);
+        }
+        assert_eq!(delay(&throttle, 1, false).await, THROTTLED_PAUSE);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_client_waits_only_for_its_own_calls_and_idle_clients_are_forgotten() {
+        let throttle = Throttle::new(1);
+        let _running = throttle.acquire(client(0), 0).await;
+        for number in 1..5_000 {
+            assert!(delay(&throttle, number, false).await.is_zero());
+        }
+        assert!(lock(&throttle.table).limiters.len() <= SWEEP_FROM);
+        assert!(timeout(LEVEL_MAX, throttle.acquire(client(0), 0)).await.is_err());
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_site_is_throttled_by_the_waste_of_many_networks_but_not_by_that_of_one() {
+        let network = |site, subnet| IpAddr::from([0x2001, 0xdb8, site, subnet, 0, 0, 0, 1_u16]).into();
+        let throttle = Throttle::new(1);
+        for subnet in 0..200 {
+            drop(throttle.acquire(network(1, subnet), 0).await);
+            drop(throttle.acquire(network(2, 0), 0).await);
+        }
+        for (site, expected) in [(1, THROTTLED_PAUSE), (2, Duration::ZERO)] {
+            let start = Instant::now();
+            throttle.acquire(network(site, 999), 0).await.finish(false).await;
+            assert_eq!(start.elapsed(), expected);
+        }
+    }
+}
