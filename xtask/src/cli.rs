@@ -232,7 +232,7 @@ pub(crate) struct RequirementsArguments {
     cargo xtask sim backend --seeds 1..20000 --shards 16    more seeds, on 16 shards\n  \
     cargo xtask sim backend --replay 42                     replay one seed and print every event\n  \
     cargo xtask sim backend --bug pages-cached              plant a bug: it must be found\n  \
-    cargo xtask sim mutants topics-not-held                 patch a bug into a copy of the code: it must be found\n  \
+    cargo xtask sim mutants topics-not-locked               patch a bug into a copy of the code: it must be found\n  \
     cargo xtask sim conversation                            conversations of 2, 3, 4, 7 and 10, with Byzantine members\n  \
     cargo xtask sim conversation --members 7 --byzantine 2  seven members, two of them Byzantine\n  \
     cargo xtask sim conversation --members 4 --byzantine 2  beyond the fault threshold: honest members must still follow the rules\n\n\

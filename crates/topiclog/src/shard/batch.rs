@@ -11,8 +11,8 @@ use conclave_sql::SqlError;
 use super::{
     Shard, associations, conditions,
     decide::{self, Decided, Deciding, Undecided},
-    holds::{self, Transaction},
     ids::Allocation,
+    locks::{self, Transaction},
     queue::{Item, Waiting, topics_of},
     rows::{self, Found},
 };
@@ -108,8 +108,11 @@ impl<P: ObjectPlatform> Shard<P> {
             !matches!(state.found.get(&key), Some(Found::Stored(_)))
         };
         let fresh = topics_of(content.envelopes.iter().filter(is_new));
-        let is_held = |topic| self.commit.holds.borrow().is_held(&holds::Key::Topic(topic));
-        assert!(!fresh.iter().cloned().any(is_held), "a held topic must not grow");
+        let is_locked = |topic| self.commit.locks.borrow().is_locked(&locks::Key::Topic(topic));
+        assert!(
+            !fresh.iter().cloned().any(is_locked),
+            "a locked topic must not grow"
+        );
         if let Some(refusal) = conditions::check(self.platform.sql(), content, &fresh)? {
             return Ok(Err(refusal.status));
         }

@@ -1,5 +1,5 @@
-//! The commit loop. It writes all of a shard's new envelopes, except those that a decided cross-shard publish applies
-//! to topics it has locked. Start at `run_commit_loop`.
+//! The commit loop: a single writer with group commit. It writes all of a shard's new envelopes, except those that a
+//! decided cross-shard publish applies to topics it has locked. Start at `run_commit_loop`.
 //!
 //! The loop takes the queued publishes as a batch, finds the new envelopes, allocates ids and inserts the rows in one
 //! transaction. Once that is durable, it notifies subscribers and responds. The next batch collects meanwhile; there is
@@ -29,7 +29,7 @@ use super::{
     Shard,
     batch::{Batch, Committed, Outcome, decisions_of},
     decide::{Deciding, Undecided},
-    holds::{Holds, Transaction},
+    locks::{LockTable, Transaction},
     participate::busy_answer,
     queue::{Content, Item, Next, Queue, Waiting},
     rows::Found,
@@ -40,16 +40,16 @@ use crate::{placement::Placement, platform::ObjectPlatform, status};
 #[derive(Debug, Default)]
 pub(super) struct Commit {
     pub(super) queue: RefCell<Queue>,
-    pub(super) holds: RefCell<Holds>,
+    pub(super) locks: RefCell<LockTable>,
     is_running: Cell<bool>,
     /// Set when writes were lost. Memory may then differ from storage until the platform restarts the object.
     is_broken: Cell<bool>,
 }
 
 impl Commit {
-    pub(super) fn new(holds: Holds) -> Self {
+    pub(super) fn new(locks: LockTable) -> Self {
         Self {
-            holds: RefCell::new(holds),
+            locks: RefCell::new(locks),
             ..Self::default()
         }
     }
@@ -139,7 +139,7 @@ impl<P: ObjectPlatform> Shard<P> {
 
     /// Releases a transaction's locks and retries the items that waited for them.
     pub(super) fn release(self: &Rc<Self>, transaction: Transaction) {
-        self.commit.holds.borrow_mut().release(transaction);
+        self.commit.locks.borrow_mut().release(transaction);
         self.usage.prepared.borrow_mut().remove(&transaction);
         self.commit.queue.borrow_mut().unpark();
         self.run_commit_loop();
@@ -182,7 +182,7 @@ impl<P: ObjectPlatform> Shard<P> {
         self.platform.spawn(async move {
             let running = Running(&shard.commit.is_running);
             while !shard.commit.is_broken.get() {
-                let next = shard.commit.queue.borrow_mut().next(&shard.commit.holds.borrow());
+                let next = shard.commit.queue.borrow_mut().next(&shard.commit.locks.borrow());
                 match next {
                     Next::Nothing => break,
                     Next::Prepare(preparing) => shard.prepare_now(preparing),
@@ -287,7 +287,7 @@ impl<P: ObjectPlatform> Shard<P> {
         // Update memory before the next await. All later output then reflects the commit and waits until it is durable.
         self.close_finished();
         for (transaction, decision) in decisions {
-            self.ids.hold(transaction, decision.ids);
+            self.ids.keep_open(transaction, decision.ids);
             self.coordinator.decided(transaction, decision);
             self.arm();
         }

@@ -34,7 +34,7 @@ use super::{
     commit::outcome_unknown,
     conditions::{NO_INDEX, Refusal},
     decide::{self, Deciding, Local, Undecided},
-    holds::Transaction,
+    locks::Transaction,
     participate::transaction_of,
     parts::{Parts, offsets, receipts},
     queue::{Content, Item},
@@ -198,13 +198,13 @@ impl<P: ObjectPlatform> Shard<P> {
     fn make_room(&self, bytes: usize) -> Result<(), Status> {
         let coordinator = &self.coordinator;
         let count = coordinator.undecided.borrow().len() + coordinator.decisions.borrow().len();
-        let held = coordinator.bytes.get();
-        if count >= COORDINATED_MAX || (held > 0 && held + bytes > COORDINATED_BYTES_MAX) {
+        let used_bytes = coordinator.bytes.get();
+        if count >= COORDINATED_MAX || (used_bytes > 0 && used_bytes + bytes > COORDINATED_BYTES_MAX) {
             return Err(Status::unavailable(
                 "this shard coordinates too many publishes; nothing was stored",
             ));
         }
-        coordinator.bytes.set(held + bytes);
+        coordinator.bytes.set(used_bytes + bytes);
         Ok(())
     }
 
@@ -228,13 +228,13 @@ impl<P: ObjectPlatform> Shard<P> {
     ) -> Result<StoreResponse, Status> {
         // This transaction keeps the local topics locked across both attempts.
         let home = self.begin()?;
-        let result = self.run_held(home, &parts, expected_router_instance).await;
+        let result = self.run_locked(home, &parts, expected_router_instance).await;
         self.coordinator.undecided.borrow_mut().remove(&home);
         self.release(home);
         result
     }
 
-    async fn run_held(
+    async fn run_locked(
         self: &Rc<Self>,
         home: Transaction,
         parts: &Parts,

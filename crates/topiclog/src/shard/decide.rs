@@ -1,5 +1,5 @@
-//! The decision of a cross-shard publish. One local transaction stores the coordinator's rows and a record of what each
-//! participant must apply. After that, the publish is committed and survives any failure.
+//! The commit point of a two-phase commit. One local transaction stores the coordinator's rows and its *decision*: a
+//! record of what each participant must apply. After that, the cross-shard publish survives any failure.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -11,7 +11,7 @@ use conclave_sql::{Sql, SqlError, Value};
 use futures_channel::oneshot;
 use prost::Message as _;
 
-use super::holds::Transaction;
+use super::locks::Transaction;
 use crate::Configuration;
 
 pub(super) const TABLE: &str =

@@ -1,5 +1,5 @@
-//! Completes a decided cross-shard publish: applies it on all participants, deletes its record and closes its ids. If
-//! the first attempts fail, the alarm retries without limit. Start at `apply_everywhere`.
+//! The second phase of a two-phase commit: applies a decided publish on all participants, deletes its record and closes
+//! its ids. If the first attempts fail, the alarm retries without limit. Start at `apply_everywhere`.
 
 use std::rc::Rc;
 
@@ -12,7 +12,7 @@ use prost::Message as _;
 use super::{
     Shard,
     commit::{Running, outcome_unknown},
-    holds::Transaction,
+    locks::Transaction,
 };
 use crate::{platform::ObjectPlatform, status};
 

@@ -13,7 +13,7 @@ use conclave_proto::conclave::internal::v1::{
 use conclave_sql::{Sql, SqlError, Value};
 use prost::Message as _;
 
-use super::holds::Transaction;
+use super::locks::Transaction;
 use crate::{
     answer,
     platform::{CallError, ObjectName, ObjectPlatform},
@@ -55,7 +55,7 @@ struct State {
     call: u64,
     settled: bool,
     epoch: u64,
-    held: Option<IdRange>,
+    allocated: Option<IdRange>,
     /// The ids of decided cross-shard publishes that are not yet known to be applied on all shards.
     open: BTreeMap<Transaction, IdRange>,
     /// Incremented whenever the reported state changes.
@@ -117,12 +117,12 @@ impl<P: ObjectPlatform> Ids<P> {
     /// Closes the latest allocation. Call it once its ids are stored or will never be used.
     pub(super) fn release(&self) {
         let mut state = self.state.borrow_mut();
-        state.held = None;
+        state.allocated = None;
         state.revision += 1;
     }
 
     /// Keeps the ids of a decided publish open until [`Ids::close`].
-    pub(super) fn hold(&self, transaction: Transaction, ids: Option<IdRange>) {
+    pub(super) fn keep_open(&self, transaction: Transaction, ids: Option<IdRange>) {
         let mut state = self.state.borrow_mut();
         state.open.extend(ids.map(|ids| (transaction, ids)));
         state.revision += 1;
@@ -250,7 +250,7 @@ impl<P: ObjectPlatform> Ids<P> {
                 return Err(Status::internal("an allocation answer gives no ids"));
             }
             let last = response.first + u64::from(count) - 1;
-            state.held = Some(IdRange {
+            state.allocated = Some(IdRange {
                 first: response.first,
                 last,
             });
@@ -268,7 +268,12 @@ impl<P: ObjectPlatform> Ids<P> {
             incarnation: state.incarnation,
             call: state.call,
             settled: state.settled,
-            open: state.held.iter().chain(state.open.values()).copied().collect(),
+            open: state
+                .allocated
+                .iter()
+                .chain(state.open.values())
+                .copied()
+                .collect(),
             epoch: state.epoch,
             revision: state.revision,
         }

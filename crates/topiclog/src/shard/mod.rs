@@ -2,7 +2,7 @@
 //!
 //! - [`commit`]: the loop that writes envelopes, using `queue`, `batch` and `rows`. Start here;
 //! - [`coordinate`], [`participate`]: the two sides of a cross-shard publish, using `decide`, `finish` and `prepared`;
-//! - `holds`, `conditions`: locks and precondition checks;
+//! - `locks`, `conditions`: locks and precondition checks;
 //! - `recover`: recovery and the alarm; [`retention`]: deletes expired envelopes;
 //! - `operator`: measures and deletes topics for the operator;
 //! - `archiving`: moves old bodies to the archive, and loads them for reads;
@@ -26,10 +26,10 @@ mod conditions;
 pub mod coordinate;
 mod decide;
 mod finish;
-mod holds;
 mod ids;
 mod interests;
 mod joined;
+mod locks;
 mod lookup;
 mod messages;
 pub(crate) mod operator;
@@ -117,7 +117,7 @@ impl<P: ObjectPlatform> Shard<P> {
         Ok(Rc::new(Self {
             ids: ids::Ids::new(platform.clone(), index, restored.open),
             times: times::Times::load(platform.sql(), platform.now_ns())?,
-            commit: commit::Commit::new(restored.holds),
+            commit: commit::Commit::new(restored.locks),
             coordinator: coordinate::Coordinator::new(restored.decisions),
             participant: participate::Participant::new(restored.prepared),
             alarm: recover::Alarm::default(),

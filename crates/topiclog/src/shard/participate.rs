@@ -1,5 +1,5 @@
-//! The participant's side of a cross-shard publish: `prepare`, then `apply` or `abort`. If neither arrives, the
-//! participant asks the coordinator for the outcome.
+//! The participant in the two-phase commit of a cross-shard publish: `prepare`, then `apply` or `abort`. If neither
+//! arrives, the participant asks the coordinator for the outcome.
 //!
 //! A prepared part is durable and locks its topics and claims, so it can always be applied. Only the coordinator can
 //! end it; the participant never times out.
@@ -27,8 +27,8 @@ use super::{
     batch::Fresh,
     commit::{outcome_unknown, parse_callers},
     conditions, decide,
-    holds::{Key, Transaction},
-    prepared::{self, Held},
+    locks::{Key, Transaction},
+    prepared::{self, PreparedPart},
     queue::{Content, Item, Preparing, topics_of},
     rows,
 };
@@ -42,12 +42,12 @@ pub const PREPARED_BYTES_MAX: u64 = 64 << 20;
 /// The transactions prepared on this shard.
 #[derive(Debug, Default)]
 pub(super) struct Participant {
-    prepared: RefCell<BTreeMap<Transaction, Held>>,
+    prepared: RefCell<BTreeMap<Transaction, PreparedPart>>,
     is_asking: Cell<bool>,
 }
 
 impl Participant {
-    pub(super) fn new(prepared: BTreeMap<Transaction, Held>) -> Self {
+    pub(super) fn new(prepared: BTreeMap<Transaction, PreparedPart>) -> Self {
         Self {
             prepared: RefCell::new(prepared),
             is_asking: Cell::new(false),
@@ -60,9 +60,9 @@ impl Participant {
 
     fn has_room_for(&self, bytes: u64) -> bool {
         let prepared = self.prepared.borrow();
-        let held: u64 = prepared.values().map(|held| held.bytes).sum();
+        let used_bytes: u64 = prepared.values().map(|part| part.bytes).sum();
         prepared.is_empty()
-            || (prepared.len() < PREPARED_TRANSACTIONS_MAX && held + bytes <= PREPARED_BYTES_MAX)
+            || (prepared.len() < PREPARED_TRANSACTIONS_MAX && used_bytes + bytes <= PREPARED_BYTES_MAX)
     }
 }
 
@@ -90,14 +90,14 @@ impl<P: ObjectPlatform> Shard<P> {
         transaction: Transaction,
         content: Content,
         wait: bool,
-        is_home: bool,
+        is_coordinator: bool,
     ) -> Result<PrepareResponse, Status> {
         let (reply, outcome) = oneshot::channel();
         self.enqueue(Item::Prepare(Preparing {
             transaction,
             content,
             wait,
-            is_home,
+            is_coordinator,
             reply,
         }))?;
         outcome.await.unwrap_or_else(|_| {
@@ -112,12 +112,12 @@ impl<P: ObjectPlatform> Shard<P> {
         let Preparing {
             transaction,
             content,
-            is_home,
+            is_coordinator,
             reply,
             ..
         } = preparing;
-        let outcome = self.try_prepare(transaction, content, is_home);
-        if reply.send(outcome).is_err() && is_home {
+        let outcome = self.try_prepare(transaction, content, is_coordinator);
+        if reply.send(outcome).is_err() && is_coordinator {
             self.release(transaction);
         }
     }
@@ -126,7 +126,7 @@ impl<P: ObjectPlatform> Shard<P> {
         self: &Rc<Self>,
         transaction: Transaction,
         content: Content,
-        is_home: bool,
+        is_coordinator: bool,
     ) -> Result<PrepareResponse, Status> {
         let sql = self.platform.sql();
         let mut found = Vec::with_capacity(content.envelopes.len());
@@ -149,7 +149,7 @@ impl<P: ObjectPlatform> Shard<P> {
             };
             found.push(Found { stored });
         }
-        if self.commit.holds.borrow().has_holder(transaction) {
+        if self.commit.locks.borrow().has_holder(transaction) {
             // A duplicate's topic is not locked. A decision that counts a deleted one as new could never be applied.
             let (kept, _) = prepared::read(sql, transaction).map_err(from_sql_error)?;
             return match kept.len() == fresh.len() {
@@ -171,7 +171,7 @@ impl<P: ObjectPlatform> Shard<P> {
         if fresh.is_empty() && claims.is_empty() && content.associations.is_empty() {
             return Ok(self.prepared_answer(found, false));
         }
-        let held = Held {
+        let part = PreparedPart {
             keys: topics
                 .into_iter()
                 .map(Key::Topic)
@@ -179,8 +179,8 @@ impl<P: ObjectPlatform> Shard<P> {
                 .collect(),
             bytes: fresh.iter().map(|envelope| envelope.body.len() as u64).sum(),
         };
-        if !is_home {
-            if !self.participant.has_room_for(held.bytes) {
+        if !is_coordinator {
+            if !self.participant.has_room_for(part.bytes) {
                 return Err(Status::unavailable(
                     "too many publishes are prepared on this shard; nothing was stored",
                 ));
@@ -193,20 +193,20 @@ impl<P: ObjectPlatform> Shard<P> {
             self.participant
                 .prepared
                 .borrow_mut()
-                .insert(transaction, held.clone());
+                .insert(transaction, part.clone());
             self.arm();
         }
         self.usage.prepared.borrow_mut().insert(transaction, charges);
-        self.commit.holds.borrow_mut().take(transaction, held.keys);
+        self.commit.locks.borrow_mut().acquire(transaction, part.keys);
         Ok(self.prepared_answer(found, true))
     }
 
-    fn prepared_answer(&self, found: Vec<Found>, holds: bool) -> PrepareResponse {
+    fn prepared_answer(&self, found: Vec<Found>, has_locks: bool) -> PrepareResponse {
         let earliest_ns = self.times.earliest_ns(self.platform.now_ns());
         PrepareResponse {
             outcome: Some(prepare_response::Outcome::Prepared(Prepared {
                 found,
-                holds,
+                holds: has_locks,
                 earliest_ns,
             })),
         }

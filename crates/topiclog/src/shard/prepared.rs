@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, HashSet};
 use conclave_proto::conclave::internal::v1::{Association, Claim, NewEnvelope, Retention};
 use conclave_sql::{Row, Sql, SqlError, Value};
 
-use super::holds::{Key, Transaction};
+use super::locks::{Key, Transaction};
 
 pub(super) const TABLE: &str = "CREATE TABLE prepared (
     tx BLOB NOT NULL,
@@ -39,30 +39,30 @@ const INSERT: &str = "INSERT INTO prepared \
 
 /// A prepared transaction's locks and size on this shard.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(super) struct Held {
+pub(super) struct PreparedPart {
     pub(super) keys: HashSet<Key>,
     pub(super) bytes: u64,
 }
 
 /// Loads the locks and size of every prepared transaction.
-pub(super) fn load(sql: &impl Sql) -> Result<BTreeMap<Transaction, Held>, SqlError> {
-    let mut held: BTreeMap<Transaction, Held> = BTreeMap::new();
+pub(super) fn load(sql: &impl Sql) -> Result<BTreeMap<Transaction, PreparedPart>, SqlError> {
+    let mut parts: BTreeMap<Transaction, PreparedPart> = BTreeMap::new();
     for row in sql.query("SELECT tx, topic, length(body) FROM prepared", &[])? {
-        let entry = held.entry(Transaction::from_bytes(row.array(0)?)).or_default();
+        let entry = parts.entry(Transaction::from_bytes(row.array(0)?)).or_default();
         entry.keys.insert(Key::Topic(row.blob(1)?));
         entry.bytes += row.unsigned(2)?;
     }
     for row in sql.query("SELECT tx, key FROM prepared_claim", &[])? {
-        let entry = held.entry(Transaction::from_bytes(row.array(0)?)).or_default();
+        let entry = parts.entry(Transaction::from_bytes(row.array(0)?)).or_default();
         entry.keys.insert(Key::Claim(row.blob(1)?));
     }
     for row in sql.query("SELECT DISTINCT tx FROM prepared_association", &[])? {
-        held.entry(Transaction::from_bytes(row.array(0)?)).or_default();
+        parts.entry(Transaction::from_bytes(row.array(0)?)).or_default();
     }
     let mut locked = HashSet::new();
-    if !held
+    if !parts
         .values()
-        .flat_map(|held| &held.keys)
+        .flat_map(|part| &part.keys)
         .all(|key| locked.insert(key))
     {
         return Err(SqlError::Shape {
@@ -71,7 +71,7 @@ pub(super) fn load(sql: &impl Sql) -> Result<BTreeMap<Transaction, Held>, SqlErr
             found: "shared by two prepared publishes",
         });
     }
-    Ok(held)
+    Ok(parts)
 }
 
 pub(super) fn insert(

@@ -3,9 +3,9 @@
 //! An item that needs a locked topic is *parked* until the lock is released. Later items that share a topic with it are
 //! parked too. So a publish to many topics cannot starve.
 //!
-//! Callers take turns by the amount of work (self-clocked fair queueing). An item's *turn* is its own work added to the
-//! turn of its caller's previous item, or to the turn now being served. The lowest turn goes first. So a small publish
-//! overtakes another caller's backlog, and one caller's publishes to a topic stay in arrival order.
+//! The order is self-clocked fair queueing between callers. An item's *finish tag* is its own work added to the tag of its
+//! caller's previous item, or to the *virtual time*: the tag now being served. The lowest tag goes first. So a small
+//! publish overtakes another caller's backlog, and one caller's publishes to a topic stay in arrival order.
 
 use std::collections::{BTreeMap, HashSet, VecDeque};
 
@@ -19,7 +19,7 @@ use futures_channel::oneshot;
 
 use super::{
     decide::{Deciding, Undecided},
-    holds::{Holds, Key, Transaction},
+    locks::{Key, LockTable, Transaction},
 };
 
 /// Maximum envelopes per batch. A single publish may exceed it.
@@ -39,7 +39,7 @@ const SHARED_BATCH_WORK_MAX: u64 = 256;
 /// Envelopes to store, with their preconditions, claims and associations.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Content {
-    /// Who is charged. The first one takes turns in the queue.
+    /// Who is charged. Fair queueing counts the work for the first one.
     pub(super) callers: Vec<CallerId>,
     pub(super) envelopes: Vec<NewEnvelope>,
     pub(super) preconditions: Vec<Precondition>,
@@ -88,7 +88,7 @@ pub(super) struct Preparing {
     /// Whether to wait for locked topics instead of answering Busy.
     pub(super) wait: bool,
     /// Whether this shard is the coordinator, which needs no prepared rows because it makes the decision.
-    pub(super) is_home: bool,
+    pub(super) is_coordinator: bool,
     pub(super) reply: oneshot::Sender<Result<PrepareResponse, Status>>,
 }
 
@@ -133,7 +133,7 @@ struct Entry {
     bytes: usize,
     caller: Option<CallerId>,
     work: u64,
-    turn: u64,
+    finish_tag: u64,
 }
 
 impl Entry {
@@ -173,8 +173,8 @@ pub(super) struct Queue {
     parked: VecDeque<Entry>,
     /// The topics and claims of the parked entries.
     wanted: HashSet<Key>,
-    /// The highest turn that has left `waiting`.
-    turn: u64,
+    /// The highest finish tag that has left `waiting`.
+    virtual_time: u64,
     bytes: usize,
 }
 
@@ -190,20 +190,25 @@ impl Queue {
             .map(CallerId::whole_site);
         let work = (item.envelopes() + bytes / BYTES_PER_WORK).max(1) as u64;
         let previous = self.waiting.iter().rfind(|entry| entry.caller == caller);
-        let turn = previous.map_or(0, |entry| entry.turn).max(self.turn) + work;
+        let finish_tag = previous
+            .map_or(0, |entry| entry.finish_tag)
+            .max(self.virtual_time)
+            + work;
         let entry = Entry {
             item,
             keys,
             bytes,
             caller,
             work,
-            turn,
+            finish_tag,
         };
         while self.is_full_for(&entry) {
             self.push_out_for(&entry)?;
         }
         self.bytes += bytes;
-        let place = self.waiting.partition_point(|earlier| earlier.turn <= turn);
+        let place = self
+            .waiting
+            .partition_point(|earlier| earlier.finish_tag <= finish_tag);
         self.waiting.insert(place, entry);
         Ok(())
     }
@@ -241,11 +246,11 @@ impl Queue {
     }
 
     /// Takes the next batch or prepare, and parks blocked entries.
-    pub(super) fn next(&mut self, holds: &Holds) -> Next {
+    pub(super) fn next(&mut self, locks: &LockTable) -> Next {
         let (mut batch, mut envelopes, mut bytes) = (Vec::new(), 0, 0);
         let (mut first_caller, mut is_shared, mut work) = (None, false, 0);
         while let Some(entry) = self.waiting.pop_front() {
-            let is_free = self.is_free(&entry, holds);
+            let is_free = self.is_free(&entry, locks);
             if let Item::Prepare(preparing) = entry.item {
                 if !is_free && preparing.wait {
                     self.park(Entry {
@@ -253,7 +258,7 @@ impl Queue {
                         ..entry
                     });
                 } else if batch.is_empty() {
-                    self.turn = self.turn.max(entry.turn);
+                    self.virtual_time = self.virtual_time.max(entry.finish_tag);
                     self.bytes -= entry.bytes;
                     return match is_free {
                         true => Next::Prepare(preparing),
@@ -283,7 +288,7 @@ impl Queue {
                 self.waiting.push_front(entry);
                 break;
             }
-            self.turn = self.turn.max(entry.turn);
+            self.virtual_time = self.virtual_time.max(entry.finish_tag);
             envelopes += more;
             bytes += entry.bytes;
             self.bytes -= entry.bytes;
@@ -314,15 +319,15 @@ impl Queue {
         self.parked.retain(&mut keep);
     }
 
-    fn is_free(&self, entry: &Entry, holds: &Holds) -> bool {
+    fn is_free(&self, entry: &Entry, locks: &LockTable) -> bool {
         // A repeated prepare writes nothing. It must not wait for its own locks, because its coordinator may wait for it.
-        let is_repeated = matches!(&entry.item, Item::Prepare(one) if holds.has_holder(one.transaction));
-        let is_taken = |key: &Key| holds.is_held(key) || self.wanted.contains(key);
+        let is_repeated = matches!(&entry.item, Item::Prepare(one) if locks.has_holder(one.transaction));
+        let is_taken = |key: &Key| locks.is_locked(key) || self.wanted.contains(key);
         is_repeated || !entry.keys.iter().any(is_taken)
     }
 
     fn park(&mut self, entry: Entry) {
-        self.turn = self.turn.max(entry.turn);
+        self.virtual_time = self.virtual_time.max(entry.finish_tag);
         self.wanted.extend(entry.keys.iter().cloned());
         self.parked.push_back(entry);
     }

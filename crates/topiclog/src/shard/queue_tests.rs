@@ -38,14 +38,14 @@ fn prepare(number: u64, topics: &[&str], wait: bool) -> Item {
         transaction: transaction(number),
         content: content(topics, 1),
         wait,
-        is_home: false,
+        is_coordinator: false,
         reply: oneshot::channel().0,
     })
 }
 
 /// Describes the next work item. For a batch, lists the first topic of each publish.
-fn next(queue: &mut Queue, holds: &Holds) -> String {
-    match queue.next(holds) {
+fn next(queue: &mut Queue, locks: &LockTable) -> String {
+    match queue.next(locks) {
         Next::Nothing => "nothing".to_owned(),
         Next::Prepare(one) => format!("prepare {}", one.transaction.number),
         Next::Busy(one) => format!("busy {}", one.transaction.number),
@@ -58,13 +58,13 @@ fn next(queue: &mut Queue, holds: &Holds) -> String {
     }
 }
 
-fn holding(names: &[&str]) -> Holds {
-    let mut holds = Holds::default();
+fn locking(names: &[&str]) -> LockTable {
+    let mut locks = LockTable::default();
     let keys = names
         .iter()
         .map(|name| Key::Topic(Bytes::copy_from_slice(name.as_bytes())));
-    holds.take(transaction(99), keys.collect::<Vec<_>>());
-    holds
+    locks.acquire(transaction(99), keys.collect::<Vec<_>>());
+    locks
 }
 
 #[test]
@@ -80,8 +80,8 @@ fn a_batch_is_bounded_in_count_and_bytes_and_holds_at_least_one() {
     ] {
         assert!(queue.push(publish(content(&vec!["t"; envelopes], bytes))).is_ok());
     }
-    let holds = Holds::default();
-    let sizes: Vec<usize> = std::iter::from_fn(|| match queue.next(&holds) {
+    let locks = LockTable::default();
+    let sizes: Vec<usize> = std::iter::from_fn(|| match queue.next(&locks) {
         Next::Batch(items) => Some(items.len()),
         _ => None,
     })
@@ -91,23 +91,23 @@ fn a_batch_is_bounded_in_count_and_bytes_and_holds_at_least_one() {
 }
 
 #[test]
-fn a_full_queue_refuses_a_publish_and_counts_what_is_set_aside() {
+fn a_full_queue_refuses_a_publish_and_counts_what_is_parked() {
     let mut queue = Queue::default();
     assert!(
         queue.push(publish(content(&["t"], 40 << 20))).is_ok(),
         "an empty queue takes anything"
     );
     assert!(queue.push(publish(content(&["t"], 1))).is_err());
-    queue.next(&Holds::default());
+    queue.next(&LockTable::default());
     for _ in 0..QUEUE_PUBLISHES_MAX {
         assert!(queue.push(publish(content(&["t"], 1))).is_ok());
     }
-    assert_eq!(next(&mut queue, &holding(&["t"])), "nothing");
+    assert_eq!(next(&mut queue, &locking(&["t"])), "nothing");
     assert!(queue.push(publish(content(&["u"], 1))).is_err());
 }
 
 #[test]
-fn what_meets_a_held_topic_waits_and_blocks_nothing_else() {
+fn what_meets_a_locked_topic_waits_and_blocks_nothing_else() {
     let mut queue = Queue::default();
     for item in [
         publish(content(&["a"], 1)),
@@ -117,13 +117,13 @@ fn what_meets_a_held_topic_waits_and_blocks_nothing_else() {
     ] {
         assert!(queue.push(item).is_ok());
     }
-    let holds = holding(&["a"]);
+    let locks = locking(&["a"]);
     // The last publish waits too, because an earlier parked one needs its topic.
-    assert_eq!(next(&mut queue, &holds), "c");
-    assert_eq!(next(&mut queue, &holds), "nothing");
+    assert_eq!(next(&mut queue, &locks), "c");
+    assert_eq!(next(&mut queue, &locks), "nothing");
     assert!(queue.push(publish(content(&["b"], 1))).is_ok());
     queue.unpark();
-    assert_eq!(next(&mut queue, &Holds::default()), "a b b b");
+    assert_eq!(next(&mut queue, &LockTable::default()), "a b b b");
 }
 
 #[test]
@@ -138,13 +138,13 @@ fn a_prepare_comes_after_what_arrived_before_it_and_is_busy_only_where_it_does_n
     ] {
         assert!(queue.push(item).is_ok());
     }
-    let holds = holding(&["a"]);
+    let locks = locking(&["a"]);
     for expected in ["x", "prepare 1", "busy 2", "prepare 4", "nothing"] {
-        assert_eq!(next(&mut queue, &holds), expected);
+        assert_eq!(next(&mut queue, &locks), expected);
     }
     queue.forget(transaction(3));
     queue.unpark();
-    assert_eq!(next(&mut queue, &Holds::default()), "nothing");
+    assert_eq!(next(&mut queue, &LockTable::default()), "nothing");
     assert_eq!(queue.bytes, 0);
 }
 
@@ -163,7 +163,7 @@ fn a_small_publish_overtakes_a_backlog_and_does_not_share_its_batch() {
         assert!(queue.push(publish_by(name, count)).is_ok());
     }
     for expected in ["a b", "big", "big"] {
-        assert_eq!(next(&mut queue, &Holds::default()), expected);
+        assert_eq!(next(&mut queue, &LockTable::default()), expected);
     }
 }
 
@@ -173,7 +173,7 @@ fn small_publishes_cannot_starve_a_large_one() {
     assert!(queue.push(publish_by("big", 900)).is_ok());
     let served = (0..100).position(|_| {
         assert!(queue.push(publish_by("small", 100)).is_ok());
-        next(&mut queue, &Holds::default()) == "big"
+        next(&mut queue, &LockTable::default()) == "big"
     });
     assert_eq!(served, Some(8));
 }
@@ -185,13 +185,13 @@ fn a_full_queue_refuses_the_caller_that_filled_it() {
     assert!(queue.push(publish_by("other", 1)).is_ok());
     assert!(queue.push(publish_by("flood", 1)).is_err());
     assert_eq!(queue.waiting.len(), QUEUE_PUBLISHES_MAX);
-    assert!(next(&mut queue, &Holds::default()).starts_with("flood other"));
+    assert!(next(&mut queue, &LockTable::default()).starts_with("flood other"));
 }
 
 proptest! {
     // API-201
     #[test]
-    fn every_topic_keeps_the_order_of_arrival_whatever_is_held_and_freed(
+    fn every_topic_keeps_the_order_of_arrival_whatever_is_locked_and_released(
         script in proptest::collection::vec((0usize..4, 0usize..4, 0usize..6), 1..60),
     ) {
         const NAMES: [&str; 4] = ["a", "b", "c", "d"];
@@ -212,15 +212,15 @@ proptest! {
             }
             prop_assert!(queue.push(publish(both)).is_ok());
             match event {
-                0 | 1 => taken(queue.next(&holding(&[NAMES[event]]))),
+                0 | 1 => taken(queue.next(&locking(&[NAMES[event]]))),
                 2 => queue.unpark(),
-                3 => taken(queue.next(&holding(&[NAMES[one], NAMES[(one + 1) % 4]]))),
+                3 => taken(queue.next(&locking(&[NAMES[one], NAMES[(one + 1) % 4]]))),
                 _ => {}
             }
         }
         queue.unpark();
         loop {
-            let next = queue.next(&Holds::default());
+            let next = queue.next(&LockTable::default());
             if matches!(next, Next::Nothing) {
                 break;
             }

@@ -10,8 +10,8 @@ use conclave_sql::{Sql, SqlError};
 
 use super::{
     Shard, decide,
-    holds::{Holds, Transaction},
-    prepared::{self, Held},
+    locks::{LockTable, Transaction},
+    prepared::{self, PreparedPart},
     retention::Retention,
 };
 use crate::platform::ObjectPlatform;
@@ -32,9 +32,9 @@ pub(super) struct Alarm {
 /// In-memory state rebuilt from the tables after a restart.
 #[derive(Debug)]
 pub(super) struct Restored {
-    pub(super) prepared: BTreeMap<Transaction, Held>,
+    pub(super) prepared: BTreeMap<Transaction, PreparedPart>,
     pub(super) decisions: BTreeMap<Transaction, Decision>,
-    pub(super) holds: Holds,
+    pub(super) locks: LockTable,
     pub(super) open: BTreeMap<Transaction, IdRange>,
     pub(super) retention: Retention,
 }
@@ -43,9 +43,9 @@ pub(super) struct Restored {
 pub(super) fn restore(sql: &impl Sql) -> Result<Restored, SqlError> {
     let prepared = prepared::load(sql)?;
     let decisions = decide::load(sql)?;
-    let mut holds = Holds::default();
-    for (transaction, held) in &prepared {
-        holds.take(*transaction, held.keys.iter().cloned());
+    let mut locks = LockTable::default();
+    for (transaction, part) in &prepared {
+        locks.acquire(*transaction, part.keys.iter().cloned());
     }
     let open = decisions
         .iter()
@@ -54,7 +54,7 @@ pub(super) fn restore(sql: &impl Sql) -> Result<Restored, SqlError> {
     Ok(Restored {
         prepared,
         decisions,
-        holds,
+        locks,
         open,
         retention: Retention::load(sql)?,
     })

@@ -16,7 +16,7 @@ use conclave_limits::{CallerId, TokenBucket, rate_limited};
 use conclave_proto::conclave::internal::v1::{NewEnvelope, Retention};
 use conclave_sql::{Sql, SqlError, Value};
 
-use super::{Shard, holds::Transaction, recover::NS_PER_MS, retention::KEPT_HEAD_BYTES};
+use super::{Shard, locks::Transaction, recover::NS_PER_MS, retention::KEPT_HEAD_BYTES};
 use crate::{
     budgets::{DAY_MS, MIB, ROW_KEPT_MS, charged, halvings},
     platform::ObjectPlatform,

@@ -174,7 +174,7 @@ fn two_publishes_that_span_the_same_shards_in_opposite_order_both_end() {
 
 // API-201
 #[test]
-fn a_prepared_topic_holds_later_publishes_to_it_and_no_other() {
+fn a_prepared_topic_blocks_later_publishes_to_it_and_no_other() {
     let world = World::new(4);
     let groups = groups_on(&world, &[0, 2]);
     let other = group_on(&world, 2, 77);

@@ -323,7 +323,7 @@ fn a_prepared_part_outlives_restarts_and_is_released_when_its_coordinator_forgot
     world.crash(ObjectName::Shard(1));
     let held = world.start(publish(&world.client(), vec![message(&groups[1], "behind")]));
     world.settle();
-    assert!(held.take().is_none(), "the topic is held across the restart");
+    assert!(held.take().is_none(), "the topic is locked across the restart");
     world.without_faults();
     world.advance_ms(9_000);
     assert!(held.take().is_some_and(|answer| answer.is_ok()));

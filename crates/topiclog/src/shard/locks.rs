@@ -1,4 +1,4 @@
-//! In-memory locks ("holds") on the topics and claims of prepared cross-shard publishes.
+//! A shard's lock table: exclusive locks, in memory, on the topics and claims of prepared cross-shard publishes.
 
 use std::collections::{HashMap, HashSet};
 
@@ -58,16 +58,16 @@ impl Transaction {
 
 /// A shard's lock table.
 #[derive(Debug, Default)]
-pub(super) struct Holds {
+pub(super) struct LockTable {
     holder_by_key: HashMap<Key, Transaction>,
     holders: HashSet<Transaction>,
 }
 
-impl Holds {
-    pub(super) fn take(&mut self, transaction: Transaction, keys: impl IntoIterator<Item = Key>) {
+impl LockTable {
+    pub(super) fn acquire(&mut self, transaction: Transaction, keys: impl IntoIterator<Item = Key>) {
         for key in keys {
             let holder = self.holder_by_key.insert(key, transaction);
-            assert!(holder.is_none(), "two publishes must not hold the same key");
+            assert!(holder.is_none(), "two publishes must not lock the same key");
         }
         self.holders.insert(transaction);
     }
@@ -82,7 +82,7 @@ impl Holds {
         self.holders.contains(&transaction)
     }
 
-    pub(super) fn is_held(&self, key: &Key) -> bool {
+    pub(super) fn is_locked(&self, key: &Key) -> bool {
         self.holder_by_key.contains_key(key)
     }
 }
@@ -112,11 +112,11 @@ mod tests {
             number,
         };
         let key = |name: &'static str| Key::Topic(Bytes::from_static(name.as_bytes()));
-        let mut holds = Holds::default();
-        holds.take(transaction(1), [key("a"), key("b")]);
-        holds.take(transaction(2), [key("c"), Key::Claim(Bytes::from_static(b"a"))]);
-        holds.release(transaction(1));
-        assert!(!holds.is_held(&key("a")) && !holds.is_held(&key("b")));
-        assert!(holds.is_held(&key("c")) && holds.is_held(&Key::Claim(Bytes::from_static(b"a"))));
+        let mut locks = LockTable::default();
+        locks.acquire(transaction(1), [key("a"), key("b")]);
+        locks.acquire(transaction(2), [key("c"), Key::Claim(Bytes::from_static(b"a"))]);
+        locks.release(transaction(1));
+        assert!(!locks.is_locked(&key("a")) && !locks.is_locked(&key("b")));
+        assert!(locks.is_locked(&key("c")) && locks.is_locked(&Key::Claim(Bytes::from_static(b"a"))));
     }
 }
