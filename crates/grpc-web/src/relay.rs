@@ -21,7 +21,7 @@ pub enum Piece {
 
 /// The position of the next byte in the body.
 #[derive(Debug)]
-enum Place {
+enum State {
     /// In a frame header, with the number of bytes received. 0 means between two frames.
     Header([u8; HEADER_BYTES], usize),
     /// In a message, with the number of bytes remaining.
@@ -38,7 +38,7 @@ enum Place {
 #[derive(Debug)]
 pub struct FrameRelay {
     max_message_bytes: usize,
-    place: Place,
+    state: State,
 }
 
 impl FrameRelay {
@@ -48,20 +48,20 @@ impl FrameRelay {
     pub fn new(max_message_bytes: usize) -> FrameRelay {
         FrameRelay {
             max_message_bytes,
-            place: Place::Header([0; HEADER_BYTES], 0),
+            state: State::Header([0; HEADER_BYTES], 0),
         }
     }
 
     /// Whether the body may end here: every frame so far is whole.
     #[must_use]
     pub fn is_between_frames(&self) -> bool {
-        matches!(self.place, Place::Header(_, 0) | Place::End)
+        matches!(self.state, State::Header(_, 0) | State::End)
     }
 
     /// Whether the trailers have come.
     #[must_use]
     pub fn has_ended(&self) -> bool {
-        matches!(self.place, Place::End)
+        matches!(self.state, State::End)
     }
 
     /// Takes the next piece from the front of `input`; `None` when `input` is used up.
@@ -80,35 +80,35 @@ impl FrameRelay {
     fn message_bytes(&mut self, input: &[u8]) -> Result<usize, FrameError> {
         let mut passed = 0;
         while let Some(next) = input.get(passed) {
-            match &mut self.place {
-                Place::Header(header, have) => {
+            match &mut self.state {
+                State::Header(header, have) => {
                     header[*have] = *next;
                     if *have == 0 && Kind::of(*next)? == Kind::Trailers {
                         header[0] = 0;
-                        self.place = Place::Trailers(BytesMut::new(), HEADER_BYTES);
+                        self.state = State::Trailers(BytesMut::new(), HEADER_BYTES);
                         break;
                     }
                     passed += 1;
                     *have += 1;
                     if *have == HEADER_BYTES {
                         let (_, length) = kind_and_length(*header, self.max_message_bytes)?;
-                        self.place = if length == 0 {
-                            Place::Header([0; HEADER_BYTES], 0)
+                        self.state = if length == 0 {
+                            State::Header([0; HEADER_BYTES], 0)
                         } else {
-                            Place::Message(length)
+                            State::Message(length)
                         };
                     }
                 }
-                Place::Message(rest) => {
+                State::Message(rest) => {
                     let part = (*rest).min(input.len() - passed);
                     passed += part;
                     *rest -= part;
                     if *rest == 0 {
-                        self.place = Place::Header([0; HEADER_BYTES], 0);
+                        self.state = State::Header([0; HEADER_BYTES], 0);
                     }
                 }
-                Place::Trailers(..) => break,
-                Place::End => return Err(FrameError::AfterTrailers),
+                State::Trailers(..) => break,
+                State::End => return Err(FrameError::AfterTrailers),
             }
         }
         Ok(passed)
@@ -116,7 +116,7 @@ impl FrameRelay {
 
     /// Buffers the trailer frame, and returns the trailers when it is complete.
     fn trailers(&mut self, input: &mut Bytes) -> Result<Option<Piece>, FrameError> {
-        let Place::Trailers(held, rest) = &mut self.place else {
+        let State::Trailers(held, rest) = &mut self.state else {
             return Ok(None);
         };
         loop {
@@ -133,7 +133,7 @@ impl FrameRelay {
             let (_, length) = kind_and_length(header, MAX_TRAILER_BYTES)?;
             if held.len() == HEADER_BYTES + length {
                 let trailers = Trailers::decode(&held[HEADER_BYTES..]);
-                self.place = Place::End;
+                self.state = State::End;
                 return Ok(Some(Piece::Trailers(trailers)));
             }
             *rest = length;

@@ -72,9 +72,9 @@ impl History {
             None => 0,
         };
         let before = self.server_ns.len();
-        for (place, stored) in entries.iter().enumerate().skip(verified) {
+        for (index, stored) in entries.iter().enumerate().skip(verified) {
             let damaged = |problem: String| IdentityFailure::DamagedHistory {
-                entry: before + place,
+                entry: before + index,
                 problem,
             };
             let update = read_stored(stored).map_err(|error| damaged(error.to_string()))?;

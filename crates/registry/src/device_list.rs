@@ -47,13 +47,13 @@ impl DeviceList {
 
     /// The answer for `reader`. Only the user itself learns when it opened a device.
     pub(crate) fn into_wire(self, user: &UserId, reader: Option<&UserId>, now_ms: u64) -> User {
-        let mut places = 0..ACTIVE_DEVICES_MAX;
+        let mut slots = 0..ACTIVE_DEVICES_MAX;
         let mut devices = Vec::new();
         for device in self.devices {
             let is_reachable = !device.is_suspended && now_ms < device.opened_ms + ACTIVE_MS;
             let state = match device.retired_ms {
                 Some(_) => State::Retired,
-                None if is_reachable && places.next().is_some() => State::Active,
+                None if is_reachable && slots.next().is_some() => State::Active,
                 None => State::Idle,
             };
             devices.push(Device {

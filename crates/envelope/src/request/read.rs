@@ -144,14 +144,14 @@ pub fn parse_queries(request: &QueryRequest, limits: &Limits) -> Result<ReadPlan
         limits.max_query_topics,
     )?;
     let mut positions: Vec<TopicPosition> = Vec::with_capacity(request.queries.len());
-    let mut place_by_topic = BTreeMap::new();
+    let mut slot_by_topic = BTreeMap::new();
     for (index, query) in request.queries.iter().enumerate() {
         let position = parse_position("queries", index, query, limits)?;
         if position.topic.kind() == TopicKind::KeyPackage {
             return Err(RequestFailure::KeyPackageTopic { index });
         }
-        let place = *place_by_topic.entry(position.topic).or_insert(positions.len());
-        match positions.get_mut(place) {
+        let slot = *slot_by_topic.entry(position.topic).or_insert(positions.len());
+        match positions.get_mut(slot) {
             Some(known) => known.cursor = known.cursor.min(position.cursor),
             None => positions.push(position),
         }

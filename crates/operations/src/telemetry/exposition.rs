@@ -240,8 +240,8 @@ const ACTIVITY_FAMILIES: [(Family, &str, &str, &str, &str); 5] = [
 
 fn activity(text: &mut Text, counts: &[Count]) {
     for (family, name, kind, label, help) in ACTIVITY_FAMILIES {
-        for (place, count) in counts.iter().filter(|count| count.family == family).enumerate() {
-            if place == 0 {
+        for (index, count) in counts.iter().filter(|count| count.family == family).enumerate() {
+            if index == 0 {
                 text.family(name, kind, help);
             }
             text.sample(name, &[(label, count.label)], count.value);

@@ -28,8 +28,8 @@ pub(super) fn counters(text: &mut Text, counts: &[(String, u64)]) {
         let samples = counts
             .iter()
             .filter_map(|(key, count)| Some((key.strip_prefix(family)?, count)));
-        for (place, (values, count)) in samples.enumerate() {
-            if place == 0 {
+        for (index, (values, count)) in samples.enumerate() {
+            if index == 0 {
                 text.family(&name, "counter", help);
             }
             text.sample(

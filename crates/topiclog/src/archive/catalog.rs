@@ -5,7 +5,7 @@
 
 use conclave_sql::{Row, Sql, SqlError, Value};
 
-use super::store::Place;
+use super::store::Location;
 
 /// `volume` is NULL for the bucket. At `due_ms`, a used segment is rewritten and an unused one is deleted.
 pub(crate) const SEGMENT_TABLE: &str = "CREATE TABLE segment (
@@ -84,7 +84,7 @@ impl Progress {
 #[derive(Clone, Debug)]
 pub(crate) struct Segment {
     pub(crate) id: u64,
-    pub(crate) place: Place,
+    pub(crate) location: Location,
     pub(crate) name: String,
     pub(crate) bytes: u64,
     pub(crate) is_used: bool,
@@ -96,7 +96,7 @@ impl Segment {
         let volume = row.optional_unsigned(1)?;
         Ok(Self {
             id: row.unsigned(0)?,
-            place: volume.map_or(Place::Bucket, |number| Place::Volume(number as u32)),
+            location: volume.map_or(Location::Bucket, |number| Location::Volume(number as u32)),
             name: row.text(2)?.to_owned(),
             bytes: row.unsigned(3)?,
             is_used: row.unsigned(4)? != 0,
@@ -107,7 +107,7 @@ impl Segment {
 /// Lists an unused segment, to be deleted at `due_ms`. Returns its id.
 pub(crate) fn add(
     sql: &impl Sql,
-    place: Place,
+    location: Location,
     name: &str,
     bytes: u64,
     due_ms: u64,
@@ -116,7 +116,7 @@ pub(crate) fn add(
     sql.transaction(|| {
         sql.execute("UPDATE archive SET bytes = bytes + ?", &integers([bytes])?)?;
         let values = [
-            to_value(place),
+            to_value(location),
             name.into(),
             Value::integer(bytes)?,
             Value::integer(due_ms)?,
@@ -181,8 +181,8 @@ pub(crate) fn take_due(sql: &impl Sql, now_ms: u64, later_ms: u64) -> Result<Opt
 }
 
 /// Records where a segment of a backup was written.
-pub(crate) fn relocate(sql: &impl Sql, id: u64, place: Place, name: &str) -> Result<(), SqlError> {
-    let values = [to_value(place), name.into(), Value::integer(id)?];
+pub(crate) fn relocate(sql: &impl Sql, id: u64, location: Location, name: &str) -> Result<(), SqlError> {
+    let values = [to_value(location), name.into(), Value::integer(id)?];
     sql.execute("UPDATE segment SET volume = ?, name = ? WHERE id = ?", &values)
 }
 
@@ -206,9 +206,9 @@ fn only_row(mut rows: Vec<Row>) -> Row {
     rows.pop().unwrap_or_else(|| Row::new(Vec::new()))
 }
 
-fn to_value(place: Place) -> Value {
-    match place {
-        Place::Bucket => Value::Null,
-        Place::Volume(number) => number.into(),
+fn to_value(location: Location) -> Value {
+    match location {
+        Location::Bucket => Value::Null,
+        Location::Volume(number) => number.into(),
     }
 }

@@ -4,7 +4,7 @@
 //! the deployment's bucket, or in a *volume*: an archive object that belongs to one shard.
 //!
 //! - `catalog`: the shard's list of its segments. Start here;
-//! - `store`: writes, reads and deletes segments in either place;
+//! - `store`: writes, reads and deletes segments in either location;
 //! - `search`: finds the segments that a restore has left behind;
 //! - `volume`: the program of an archive object;
 //! - [`report`]: the sizes and the advice for the operator.

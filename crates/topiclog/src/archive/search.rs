@@ -9,13 +9,13 @@ use conclave_sql::{Sql, SqlError};
 use super::{
     ABANDONED_MS, ArchiveSettings,
     catalog::{self, Progress},
-    store::{Place, Store},
+    store::{Location, Store},
 };
 use crate::{Configuration, platform::ObjectPlatform, status::from_sql_error};
 
-/// The place and the last name that the search has reached. Losing them only repeats some work.
+/// The location and the last name that the search has reached. Losing them only repeats some work.
 #[derive(Debug, Default)]
-pub(crate) struct Search(RefCell<(Place, String)>);
+pub(crate) struct Search(RefCell<(Location, String)>);
 
 impl Search {
     /// Lists the next stored segments, and schedules the deletion of the unknown ones. After the last, records that no
@@ -26,18 +26,18 @@ impl Search {
         store: &Store<P>,
         configuration: &Configuration,
     ) -> Result<(), Status> {
-        let (sql, (place, after)) = (platform.sql(), self.0.borrow().clone());
-        let Some(mut names) = store.list(place, &after).await? else {
+        let (sql, (location, after)) = (platform.sql(), self.0.borrow().clone());
+        let Some(mut names) = store.list(location, &after).await? else {
             let statement = "UPDATE archive SET is_restored = 0, restore_label = ?";
             let label = configuration.restored.as_str();
             return sql.execute(statement, &[label.into()]).map_err(from_sql_error);
         };
         let now_ms = platform.now_ns() / 1_000_000;
-        add_unlisted(sql, &configuration.archive, place, &names, now_ms).map_err(from_sql_error)?;
-        self.0.replace(match (names.pop(), place) {
-            (Some(last), _) => (place, last),
-            (None, Place::Bucket) => (Place::Volume(0), String::new()),
-            (None, Place::Volume(number)) => (Place::Volume(number + 1), String::new()),
+        add_unlisted(sql, &configuration.archive, location, &names, now_ms).map_err(from_sql_error)?;
+        self.0.replace(match (names.pop(), location) {
+            (Some(last), _) => (location, last),
+            (None, Location::Bucket) => (Location::Volume(0), String::new()),
+            (None, Location::Volume(number)) => (Location::Volume(number + 1), String::new()),
         });
         Ok(())
     }
@@ -46,7 +46,7 @@ impl Search {
 fn add_unlisted(
     sql: &impl Sql,
     settings: &ArchiveSettings,
-    place: Place,
+    location: Location,
     names: &[String],
     now_ms: u64,
 ) -> Result<(), SqlError> {
@@ -57,7 +57,7 @@ fn add_unlisted(
     };
     for name in names {
         if !catalog::is_listed(sql, name)? {
-            catalog::add(sql, place, name, 0, now_ms + keep_ms)?;
+            catalog::add(sql, location, name, 0, now_ms + keep_ms)?;
         }
     }
     Ok(())

@@ -25,7 +25,7 @@ const LISTED_NAMES: u32 = 500;
 
 /// Where a segment lies.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Place {
+pub(crate) enum Location {
     #[default]
     Bucket,
     Volume(u32),
@@ -38,7 +38,7 @@ enum Owner {
     Files,
 }
 
-/// The places of one object's segments.
+/// The storage of one object's segments.
 #[derive(Debug)]
 pub(crate) struct Store<P> {
     platform: P,
@@ -66,31 +66,31 @@ impl<P: ObjectPlatform> Store<P> {
         }
     }
 
-    /// Chooses the place and the name of a new segment. No name is used twice, even after a restore. So a late write
+    /// Chooses the location and the name of a new segment. No name is used twice, even after a restore. So a late write
     /// or deletion cannot harm another segment.
-    pub(crate) async fn choose(&self) -> Result<(Place, String), Status> {
+    pub(crate) async fn choose(&self) -> Result<(Location, String), Status> {
         let mut random = [0; 16];
         self.platform.random(&mut random);
         let name = hex::encode(random);
         if self.platform.bucket().is_some() {
-            return Ok((Place::Bucket, name));
+            return Ok((Location::Bucket, name));
         }
         loop {
             let number = self.first_with_room.get();
             let volume: ListSegmentsResponse =
                 self.call(number, "list", ListSegmentsRequest::default()).await?;
             if !volume.was_used || volume.bytes < self.volume_bytes {
-                return Ok((Place::Volume(number), name));
+                return Ok((Location::Volume(number), name));
             }
             self.first_with_room.set(number + 1);
         }
     }
 
     /// Writes a segment, and resolves when it is durable.
-    pub(crate) async fn put(&self, place: Place, name: &str, data: Bytes) -> Result<(), Status> {
-        match place {
-            Place::Bucket => Ok(self.bucket()?.put(name, data).await?),
-            Place::Volume(number) => {
+    pub(crate) async fn put(&self, location: Location, name: &str, data: Bytes) -> Result<(), Status> {
+        match location {
+            Location::Bucket => Ok(self.bucket()?.put(name, data).await?),
+            Location::Volume(number) => {
                 self.call(
                     number,
                     "put",
@@ -105,8 +105,8 @@ impl<P: ObjectPlatform> Store<P> {
     }
 
     /// Deletes a segment, if it exists.
-    pub(crate) async fn delete(&self, place: Place, name: &str) -> Result<(), Status> {
-        let Place::Volume(number) = place else {
+    pub(crate) async fn delete(&self, location: Location, name: &str) -> Result<(), Status> {
+        let Location::Volume(number) = location else {
             return Ok(self.bucket()?.delete(name).await?);
         };
         self.first_with_room.update(|first| first.min(number));
@@ -122,8 +122,8 @@ impl<P: ObjectPlatform> Store<P> {
     }
 
     /// Reads ranges, in order. Those that follow each other and lie in one volume share a call.
-    pub(crate) async fn get(&self, ranges: &[(Place, SegmentRange)]) -> Result<Vec<Bytes>, Status> {
-        let requests = ranges.chunk_by(|one, next| one.0 == next.0 && one.0 != Place::Bucket);
+    pub(crate) async fn get(&self, ranges: &[(Location, SegmentRange)]) -> Result<Vec<Bytes>, Status> {
+        let requests = ranges.chunk_by(|one, next| one.0 == next.0 && one.0 != Location::Bucket);
         let answers = stream::iter(requests).map(|ranges| self.get_together(ranges));
         let parts = answers.buffered(REQUESTS_AT_ONCE).try_concat().await;
         // Even a timeout is UNAVAILABLE. DEADLINE_EXCEEDED would tell a stream's client that it has missed a Ping.
@@ -141,9 +141,9 @@ impl<P: ObjectPlatform> Store<P> {
         Ok(parts)
     }
 
-    async fn get_together(&self, ranges: &[(Place, SegmentRange)]) -> Result<Vec<Bytes>, Status> {
-        let (place, first) = &ranges[0];
-        let Place::Volume(number) = *place else {
+    async fn get_together(&self, ranges: &[(Location, SegmentRange)]) -> Result<Vec<Bytes>, Status> {
+        let (location, first) = &ranges[0];
+        let Location::Volume(number) = *location else {
             let part = self.bucket()?.get(&first.name, first.start, first.length).await?;
             return Ok(vec![part.unwrap_or_default()]);
         };
@@ -152,12 +152,12 @@ impl<P: ObjectPlatform> Store<P> {
         Ok(response.parts)
     }
 
-    /// Lists the next names in a place, in ascending order. `None` for a volume beyond the last one.
-    pub(crate) async fn list(&self, place: Place, after: &str) -> Result<Option<Vec<String>>, Status> {
-        match (place, self.platform.bucket()) {
-            (Place::Bucket, None) => Ok(Some(Vec::new())),
-            (Place::Bucket, Some(bucket)) => Ok(Some(bucket.list(after, LISTED_NAMES).await?)),
-            (Place::Volume(number), _) => {
+    /// Lists the next names in a location, in ascending order. `None` for a volume beyond the last one.
+    pub(crate) async fn list(&self, location: Location, after: &str) -> Result<Option<Vec<String>>, Status> {
+        match (location, self.platform.bucket()) {
+            (Location::Bucket, None) => Ok(Some(Vec::new())),
+            (Location::Bucket, Some(bucket)) => Ok(Some(bucket.list(after, LISTED_NAMES).await?)),
+            (Location::Volume(number), _) => {
                 let request = ListSegmentsRequest {
                     after: after.to_owned(),
                     limit: LISTED_NAMES,

@@ -23,25 +23,27 @@ impl<P: Platform> Backend<P> {
         context: &CallContext,
     ) -> Result<Vec<bool>, Status> {
         let mut by_shard: BTreeMap<u32, (Vec<usize>, FindRequest)> = BTreeMap::new();
-        for (place, admitted) in envelopes.iter().enumerate() {
+        for (index, admitted) in envelopes.iter().enumerate() {
             let topic = admitted.topic().as_bytes();
-            let (places, request) = by_shard.entry(self.routing.shard_of(topic)).or_default();
-            places.push(place);
+            let (indexes, request) = by_shard.entry(self.routing.shard_of(topic)).or_default();
+            indexes.push(index);
             request.keys.push(Key {
                 topic: Bytes::copy_from_slice(topic),
                 hash: Bytes::copy_from_slice(admitted.message_hash()),
             });
         }
-        let calls = by_shard.into_iter().map(|(shard, (places, request))| async move {
-            let shard = ObjectName::Shard(shard);
-            let answer = self.call(shard, "find", request.encode_to_vec(), context).await?;
-            let FindResponse { is_stored } = decode_message(answer)?;
-            Ok::<_, Status>((places, is_stored))
-        });
+        let calls = by_shard
+            .into_iter()
+            .map(|(shard, (indexes, request))| async move {
+                let shard = ObjectName::Shard(shard);
+                let answer = self.call(shard, "find", request.encode_to_vec(), context).await?;
+                let FindResponse { is_stored } = decode_message(answer)?;
+                Ok::<_, Status>((indexes, is_stored))
+            });
         let mut found = vec![false; envelopes.len()];
-        for (places, is_stored) in try_join_all(calls).await? {
-            for (place, is_stored) in places.into_iter().zip(is_stored) {
-                found[place] = is_stored;
+        for (indexes, is_stored) in try_join_all(calls).await? {
+            for (index, is_stored) in indexes.into_iter().zip(is_stored) {
+                found[index] = is_stored;
             }
         }
         Ok(found)

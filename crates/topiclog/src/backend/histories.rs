@@ -49,7 +49,7 @@ impl<P: Platform> Backend<P> {
         context: &CallContext,
     ) -> Result<Vec<Log>, Status> {
         let mut by_shard: BTreeMap<u32, Vec<(usize, Log)>> = BTreeMap::new();
-        for (place, (topic, message_hash)) in updates.enumerate() {
+        for (index, (topic, message_hash)) in updates.enumerate() {
             let shard = self.routing.shard_of(topic.as_bytes());
             let log = Log {
                 topic,
@@ -58,13 +58,13 @@ impl<P: Platform> Backend<P> {
                 is_stored: false,
                 history: Ok(History::default()),
             };
-            by_shard.entry(shard).or_default().push((place, log));
+            by_shard.entry(shard).or_default().push((index, log));
         }
         let reads = by_shard
             .into_iter()
             .map(|(shard, logs)| self.read_logs_of(shard, logs, context));
         let mut logs: Vec<(usize, Log)> = try_join_all(reads).await?.into_iter().flatten().collect();
-        logs.sort_by_key(|(place, _)| *place);
+        logs.sort_by_key(|(index, _)| *index);
         Ok(logs.into_iter().map(|(_, log)| log).collect())
     }
 
@@ -104,11 +104,11 @@ impl<P: Platform> Backend<P> {
                 let topic = topic_of(envelope);
                 let length = rest.iter().take_while(|other| topic_of(other) == topic).count();
                 let (run, after) = rest.split_at(length);
-                let place = logs[first..]
+                let index = logs[first..]
                     .iter()
                     .position(|(_, log)| log.topic.as_bytes() == topic)
                     .ok_or_else(|| Status::internal("a page holds a topic that was not asked for"))?;
-                first += place;
+                first += index;
                 self.take(&mut logs[first].1, run)?;
                 rest = after;
             }

@@ -131,8 +131,8 @@ fn metas(publish: &AdmittedPublish, receipts: &[Receipt]) -> Result<Vec<wire::En
     let mut receipt_by_index = vec![None; publish.envelopes().len()];
     let mut receipts_left = receipts.iter();
     for (index, _) in publish.distinct() {
-        if let Some(place) = receipt_by_index.get_mut(index) {
-            *place = receipts_left.next();
+        if let Some(slot) = receipt_by_index.get_mut(index) {
+            *slot = receipts_left.next();
         }
     }
     publish

@@ -53,7 +53,7 @@ pub(super) enum Rejection {
 struct Entry<'a> {
     index: usize,
     /// The position among the distinct envelopes.
-    place: u32,
+    position: u32,
     admitted: &'a Admitted,
 }
 
@@ -81,9 +81,9 @@ impl<P: Platform> Backend<P> {
         }
         let entries: Vec<Entry<'_>> = (0..)
             .zip(publish.distinct())
-            .map(|(place, (index, admitted))| Entry {
+            .map(|(position, (index, admitted))| Entry {
                 index,
-                place,
+                position,
                 admitted,
             })
             .collect();
@@ -297,7 +297,7 @@ impl Conditions {
     fn add(&mut self, judged: &Judged<'_>, validated: &ValidatedUpdate, max_identity_entries: u32) {
         let Entry {
             index,
-            place,
+            position,
             admitted,
         } = judged.entry;
         let index = u32::try_from(*index).unwrap_or(u32::MAX);
@@ -319,7 +319,7 @@ impl Conditions {
                 key: keys::of_identifier(&change.key),
                 inbox: inbox.clone(),
                 is_live: change.change == Change::Added,
-                envelope: *place,
+                envelope: *position,
             }));
     }
 }

@@ -55,8 +55,8 @@ impl<P: Platform> Backend<P> {
             .chains()
             .verify(&questions, self.call_deadline_ms(context))
             .await;
-        for place in 0..questions.len() {
-            let verdict = verdicts.as_ref().ok().and_then(|verdicts| verdicts.get(place));
+        for index in 0..questions.len() {
+            let verdict = verdicts.as_ref().ok().and_then(|verdicts| verdicts.get(index));
             self.isolate
                 .activity()
                 .wallet_checked(verdict.map(|verdict| verdict.is_valid));

@@ -89,10 +89,10 @@ struct Ask<'a> {
 }
 
 /// A chain id and a block of that chain.
-type Place = (u64, BlockChoice);
+type BlockKey = (u64, BlockChoice);
 
 /// The result of reading each block's header.
-type Headers = HashMap<Place, Result<Header, NodeFault>>;
+type Headers = HashMap<BlockKey, Result<Header, NodeFault>>;
 
 impl<T: Transport> EvmChains<T> {
     /// Creates a client for the chains in `routes`.
@@ -110,7 +110,7 @@ impl<T: Transport> EvmChains<T> {
         questions: &[ChainQuestion],
         deadline_ms: u32,
     ) -> Result<Vec<ChainVerdict>, Unavailable> {
-        let place = |question: &ChainQuestion| (question.account.chain_id, question.block);
+        let block_key = |question: &ChainQuestion| (question.account.chain_id, question.block);
         for question in questions {
             self.route(question.account.chain_id)?;
         }
@@ -122,21 +122,22 @@ impl<T: Transport> EvmChains<T> {
             .iter()
             .filter(|(_, recalled)| !matches!(recalled, Recalled::Settled(_)));
         let headers = self
-            .read_headers(unsettled.map(|(question, _)| place(question)), deadline_ms)
+            .read_headers(unsettled.map(|(question, _)| block_key(question)), deadline_ms)
             .await;
         for ((chain_id, _), header) in &headers {
             header.map_err(|fault| unavailable(*chain_id, fault))?;
         }
         stream::iter(recalled)
             .map(async |(question, recalled): (&ChainQuestion, Recalled)| {
-                let (chain_id, block) = place(question);
+                let (chain_id, block) = block_key(question);
                 if let (Recalled::Settled(is_valid), BlockChoice::Number(block_number)) = (recalled, block) {
                     return Ok(ChainVerdict {
                         is_valid,
                         block_number,
                     });
                 }
-                let header = find(&headers, place(question)).map_err(|fault| unavailable(chain_id, fault))?;
+                let header =
+                    find(&headers, block_key(question)).map_err(|fault| unavailable(chain_id, fault))?;
                 let ask = Ask {
                     account: question.account,
                     hash: &question.hash,
@@ -165,8 +166,8 @@ impl<T: Transport> EvmChains<T> {
     }
 
     async fn admit_all(&self, questions: &[&WalletQuestion], deadline_ms: u32) -> Vec<WalletVerdict> {
-        let head_place = |question: &WalletQuestion| (question.account.chain_id, BlockChoice::Latest);
-        let block_place = |question: &WalletQuestion| {
+        let head_key = |question: &WalletQuestion| (question.account.chain_id, BlockChoice::Latest);
+        let block_key = |question: &WalletQuestion| {
             (
                 question.account.chain_id,
                 BlockChoice::Number(question.block_number),
@@ -174,19 +175,16 @@ impl<T: Transport> EvmChains<T> {
         };
         // Read the heads first, so that a block mined between the two reads is found, not reported as missing.
         let heads = self
-            .read_headers(questions.iter().map(|question| head_place(question)), deadline_ms)
+            .read_headers(questions.iter().map(|question| head_key(question)), deadline_ms)
             .await;
         let blocks = self
-            .read_headers(
-                questions.iter().map(|question| block_place(question)),
-                deadline_ms,
-            )
+            .read_headers(questions.iter().map(|question| block_key(question)), deadline_ms)
             .await;
         stream::iter(questions)
             .map(async |question| {
                 let judged = async {
-                    let head = find(&heads, head_place(question))?;
-                    let block = find(&blocks, block_place(question));
+                    let head = find(&heads, head_key(question))?;
+                    let block = find(&blocks, block_key(question));
                     if !freshness(head, question.block_number, block, self.transport.now_seconds())? {
                         return Ok(WalletVerdict::BlockNotFresh);
                     }
@@ -215,11 +213,11 @@ impl<T: Transport> EvmChains<T> {
     }
 
     /// Reads each block once. Chains without a route are left out.
-    async fn read_headers(&self, places: impl Iterator<Item = Place>, deadline_ms: u32) -> Headers {
-        let mut wanted: Vec<Place> = Vec::new();
-        for place in places {
-            if !wanted.contains(&place) {
-                wanted.push(place);
+    async fn read_headers(&self, block_keys: impl Iterator<Item = BlockKey>, deadline_ms: u32) -> Headers {
+        let mut wanted: Vec<BlockKey> = Vec::new();
+        for block_key in block_keys {
+            if !wanted.contains(&block_key) {
+                wanted.push(block_key);
             }
         }
         stream::iter(wanted)
@@ -288,9 +286,9 @@ impl<T: Transport> EvmChains<T> {
     }
 }
 
-fn find(headers: &Headers, place: Place) -> Result<Header, NodeFault> {
+fn find(headers: &Headers, block_key: BlockKey) -> Result<Header, NodeFault> {
     headers
-        .get(&place)
+        .get(&block_key)
         .copied()
         .unwrap_or(Err(NodeFault::Transport(TransportError::Failed)))
 }

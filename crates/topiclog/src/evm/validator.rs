@@ -81,7 +81,7 @@ enum Line {
     /// PUSH32 of the magic word.
     Magic,
     /// PUSH2 of a label's offset plus this many bytes.
-    Place(Label, u16),
+    PushLabel(Label, u16),
     /// The label's JUMPDEST.
     At(Label),
     /// Where the program ends and its arguments begin.
@@ -92,7 +92,7 @@ use Label::{
     Answer, Arguments, Ask, AskDeployed, DataRead, InnerRead, Invalid, Plain, Prepare, ReadTail, Recover,
     Undecided, Valid,
 };
-use Line::{At, Byte, End, Four, Magic, Op, Place, Word};
+use Line::{At, Byte, End, Four, Magic, Op, PushLabel, Word};
 
 // Opcodes. All are available since the Istanbul upgrade of 2019.
 const ADD: Line = Op(0x01);
@@ -128,18 +128,18 @@ const CALL: Line = Op(0xf1);
 const RETURN: Line = Op(0xf3);
 const STATICCALL: Line = Op(0xfa);
 
-// The memory layout. An argument's place is its offset in the code.
+// The memory layout. An argument's position is its offset in the code.
 /// Temporary words, results of calls, and the program's output.
 const SCRATCH: Line = Byte(0x00);
 const ACCOUNT: Line = Byte(0x20);
 const HASH: Line = Byte(0x40);
-/// The place of the signature to check.
+/// The position of the signature to check.
 const SIGNATURE: Line = Byte(0x60);
 /// The signature's length. While a wrapper is parsed: the wrapper's length without the magic word.
 const SIGNATURE_LENGTH: Line = Byte(0x80);
 /// The factory, first word of a wrapper.
 const FACTORY: Line = Byte(0xa0);
-/// The place of the message to the factory. At first its offset in the wrapper (the second word).
+/// The position of the message to the factory. At first its offset in the wrapper (the second word).
 const MESSAGE: Line = Byte(0xc0);
 /// The third word of the wrapper: the offset of the inner signature.
 const INNER: Line = Byte(0xe0);
@@ -177,27 +177,27 @@ const PLENTY_OF_GAS: Line = Four([0x00, 0x80, 0x00, 0x00]);
 #[rustfmt::skip]
 const LISTING: &[Line] = &[
     // Load the account and the hash. The remaining bytes are the signature.
-    Byte(64), Place(Arguments, 0), ACCOUNT, CODECOPY,
-    Place(Arguments, 64), SIGNATURE, MSTORE,
-    Place(Arguments, 64), CODESIZE, SUB, SIGNATURE_LENGTH, MSTORE,
+    Byte(64), PushLabel(Arguments, 0), ACCOUNT, CODECOPY,
+    PushLabel(Arguments, 64), SIGNATURE, MSTORE,
+    PushLabel(Arguments, 64), CODESIZE, SUB, SIGNATURE_LENGTH, MSTORE,
 
     // Check whether the signature is wrapped.
-    Byte(32), SIGNATURE_LENGTH, MLOAD, LT, Place(Plain, 0), JUMPI,
+    Byte(32), SIGNATURE_LENGTH, MLOAD, LT, PushLabel(Plain, 0), JUMPI,
     Byte(32), Byte(32), CODESIZE, SUB, SCRATCH, CODECOPY,
-    SCRATCH, MLOAD, Magic, EQ, ISZERO, Place(Plain, 0), JUMPI,
+    SCRATCH, MLOAD, Magic, EQ, ISZERO, PushLabel(Plain, 0), JUMPI,
 
     // Parse the wrapper: three words, then the byte strings that the second and third point to.
     Byte(32), SIGNATURE_LENGTH, MLOAD, SUB, SIGNATURE_LENGTH, MSTORE,
-    Byte(96), SIGNATURE_LENGTH, MLOAD, LT, Place(Invalid, 0), JUMPI,
-    Byte(96), Place(Arguments, 64), FACTORY, CODECOPY,
-    FACTORY, MLOAD, Byte(160), SHR, Place(Invalid, 0), JUMPI,
-    Place(DataRead, 0), MESSAGE, MLOAD, Place(ReadTail, 0), JUMP,
-    At(DataRead),                                                // place length
+    Byte(96), SIGNATURE_LENGTH, MLOAD, LT, PushLabel(Invalid, 0), JUMPI,
+    Byte(96), PushLabel(Arguments, 64), FACTORY, CODECOPY,
+    FACTORY, MLOAD, Byte(160), SHR, PushLabel(Invalid, 0), JUMPI,
+    PushLabel(DataRead, 0), MESSAGE, MLOAD, PushLabel(ReadTail, 0), JUMP,
+    At(DataRead),                                                // position length
     MESSAGE_LENGTH, MSTORE, MESSAGE, MSTORE,
-    Place(InnerRead, 0), INNER, MLOAD, Place(ReadTail, 0), JUMP,
-    At(InnerRead),                                               // place length
+    PushLabel(InnerRead, 0), INNER, MLOAD, PushLabel(ReadTail, 0), JUMP,
+    At(InnerRead),                                               // position length
     SIGNATURE_LENGTH, MSTORE, SIGNATURE, MSTORE,
-    ACCOUNT, MLOAD, EXTCODESIZE, Place(AskDeployed, 0), JUMPI,
+    ACCOUNT, MLOAD, EXTCODESIZE, PushLabel(AskDeployed, 0), JUMPI,
 
     // Deploy or prepare the account, then ask it.
     At(Prepare),
@@ -205,19 +205,19 @@ const LISTING: &[Line] = &[
     GAS, GAS_BEFORE, MSTORE,
     Byte(0), Byte(0), MESSAGE_LENGTH, MLOAD, CODESIZE, ASKED_SIGNATURE, ADD, Byte(0), FACTORY, MLOAD, GAS, CALL,
     ACCOUNT, MLOAD, EXTCODESIZE, ISZERO, ISZERO, AND,            // called and deployed
-    Place(Invalid, 0), SWAP1, Place(Ask, 0), JUMPI,              // Invalid
+    PushLabel(Invalid, 0), SWAP1, PushLabel(Ask, 0), JUMPI,      // Invalid
     SCARCE_GAS_SHIFT, GAS_BEFORE, MLOAD, SWAP1, SHR, GAS, LT,
     PLENTY_OF_GAS, GAS_BEFORE, MLOAD, LT, AND,
-    ACCOUNT, MLOAD, EXTCODESIZE, ISZERO, AND, Place(Undecided, 0), JUMPI,
+    ACCOUNT, MLOAD, EXTCODESIZE, ISZERO, AND, PushLabel(Undecided, 0), JUMPI,
     JUMP,
 
     At(AskDeployed),
-    Place(Prepare, 0), Place(Ask, 0), JUMP,
+    PushLabel(Prepare, 0), PushLabel(Ask, 0), JUMP,
 
     // The signature is not wrapped. The signer is a contract or a key.
     At(Plain),
-    Place(Invalid, 0),                                           // Invalid
-    ACCOUNT, MLOAD, EXTCODESIZE, ISZERO, Place(Recover, 0), JUMPI,
+    PushLabel(Invalid, 0),                                       // Invalid
+    ACCOUNT, MLOAD, EXTCODESIZE, ISZERO, PushLabel(Recover, 0), JUMPI,
 
     // Asks the account. Jumps to Valid, to Undecided or, on rejection, to `back`.
     At(Ask),                                                     // back
@@ -232,31 +232,31 @@ const LISTING: &[Line] = &[
     ASKED, ACCOUNT, MLOAD, GAS, STATICCALL,                      // back called
     Byte(31), RETURNDATASIZE, GT, AND,                           // back answered
     IS_VALID_SIGNATURE, Byte(224), SHL, SCRATCH, MLOAD, EQ, AND, // back accepted
-    Place(Valid, 0), JUMPI,                                      // back
+    PushLabel(Valid, 0), JUMPI,                                  // back
     SCARCE_GAS_SHIFT, GAS_BEFORE, MLOAD, SWAP1, SHR, GAS, LT,
-    PLENTY_OF_GAS, GAS_BEFORE, MLOAD, LT, AND, Place(Undecided, 0), JUMPI,
+    PLENTY_OF_GAS, GAS_BEFORE, MLOAD, LT, AND, PushLabel(Undecided, 0), JUMPI,
     JUMP,
 
     // Reads a length and checks that this many bytes follow it in the wrapper.
     At(ReadTail),                                                // back offset
-    Byte(32), SIGNATURE_LENGTH, MLOAD, SUB, DUP2, GT, Place(Invalid, 0), JUMPI,
-    Byte(32), DUP2, Place(Arguments, 64), ADD, SCRATCH, CODECOPY, SCRATCH, MLOAD, // back offset length
-    DUP2, Byte(32), SIGNATURE_LENGTH, MLOAD, SUB, SUB, DUP2, GT, Place(Invalid, 0), JUMPI,
-    SWAP1, Place(Arguments, 96), ADD,                            // back length place
-    SWAP2, JUMP,                                                 // place length
+    Byte(32), SIGNATURE_LENGTH, MLOAD, SUB, DUP2, GT, PushLabel(Invalid, 0), JUMPI,
+    Byte(32), DUP2, PushLabel(Arguments, 64), ADD, SCRATCH, CODECOPY, SCRATCH, MLOAD, // back offset length
+    DUP2, Byte(32), SIGNATURE_LENGTH, MLOAD, SUB, SUB, DUP2, GT, PushLabel(Invalid, 0), JUMPI,
+    SWAP1, PushLabel(Arguments, 96), ADD,                        // back length position
+    SWAP2, JUMP,                                                 // position length
 
     // Check that the recovered address is the account.
     At(Recover),                                                 // Invalid
-    Byte(65), SIGNATURE_LENGTH, MLOAD, SUB, Place(Invalid, 0), JUMPI,
+    Byte(65), SIGNATURE_LENGTH, MLOAD, SUB, PushLabel(Invalid, 0), JUMPI,
     HASH, MLOAD, RECOVER_INPUT, MSTORE,
     Byte(1), Byte(1), CODESIZE, SUB, RECOVER_V_LAST_BYTE, CODECOPY,
     Byte(64), SIGNATURE, MLOAD, RECOVER_R, CODECOPY,
     Byte(32), SCRATCH, RECOVER_INPUT_BYTES, RECOVER_INPUT, ECRECOVER, GAS, STATICCALL,
-    ISZERO, Place(Undecided, 0), JUMPI,
-    Byte(31), RETURNDATASIZE, GT, SCRATCH, MLOAD, ACCOUNT, MLOAD, EQ, AND, Place(Valid, 0), JUMPI,
+    ISZERO, PushLabel(Undecided, 0), JUMPI,
+    Byte(31), RETURNDATASIZE, GT, SCRATCH, MLOAD, ACCOUNT, MLOAD, EQ, AND, PushLabel(Valid, 0), JUMPI,
 
-    At(Invalid), Byte(INVALID), Place(Answer, 0), JUMP,
-    At(Undecided), Byte(UNDECIDED), Place(Answer, 0), JUMP,
+    At(Invalid), Byte(INVALID), PushLabel(Answer, 0), JUMP,
+    At(Undecided), Byte(UNDECIDED), PushLabel(Answer, 0), JUMP,
     At(Valid), Byte(VALID),
     At(Answer),                                                  // verdict
     SCRATCH, MSTORE8, CHAINID, Byte(1), MSTORE, Byte(33), SCRATCH, RETURN,
@@ -277,7 +277,7 @@ const fn line_length(line: Line) -> usize {
     match line {
         Op(_) | At(_) => 1,
         Byte(_) => 2,
-        Word(_) | Place(..) => 3,
+        Word(_) | PushLabel(..) => 3,
         Four(_) => 5,
         Magic => 33,
         End => 0,
@@ -285,24 +285,24 @@ const fn line_length(line: Line) -> usize {
 }
 
 #[allow(clippy::cast_possible_truncation, reason = "a program of less than 64 KiB")]
-const fn places(listing: &[Line]) -> [u16; LABELS] {
-    let mut places = [0; LABELS];
+const fn label_offsets(listing: &[Line]) -> [u16; LABELS] {
+    let mut label_offsets = [0; LABELS];
     let mut at = 0;
     let mut index = 0;
     while index < listing.len() {
         match listing[index] {
-            At(label) => places[label as usize] = at as u16,
-            End => places[Arguments as usize] = at as u16,
+            At(label) => label_offsets[label as usize] = at as u16,
+            End => label_offsets[Arguments as usize] = at as u16,
             _ => {}
         }
         at += line_length(listing[index]);
         index += 1;
     }
-    places
+    label_offsets
 }
 
 const fn assemble<const N: usize>(listing: &[Line]) -> [u8; N] {
-    let places = places(listing);
+    let label_offsets = label_offsets(listing);
     let mut code = [0; N];
     let mut at = 0;
     let mut index = 0;
@@ -312,12 +312,12 @@ const fn assemble<const N: usize>(listing: &[Line]) -> [u8; N] {
             At(_) => code[at] = JUMPDEST,
             Byte(value) => write(&mut code, at, PUSH1, &[value]),
             Word(value) => write(&mut code, at, PUSH2, &value.to_be_bytes()),
-            Place(label, more) => {
+            PushLabel(label, more) => {
                 write(
                     &mut code,
                     at,
                     PUSH2,
-                    &(places[label as usize] + more).to_be_bytes(),
+                    &(label_offsets[label as usize] + more).to_be_bytes(),
                 );
             }
             Four(value) => write(&mut code, at, PUSH4, &value),
@@ -359,17 +359,17 @@ mod tests {
     }
 
     #[test]
-    fn every_jump_goes_to_a_place_that_is_named() {
-        let places = places(LISTING);
+    fn every_jump_goes_to_a_label() {
+        let label_offsets = label_offsets(LISTING);
         let destinations: Vec<usize> = instructions()
             .into_iter()
             .filter_map(|(at, op)| (op == JUMPDEST).then_some(at))
             .collect();
-        let named: Vec<usize> = places[..Arguments as usize]
+        let named: Vec<usize> = label_offsets[..Arguments as usize]
             .iter()
             .map(|at| usize::from(*at))
             .collect();
-        assert_eq!(usize::from(places[Arguments as usize]), VALIDATOR.len());
+        assert_eq!(usize::from(label_offsets[Arguments as usize]), VALIDATOR.len());
         assert_eq!(destinations.len(), named.len());
         assert!(named.iter().all(|at| destinations.contains(at)));
     }

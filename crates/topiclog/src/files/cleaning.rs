@@ -72,7 +72,7 @@ impl<P: ObjectPlatform> Storage<'_, P> {
             };
             // After a crash, an upload must not find the piece open again.
             self.platform.sync().await?;
-            self.store.delete(piece.place, &piece.name).await?;
+            self.store.delete(piece.location, &piece.name).await?;
             catalog::remove(self.platform.sql(), &piece).map_err(from_sql_error)?;
         }
         Ok(())

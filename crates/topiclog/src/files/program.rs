@@ -157,13 +157,15 @@ impl<P: ObjectPlatform> Files<P> {
     async fn put(&self, Put { data, holder }: Put) -> Result<Encoded, Status> {
         let bytes = data.len() as u64;
         let _memory = self.acquire(&holder, bytes)?;
-        let (place, name) = self.store.choose().await?;
+        let (location, name) = self.store.choose().await?;
         // Tickets reserve nothing, or a stranger could fill the storage without sending a byte.
         self.check_room()?;
-        self.shelf().open(place, &name, bytes).map_err(from_sql_error)?;
+        self.shelf()
+            .open(location, &name, bytes)
+            .map_err(from_sql_error)?;
         self.arm();
         self.platform.sync().await?;
-        self.store.put(place, &name, data).await?;
+        self.store.put(location, &name, data).await?;
         Ok(Encoded::of(&PieceName { name }))
     }
 
@@ -197,7 +199,7 @@ impl<P: ObjectPlatform> Files<P> {
         let name = piece.name;
         let parts = self
             .store
-            .get(&[(piece.place, SegmentRange { name, start, length })])
+            .get(&[(piece.location, SegmentRange { name, start, length })])
             .await?;
         Ok(Encoded::of_bytes(&parts[0]))
     }

@@ -9,7 +9,7 @@ use conclave_sql::{Sql, SqlError, Value};
 use crate::archive::{
     ABANDONED_MS,
     catalog::{self, Segment, integers},
-    store::Place,
+    store::Location,
 };
 
 /// `expires_ms` is NULL for a file that stays for ever. A used piece has its file's digest, and its first byte's offset.
@@ -61,9 +61,9 @@ impl<'a, S: Sql> Shelf<'a, S> {
     }
 
     /// Lists an open piece. Call it before the piece is written.
-    pub(super) fn open(&self, place: Place, name: &str, bytes: u64) -> Result<(), SqlError> {
+    pub(super) fn open(&self, location: Location, name: &str, bytes: u64) -> Result<(), SqlError> {
         self.sql.transaction(|| {
-            let id = catalog::add(self.sql, place, name, bytes, self.now_ms + ABANDONED_MS)?;
+            let id = catalog::add(self.sql, location, name, bytes, self.now_ms + ABANDONED_MS)?;
             self.sql
                 .execute("UPDATE segment SET is_open = 1 WHERE id = ?", &integers([id])?)
         })

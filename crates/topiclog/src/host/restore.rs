@@ -98,8 +98,8 @@ impl<P: ObjectPlatform> Host<P> {
             },
             &|| {
                 pages::write(sql, &page)?;
-                if let Some((id, place, name)) = &segment {
-                    catalog::relocate(sql, *id, *place, name)?;
+                if let Some((id, location, name)) = &segment {
+                    catalog::relocate(sql, *id, *location, name)?;
                 }
                 if page.is_last && matches!(self.name, ObjectName::Shard(_) | ObjectName::Sequencer) {
                     deployment_record::replace_router_instance(sql, &job.id)?;

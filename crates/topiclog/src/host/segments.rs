@@ -11,7 +11,7 @@ use super::{Host, snapshot, tables::Table};
 use crate::{
     archive::{
         catalog::{COLUMNS, Segment},
-        store::Place,
+        store::Location,
     },
     platform::ObjectPlatform,
     status::from_sql_error,
@@ -39,24 +39,24 @@ impl<P: ObjectPlatform> Host<P> {
                 start: 0,
                 length: next.bytes,
             };
-            let data = store.get(&[(next.place, whole)]).await?.swap_remove(0);
+            let data = store.get(&[(next.location, whole)]).await?.swap_remove(0);
             page.segment = Some(backup_page::Segment { id: next.id, data });
             cursor.after_segment = next.id;
         }
         Ok(())
     }
 
-    /// Writes the page's segment, if it has one. Returns its id, its place and its new name.
+    /// Writes the page's segment, if it has one. Returns its id, its location and its new name.
     pub(super) async fn put_segment(
         &self,
         page: &BackupPage,
-    ) -> Result<Option<(u64, Place, String)>, Status> {
+    ) -> Result<Option<(u64, Location, String)>, Status> {
         let (Some(store), Some(segment)) = (&self.archive, &page.segment) else {
             return Ok(None);
         };
-        let (place, name) = store.choose().await?;
-        store.put(place, &name, segment.data.clone()).await?;
-        Ok(Some((segment.id, place, name)))
+        let (location, name) = store.choose().await?;
+        store.put(location, &name, segment.data.clone()).await?;
+        Ok(Some((segment.id, location, name)))
     }
 }
 

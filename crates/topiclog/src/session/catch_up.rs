@@ -34,19 +34,19 @@ const PAGE_BYTES: usize = 2 << 20;
 #[derive(Debug)]
 pub(super) struct PendingRead {
     id: u64,
-    place: usize,
+    link_index: usize,
     asked: Vec<(RegistrationId, u64)>,
     pub(super) has_waited: bool,
 }
 
 impl Session {
-    pub(super) fn take_page(&mut self, place: usize, page: Page) -> Result<(), Status> {
+    pub(super) fn take_page(&mut self, link_index: usize, page: Page) -> Result<(), Status> {
         // Ignore a duplicate page or the answer to an abandoned read. Its envelopes were queued or will be reread.
-        let is_answer = |read: &mut PendingRead| (read.id, read.place) == (page.id, place);
+        let is_answer = |read: &mut PendingRead| (read.id, read.link_index) == (page.id, link_index);
         if let Some(delay_ms) = page.delay_ms
             && self.read.as_mut().is_some_and(is_answer)
         {
-            self.give_read_up(place);
+            self.give_read_up(link_index);
             self.charges.read_delay_ms = Some(u32::try_from(delay_ms).unwrap_or(u32::MAX));
         }
         let Some(read) = self.read.take_if(is_answer) else {
@@ -138,8 +138,8 @@ impl Session {
     }
 
     /// Abandons the shard's pending read and puts its topics back at the front of the queue.
-    pub(super) fn give_read_up(&mut self, place: usize) {
-        let read = self.read.take_if(|read| read.place == place);
+    pub(super) fn give_read_up(&mut self, link_index: usize) {
+        let read = self.read.take_if(|read| read.link_index == link_index);
         for (id, _) in read.into_iter().flat_map(|read| read.asked).rev() {
             self.registrations.return_turn(id);
         }
@@ -154,14 +154,14 @@ impl Session {
         if is_waiting || self.updates.is_ended || !self.may_read_ahead(PAGE_BYTES) {
             return;
         }
-        let (mut place, mut asked, mut positions) = (None, Vec::new(), Vec::new());
+        let (mut link_index, mut asked, mut positions) = (None, Vec::new(), Vec::new());
         while asked.len() < READ_TOPICS
             && let Some(id) = self.registrations.next_turn()
         {
             let Some(registration) = self.registrations.get(id) else {
                 continue;
             };
-            if *place.get_or_insert(registration.place()) != registration.place() {
+            if *link_index.get_or_insert(registration.link_index()) != registration.link_index() {
                 self.registrations.return_turn(id);
                 break;
             }
@@ -171,7 +171,7 @@ impl Session {
             });
             asked.push((id, registration.wanted));
         }
-        let Some(place) = place else { return };
+        let Some(link_index) = link_index else { return };
         self.charges.read_delay_ms = self.memory.begin_read().err();
         if self.charges.read_delay_ms.is_some() || !self.charges.pay_read() {
             self.memory.end_read();
@@ -184,12 +184,12 @@ impl Session {
         let id = self.last_read;
         self.read = Some(PendingRead {
             id,
-            place,
+            link_index,
             asked,
             has_waited: false,
         });
         self.outbox.push(
-            place,
+            link_index,
             Outgoing::Read(Read {
                 id,
                 positions,

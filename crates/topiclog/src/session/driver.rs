@@ -57,9 +57,9 @@ enum Link<U> {
 struct Shared<P: Platform> {
     platform: P,
     session: Session,
-    /// Indexed by place.
+    /// In the order of the link indexes.
     links: Vec<Link<P::Upstream>>,
-    /// Connections not yet started, as (place, shard).
+    /// Connections not yet started, as (link_index, shard).
     unconnected: VecDeque<(usize, u32)>,
     /// The error to return after the queued frames.
     failure: Option<Status>,
@@ -226,8 +226,8 @@ impl<P: Platform> Shared<P> {
             self.unconnected.push_back((self.links.len(), shard));
             self.links.push(Link::Opening(Vec::new()));
         }
-        for (place, message) in self.session.take_outbox() {
-            match self.links.get_mut(place) {
+        for (link_index, message) in self.session.take_outbox() {
+            match self.links.get_mut(link_index) {
                 Some(Link::Open(upstream)) => upstream.send(message),
                 Some(Link::Opening(unsent)) => unsent.push(message),
                 None => {}
@@ -236,9 +236,9 @@ impl<P: Platform> Shared<P> {
     }
 
     /// Stores a newly opened shard connection and sends its buffered messages.
-    fn take_link(&mut self, place: usize, opened: Result<P::Upstream, CallError>) -> Result<(), Status> {
+    fn take_link(&mut self, link_index: usize, opened: Result<P::Upstream, CallError>) -> Result<(), Status> {
         let upstream = opened?;
-        if let Some(link @ Link::Opening(_)) = self.links.get_mut(place)
+        if let Some(link @ Link::Opening(_)) = self.links.get_mut(link_index)
             && let Link::Opening(unsent) = std::mem::replace(link, Link::Open(upstream))
             && let Link::Open(upstream) = link
         {
@@ -250,13 +250,13 @@ impl<P: Platform> Shared<P> {
     /// Passes the shards' messages to the session. Returns whether more may be waiting.
     fn receive(&mut self, context: &mut Context<'_>) -> Result<bool, Status> {
         let mut may_have_more = false;
-        for (place, link) in self.links.iter_mut().enumerate() {
+        for (link_index, link) in self.links.iter_mut().enumerate() {
             let Link::Open(upstream) = link else { continue };
             let mut taken = 0;
             while let Poll::Ready(message) = upstream.poll_receive(context) {
                 let message =
                     message.ok_or_else(|| Status::unavailable("the connection to a shard was lost"))?;
-                self.session.receive(place, message)?;
+                self.session.receive(link_index, message)?;
                 self.session.check_memory()?;
                 taken += 1;
                 if taken == MESSAGES_PER_POLL {
@@ -365,13 +365,15 @@ fn connect<P: Platform>(
 ) -> Result<(), Status> {
     loop {
         while connecting.len() < CONNECT_WAVE
-            && let Some((place, shard)) = shared.unconnected.pop_front()
+            && let Some((link_index, shard)) = shared.unconnected.pop_front()
         {
             let platform = shared.platform.clone();
-            connecting.push(Box::pin(async move { (place, platform.connect(shard).await) }));
+            connecting.push(Box::pin(
+                async move { (link_index, platform.connect(shard).await) },
+            ));
         }
         match Pin::new(&mut *connecting).poll_next(context) {
-            Poll::Ready(Some((place, opened))) => shared.take_link(place, opened)?,
+            Poll::Ready(Some((link_index, opened))) => shared.take_link(link_index, opened)?,
             Poll::Ready(None) | Poll::Pending => return Ok(()),
         }
     }

@@ -54,7 +54,7 @@ pub(super) struct Session {
     pub(super) memory: Memory,
     pub(super) outbox: Outbox,
     pub(super) stores: Stores,
-    /// Shards to connect to, in the order of their places.
+    /// Shards to connect to, in the order of their link indexes.
     pub(super) connects: Vec<u32>,
     pub(super) read: Option<PendingRead>,
     pub(super) last_read: u64,
@@ -141,7 +141,7 @@ impl Session {
         messages
     }
 
-    /// Takes the shards to connect to. Places are numbered from 0 in the order returned, across all calls.
+    /// Takes the shards to connect to. Their links are indexed from 0 in the order returned, across all calls.
     pub(super) fn take_connects(&mut self) -> Vec<u32> {
         std::mem::take(&mut self.connects)
     }
@@ -202,20 +202,20 @@ impl Session {
         self.advance()
     }
 
-    /// Handles a message from the shard at `place`. An error ends the stream.
-    pub(super) fn receive(&mut self, place: usize, message: Vec<u8>) -> Result<(), Status> {
+    /// Handles a message from the shard at `link_index`. An error ends the stream.
+    pub(super) fn receive(&mut self, link_index: usize, message: Vec<u8>) -> Result<(), Status> {
         let message = FromShard::decode(Bytes::from(message))
             .map_err(|_| Status::internal("a message of a shard does not decode"))?
             .message
             .ok_or_else(|| answer::versions_differ("a shard's message is of an unknown kind"))?;
         match message {
-            Incoming::Registered(registered) => self.take_registered(place, registered)?,
+            Incoming::Registered(registered) => self.take_registered(link_index, registered)?,
             Incoming::Page(page) => {
                 self.charges.pay_page(page.encoded_len());
-                self.take_page(place, page)?;
+                self.take_page(link_index, page)?;
             }
             Incoming::Push(push) => self.take_push(push)?,
-            Incoming::Reintroduce(_) => self.reintroduce(place),
+            Incoming::Reintroduce(_) => self.reintroduce(link_index),
             Incoming::Stored(stored) => self.stores.answer(stored.id, stored.answer),
             Incoming::Failure(failure) => return Err(answer::from_failure(failure)),
         }
@@ -270,8 +270,8 @@ impl Session {
     /// UNAVAILABLE if a request to a shard has been pending since the previous check. RESOURCE_EXHAUSTED if the client
     /// has left frames unread for the Pong timeout.
     pub(super) fn check_waiting(&mut self) -> Result<(), Status> {
-        let places = self.registrations.places_mut().iter_mut();
-        let registers = places.filter_map(|place| place.register.as_mut());
+        let links = self.registrations.links_mut().iter_mut();
+        let registers = links.filter_map(|link| link.register.as_mut());
         let waits = registers.map(|register| &mut register.has_waited);
         let waits = waits.chain(self.read.as_mut().map(|read| &mut read.has_waited));
         // Do not stop early: every pending request must be marked for the next check.
@@ -353,7 +353,10 @@ impl Session {
         let mut removes: BTreeMap<usize, Vec<Bytes>> = BTreeMap::new();
         for topic in &plan.removes {
             if let Some(removed) = self.registrations.remove(topic.as_bytes()) {
-                removes.entry(removed.place()).or_default().push(removed.topic());
+                removes
+                    .entry(removed.link_index())
+                    .or_default()
+                    .push(removed.topic());
             }
         }
         self.register(Answer::Applied(plan.id), adds, removes)

@@ -16,7 +16,7 @@ const WORK_PER_MESSAGE: usize = 16;
 /// Each block of this many bytes in an envelope adds one unit of work.
 const BYTES_PER_WORK: usize = 1_024;
 
-/// Messages for shards, each with the place of its shard, in the order they are sent.
+/// Messages for shards, each with the index of its link, in the order they are sent.
 #[derive(Debug, Default)]
 pub(super) struct Outbox {
     messages: VecDeque<(usize, Message)>,
@@ -24,22 +24,22 @@ pub(super) struct Outbox {
 }
 
 impl Outbox {
-    pub(super) fn push(&mut self, place: usize, message: Message) {
-        self.messages.push_back((place, message));
+    pub(super) fn push(&mut self, link_index: usize, message: Message) {
+        self.messages.push_back((link_index, message));
     }
 
     /// Takes and encodes the messages that may be sent before the next pause.
     pub(super) fn take(&mut self) -> Vec<(usize, Vec<u8>)> {
         let mut taken = Vec::new();
         while !self.needs_pause()
-            && let Some((place, message)) = self.messages.pop_front()
+            && let Some((link_index, message)) = self.messages.pop_front()
         {
             self.work_since_pause += WORK_PER_MESSAGE;
             if let Message::Register(register) = &message {
                 self.work_since_pause += register.topics.len() + register.removes.len();
             }
             taken.push((
-                place,
+                link_index,
                 ToShard {
                     message: Some(message),
                 }

@@ -35,35 +35,43 @@ impl Session {
         mut removes: BTreeMap<usize, Vec<Bytes>>,
     ) -> Result<(), Status> {
         let mut added = Vec::with_capacity(adds.len());
-        let mut added_by_place: BTreeMap<usize, Vec<RegistrationId>> = BTreeMap::new();
+        let mut added_by_link: BTreeMap<usize, Vec<RegistrationId>> = BTreeMap::new();
         self.registrations.reserve(adds.len());
         for position in adds {
-            let (id, place, is_new) = self
-                .registrations
-                .add(position.topic, position.cursor, &self.routing);
+            let (id, link_index, is_new) =
+                self.registrations
+                    .add(position.topic, position.cursor, &self.routing);
             if is_new {
-                self.connects.push(self.registrations.places()[place].shard);
+                self.connects.push(self.registrations.links()[link_index].shard);
             }
             added.push(id);
-            added_by_place.entry(place).or_default().push(id);
+            added_by_link.entry(link_index).or_default().push(id);
         }
-        let waits_for: BTreeSet<usize> = added_by_place.keys().copied().collect();
+        let waits_for: BTreeSet<usize> = added_by_link.keys().copied().collect();
         self.updates.applying = Some(Applying {
             answer,
             added,
             waits_for: waits_for.clone(),
         });
-        for place in waits_for {
-            let left = removes.remove(&place).unwrap_or_default();
-            self.send_change(place, added_by_place.remove(&place).unwrap_or_default(), left);
+        for link_index in waits_for {
+            let left = removes.remove(&link_index).unwrap_or_default();
+            self.send_change(
+                link_index,
+                added_by_link.remove(&link_index).unwrap_or_default(),
+                left,
+            );
         }
-        for (place, left) in removes {
-            self.send_change(place, Vec::new(), left);
+        for (link_index, left) in removes {
+            self.send_change(link_index, Vec::new(), left);
         }
         self.finish_applying()
     }
 
-    pub(super) fn take_registered(&mut self, place: usize, registered: Registered) -> Result<(), Status> {
+    pub(super) fn take_registered(
+        &mut self,
+        link_index: usize,
+        registered: Registered,
+    ) -> Result<(), Status> {
         // A stream without topics has no shard connection for a restore to close.
         if *self
             .router_instance
@@ -76,8 +84,8 @@ impl Session {
         }
         let register = self
             .registrations
-            .place_mut(place)
-            .and_then(|place| place.register.take_if(|register| register.id == registered.id));
+            .link_mut(link_index)
+            .and_then(|link| link.register.take_if(|register| register.id == registered.id));
         // Ignore the answer to a request that was superseded or only removed topics.
         let Some(register) = register else {
             return Ok(());
@@ -91,11 +99,11 @@ impl Session {
             self.registrations.take_head(id, head);
         }
         if !register.unsent.is_empty() {
-            self.send_register(place, register.unsent, Vec::new(), false);
+            self.send_register(link_index, register.unsent, Vec::new(), false);
             return Ok(());
         }
         if let Some(applying) = &mut self.updates.applying {
-            applying.waits_for.remove(&place);
+            applying.waits_for.remove(&link_index);
         }
         self.finish_applying()?;
         self.advance()
@@ -130,32 +138,37 @@ impl Session {
     }
 
     /// Resends all topics to a shard that has forgotten them. Retries its pending read, which may be lost too.
-    pub(super) fn reintroduce(&mut self, place: usize) {
-        self.give_read_up(place);
-        self.send_whole(place);
+    pub(super) fn reintroduce(&mut self, link_index: usize) {
+        self.give_read_up(link_index);
+        self.send_whole(link_index);
     }
 
     /// Sends a shard the added and removed topics, or the whole set if necessary.
-    fn send_change(&mut self, place: usize, adds: Vec<RegistrationId>, removes: Vec<Bytes>) {
-        let Some(known) = self.registrations.place_mut(place) else {
+    fn send_change(&mut self, link_index: usize, adds: Vec<RegistrationId>, removes: Vec<Bytes>) {
+        let Some(known) = self.registrations.link_mut(link_index) else {
             return;
         };
         // This request would replace a pending one whose heads are still needed, so resend the whole set.
         let is_overtaking = known.register.is_some() && !adds.is_empty();
         if known.last_register == 0 || is_overtaking {
-            return self.send_whole(place);
+            return self.send_whole(link_index);
         }
-        self.send_register(place, adds.into(), removes, false);
+        self.send_register(link_index, adds.into(), removes, false);
     }
 
-    fn send_whole(&mut self, place: usize) {
-        self.send_register(place, self.registrations.members(place), Vec::new(), true);
+    fn send_whole(&mut self, link_index: usize) {
+        self.send_register(
+            link_index,
+            self.registrations.members(link_index),
+            Vec::new(),
+            true,
+        );
     }
 
     /// Sends the first part of `unsent`, and keeps the rest until the shard answers.
     fn send_register(
         &mut self,
-        place: usize,
+        link_index: usize,
         mut unsent: VecDeque<RegistrationId>,
         removes: Vec<Bytes>,
         is_whole: bool,
@@ -166,7 +179,7 @@ impl Session {
             .filter_map(|id| Some((id, self.registrations.get(id)?.topic())))
             .take(REGISTER_TOPICS)
             .unzip();
-        let Some(known) = self.registrations.place_mut(place) else {
+        let Some(known) = self.registrations.link_mut(link_index) else {
             return;
         };
         known.last_register += 1;
@@ -180,7 +193,7 @@ impl Session {
             });
         }
         self.outbox.push(
-            place,
+            link_index,
             Outgoing::Register(Register {
                 id,
                 topics,

@@ -21,9 +21,9 @@ pub(super) struct PendingRegister {
     pub(super) has_waited: bool,
 }
 
-/// One shard that a stream uses. A "place" is its index in the session's list of shards.
+/// The state of a *link*: the session's connection to one shard. Links are indexed in the order of their first use.
 #[derive(Debug)]
-pub(super) struct Place {
+pub(super) struct LinkState {
     pub(super) shard: u32,
     pub(super) register: Option<PendingRegister>,
     /// The number of the last Register sent; 0 before the first.
@@ -36,8 +36,8 @@ pub(super) struct Registrations {
     by_id: Slots,
     /// The catch-up targets of the update that is being applied: the heads that the shards reported.
     targets: BTreeMap<RegistrationId, u64>,
-    places: Vec<Place>,
-    place_by_shard: HashMap<u32, usize>,
+    links: Vec<LinkState>,
+    link_by_shard: HashMap<u32, usize>,
     /// Registrations waiting for their first history read, served before `turns`. Entries may since have been removed
     /// or caught up.
     first_turns: VecDeque<RegistrationId>,
@@ -61,9 +61,9 @@ impl Registrations {
         self.by_id.reserve(more);
     }
 
-    /// The registrations on the shard at `place`.
-    pub(super) fn members(&self, place: usize) -> VecDeque<RegistrationId> {
-        self.by_id.at_place(place).collect()
+    /// The registrations on the shard at `link_index`.
+    pub(super) fn members(&self, link_index: usize) -> VecDeque<RegistrationId> {
+        self.by_id.on_link(link_index).collect()
     }
 
     /// The catch-up target of a registration that is not live yet.
@@ -71,17 +71,17 @@ impl Registrations {
         self.targets.get(&id).copied().unwrap_or(0)
     }
 
-    pub(super) fn places(&self) -> &[Place] {
-        &self.places
+    pub(super) fn links(&self) -> &[LinkState] {
+        &self.links
     }
 
-    pub(super) fn places_mut(&mut self) -> &mut [Place] {
-        &mut self.places
+    pub(super) fn links_mut(&mut self) -> &mut [LinkState] {
+        &mut self.links
     }
 
-    /// The shard at a place, if there is one.
-    pub(super) fn place_mut(&mut self, place: usize) -> Option<&mut Place> {
-        self.places.get_mut(place)
+    /// The link at an index, if there is one.
+    pub(super) fn link_mut(&mut self, link_index: usize) -> Option<&mut LinkState> {
+        self.links.get_mut(link_index)
     }
 
     pub(super) fn get(&self, id: RegistrationId) -> Option<&Registration> {
@@ -92,7 +92,7 @@ impl Registrations {
         self.by_id.find(topic)
     }
 
-    /// Registers a new topic. Returns its id, the place of its shard, and whether that place is new.
+    /// Registers a new topic. Returns its id, the index of its shard's link, and whether that link is new.
     pub(super) fn add(
         &mut self,
         topic: Topic,
@@ -100,21 +100,21 @@ impl Registrations {
         routing: &Routing,
     ) -> (RegistrationId, usize, bool) {
         let shard = routing.shard_of(topic.as_bytes());
-        let known = self.place_by_shard.get(&shard).copied();
-        let place = known.unwrap_or_else(|| self.add_place(shard));
-        let id = self.by_id.insert(topic, place, cursor);
-        (id, place, known.is_none())
+        let known = self.link_by_shard.get(&shard).copied();
+        let link_index = known.unwrap_or_else(|| self.add_link(shard));
+        let id = self.by_id.insert(topic, link_index, cursor);
+        (id, link_index, known.is_none())
     }
 
-    fn add_place(&mut self, shard: u32) -> usize {
-        self.places.push(Place {
+    fn add_link(&mut self, shard: u32) -> usize {
+        self.links.push(LinkState {
             shard,
             register: None,
             last_register: 0,
         });
-        let place = self.places.len() - 1;
-        self.place_by_shard.insert(shard, place);
-        place
+        let link_index = self.links.len() - 1;
+        self.link_by_shard.insert(shard, link_index);
+        link_index
     }
 
     /// Ends the registration of a topic, if there is one.
@@ -125,7 +125,7 @@ impl Registrations {
     /// Starts delivery for the registrations of one update, whose targets are queued for the client.
     pub(super) fn go_live(&mut self, mut ids: Vec<RegistrationId>) {
         // One read serves neighbours in the queue that share a shard. Later rounds keep the order of the first.
-        ids.sort_by_cached_key(|id| self.get(*id).map(|registration| registration.place()));
+        ids.sort_by_cached_key(|id| self.get(*id).map(|registration| registration.link_index()));
         self.targets.clear();
         for id in ids {
             if let Some(registration) = self.by_id.get_mut(id) {

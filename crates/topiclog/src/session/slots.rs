@@ -18,7 +18,7 @@ pub(super) struct RegistrationId {
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Registration {
     topic: Topic,
-    place: u16,
+    link_index: u16,
     generation: u32,
     is_removed: bool,
     /// Everything up to this sequence id was queued for the client, or is below its cursor.
@@ -41,8 +41,8 @@ impl Registration {
     }
 
     /// The index of its shard in the session's list of shards.
-    pub(super) fn place(&self) -> usize {
-        self.place.into()
+    pub(super) fn link_index(&self) -> usize {
+        self.link_index.into()
     }
 
     /// Whether delivery has started and undelivered envelopes are known to exist.
@@ -100,10 +100,10 @@ impl Slots {
     }
 
     /// The registrations on one shard.
-    pub(super) fn at_place(&self, place: usize) -> impl Iterator<Item = RegistrationId> {
+    pub(super) fn on_link(&self, link_index: usize) -> impl Iterator<Item = RegistrationId> {
         (0..)
             .zip(&self.slots)
-            .filter(move |(_, found)| !found.is_removed && found.place() == place)
+            .filter(move |(_, found)| !found.is_removed && found.link_index() == link_index)
             .map(|(slot, found)| RegistrationId {
                 slot,
                 generation: found.generation,
@@ -111,12 +111,12 @@ impl Slots {
     }
 
     /// Adds a topic that is not registered.
-    pub(super) fn insert(&mut self, topic: Topic, place: usize, cursor: u64) -> RegistrationId {
+    pub(super) fn insert(&mut self, topic: Topic, link_index: usize, cursor: u64) -> RegistrationId {
         let slot = self.free.pop().unwrap_or(self.slots.len() as u32);
         let generation = self.slots.get(slot as usize).map_or(0, |old| old.generation);
         let registration = Registration {
             topic,
-            place: u16::try_from(place).expect("a deployment has at most 1024 shards"),
+            link_index: u16::try_from(link_index).expect("a deployment has at most 1024 shards"),
             generation,
             is_removed: false,
             delivered: cursor,

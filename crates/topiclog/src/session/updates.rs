@@ -35,7 +35,7 @@ pub(super) struct Applying {
     pub(super) answer: Answer,
     /// The new registrations, in request order.
     pub(super) added: Vec<RegistrationId>,
-    /// Places whose shards have not reported their heads yet.
+    /// The indexes of the links whose shards have not reported their heads yet.
     pub(super) waits_for: BTreeSet<usize>,
 }
 

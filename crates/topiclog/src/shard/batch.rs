@@ -142,7 +142,7 @@ impl<P: ObjectPlatform> Shard<P> {
         };
         let mut receipts = Vec::with_capacity(content.envelopes.len());
         let mut new_ids = BTreeMap::new();
-        for ((place, envelope), expiry_ns) in (0u32..).zip(&content.envelopes).zip(expiries) {
+        for ((position, envelope), expiry_ns) in (0u32..).zip(&content.envelopes).zip(expiries) {
             let key = (envelope.topic.clone(), envelope.hash.clone());
             let receipt = match state.found.get(&key) {
                 Some(Found::Stored(receipt)) => *receipt,
@@ -157,7 +157,7 @@ impl<P: ObjectPlatform> Shard<P> {
                         expiry_ns,
                     };
                     self.insert_one(envelope, topic_id, receipt, state)?;
-                    new_ids.insert(place, receipt.sequence_id);
+                    new_ids.insert(position, receipt.sequence_id);
                     state.next += 1;
                     state.found.insert(key, Found::Stored(receipt));
                     receipt

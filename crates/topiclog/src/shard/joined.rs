@@ -14,13 +14,13 @@ use crate::meta;
 macro_rules! joined_rows {
     () => {
         "CAST(group_concat(\
-         printf('%08x%016x%08x%d', place, seq, length(body), is_commit_or_proposal) \
+         printf('%08x%016x%08x%d', topic_index, seq, length(body), is_commit_or_proposal) \
          || server_ns || expiry_ns || hash || body, '') AS BLOB)"
     };
 }
 pub(super) use joined_rows;
 
-pub(super) const PLACE_DIGITS: usize = 8;
+pub(super) const TOPIC_INDEX_DIGITS: usize = 8;
 pub(super) const ID_DIGITS: usize = 16;
 pub(super) const LENGTH_DIGITS: usize = 8;
 const TIME_BYTES: usize = 8;
@@ -28,7 +28,7 @@ const HASH_BYTES: usize = 32;
 
 /// Size of a row without its body, in bytes.
 pub(super) const HEAD_BYTES: u64 =
-    (PLACE_DIGITS + ID_DIGITS + LENGTH_DIGITS + 1 + 2 * TIME_BYTES + HASH_BYTES) as u64;
+    (TOPIC_INDEX_DIGITS + ID_DIGITS + LENGTH_DIGITS + 1 + 2 * TIME_BYTES + HASH_BYTES) as u64;
 
 /// Maximum size of a joined value, in bytes. A Durable Object's limit is 2 MB.
 pub(super) const BYTES_MAX: u64 = 1_900_000;
@@ -40,8 +40,8 @@ pub(super) const BYTES_MAX: u64 = 1_900_000;
 pub(super) fn cut(mut joined: Bytes, asked: &[TopicPosition]) -> Result<Vec<StoredEnvelope>, SqlError> {
     let mut envelopes = Vec::new();
     while !joined.is_empty() {
-        let place = usize::try_from(number(&mut joined, PLACE_DIGITS)?).unwrap_or(usize::MAX);
-        let topic = asked.get(place).ok_or_else(torn)?.topic.clone();
+        let topic_index = usize::try_from(number(&mut joined, TOPIC_INDEX_DIGITS)?).unwrap_or(usize::MAX);
+        let topic = asked.get(topic_index).ok_or_else(torn)?.topic.clone();
         let sequence_id = number(&mut joined, ID_DIGITS)?;
         let length = usize::try_from(number(&mut joined, LENGTH_DIGITS)?).unwrap_or(usize::MAX);
         let is_commit_or_proposal = number(&mut joined, 1)? != 0;

@@ -54,8 +54,8 @@ fn look_up(sql: &impl Sql, statement: &str, keys: &[Bytes]) -> Result<Vec<Bytes>
         return Ok(found);
     }
     for row in sql.query(statement, &[Value::from(topics_to_json(keys))])? {
-        let place = usize::try_from(row.unsigned(0)?).unwrap_or(usize::MAX);
-        let slot = found.get_mut(place).ok_or_else(unasked)?;
+        let index = usize::try_from(row.unsigned(0)?).unwrap_or(usize::MAX);
+        let slot = found.get_mut(index).ok_or_else(unasked)?;
         *slot = row.blob(1)?;
     }
     Ok(found)

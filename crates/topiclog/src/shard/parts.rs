@@ -17,7 +17,7 @@ use crate::{placement::Placement, platform::ObjectPlatform};
 /// The parts of a publish by shard, with each envelope's position in the request.
 pub(super) struct Parts {
     pub(super) contents: BTreeMap<u32, Content>,
-    pub(super) places: BTreeMap<u32, Vec<usize>>,
+    pub(super) positions: BTreeMap<u32, Vec<usize>>,
     pub(super) total: usize,
 }
 
@@ -31,9 +31,9 @@ impl<P: ObjectPlatform> Shard<P> {
             ));
         }
         let mut contents: BTreeMap<u32, Content> = BTreeMap::new();
-        let mut places: BTreeMap<u32, Vec<usize>> = BTreeMap::new();
+        let mut positions: BTreeMap<u32, Vec<usize>> = BTreeMap::new();
         let mut keys = HashSet::new();
-        for (place, (envelope, shard)) in request.envelopes.iter().zip(placement.envelopes).enumerate() {
+        for (position, (envelope, shard)) in request.envelopes.iter().zip(placement.envelopes).enumerate() {
             if !keys.insert((&envelope.topic, &envelope.hash)) {
                 return Err(Status::internal("a publish across shards repeats an envelope"));
             }
@@ -42,7 +42,7 @@ impl<P: ObjectPlatform> Shard<P> {
                 .or_default()
                 .envelopes
                 .push(envelope.clone());
-            places.entry(shard).or_default().push(place);
+            positions.entry(shard).or_default().push(position);
         }
         for (condition, shard) in request.preconditions.iter().zip(placement.preconditions) {
             contents
@@ -60,7 +60,7 @@ impl<P: ObjectPlatform> Shard<P> {
         }
         Ok(Parts {
             contents,
-            places,
+            positions,
             total: request.envelopes.len(),
         })
     }
@@ -76,8 +76,8 @@ pub(super) fn receipts(
     let mut next = decided.map_or(0, |decided| decided.first);
     for (shard, content) in &parts.contents {
         let found = prepared.get(shard).map_or(&[][..], |answer| &answer.found);
-        let places = parts.places.get(shard).map_or(&[][..], Vec::as_slice);
-        for ((place, envelope), found) in places.iter().zip(&content.envelopes).zip(found) {
+        let positions = parts.positions.get(shard).map_or(&[][..], Vec::as_slice);
+        for ((position, envelope), found) in positions.iter().zip(&content.envelopes).zip(found) {
             let receipt = match (found.stored, decided) {
                 (Some(stored), _) => stored,
                 (None, Some(decided)) => {
@@ -90,7 +90,7 @@ pub(super) fn receipts(
                 }
                 (None, None) => continue,
             };
-            if let Some(slot) = receipts.get_mut(*place) {
+            if let Some(slot) = receipts.get_mut(*position) {
                 *slot = Some(receipt);
             }
         }
@@ -109,13 +109,13 @@ pub(super) fn receipts(
 /// Maps each new envelope's position in the request to its offset from the publish's first id. Ids are assigned by
 /// shard, then in request order.
 pub(super) fn offsets(parts: &Parts, prepared: &BTreeMap<u32, Prepared>) -> BTreeMap<u32, u64> {
-    let new_places = parts.places.iter().flat_map(|(shard, places)| {
+    let new_positions = parts.positions.iter().flat_map(|(shard, positions)| {
         let found = prepared.get(shard).map_or(&[][..], |answer| &answer.found);
-        let new = places
+        let new = positions
             .iter()
             .zip(found)
             .filter(|(_, found)| found.stored.is_none());
-        new.map(|(place, _)| u32::try_from(*place).unwrap_or(u32::MAX))
+        new.map(|(position, _)| u32::try_from(*position).unwrap_or(u32::MAX))
     });
-    new_places.zip(0..).collect()
+    new_positions.zip(0..).collect()
 }

@@ -206,10 +206,10 @@ impl Queue {
             self.push_out_for(&entry)?;
         }
         self.bytes += bytes;
-        let place = self
+        let index = self
             .waiting
             .partition_point(|earlier| earlier.finish_tag <= finish_tag);
-        self.waiting.insert(place, entry);
+        self.waiting.insert(index, entry);
         Ok(())
     }
 

@@ -37,7 +37,7 @@ macro_rules! eligible {
 pub(super) const PAGE_JOINED: &str = concat!(
     "SELECT ",
     joined::joined_rows!(),
-    " FROM (SELECT asked.key AS place, envelope.seq, envelope.server_ns, envelope.expiry_ns, \
+    " FROM (SELECT asked.key AS topic_index, envelope.seq, envelope.server_ns, envelope.expiry_ns, \
      envelope.is_commit_or_proposal, envelope.hash, envelope.body",
     eligible!(),
     "LIMIT +?2)"
@@ -245,8 +245,8 @@ pub(super) fn heads(sql: &impl Sql, topics: &[Bytes]) -> Result<Vec<u64>, SqlErr
         .zip(heads.chunks_mut(TOPICS_PER_STATEMENT))
     {
         for row in sql.query(HEADS, &[Value::from(topics_to_json(chunk))])? {
-            let place = usize::try_from(row.unsigned(0)?).unwrap_or(usize::MAX);
-            *heads.get_mut(place).ok_or_else(unasked)? = row.optional_unsigned(1)?.unwrap_or(0);
+            let topic_index = usize::try_from(row.unsigned(0)?).unwrap_or(usize::MAX);
+            *heads.get_mut(topic_index).ok_or_else(unasked)? = row.optional_unsigned(1)?.unwrap_or(0);
         }
     }
     Ok(heads)
@@ -279,9 +279,9 @@ fn to_stored(row: &Row, topic: &Bytes) -> Result<StoredEnvelope, SqlError> {
 }
 
 fn chunk_topic(chunk: &[TopicPosition], row: &Row) -> Result<Bytes, SqlError> {
-    let place = usize::try_from(row.unsigned(0)?).unwrap_or(usize::MAX);
+    let topic_index = usize::try_from(row.unsigned(0)?).unwrap_or(usize::MAX);
     chunk
-        .get(place)
+        .get(topic_index)
         .map(|position| position.topic.clone())
         .ok_or_else(unasked)
 }
@@ -289,7 +289,7 @@ fn chunk_topic(chunk: &[TopicPosition], row: &Row) -> Result<Bytes, SqlError> {
 pub(super) fn unasked() -> SqlError {
     SqlError::Shape {
         column: 0,
-        expected: "the place of a topic that was asked for",
+        expected: "the index of a topic that was asked for",
         found: "another number",
     }
 }

@@ -56,8 +56,8 @@ pub(super) fn find_each(sql: &impl Sql, keys: &[(&[u8], &[u8])]) -> Result<Vec<F
         .zip(found.chunks_mut(PAIRS_PER_STATEMENT))
     {
         for row in sql.query(FIND_EACH, &[pairs_to_json(keys).into()])? {
-            let place = usize::try_from(row.unsigned(0)?).unwrap_or(usize::MAX);
-            *found.get_mut(place).ok_or_else(unasked)? = to_found(&row, 1)?;
+            let index = usize::try_from(row.unsigned(0)?).unwrap_or(usize::MAX);
+            *found.get_mut(index).ok_or_else(unasked)? = to_found(&row, 1)?;
         }
     }
     Ok(found)

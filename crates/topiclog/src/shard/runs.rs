@@ -15,8 +15,8 @@ const ROWS_MAX: u32 = 2_048;
 
 /// Lists the envelopes above each `[topic, cursor]` as one value: at most `?2` of a topic and `?3` in all.
 pub(super) const CANDIDATES: &str = "SELECT \
-     CAST(coalesce(group_concat(printf('%08x%016x%08x', place, seq, size), ''), '') AS BLOB) \
-     FROM (SELECT asked.key AS place, envelope.seq, coalesce(envelope.archived_bytes, length(envelope.body)) AS size \
+     CAST(coalesce(group_concat(printf('%08x%016x%08x', topic_index, seq, size), ''), '') AS BLOB) \
+     FROM (SELECT asked.key AS topic_index, envelope.seq, coalesce(envelope.archived_bytes, length(envelope.body)) AS size \
      FROM json_each(?1) AS asked \
      CROSS JOIN topic ON topic.topic = unhex(json_extract(asked.value, '$[0]')) \
      CROSS JOIN envelope ON envelope.seq IN (SELECT own.seq FROM envelope AS own \
@@ -25,13 +25,13 @@ pub(super) const CANDIDATES: &str = "SELECT \
 
 macro_rules! chosen {
     () => {
-        "SELECT json_extract(asked.value, '$[0]') AS place, envelope.seq, envelope.server_ns, envelope.expiry_ns, \
+        "SELECT json_extract(asked.value, '$[0]') AS topic_index, envelope.seq, envelope.server_ns, envelope.expiry_ns, \
          envelope.is_commit_or_proposal, envelope.hash, envelope.body FROM json_each(?1) AS asked \
          CROSS JOIN envelope ON envelope.seq = json_extract(asked.value, '$[1]')"
     };
 }
 
-/// Loads the envelopes of a list of `[place, sequence id]`.
+/// Loads the envelopes of a list of `[topic index, sequence id]`.
 pub(super) const CHOSEN: &str = chosen!();
 
 /// Like `CHOSEN`, as one concatenated value.
@@ -41,7 +41,7 @@ pub(super) const CHOSEN_JOINED: &str = concat!("SELECT ", joined::joined_rows!()
 #[derive(Clone, Copy, Debug)]
 struct Candidate {
     /// The index of its topic in the request.
-    place: u64,
+    topic_index: u64,
     sequence_id: u64,
     body_bytes: u64,
 }
@@ -77,7 +77,7 @@ fn list(sql: &impl Sql, positions: &[TopicPosition], per_topic: u32) -> Result<V
     let mut candidates = Vec::new();
     while !listed.is_empty() {
         candidates.push(Candidate {
-            place: joined::number(&mut listed, joined::PLACE_DIGITS)?,
+            topic_index: joined::number(&mut listed, joined::TOPIC_INDEX_DIGITS)?,
             sequence_id: joined::number(&mut listed, joined::ID_DIGITS)?,
             body_bytes: joined::number(&mut listed, joined::LENGTH_DIGITS)?,
         });
@@ -89,10 +89,11 @@ fn choose<'a>(mut candidates: &'a [Candidate], request: &Read, run_max: usize) -
     // A full list may end in the middle of a topic. That topic is left for the next read.
     let listed_topics = candidates
         .get(ROWS_MAX as usize - 1)
-        .map_or(request.positions.len() as u64, |last| last.place);
+        .map_or(request.positions.len() as u64, |last| last.topic_index);
     let (mut choices, mut bytes) = (Vec::new(), 0);
-    for place in 0..listed_topics {
-        let (own, rest) = candidates.split_at(candidates.partition_point(|row| row.place == place));
+    for topic_index in 0..listed_topics {
+        let (own, rest) =
+            candidates.split_at(candidates.partition_point(|row| row.topic_index == topic_index));
         candidates = rest;
         let (mut count, mut run_bytes) = (0, 0);
         for row in own.iter().take(run_max) {
@@ -121,7 +122,7 @@ fn load(
 ) -> Result<Vec<StoredEnvelope>, SqlError> {
     let rows = || choices.iter().flat_map(|choice| choice.taken);
     let pairs: Vec<String> = rows()
-        .map(|row| format!("[{},{}]", row.place, row.sequence_id))
+        .map(|row| format!("[{},{}]", row.topic_index, row.sequence_id))
         .collect();
     if pairs.is_empty() {
         return Ok(Vec::new());

@@ -94,21 +94,21 @@ impl Subscribers {
         }) else {
             return;
         };
-        let mut places_by_socket: HashMap<SocketId, Vec<usize>> = HashMap::new();
-        for (place, link) in links.iter().enumerate() {
+        let mut indexes_by_socket: HashMap<SocketId, Vec<usize>> = HashMap::new();
+        for (index, link) in links.iter().enumerate() {
             let topic = link.stored.as_ref().map(meta::topic_of).unwrap_or_default();
             for socket in interests.sockets_of(topic) {
-                places_by_socket.entry(socket).or_default().push(place);
+                indexes_by_socket.entry(socket).or_default().push(index);
             }
         }
         // Streams that get the same envelopes get the same bytes, encoded once.
-        let mut sockets_by_places: BTreeMap<Vec<usize>, Vec<SocketId>> = BTreeMap::new();
-        for (socket, places) in places_by_socket {
-            sockets_by_places.entry(places).or_default().push(socket);
+        let mut sockets_by_indexes: BTreeMap<Vec<usize>, Vec<SocketId>> = BTreeMap::new();
+        for (socket, indexes) in indexes_by_socket {
+            sockets_by_indexes.entry(indexes).or_default().push(socket);
         }
-        for (places, mut sockets) in sockets_by_places {
+        for (indexes, mut sockets) in sockets_by_indexes {
             sockets.sort_unstable();
-            let messages = encode_pushes(places.iter().filter_map(|place| links.get(*place)));
+            let messages = encode_pushes(indexes.iter().filter_map(|index| links.get(*index)));
             messages
                 .iter()
                 .for_each(|message| platform.send_to_all(&sockets, message));

@@ -23,7 +23,7 @@ use prost::Message as _;
 
 use super::{
     client::{Client, hash_of, may_retry},
-    envelopes::Place,
+    envelopes::Destination,
     history::{Asked, Came, Condition, Publish, id_of},
     workload::Plan,
 };
@@ -50,7 +50,7 @@ pub(super) async fn run(client: &Client, plan: &Plan) {
 }
 
 /// Updates `inboxes`, claiming `claimed` or sometimes a random handle. Sometimes adds a group message.
-async fn add(client: &Client, plan: &Plan, inboxes: &[Place], claimed: Option<&Bytes>) {
+async fn add(client: &Client, plan: &Plan, inboxes: &[Destination], claimed: Option<&Bytes>) {
     let (mut conditions, mut request) = (Vec::new(), StoreRequest::default());
     for (index, inbox) in (0u32..).zip(inboxes.iter().copied()) {
         let topic = inbox.topic();
@@ -88,10 +88,10 @@ async fn add(client: &Client, plan: &Plan, inboxes: &[Place], claimed: Option<&B
         });
     }
     if client.world.random.chance(300) {
-        let place = plan.places[0];
-        let (_, envelope) = plan.envelope(place, false);
-        let message = to_new(place.topic(), &envelope, Retention::GroupMessage);
-        if matches!(place, Place::Group(_) | Place::SignedGroup(_)) {
+        let destination = plan.destinations[0];
+        let (_, envelope) = plan.envelope(destination, false);
+        let message = to_new(destination.topic(), &envelope, Retention::GroupMessage);
+        if matches!(destination, Destination::Group(_) | Destination::SignedGroup(_)) {
             request.envelopes.push(message);
         }
     }

@@ -15,7 +15,7 @@ use super::signer::{Signer, mls_vector};
 
 /// Where an envelope goes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Place {
+pub(super) enum Destination {
     /// Messages of a group.
     Group([u8; 16]),
     /// Welcomes to an installation.
@@ -30,7 +30,7 @@ pub(super) enum Place {
     Inbox([u8; 32]),
 }
 
-impl Place {
+impl Destination {
     /// The topic of an envelope that goes here (TOPIC-001).
     pub(super) fn topic(self) -> Bytes {
         let topic = |kind: u8, identifier: &[u8]| [&[kind][..], identifier].concat().into();
@@ -44,7 +44,7 @@ impl Place {
         }
     }
 
-    /// An envelope for this place; different numbers give different bytes.
+    /// An envelope for this destination; different numbers give different bytes.
     pub(super) fn envelope(self, number: u64, is_commit: bool) -> ClientEnvelope {
         let payload = match self {
             Self::Group(group) => Payload::GroupMessage(message(&group, is_commit, number)),

@@ -30,7 +30,7 @@ use super::{
     chaos,
     client::{Client, may_retry},
     edge::Edge,
-    envelopes::Place,
+    envelopes::Destination,
     faults::{LIKELY, Rates},
     history::{History, id_of},
     receivers::Arrival,
@@ -43,10 +43,10 @@ use crate::{
     report::{Outcome, Violation},
 };
 
-const PLACES: [Place; 3] = [
-    Place::Group([1; 16]),
-    Place::Group([2; 16]),
-    Place::Installation([3; 32]),
+const DESTINATIONS: [Destination; 3] = [
+    Destination::Group([1; 16]),
+    Destination::Group([2; 16]),
+    Destination::Installation([3; 32]),
 ];
 const HOUR_NS: u64 = 3_600_000 * MILLI_NS;
 /// For how long faults are injected, and how long the whole seed may take, in virtual milliseconds.
@@ -56,7 +56,7 @@ const SEED_MS_MAX: u64 = 20 * QUIET_MS;
 /// One subscription. The ids are the topic's head before it was asked for, and after it was confirmed.
 struct Promise {
     subscriber: usize,
-    place: Place,
+    destination: Destination,
     include_commits: bool,
     head_before: u64,
     /// `None` once the subscription has ended. It is then owed nothing.
@@ -77,38 +77,38 @@ fn url_of(subscriber: usize) -> String {
 impl Subscriber {
     /// Subscribes to one more topic in each half of the seed.
     async fn stay(&self) {
-        let first = self.client.world.random.below(PLACES.len());
+        let first = self.client.world.random.below(DESTINATIONS.len());
         self.register("first").await;
-        self.add(PLACES[first]).await;
+        self.add(DESTINATIONS[first]).await;
         self.wait(QUIET_MS).await;
-        self.add(PLACES[(first + 1) % PLACES.len()]).await;
+        self.add(DESTINATIONS[(first + 1) % DESTINATIONS.len()]).await;
     }
 
     /// Leaves a topic, which its shard then ceases to watch while others subscribe to it.
     async fn leave(&self) {
         let world = &self.client.world;
-        let place = *world.random.pick(&PLACES);
+        let destination = *world.random.pick(&DESTINATIONS);
         self.register("first").await;
-        self.add(place).await;
+        self.add(destination).await;
         self.wait(QUIET_MS).await;
         self.set_heads_after(None);
-        self.update(Vec::new(), vec![place.topic()]).await;
+        self.update(Vec::new(), vec![destination.topic()]).await;
         world.skip_ns(HOUR_NS);
     }
 
     /// Registers another URL while the old one is answering that it is gone.
     async fn move_away(&self) {
         let world = &self.client.world;
-        let place = *world.random.pick(&PLACES);
+        let destination = *world.random.pick(&DESTINATIONS);
         self.register("old").await;
-        self.add(place).await;
+        self.add(destination).await;
         self.wait(QUIET_MS).await;
         self.set_heads_after(None);
         let old = format!("{}old", url_of(self.client.index));
         world.receivers.answer(&old, 410, world.random.between(0, 5_000));
         self.wait(0).await;
         if self.register("new").await.topic_count > 0 {
-            self.set_heads_after(Some(self.head(place).await));
+            self.set_heads_after(Some(self.head(destination).await));
         }
     }
 
@@ -131,18 +131,19 @@ impl Subscriber {
             .expect("a registration succeeds")
     }
 
-    async fn add(&self, place: Place) {
-        let (head_before, include_commits) = (self.head(place).await, self.client.world.random.chance(500));
+    async fn add(&self, destination: Destination) {
+        let (head_before, include_commits) =
+            (self.head(destination).await, self.client.world.random.chance(500));
         let add = Subscription {
-            topic: place.topic(),
+            topic: destination.topic(),
             include_commits,
             ..Subscription::default()
         };
         self.update(vec![add], Vec::new()).await;
-        let head_after = Some(self.head(place).await);
+        let head_after = Some(self.head(destination).await);
         self.promises.borrow_mut().push(Promise {
             subscriber: self.client.index,
-            place,
+            destination,
             include_commits,
             head_before,
             head_after,
@@ -172,8 +173,8 @@ impl Subscriber {
         own.for_each(|promise| promise.head_after = head);
     }
 
-    async fn head(&self, place: Place) -> u64 {
-        log_of(&self.client, place).await.last().map_or(0, id_of)
+    async fn head(&self, destination: Destination) -> u64 {
+        log_of(&self.client, destination).await.last().map_or(0, id_of)
     }
 
     fn id(&self) -> Bytes {
@@ -205,8 +206,8 @@ impl Subscriber {
     }
 }
 
-async fn log_of(client: &Client, place: Place) -> Vec<EnvelopeMeta> {
-    client.read_to_end(vec![(place.topic(), 0)], 100).await
+async fn log_of(client: &Client, destination: Destination) -> Vec<EnvelopeMeta> {
+    client.read_to_end(vec![(destination.topic(), 0)], 100).await
 }
 
 /// Publishes in both halves of the seed. It never retries, because a retry would wake a shard that has crashed.
@@ -217,7 +218,7 @@ async fn publish(client: &Client, plan: &Plan) {
         for _ in 0..10 {
             world.sleep_ms(world.random.between(0, 3_000)).await;
             let envelopes = (0..=world.random.below(2))
-                .map(|_| plan.envelope(*world.random.pick(&PLACES), world.random.chance(200)))
+                .map(|_| plan.envelope(*world.random.pick(&DESTINATIONS), world.random.chance(200)))
                 .collect();
             let _ = client.try_publish(&plan.prepare(client, envelopes, None)).await;
         }
@@ -258,21 +259,26 @@ async fn scenario(client: impl Fn(usize) -> Client) -> Vec<Violation> {
     }
     world.sleep_ms(QUIET_MS).await;
     let mut violations = Vec::new();
-    for place in PLACES {
-        let log = log_of(&publishers[0], place).await;
-        violations.extend(check(world, place, &log, &promises.borrow()));
+    for destination in DESTINATIONS {
+        let log = log_of(&publishers[0], destination).await;
+        violations.extend(check(world, destination, &log, &promises.borrow()));
     }
     violations
 }
 
-fn check(world: &World, place: Place, log: &[EnvelopeMeta], promises: &[Promise]) -> Vec<Violation> {
+fn check(
+    world: &World,
+    destination: Destination,
+    log: &[EnvelopeMeta],
+    promises: &[Promise],
+) -> Vec<Violation> {
     let mut violations = Vec::new();
     for subscriber in BTreeSet::from_iter(promises.iter().map(|promise| promise.subscriber)) {
         let arrivals = world.receivers.arrivals(&url_of(subscriber));
         let attempted = BTreeSet::from_iter(arrivals.iter().filter_map(Arrival::sequence_id));
         let promise = promises
             .iter()
-            .find(|promise| (promise.subscriber, promise.place) == (subscriber, place));
+            .find(|promise| (promise.subscriber, promise.destination) == (subscriber, destination));
         for meta in log {
             let id = id_of(meta);
             let promise = promise.filter(|promise| promise.include_commits || !meta.is_commit_or_proposal);

@@ -217,7 +217,7 @@ impl Scenario {
         for index in clients..clients + world.random.below(3) {
             let mut topics = self.plan.topics();
             topics.retain(|_| world.random.chance(700));
-            topics.extend(topics.is_empty().then(|| self.plan.places[0].topic()));
+            topics.extend(topics.is_empty().then(|| self.plan.destinations[0].topic()));
             world.executor.spawn(reader::run(self.client(index), topics));
         }
         if self.workload == Workload::Streams {
@@ -301,8 +301,8 @@ pub(super) fn stop_faults(world: &World, edges: &[Edge]) {
 }
 
 pub(super) async fn publish_to_each(client: &Client, plan: &Plan) {
-    for place in &plan.places {
-        let prepared: Prepared = plan.prepare(client, vec![plan.envelope(*place, false)], None);
+    for destination in &plan.destinations {
+        let prepared: Prepared = plan.prepare(client, vec![plan.envelope(*destination, false)], None);
         if let Err(status) = client.publish(&prepared).await {
             let text = format!("a topic takes no publish any more: {status}");
             client.history.borrow_mut().unended.push(text);

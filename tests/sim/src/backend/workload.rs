@@ -10,7 +10,7 @@ use futures_util::future::join;
 use super::{
     client::{Client, Prepared, hash_of},
     contest,
-    envelopes::Place,
+    envelopes::Destination,
     history::Publish,
 };
 use crate::random::Random;
@@ -21,9 +21,9 @@ const HANDLES: usize = 2;
 
 /// The topics and publishes that all clients of a simulation share.
 pub(super) struct Plan {
-    pub(super) places: Vec<Place>,
+    pub(super) destinations: Vec<Destination>,
     /// The inboxes that clients compete for in [`super::contest`].
-    pub(super) inboxes: Vec<Place>,
+    pub(super) inboxes: Vec<Destination>,
     pub(super) handles: Vec<Bytes>,
     prepared: RefCell<Vec<Prepared>>,
     next_number: std::cell::Cell<u64>,
@@ -34,30 +34,30 @@ pub(super) struct Plan {
 }
 
 impl Plan {
-    /// Creates a random plan with a few places, mostly groups. A third of the groups are of the newest edition.
+    /// Creates a random plan with a few destinations, mostly groups. A third of the groups are of the newest edition.
     pub(super) fn draw(random: &Random, too_many: Option<usize>) -> Self {
         let count = random.between(2, 7);
-        let place = |_| {
+        let destination = |_| {
             let mut bytes = [0; 32];
             random.fill(&mut bytes);
             let mut group = [0; 16];
             group.copy_from_slice(&bytes[..16]);
             let is_signed = bytes[31].is_multiple_of(3);
             match random.below(6) {
-                0 if is_signed => Place::SealedLog(group),
-                0 => Place::CommitLog(group),
-                1 => Place::Installation(bytes),
-                _ if is_signed => Place::SignedGroup(group),
-                _ => Place::Group(group),
+                0 if is_signed => Destination::SealedLog(group),
+                0 => Destination::CommitLog(group),
+                1 => Destination::Installation(bytes),
+                _ if is_signed => Destination::SignedGroup(group),
+                _ => Destination::Group(group),
             }
         };
         let inbox = || {
             let mut bytes = [0; 32];
             random.fill(&mut bytes);
-            Place::Inbox(bytes)
+            Destination::Inbox(bytes)
         };
         Self {
-            places: (0..count).map(place).collect(),
+            destinations: (0..count).map(destination).collect(),
             inboxes: (0..INBOXES).map(|_| inbox()).collect(),
             handles: (0..HANDLES)
                 .map(|_| Bytes::copy_from_slice(&random.next().to_be_bytes()))
@@ -71,31 +71,38 @@ impl Plan {
 
     /// The topics that everybody publishes to.
     pub(super) fn topics(&self) -> Vec<Bytes> {
-        self.places.iter().map(|place| place.topic()).collect()
+        self.destinations
+            .iter()
+            .map(|destination| destination.topic())
+            .collect()
     }
 
     /// All topics, including the inboxes.
     pub(super) fn all_topics(&self) -> Vec<Bytes> {
-        let places = self.places.iter().chain(&self.inboxes);
-        places.map(|place| place.topic()).collect()
+        let destinations = self.destinations.iter().chain(&self.inboxes);
+        destinations.map(|destination| destination.topic()).collect()
     }
 
-    /// A new envelope for a place.
-    pub(super) fn envelope(&self, place: Place, is_commit: bool) -> (Place, ClientEnvelope) {
+    /// A new envelope for a destination.
+    pub(super) fn envelope(
+        &self,
+        destination: Destination,
+        is_commit: bool,
+    ) -> (Destination, ClientEnvelope) {
         let number = self.next_number.replace(self.next_number.get() + 1);
-        (place, place.envelope(number, is_commit))
+        (destination, destination.envelope(number, is_commit))
     }
 
     /// Prepares a publish of these envelopes.
     pub(super) fn prepare(
         &self,
         client: &Client,
-        envelopes: Vec<(Place, ClientEnvelope)>,
+        envelopes: Vec<(Destination, ClientEnvelope)>,
         expected_router_instance: Option<String>,
     ) -> Prepared {
         let keys = envelopes
             .iter()
-            .map(|(place, envelope)| (place.topic(), hash_of(envelope)))
+            .map(|(destination, envelope)| (destination.topic(), hash_of(envelope)))
             .collect();
         let number = {
             let mut history = client.history.borrow_mut();
@@ -177,13 +184,13 @@ pub(super) async fn watch(client: Client, plan: Rc<Plan>) {
     }
 }
 
-/// Picks a random place, preferring the first.
-fn hot(client: &Client, plan: &Plan) -> Place {
+/// Picks a random destination, preferring the first.
+fn hot(client: &Client, plan: &Plan) -> Destination {
     let random = &client.world.random;
     if random.chance(500) {
-        plan.places[0]
+        plan.destinations[0]
     } else {
-        *random.pick(&plan.places)
+        *random.pick(&plan.destinations)
     }
 }
 
@@ -199,10 +206,10 @@ async fn publish_one(client: &Client, plan: &Plan) {
 
 /// Publishes several envelopes to one topic, sometimes with a duplicate.
 async fn publish_batch(client: &Client, plan: &Plan) {
-    let place = hot(client, plan);
+    let destination = hot(client, plan);
     let count = client.world.random.between(2, 6);
     let mut envelopes: Vec<_> = (0..count)
-        .map(|_| plan.envelope(place, is_commit(client)))
+        .map(|_| plan.envelope(destination, is_commit(client)))
         .collect();
     if client.world.random.chance(300) {
         let copy = envelopes[0].clone();
@@ -214,10 +221,10 @@ async fn publish_batch(client: &Client, plan: &Plan) {
 
 /// Publishes a commit with envelopes for other topics. Sometimes publishes one of them alone at the same time.
 async fn publish_spanning(client: &Client, plan: &Plan) {
-    let mut envelopes = vec![plan.envelope(plan.places[0], true)];
-    for place in &plan.places[1..] {
+    let mut envelopes = vec![plan.envelope(plan.destinations[0], true)];
+    for destination in &plan.destinations[1..] {
         if client.world.random.chance(600) {
-            envelopes.push(plan.envelope(*place, false));
+            envelopes.push(plan.envelope(*destination, false));
         }
     }
     let part = client.world.random.pick(&envelopes).clone();
@@ -277,12 +284,12 @@ async fn publish_mixed(client: &Client, plan: &Plan) {
             return;
         }
         let chosen = client.world.random.pick(&allowed);
-        let place = client.world.random.below(chosen.request.envelopes.len());
-        let topic = client.history.borrow().publishes[chosen.number].keys[place]
+        let index = client.world.random.below(chosen.request.envelopes.len());
+        let topic = client.history.borrow().publishes[chosen.number].keys[index]
             .0
             .clone();
-        let at = plan.places.iter().find(|known| known.topic() == topic);
-        at.map(|at| (*at, chosen.request.envelopes[place].clone()))
+        let at = plan.destinations.iter().find(|known| known.topic() == topic);
+        at.map(|at| (*at, chosen.request.envelopes[index].clone()))
     };
     let prepared = plan.prepare(client, earlier.into_iter().chain([fresh]).collect(), None);
     let _ = client.publish(&prepared).await;
@@ -298,8 +305,8 @@ async fn publish_too_long(client: &Client, plan: &Plan) {
     let Some(too_many) = plan.too_many else {
         return publish_one(client, plan).await;
     };
-    let place = hot(client, plan);
-    let envelopes = (0..too_many).map(|_| plan.envelope(place, false)).collect();
+    let destination = hot(client, plan);
+    let envelopes = (0..too_many).map(|_| plan.envelope(destination, false)).collect();
     let prepared = plan.prepare(client, envelopes, None);
     let _ = client.publish(&prepared).await;
 }
@@ -314,7 +321,7 @@ async fn read(client: &Client, plan: &Plan) {
         .map(|topic| (topic, 0))
         .collect();
     if positions.is_empty() {
-        positions.push((plan.places[0].topic(), 0));
+        positions.push((plan.destinations[0].topic(), 0));
     }
     let limit = match plan.too_many {
         None => u32::try_from(random.between(1, 60)).unwrap_or(1),

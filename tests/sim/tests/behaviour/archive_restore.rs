@@ -8,7 +8,7 @@ use super::{
 };
 
 #[test]
-fn a_backup_has_the_archived_bodies_of_its_moment_and_restores_to_either_place() {
+fn a_backup_has_the_archived_bodies_of_its_moment_and_restores_to_either_location() {
     for from_bucket in [false, true] {
         let world = world_with(from_bucket, |_| {});
         fill(&world, 0..45);

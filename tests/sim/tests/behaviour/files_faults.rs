@@ -120,7 +120,7 @@ fn two_uploads_of_one_file_both_succeed_and_leave_one_copy() {
 }
 
 #[test]
-fn a_backup_has_the_files_of_its_moment_and_restores_to_either_place() {
+fn a_backup_has_the_files_of_its_moment_and_restores_to_either_location() {
     let [kept, deleted, later, unfinished] = [1, 2, 3, 4].map(|seed| File::new(seed, MIB + 1));
     for from_bucket in [false, true] {
         let world = world_with_files(from_bucket, |_| {});

@@ -282,9 +282,9 @@ proptest! {
         }
         let mut cursors: BTreeMap<Vec<u8>, u64> = BTreeMap::new();
         let mut queries = Vec::new();
-        for (g, place, offset) in asked {
+        for (g, index, offset) in asked {
             let topic = group_topic(&group(g));
-            let cursor = model.get(&topic).and_then(|ids| ids.get(place)).map_or(0, |id| id + offset);
+            let cursor = model.get(&topic).and_then(|ids| ids.get(index)).map_or(0, |id| id + offset);
             queries.push(query_of(&topic, cursor));
             let lowest = cursors.entry(topic).or_insert(cursor);
             *lowest = cursor.min(*lowest);

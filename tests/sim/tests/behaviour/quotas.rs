@@ -109,8 +109,8 @@ fn a_read_that_needs_more_memory_than_it_first_acquired_is_complete() {
     let world = World::new(4);
     let groups = [0, 1, 3].map(|shard| group_on(&world, shard, 0));
     let topics = groups.map(|group| group_topic(&group));
-    for (fill, place) in [(0, 0), (1, 0), (2, 1), (3, 2)] {
-        publish_large(&world, &groups[place], fill);
+    for (fill, index) in [(0, 0), (1, 0), (2, 1), (3, 2)] {
+        publish_large(&world, &groups[index], fill);
     }
     for (limit, expected) in [
         (1, (1, true)),

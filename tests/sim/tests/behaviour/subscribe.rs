@@ -346,14 +346,14 @@ fn a_topic_added_beside_one_with_a_long_history_does_not_wait_for_it() {
         world.settle();
         stream.update(2, from_start(&groups[1..]), &[]);
         let (frames, _) = stream.frames(&world);
-        let place =
+        let index_of =
             |wanted: &dyn Fn(&SubscribeResponse) -> bool| frames.iter().position(wanted).expect("it comes");
-        let acknowledged = place(&|frame| {
+        let acknowledged = index_of(&|frame| {
             applied(std::slice::from_ref(frame))
                 .iter()
                 .any(|(id, _)| *id == 2)
         });
-        let shown = place(&|frame| {
+        let shown = index_of(&|frame| {
             let ids = delivered(std::slice::from_ref(frame));
             ids.get(&group_topic(&groups[1])).is_some_and(|ids| ids == &[id])
         });

@@ -42,9 +42,10 @@ impl<P: Platform> ShardLinks<P> {
             return Err(request);
         };
         let shared = &mut *shared.borrow_mut();
-        let places = shared.session.registrations.places();
-        let place = places.iter().position(|place| place.shard == shard);
-        let Some(Link::Open(upstream)) = place.and_then(|place| shared.links.get(place)) else {
+        let links = shared.session.registrations.links();
+        let link_index = links.iter().position(|link| link.shard == shard);
+        let Some(Link::Open(upstream)) = link_index.and_then(|link_index| shared.links.get(link_index))
+        else {
             return Err(request);
         };
         let (id, answer) = shared.session.stores.begin();

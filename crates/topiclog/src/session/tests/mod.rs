@@ -177,19 +177,19 @@ impl Stream {
         self.session.receive(0, message.encode_to_vec())
     }
 
-    /// Delivers a message from the shard at `place`.
-    fn tell_at(&mut self, place: usize, message: Incoming) {
+    /// Delivers a message from the shard at `link_index`.
+    fn tell_at(&mut self, link_index: usize, message: Incoming) {
         let message = FromShard {
             message: Some(message),
         };
         self.session
-            .receive(place, message.encode_to_vec())
+            .receive(link_index, message.encode_to_vec())
             .expect("taken");
     }
 
     /// Answers the latest Register request to the first shard.
     fn heads(&mut self, heads: &[u64]) -> Result<(), Status> {
-        let id = self.session.registrations.places()[0].last_register;
+        let id = self.session.registrations.links()[0].last_register;
         self.answer_register(id, heads)
     }
 

@@ -76,9 +76,9 @@ fn an_update_over_several_shards_waits_for_every_one_of_them() {
     let adds: Vec<(u8, u64)> = (1..40).map(|n| (n, 0)).collect();
     stream.update(1, &adds, &[]).expect("accepted");
     assert_eq!(stream.session.take_connects().len(), 4);
-    for place in 0..4 {
+    for link_index in 0..4 {
         assert_eq!(stream.frames(), []);
-        let heads = vec![0; stream.session.registrations.members(place).len()];
+        let heads = vec![0; stream.session.registrations.members(link_index).len()];
         let registered = Registered {
             id: 1,
             heads,
@@ -89,7 +89,7 @@ fn an_update_over_several_shards_waits_for_every_one_of_them() {
         };
         stream
             .session
-            .receive(place, message.encode_to_vec())
+            .receive(link_index, message.encode_to_vec())
             .expect("taken");
     }
     assert_eq!(stream.frames(), [Shown::Applied(1, adds)]);
@@ -281,10 +281,10 @@ fn topics_of_several_shards_take_turns_in_one_order() {
     let adds: Vec<(u8, u64)> = (1..9).map(|n| (n, 0)).collect();
     stream.update(1, &adds, &[]).expect("accepted");
     let shards = stream.session.take_connects().len();
-    for place in 0..shards {
-        let heads = vec![9; stream.session.registrations.members(place).len()];
+    for link_index in 0..shards {
+        let heads = vec![9; stream.session.registrations.members(link_index).len()];
         stream.tell_at(
-            place,
+            link_index,
             Incoming::Registered(Registered {
                 id: 1,
                 heads,
@@ -294,18 +294,17 @@ fn topics_of_several_shards_take_turns_in_one_order() {
     }
     let mut turns = Vec::new();
     for id in 1u8..=32 {
-        let asked =
-            stream
-                .session
-                .take_outbox()
-                .into_iter()
-                .find_map(
-                    |(place, bytes)| match ToShard::decode(&bytes[..]).expect("decodes").message {
-                        Some(Outgoing::Read(read)) => Some((place, read)),
-                        _ => None,
-                    },
-                );
-        let Some((place, read)) = asked else { break };
+        let asked = stream
+            .session
+            .take_outbox()
+            .into_iter()
+            .find_map(
+                |(link_index, bytes)| match ToShard::decode(&bytes[..]).expect("decodes").message {
+                    Some(Outgoing::Read(read)) => Some((link_index, read)),
+                    _ => None,
+                },
+            );
+        let Some((link_index, read)) = asked else { break };
         let numbers: Vec<u8> = read
             .positions
             .iter()
@@ -317,7 +316,7 @@ fn topics_of_several_shards_take_turns_in_one_order() {
             .map(|n| (*n, std::slice::from_ref(&next), true))
             .collect();
         turns.extend(numbers.iter().copied());
-        stream.tell_at(place, page(read.id, &runs));
+        stream.tell_at(link_index, page(read.id, &runs));
     }
     assert!(turns.len() >= 24);
     for (at, turn) in turns.iter().enumerate().skip(8) {

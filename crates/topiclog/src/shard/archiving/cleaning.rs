@@ -27,7 +27,10 @@ impl<P: ObjectPlatform> Shard<P> {
             Some(segment) => {
                 // Fails in a run that has been replaced, whose list may be out of date.
                 self.platform.sync().await?;
-                self.archiving.store.delete(segment.place, &segment.name).await?;
+                self.archiving
+                    .store
+                    .delete(segment.location, &segment.name)
+                    .await?;
                 catalog::remove(sql, &segment).map_err(from_sql_error)
             }
         }

@@ -1,7 +1,7 @@
 //! Puts archived bodies back into the result of a read. Start at `Shard::fill_bodies`.
 //!
 //! A read returns an archived envelope with an empty body, and has already counted the true size against its limits.
-//! The places of the bodies are looked up before the first await, so the result still shows one moment.
+//! The locations of the bodies are looked up before the first await, so the result still shows one moment.
 
 use bytes::Bytes;
 use conclave_grpc_web::Status;
@@ -16,7 +16,7 @@ use sha2::{Digest as _, Sha256};
 use crate::{
     archive::{
         catalog::{COLUMNS, Segment},
-        store::{Place, damaged},
+        store::{Location, damaged},
     },
     platform::ObjectPlatform,
     shard::{Shard, read::json_list, runs},
@@ -32,7 +32,7 @@ const ENVELOPE_BYTES: u64 = 256;
 
 /// Where an archived body lies.
 #[derive(Debug)]
-pub(super) struct Location {
+pub(super) struct BodyLocation {
     segment: Segment,
     sequence_id: u64,
     start: u64,
@@ -113,7 +113,7 @@ impl<P: ObjectPlatform> Shard<P> {
     fn charge_reader(
         &self,
         reader: Option<CallerId>,
-        locations: &[Location],
+        locations: &[BodyLocation],
         held_bytes: u64,
     ) -> Result<Lease, Status> {
         let now_ns = self.platform.now_ns();
@@ -149,7 +149,7 @@ impl<P: ObjectPlatform> Shard<P> {
     /// Loads bodies and checks their hashes. Those at most `gap_bytes` apart are read as one range.
     pub(super) async fn load(
         &self,
-        locations: &[Location],
+        locations: &[BodyLocation],
         gap_bytes: u64,
     ) -> Result<Vec<(u64, Bytes)>, Status> {
         let ranges = Vec::from_iter(neighbours(locations, gap_bytes).map(range_of));
@@ -170,17 +170,17 @@ impl<P: ObjectPlatform> Shard<P> {
 }
 
 /// Finds the bodies in `segment` whose envelopes still exist.
-pub(super) fn locate_in(sql: &impl Sql, segment: &Segment) -> Result<Vec<Location>, SqlError> {
+pub(super) fn locate_in(sql: &impl Sql, segment: &Segment) -> Result<Vec<BodyLocation>, SqlError> {
     let from = "segment CROSS JOIN envelope ON seq BETWEEN first_seq AND last_seq AND envelope.segment = id WHERE id = ?";
     locate(sql, from, Value::integer(segment.id)?)
 }
 
-fn locate(sql: &impl Sql, from: &str, parameter: Value) -> Result<Vec<Location>, SqlError> {
+fn locate(sql: &impl Sql, from: &str, parameter: Value) -> Result<Vec<BodyLocation>, SqlError> {
     let statement = format!(
         "SELECT {COLUMNS}, seq, archived_start, archived_bytes, hash FROM {from} ORDER BY volume, id, archived_start"
     );
     let locations = sql.query(&statement, &[parameter])?.into_iter().map(|row| {
-        Ok(Location {
+        Ok(BodyLocation {
             segment: Segment::of(&row)?,
             sequence_id: row.unsigned(5)?,
             start: row.unsigned(6)?,
@@ -191,7 +191,7 @@ fn locate(sql: &impl Sql, from: &str, parameter: Value) -> Result<Vec<Location>,
     locations.collect()
 }
 
-fn neighbours(locations: &[Location], gap_bytes: u64) -> impl Iterator<Item = &[Location]> {
+fn neighbours(locations: &[BodyLocation], gap_bytes: u64) -> impl Iterator<Item = &[BodyLocation]> {
     locations.chunk_by(move |one, next| {
         one.segment.id == next.segment.id
             && next
@@ -201,12 +201,12 @@ fn neighbours(locations: &[Location], gap_bytes: u64) -> impl Iterator<Item = &[
     })
 }
 
-fn range_of(neighbours: &[Location]) -> (Place, SegmentRange) {
+fn range_of(neighbours: &[BodyLocation]) -> (Location, SegmentRange) {
     let (first, last) = (&neighbours[0], &neighbours[neighbours.len() - 1]);
     let range = SegmentRange {
         name: first.segment.name.clone(),
         start: first.start,
         length: last.end - first.start,
     };
-    (first.segment.place, range)
+    (first.segment.location, range)
 }

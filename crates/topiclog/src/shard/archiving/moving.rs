@@ -118,11 +118,11 @@ impl<P: ObjectPlatform> Shard<P> {
         let (Some(first), Some(last)) = (entries.first(), entries.last()) else {
             return Ok(());
         };
-        let (place, name) = store.choose().await?;
+        let (location, name) = store.choose().await?;
         let (bytes, due_ms) = (data.len() as u64, self.archive_now_ms() + ABANDONED_MS);
-        let id = catalog::add(sql, place, &name, bytes, due_ms).map_err(from_sql_error)?;
+        let id = catalog::add(sql, location, &name, bytes, due_ms).map_err(from_sql_error)?;
         self.platform.sync().await?;
-        store.put(place, &name, data.into()).await?;
+        store.put(location, &name, data.into()).await?;
         let linked = sql.transaction(|| {
             link(id, &entries)?;
             catalog::mark_used(sql, id, first.sequence_id, last.sequence_id)

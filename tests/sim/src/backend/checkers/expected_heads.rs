@@ -29,26 +29,26 @@ pub(super) fn check(history: &History, facts: &Facts) -> Vec<Violation> {
 
 fn check_stored(number: usize, condition: &Condition, key: &Key, facts: &Facts, found: &mut Vec<Violation>) {
     let log = facts.logs.get(&condition.topic).map_or(&[][..], Vec::as_slice);
-    let Some(place) = log.iter().position(|meta| key_of(meta) == *key) else {
+    let Some(index) = log.iter().position(|meta| key_of(meta) == *key) else {
         return;
     };
-    let before = place.checked_sub(1).map_or(0, |before| id_of(&log[before]));
+    let before = index.checked_sub(1).map_or(0, |before| id_of(&log[before]));
     if before != condition.expected_head {
         let text = format!(
             "publish #{number} was to follow {} on {}, and follows {before}",
             condition.expected_head,
             short(&condition.topic)
         );
-        found.push(violation(text, [id_of(&log[place]), before]));
+        found.push(violation(text, [id_of(&log[index]), before]));
     }
-    if place >= condition.entries_max as usize {
+    if index >= condition.entries_max as usize {
         let text = format!(
             "publish #{number} is envelope {} of {}, which may hold {}",
-            place + 1,
+            index + 1,
             short(&condition.topic),
             condition.entries_max
         );
-        found.push(violation(text, [id_of(&log[place])]));
+        found.push(violation(text, [id_of(&log[index])]));
     }
 }
 

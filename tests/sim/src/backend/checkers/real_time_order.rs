@@ -22,7 +22,7 @@ pub(super) fn check(_: &History, facts: &Facts) -> Vec<Violation> {
             continue;
         };
         let before = risen.partition_point(|(moment, _)| moment < sent);
-        let Some((moment, visible)) = before.checked_sub(1).and_then(|place| risen.get(place)) else {
+        let Some((moment, visible)) = before.checked_sub(1).and_then(|index| risen.get(index)) else {
             continue;
         };
         if *visible > id_of(meta) {

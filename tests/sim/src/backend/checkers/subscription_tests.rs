@@ -87,15 +87,15 @@ fn found(events: Vec<Event>) -> usize {
 }
 
 /// Counts the violations after replacing one event of the valid stream.
-fn with(place: usize, event: Event) -> usize {
+fn with(index: usize, event: Event) -> usize {
     let mut events = sound();
-    events[place] = event;
+    events[index] = event;
     found(events)
 }
 
-fn without(place: usize) -> usize {
+fn without(index: usize) -> usize {
     let mut events = sound();
-    events.remove(place);
+    events.remove(index);
     found(events)
 }
 
