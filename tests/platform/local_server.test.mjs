@@ -7,7 +7,7 @@ import { afterEach, beforeEach, describe, test } from "node:test";
 import { createClient } from "@connectrpc/connect";
 import { createGrpcTransport } from "@connectrpc/connect-node";
 import { isServing } from "../../apps/cli/dev/health.mjs";
-import { pauseMsAfter } from "../../apps/cli/dev/runtime.mjs";
+import { backoffMs } from "../../apps/cli/dev/runtime.mjs";
 import { writeRuntime } from "../../apps/cli/shared/runtime_config.mjs";
 import { readWranglerFile } from "../../apps/cli/tools/wrangler_file.mjs";
 import { connect } from "../support/clients.mjs";
@@ -127,7 +127,7 @@ describe("the local server", () => {
   });
 
   test("the first restart is immediate, and the pause after many deaths is bounded", () => {
-    assert.deepEqual([1, 2, 3, 50, 5_000].map(pauseMsAfter), [0, 200, 400, 2_000, 2_000]);
+    assert.deepEqual([1, 2, 3, 50, 5_000].map(backoffMs), [0, 200, 400, 2_000, 2_000]);
   });
 });
 

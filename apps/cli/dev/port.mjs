@@ -5,7 +5,7 @@ import { once } from "node:events";
 import net from "node:net";
 import { Worker } from "node:worker_threads";
 import { Failure } from "../shared/failure.mjs";
-import { patiently } from "./patience.mjs";
+import { retryBriefly } from "./retry.mjs";
 
 /** @typedef {{ host: Host, port: number, descriptor?: number }} Socket Without a descriptor, workerd must open the port itself. */
 
@@ -22,7 +22,7 @@ const HOLDER = `
 
 /** Fails with advice unless the port is free. Returns its number; 0 picks one. */
 export function checkPort(/** @type {Host} */ host, /** @type {number} */ port) {
-  return patiently(async () => {
+  return retryBriefly(async () => {
     const server = net.createServer((socket) => socket.destroy()).listen(port, host.address);
     await once(server, "listening").catch((error) => Promise.reject(unusable(port, error)));
     const address = /** @type {net.AddressInfo} */ (server.address());

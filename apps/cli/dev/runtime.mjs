@@ -13,7 +13,7 @@ import { scratchFolder } from "../shared/files.mjs";
 import { findWorkerd } from "../shared/programs.mjs";
 import { writeRuntime } from "../shared/runtime_config.mjs";
 import { whyNotServing } from "./health.mjs";
-import { patiently } from "./patience.mjs";
+import { retryBriefly } from "./retry.mjs";
 
 /**
  * @typedef {object} Backend What workerd serves.
@@ -27,14 +27,14 @@ import { patiently } from "./patience.mjs";
 const SETTLED_MS = 5_000;
 
 /** The longest pause before a restart, in milliseconds. */
-const PAUSE_MS_MAX = 2_000;
+const BACKOFF_MS_MAX = 2_000;
 
 /** After this many deaths before its first answer, the Worker or its configuration must be broken. */
 const DEATHS_BEFORE_ANSWER_MAX = 3;
 
-/** The pause before a restart, in milliseconds. The first restart is immediate. */
-export const pauseMsAfter = (/** @type {number} */ deathsInARow) =>
-  deathsInARow < 2 ? 0 : Math.min(50 * 2 ** deathsInARow, PAUSE_MS_MAX);
+/** The exponential backoff before a restart, in milliseconds. The first restart is immediate. */
+export const backoffMs = (/** @type {number} */ deathsInARow) =>
+  deathsInARow < 2 ? 0 : Math.min(50 * 2 ** deathsInARow, BACKOFF_MS_MAX);
 
 export class Runtime {
   #children;
@@ -60,7 +60,7 @@ export class Runtime {
     // workerd gets its own copy of the Worker, so that a restart during a build finds a complete one.
     const folder = fs.mkdtempSync(path.join(this.#scratch, "build-"));
     const options = { variables: config.vars, secrets: Object.keys(variables), site, state: this.#state.objects };
-    const file = await patiently(() => writeRuntime(folder, config, { ...options, v8Flags }));
+    const file = await retryBriefly(() => writeRuntime(folder, config, { ...options, v8Flags }));
     const earlier = this.#wanted;
     this.#wanted = { file, env: { ...process.env, ...variables } };
     if (earlier) {
@@ -91,7 +91,7 @@ export class Runtime {
         throw new Failure(`the runtime died ${deathsInARow} times before it answered (${how}); see its output above`);
       }
       console.error(`the runtime died (${how}); starting it again on the same state`);
-      await setTimeout(pauseMsAfter(deathsInARow), undefined, { signal });
+      await setTimeout(backoffMs(deathsInARow), undefined, { signal });
     }
   }
 

@@ -3,7 +3,7 @@
 import fs from "node:fs";
 import path from "node:path";
 import { Failure } from "../shared/failure.mjs";
-import { patiently } from "./patience.mjs";
+import { retryBriefly } from "./retry.mjs";
 
 export class State {
   /** Has one file for each process that uses the state, named by its id. Node has no file locks. */
@@ -14,7 +14,7 @@ export class State {
     const state = new State(folder);
     // Write first and look afterwards. Of two commands that start together, at least one then sees the other.
     process.once("exit", state.shareWith(process.pid));
-    await patiently(() => state.#checkNoOtherUser());
+    await retryBriefly(() => state.#checkNoOtherUser());
     return state;
   }
 

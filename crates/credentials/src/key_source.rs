@@ -1,4 +1,5 @@
-//! Decides when to fetch the key set and how long to cache it (AUTH-017 to AUTH-019, AUTH-034).
+//! A single-flight cache of the key set: decides when to fetch it and how long to keep it (AUTH-017 to AUTH-019,
+//! AUTH-034).
 //!
 //! A request that needs keys asks this state machine for its next [`Step`]. One request at a time gets a [`Lease`] to
 //! fetch, and reports the result with [`KeySource::settle`]. A Worker has no background timers, so requests do all the

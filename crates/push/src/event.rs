@@ -105,13 +105,13 @@ pub(crate) enum Verdict {
     Skip,
 }
 
-/// Judges the subscribers of one event, within its budget for hashing.
-pub(crate) struct Judge<'a> {
+/// Decides which subscribers one event wakes, within its budget for hashing.
+pub(crate) struct SubscriberFilter<'a> {
     pub(crate) event: &'a Event,
     hashed_bytes: usize,
 }
 
-impl<'a> Judge<'a> {
+impl<'a> SubscriberFilter<'a> {
     pub(crate) const fn new(event: &'a Event) -> Self {
         Self {
             event,
@@ -179,8 +179,8 @@ mod tests {
     // PUSH-230
     #[test]
     fn only_the_key_of_the_envelopes_epoch_suppresses() {
-        let verdicts =
-            [4, 5, 6, 7].map(|epoch| Judge::new(&sent_in(epoch, vec![1])).verdict(&with_key_of_epoch_6()));
+        let verdicts = [4, 5, 6, 7]
+            .map(|epoch| SubscriberFilter::new(&sent_in(epoch, vec![1])).verdict(&with_key_of_epoch_6()));
         assert_eq!(
             verdicts,
             [Verdict::Wake, Verdict::Wake, Verdict::Suppress, Verdict::Wake]
@@ -191,8 +191,8 @@ mod tests {
     #[test]
     fn subscribers_beyond_the_budget_for_hashing_are_woken() {
         let event = sent_in(6, vec![1; HASHED_BYTES_MAX / 2]);
-        let mut judge = Judge::new(&event);
-        let verdicts = [(); 3].map(|()| judge.verdict(&with_key_of_epoch_6()));
+        let mut filter = SubscriberFilter::new(&event);
+        let verdicts = [(); 3].map(|()| filter.verdict(&with_key_of_epoch_6()));
         assert_eq!(verdicts, [Verdict::Suppress, Verdict::Suppress, Verdict::Wake]);
     }
 }

@@ -2,7 +2,7 @@
 //! Start at `send_due`.
 //!
 //! Attempts run in the background, and the end of one begins the next. The alarm begins each webhook's attempt (see
-//! [`Moment`]). It also wakes the object for a delivery that is due later, for the chores, and after a crash.
+//! [`Moment`]). It also wakes the object for a delivery that is due later, for maintenance, and after a crash.
 
 use std::{
     cell::{Cell, RefCell},
@@ -81,7 +81,7 @@ impl<P: ObjectPlatform> DispatcherObject<P> {
 
     /// Handles the alarm. It waits for nothing, because the next alarm, and so the next webhook, would wait too.
     pub(crate) fn alarm(self: &Rc<Self>) -> Result<(), Status> {
-        let unwatched = self.rules.run_chores(self.platform.sql(), self.now_ms());
+        let unwatched = self.rules.run_maintenance(self.platform.sql(), self.now_ms());
         self.send_due(Moment::StartOfAlarm);
         let (object, unwatched) = (Rc::clone(self), unwatched.map_err(from_sql_error)?);
         self.platform
@@ -89,7 +89,7 @@ impl<P: ObjectPlatform> DispatcherObject<P> {
         Ok(())
     }
 
-    /// Tells the shards to cease watching. After a failure, the next chores try again.
+    /// Tells the shards to cease watching. After a failure, the next maintenance tries again.
     async fn unwatch(self: &Rc<Self>, unwatched: &Watch) {
         let answers = self.call_shards("unwatch", unwatched).await;
         for (part, _) in answers.iter().flatten().filter(|(_, answer)| answer.is_ok()) {
@@ -126,7 +126,7 @@ impl<P: ObjectPlatform> DispatcherObject<P> {
         let running = self
             .rules
             .begin_update(self.platform.sql(), update, self.now_ms())?;
-        // Sets the alarm for the chores, which clean up if this update never ends.
+        // Sets the alarm for maintenance, which cleans up if this update never ends.
         self.send_due(Moment::Other);
         let answers = self.call_shards("watch", running.watch()).await;
         let mut heads = BTreeMap::new();

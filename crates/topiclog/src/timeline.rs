@@ -1,4 +1,5 @@
-//! The rule that gives each publish a later `server_ns` than the one before (docs/decisions/0051-two-editions.md).
+//! A hybrid logical clock, which gives each publish a later `server_ns` than the one before
+//! (docs/decisions/0051-two-editions.md).
 //!
 //! XMTP clients sort and page messages by that time alone. The platform's clock counts milliseconds and can be set back.
 

@@ -1,7 +1,7 @@
 //! Turns the envelopes that a shard hands over into one delivery for each subscriber (PUSH-257). Start at
 //! `Dispatcher::accept`.
 //!
-//! A push has no content, so one push can stand for many envelopes. A recipient that cannot keep up gets an *open*
+//! A push has no content, so the pushes of many envelopes can coalesce. A recipient that cannot keep up gets an *open*
 //! delivery for each topic, and later envelopes cause no work for it. No wake-up is lost, and no queue grows for ever.
 //! Browsers get only open deliveries.
 
@@ -13,7 +13,7 @@ use conclave_sql::{Row, Sql, SqlError, Value};
 use super::{Dispatcher, counts::Counted};
 use crate::{
     calls::HandOver,
-    event::{Event, Judge, Subscriber, Verdict, is_welcome},
+    event::{Event, Subscriber, SubscriberFilter, Verdict, is_welcome},
     target::Channel,
 };
 
@@ -55,8 +55,8 @@ fn accept_topic(sql: &impl Sql, topic: &[u8], events: &[&Event], now_ms: u64) ->
     // A topic's ids rise, and a shard always begins with the oldest that it lists. So all ids up to this one were seen.
     let seen = row.unsigned(0)?;
     let fresh = events.iter().filter(|event| event.sequence_id > seen);
-    let mut judges = Vec::from_iter(fresh.map(|event| Judge::new(event)));
-    let Some(last) = judges.last() else { return Ok(()) };
+    let mut filters = Vec::from_iter(fresh.map(|event| SubscriberFilter::new(event)));
+    let Some(last) = filters.last() else { return Ok(()) };
     sql.execute(
         "UPDATE topic SET newest = ? WHERE topic = ?",
         &[Value::integer(last.event.sequence_id)?, topic.into()],
@@ -70,13 +70,13 @@ fn accept_topic(sql: &impl Sql, topic: &[u8], events: &[&Event], now_ms: u64) ->
             Channel::WebPush => (kind, 0, now_ms),
         };
         let mut added = 0;
-        for judge in &mut judges {
-            match judge.verdict(&subscriber) {
+        for filter in &mut filters {
+            match filter.verdict(&subscriber) {
                 Verdict::Skip => {}
                 Verdict::Suppress => *suppressed.entry(subscriber.channel).or_insert(0) += 1,
                 Verdict::Wake => {
                     let seq = if added < room {
-                        judge.event.sequence_id
+                        filter.event.sequence_id
                     } else {
                         OPEN
                     };

@@ -3,14 +3,14 @@
 //! - `recipients`, `subscriptions`: the RPCs, and the limits of each *account*, the caller who registered a recipient;
 //! - `fan_out`: turns a shard's envelopes into deliveries. Start here;
 //! - `sending`: begins and ends attempts; `slots`: limits how many run at once;
-//! - `chores`: deletes expired recipients, and finds the topics that shards need not watch any more;
+//! - `maintenance`: deletes expired recipients, and finds the topics that shards need not watch any more;
 //! - `schema`: the tables; `counts`: the metrics; `secrets`: the VAPID key, and the salt that hides accounts.
 //!
 //! Each method is one transaction. The caller must let nothing leave before that transaction is durable.
 
-mod chores;
 mod counts;
 mod fan_out;
+mod maintenance;
 mod recipients;
 mod schema;
 mod secrets;

@@ -7,7 +7,7 @@ use conclave_proto::xmtp::backend::v1::{self as wire, RecipientState};
 use conclave_sql::{Sql, SqlError, Value};
 use p256::elliptic_curve::subtle::ConstantTimeEq as _;
 
-use super::{Dispatcher, Failure, chores, counts::Counted, exhausted, fan_out, secrets};
+use super::{Dispatcher, Failure, counts::Counted, exhausted, fan_out, maintenance, secrets};
 use crate::{
     calls::{Owner, Payer, Register},
     target::Channel,
@@ -79,7 +79,7 @@ impl Recipient {
             "DELETE FROM account WHERE id = ? AND recipients = 0",
             &[self.account.as_str().into()],
         )?;
-        chores::schedule_after(sql, now_ms)?;
+        maintenance::schedule_after(sql, now_ms)?;
         Counted::Recipients(action).add(sql, 1)
     }
 }
@@ -166,7 +166,7 @@ impl Dispatcher {
             "UPDATE recipient SET expires_ms = ?, topic_count = ? WHERE id = ?",
             &[Value::integer(expires_ms)?, Value::integer(topic_count)?, id],
         )?;
-        chores::schedule_after(sql, expires_ms)?;
+        maintenance::schedule_after(sql, expires_ms)?;
         Ok(RecipientState {
             topic_count,
             channel: wire::Channel::Http.into(),

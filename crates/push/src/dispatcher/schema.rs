@@ -1,10 +1,10 @@
 //! The Dispatcher's tables.
 
-/// One row. `version` counts the updates that add topics, and `chores_ms` is when the chores are due.
+/// One row. `version` counts the updates that add topics, and `chores_ms` is when maintenance is due.
 const STATE: &str =
     "CREATE TABLE state (id INTEGER PRIMARY KEY CHECK (id = 1), version INTEGER NOT NULL, chores_ms INTEGER)";
 
-/// `id` is a salted hash. The account with the lowest `turn` has waited longest for an attempt.
+/// `id` is a salted hash. Accounts are served round robin: the one with the lowest `turn` has waited longest.
 const ACCOUNT: &str = "CREATE TABLE account (
     id TEXT PRIMARY KEY,
     recipients INTEGER NOT NULL,
@@ -28,7 +28,7 @@ const RECIPIENT: &str = "CREATE TABLE recipient (
 ) WITHOUT ROWID";
 
 /// The topics that a shard may be watching. `newest` is the last id that was handed over, and `version` the last update
-/// that added the topic. A doubtful topic may have no subscriber.
+/// that added the topic. `is_doubtful` marks a topic that may have no subscriber.
 const TOPIC: &str = "CREATE TABLE topic (
     topic BLOB PRIMARY KEY,
     newest INTEGER NOT NULL DEFAULT 0,

@@ -1,6 +1,6 @@
 //! Chooses the next attempt, and records how it ended (PUSH-259). Start at `Dispatcher::begin_attempt`.
 //!
-//! A delivery stays stored until its last answer is. So a crash can repeat an attempt, and cannot lose one.
+//! Pushes are sent at least once. A delivery stays stored until its last answer is, so a crash can only repeat an attempt.
 
 use bytes::Bytes;
 use conclave_crypto::{Randomness, randomness::random_array};

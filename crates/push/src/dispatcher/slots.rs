@@ -1,4 +1,4 @@
-//! Limits the attempts that run at once, so that one slow host or one account cannot take them all.
+//! Concurrency limits for attempts, so that one slow host or one account cannot take all slots.
 //!
 //! A recipient has one attempt at a time. An account has one at each host, so it never takes both slots of a host that
 //! others share, such as a browser's push service.

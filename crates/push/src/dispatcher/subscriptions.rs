@@ -1,8 +1,8 @@
 //! Runs UpdateSubscriptions in two transactions. Between them, the caller asks the shards to watch the added topics.
 //! Start at `Dispatcher::begin_update`.
 //!
-//! The first transaction changes nothing that a client can see. It only lists the topics as doubtful, so that the chores
-//! release them again if the update never ends.
+//! The first transaction changes nothing that a client can see. It only lists the topics as possibly unused, so that
+//! maintenance releases them again if the update never ends.
 
 use std::{
     cell::RefCell,
@@ -15,7 +15,7 @@ use conclave_grpc_web::Status;
 use conclave_proto::xmtp::backend::v1::{RecipientState, Subscription};
 use conclave_sql::{INTEGER_MAX, Sql, SqlError, Value};
 
-use super::{Dispatcher, Failure, chores, counts::Counted, exhausted, fan_out, recipients::Recipient};
+use super::{Dispatcher, Failure, counts::Counted, exhausted, fan_out, maintenance, recipients::Recipient};
 use crate::calls::{Update, Watch};
 
 /// The most recipients of one account that subscribe to one topic. It limits the work that one envelope causes.
@@ -33,7 +33,7 @@ impl RunningUpdates {
     }
 }
 
-/// An update that waits for the shards. While it exists, the chores leave its topics alone.
+/// An update that waits for the shards. While it exists, maintenance leaves its topics alone.
 #[derive(Debug)]
 pub struct RunningUpdate {
     watch: Watch,
@@ -92,7 +92,7 @@ impl Dispatcher {
                 )?;
             }
             if !topics.is_empty() {
-                chores::schedule_after(sql, now_ms)?;
+                maintenance::schedule_after(sql, now_ms)?;
             }
             Ok::<_, Failure>(version)
         })?;
@@ -129,7 +129,7 @@ impl Dispatcher {
                 sql.execute("UPDATE topic SET is_doubtful = 1 WHERE topic = ?", &key[..1])?;
             }
             if !plan.removed.is_empty() {
-                chores::schedule_after(sql, now_ms)?;
+                maintenance::schedule_after(sql, now_ms)?;
                 fan_out::reschedule(sql, &recipient.id)?;
             }
             let of_account = plan.after(subscriptions_of(sql, &recipient.account)?);

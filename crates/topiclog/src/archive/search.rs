@@ -1,4 +1,4 @@
-//! Finds the stored segments that their owner does not list. They exist only after its database was replaced by an
+//! Finds orphans: stored segments that their owner does not list. They exist only after its database was replaced by an
 //! earlier one.
 
 use std::cell::RefCell;

@@ -1,7 +1,7 @@
 //! The stateless part of the backend: validates a request, calls the objects and responds. Start at `Backend::unary`.
 //!
 //! - `admission`: checks and charges the caller of each request; `publish_cost` and `transfer` add its other costs;
-//! - [`publish`]: Publish; its [`validation`] reads stored state through [`histories`] and [`finds`];
+//! - [`publish`]: Publish; its [`validation`] reads stored state through [`histories`] and [`lookups`];
 //! - `invitations`: limits the size of an invitation;
 //! - [`query`]: Query and QueryNewest;
 //! - [`inboxes`]: serves GetInboxIds;
@@ -18,11 +18,11 @@
 
 mod admission;
 mod files;
-mod finds;
 mod health;
 mod histories;
 mod inboxes;
 mod invitations;
+mod lookups;
 mod operator;
 mod publish;
 mod publish_cost;

@@ -58,7 +58,7 @@ struct Entry<'a> {
 }
 
 /// An identity update and the log it is validated against.
-struct Judged<'a> {
+struct PendingUpdate<'a> {
     entry: &'a Entry<'a>,
     candidate: Candidate,
     history: History,
@@ -101,13 +101,13 @@ impl<P: Platform> Backend<P> {
                 RequestUpdate::new(entry.index, inbox, *entry.admitted.message_hash(), update)
             })
             .collect();
-        let mut lowest = Lowest::default();
+        let mut lowest = LowestFailure::default();
         if let Some(index) = second_of_an_inbox(&in_request) {
             lowest.fail(index, &Refusal::SecondOfInbox);
         }
-        let alone = self.judge_each_alone(&entries, &mut lowest, context).await;
+        let alone = self.validate_each_alone(&entries, &mut lowest, context).await;
         let conditions = self
-            .judge_updates(&updates, &in_request, &mut lowest, context)
+            .validate_updates(&updates, &in_request, &mut lowest, context)
             .await;
         match lowest.failure {
             Some(failure) => Err(Rejection::Refused(failure)),
@@ -116,10 +116,10 @@ impl<P: Platform> Backend<P> {
     }
 
     /// Runs the checks that need nothing but the envelope and the clock.
-    async fn judge_each_alone(
+    async fn validate_each_alone(
         &self,
         entries: &[Entry<'_>],
-        lowest: &mut Lowest,
+        lowest: &mut LowestFailure,
         context: &CallContext,
     ) -> Result<(), Status> {
         let now_seconds = self.platform.now_ns() / NANOS_PER_SECOND;
@@ -127,7 +127,7 @@ impl<P: Platform> Backend<P> {
             .iter()
             .filter(|entry| lowest.may_be(entry.index))
             .filter_map(|entry| {
-                let (reason, why) = judge_alone(entry.admitted.unchecked()?, now_seconds).err()?;
+                let (reason, why) = validate_alone(entry.admitted.unchecked()?, now_seconds).err()?;
                 Some((entry, reason, why))
             })
             .collect();
@@ -141,21 +141,21 @@ impl<P: Platform> Backend<P> {
     }
 
     /// Validates updates in request order and records rejections in `lowest`. `Err` means validation could not finish.
-    async fn judge_updates(
+    async fn validate_updates(
         &self,
         updates: &[(&Entry<'_>, &IdentityUpdate)],
         in_request: &[RequestUpdate],
-        lowest: &mut Lowest,
+        lowest: &mut LowestFailure,
         context: &CallContext,
     ) -> Result<Conditions, Status> {
-        let (judged, damage) = self.begin_updates(updates, lowest, context).await?;
-        let verdicts = self.ask_chains(&judged, context).await;
-        let owners = self.ask_owners(&judged, context).await?;
+        let (pending, damage) = self.begin_updates(updates, lowest, context).await?;
+        let verdicts = self.ask_chains(&pending, context).await;
+        let owners = self.ask_owners(&pending, context).await?;
         let max_entries = self.configuration.limits.max_identity_entries;
         let mut undecided = damage;
         let mut conditions = Conditions::default();
-        for (judged, owner) in judged.iter().zip(owners) {
-            let index = judged.entry.index;
+        for (pending, owner) in pending.iter().zip(owners) {
+            let index = pending.entry.index;
             let inputs = ValidationInputs {
                 verdicts: &|question: &WalletQuestion| {
                     let verdict = verdicts.get(question).copied();
@@ -170,13 +170,13 @@ impl<P: Platform> Backend<P> {
             };
             let outcome = {
                 let mut cache = self.isolate.states().borrow_mut();
-                judged.candidate.admit(&judged.history, &inputs, &mut cache)
+                pending.candidate.admit(&pending.history, &inputs, &mut cache)
             };
             match outcome {
-                Ok(validated) => conditions.add(judged, &validated, max_entries),
+                Ok(validated) => conditions.add(pending, &validated, max_entries),
                 // The block may have just become stale, and a copy may have been stored since the log was read.
                 Err(IdentityFailure::Refused(Refusal::BlockNotFresh))
-                    if self.find(&[judged.entry.admitted], context).await? == [true] => {}
+                    if self.find(&[pending.entry.admitted], context).await? == [true] => {}
                 Err(IdentityFailure::Refused(refusal)) => {
                     lowest.fail(index, &refusal);
                     break;
@@ -195,16 +195,16 @@ impl<P: Platform> Backend<P> {
     async fn begin_updates<'a>(
         &self,
         updates: &[(&'a Entry<'a>, &IdentityUpdate)],
-        lowest: &mut Lowest,
+        lowest: &mut LowestFailure,
         context: &CallContext,
-    ) -> Result<(Vec<Judged<'a>>, Option<Status>), Status> {
+    ) -> Result<(Vec<PendingUpdate<'a>>, Option<Status>), Status> {
         let updates = updates.iter().take_while(|(entry, _)| lowest.may_be(entry.index));
         let updates: Vec<_> = updates.collect();
         let keys = updates
             .iter()
             .map(|(entry, _)| (*entry.admitted.topic(), *entry.admitted.message_hash()));
         let logs = self.read_logs(keys, context).await?;
-        let mut judged = Vec::with_capacity(logs.len());
+        let mut pending = Vec::with_capacity(logs.len());
         let mut damage = None;
         for ((entry, update), log) in updates.into_iter().zip(logs) {
             let history = match log.history {
@@ -218,7 +218,7 @@ impl<P: Platform> Backend<P> {
             let hash = *entry.admitted.message_hash();
             let max = self.configuration.limits.max_identity_entries;
             match Candidate::begin(update, hash, history.entries(), max) {
-                Ok(candidate) => judged.push(Judged {
+                Ok(candidate) => pending.push(PendingUpdate {
                     entry,
                     candidate,
                     history,
@@ -230,17 +230,17 @@ impl<P: Platform> Backend<P> {
                 }
             }
         }
-        Ok((judged, damage))
+        Ok((pending, damage))
     }
 
     async fn ask_chains(
         &self,
-        judged: &[Judged<'_>],
+        pending: &[PendingUpdate<'_>],
         context: &CallContext,
     ) -> HashMap<WalletQuestion, WalletVerdict> {
-        let questions: Vec<&WalletQuestion> = judged
+        let questions: Vec<&WalletQuestion> = pending
             .iter()
-            .flat_map(|judged| judged.candidate.wallet_questions())
+            .flat_map(|pending| pending.candidate.wallet_questions())
             .collect();
         if questions.is_empty() {
             return HashMap::new();
@@ -267,44 +267,44 @@ impl<P: Platform> Backend<P> {
     /// Looks up the owner of the handle each update claims. An update without a claim gets `Nobody`.
     async fn ask_owners(
         &self,
-        judged: &[Judged<'_>],
+        pending: &[PendingUpdate<'_>],
         context: &CallContext,
     ) -> Result<Vec<HandleOwner>, Status> {
-        let keys = judged.iter().filter_map(|judged| {
-            let handle = judged.candidate.claimed_handle()?;
+        let keys = pending.iter().filter_map(|pending| {
+            let handle = pending.candidate.claimed_handle()?;
             Some(keys::of_handle(handle))
         });
         let keys: Vec<Bytes> = keys.collect();
         let owners = self.resolve(&keys, &[], context).await?;
-        let owner = |judged: &Judged<'_>| {
-            let key = keys::of_handle(judged.candidate.claimed_handle()?);
+        let owner = |pending: &PendingUpdate<'_>| {
+            let key = keys::of_handle(pending.candidate.claimed_handle()?);
             let owner = owners.get(&key)?;
             Some(
-                match owner.as_ref() == judged.entry.admitted.topic().identifier() {
+                match owner.as_ref() == pending.entry.admitted.topic().identifier() {
                     true => HandleOwner::SameInbox,
                     false => HandleOwner::OtherInbox,
                 },
             )
         };
-        Ok(judged
+        Ok(pending
             .iter()
-            .map(|judged| owner(judged).unwrap_or(HandleOwner::Nobody))
+            .map(|pending| owner(pending).unwrap_or(HandleOwner::Nobody))
             .collect())
     }
 }
 
 impl Conditions {
-    fn add(&mut self, judged: &Judged<'_>, validated: &ValidatedUpdate, max_identity_entries: u32) {
+    fn add(&mut self, pending: &PendingUpdate<'_>, validated: &ValidatedUpdate, max_identity_entries: u32) {
         let Entry {
             index,
             position,
             admitted,
-        } = judged.entry;
+        } = pending.entry;
         let index = u32::try_from(*index).unwrap_or(u32::MAX);
         let inbox = Bytes::copy_from_slice(admitted.topic().identifier());
         self.preconditions.push(Precondition {
             topic: Bytes::copy_from_slice(admitted.topic().as_bytes()),
-            expected_head: Some(judged.head),
+            expected_head: Some(pending.head),
             max_entries: Some(max_identity_entries),
             index,
         });
@@ -326,11 +326,11 @@ impl Conditions {
 
 /// The failure with the lowest index found so far.
 #[derive(Debug, Default)]
-struct Lowest {
+struct LowestFailure {
     failure: Option<PublishFailure>,
 }
 
-impl Lowest {
+impl LowestFailure {
     /// Whether `index` is below every known failure, so that its envelope still needs checking.
     fn may_be(&self, index: usize) -> bool {
         let lowest = self.failure.as_ref().and_then(PublishFailure::index);
@@ -348,18 +348,18 @@ impl Lowest {
     }
 }
 
-fn judge_alone(unchecked: &Unchecked, now_seconds: u64) -> Result<(), (Reason, String)> {
+fn validate_alone(unchecked: &Unchecked, now_seconds: u64) -> Result<(), (Reason, String)> {
     match unchecked {
-        Unchecked::KeyPackage(bytes) => judge_key_package(bytes, now_seconds),
+        Unchecked::KeyPackage(bytes) => validate_key_package(bytes, now_seconds),
         Unchecked::Signature(signature) => signature
             .verify()
             .map_err(|error| (Reason::InvalidSignature, error.to_string())),
-        // `judge_updates` validates it against its log.
+        // `validate_updates` validates it against its log.
         Unchecked::IdentityUpdate(_) => Ok(()),
     }
 }
 
-fn judge_key_package(bytes: &[u8], now_seconds: u64) -> Result<(), (Reason, String)> {
+fn validate_key_package(bytes: &[u8], now_seconds: u64) -> Result<(), (Reason, String)> {
     // It parsed when the request was admitted.
     let parsed =
         ParsedKeyPackage::parse(bytes).map_err(|error| (Reason::MalformedPayload, error.to_string()))?;

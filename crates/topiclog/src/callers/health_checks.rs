@@ -1,4 +1,5 @@
-//! Limits how often health checks call the Sequencer and the Registry. The checks are free for everybody.
+//! A fixed-window counter that limits how often health checks call the Sequencer and the Registry. The checks are free
+//! for everybody.
 
 /// More checks than this in one second get the latest result.
 const CALLS_PER_SECOND_MAX: u32 = 20;

@@ -24,7 +24,7 @@ use crate::evm::{
         read_verdict, run_request,
     },
     validator::with_arguments,
-    verdict_cache::{Recalled, VerdictCache, VerdictKey},
+    verdict_cache::{CacheLookup, VerdictCache, VerdictKey},
 };
 
 /// The limit on concurrent node requests per call. A Worker can wait for the headers of six responses at once.
@@ -120,7 +120,7 @@ impl<T: Transport> EvmChains<T> {
             .collect();
         let unsettled = recalled
             .iter()
-            .filter(|(_, recalled)| !matches!(recalled, Recalled::Settled(_)));
+            .filter(|(_, recalled)| !matches!(recalled, CacheLookup::Settled(_)));
         let headers = self
             .read_headers(unsettled.map(|(question, _)| block_key(question)), deadline_ms)
             .await;
@@ -128,9 +128,10 @@ impl<T: Transport> EvmChains<T> {
             header.map_err(|fault| unavailable(*chain_id, fault))?;
         }
         stream::iter(recalled)
-            .map(async |(question, recalled): (&ChainQuestion, Recalled)| {
+            .map(async |(question, recalled): (&ChainQuestion, CacheLookup)| {
                 let (chain_id, block) = block_key(question);
-                if let (Recalled::Settled(is_valid), BlockChoice::Number(block_number)) = (recalled, block) {
+                if let (CacheLookup::Settled(is_valid), BlockChoice::Number(block_number)) = (recalled, block)
+                {
                     return Ok(ChainVerdict {
                         is_valid,
                         block_number,
@@ -157,9 +158,9 @@ impl<T: Transport> EvmChains<T> {
             .await
     }
 
-    fn recall(&self, question: &ChainQuestion) -> Recalled {
+    fn recall(&self, question: &ChainQuestion) -> CacheLookup {
         let BlockChoice::Number(number) = question.block else {
-            return Recalled::Nothing;
+            return CacheLookup::Nothing;
         };
         let key = VerdictKey::new(question.account, number, &question.hash, &question.signature);
         self.verdicts.borrow_mut().recall(key)
@@ -305,9 +306,9 @@ impl<T: Transport> Chains for EvmChains<T> {
         let mut cost = ChainCost::default();
         for question in questions {
             match self.recall(question) {
-                Recalled::Nothing => cost.signatures += 1,
-                Recalled::Young => cost.headers += 1,
-                Recalled::Settled(_) => {}
+                CacheLookup::Nothing => cost.signatures += 1,
+                CacheLookup::Young => cost.headers += 1,
+                CacheLookup::Settled(_) => {}
             }
         }
         cost

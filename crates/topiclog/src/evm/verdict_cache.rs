@@ -40,7 +40,7 @@ impl VerdictKey {
 
 /// What the cache knows about a question before any node is asked.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Recalled {
+pub enum CacheLookup {
     /// There is no verdict.
     Nothing,
     /// There is a verdict, but its block may have been replaced.
@@ -69,11 +69,11 @@ impl Default for VerdictCache {
 
 impl VerdictCache {
     /// Looks a question up without a header.
-    pub fn recall(&mut self, key: VerdictKey) -> Recalled {
+    pub fn recall(&mut self, key: VerdictKey) -> CacheLookup {
         match self.0.get(&key) {
-            None => Recalled::Nothing,
-            Some(entry) if entry.is_settled => Recalled::Settled(entry.is_valid),
-            Some(_) => Recalled::Young,
+            None => CacheLookup::Nothing,
+            Some(entry) if entry.is_settled => CacheLookup::Settled(entry.is_valid),
+            Some(_) => CacheLookup::Young,
         }
     }
 
@@ -124,11 +124,14 @@ mod tests {
         assert!(cache.0.is_empty());
         for number in 0..3 * VERDICTS_MAX {
             cache.put(key(number), HEADER, number.is_multiple_of(2), SETTLED_SECONDS);
-            assert_eq!(cache.recall(key(0)), Recalled::Settled(true));
+            assert_eq!(cache.recall(key(0)), CacheLookup::Settled(true));
             assert!(cache.0.len() <= VERDICTS_MAX);
         }
-        assert_eq!(cache.recall(key(1)), Recalled::Nothing);
-        assert_eq!(cache.recall(key(3 * VERDICTS_MAX - 1)), Recalled::Settled(false));
+        assert_eq!(cache.recall(key(1)), CacheLookup::Nothing);
+        assert_eq!(
+            cache.recall(key(3 * VERDICTS_MAX - 1)),
+            CacheLookup::Settled(false)
+        );
     }
 
     #[test]
@@ -136,9 +139,9 @@ mod tests {
         let mut cache = VerdictCache::default();
         cache.put(key(0), HEADER, true, 0);
         assert_eq!(cache.confirm(key(0), HEADER, SETTLED_SECONDS - 1), Some(true));
-        assert_eq!(cache.recall(key(0)), Recalled::Young);
+        assert_eq!(cache.recall(key(0)), CacheLookup::Young);
         assert_eq!(cache.confirm(key(0), HEADER, SETTLED_SECONDS), Some(true));
-        assert_eq!(cache.recall(key(0)), Recalled::Settled(true));
+        assert_eq!(cache.recall(key(0)), CacheLookup::Settled(true));
     }
 
     #[test]
@@ -150,7 +153,7 @@ mod tests {
             ..HEADER
         };
         assert_eq!(cache.confirm(key(0), other, SETTLED_SECONDS), None);
-        assert_eq!(cache.recall(key(0)), Recalled::Nothing);
+        assert_eq!(cache.recall(key(0)), CacheLookup::Nothing);
     }
 
     #[test]

@@ -1,12 +1,12 @@
-//! The alarm of the object `files`: removes expired files and tickets, and deletes the pieces that no file uses. It sets no
-//! alarm when no work is left.
+//! Garbage collection, from the alarm of the object `files`: removes expired files and tickets, and deletes the pieces
+//! that no file uses. It sets no alarm when no work is left.
 
 use std::cell::Cell;
 
 use conclave_grpc_web::Status;
 use conclave_sql::{Sql as _, SqlError};
 
-use super::{budget, shelf::Shelf, tickets};
+use super::{budget, index::FileIndex, tickets};
 use crate::{
     Configuration,
     archive::{
@@ -37,8 +37,8 @@ impl<P: ObjectPlatform> Storage<'_, P> {
         self.platform.now_ns() / 1_000_000
     }
 
-    fn shelf(&self) -> Shelf<'_, P::Sql> {
-        Shelf::new(self.platform.sql(), self.configuration, self.now_ms())
+    fn index(&self) -> FileIndex<'_, P::Sql> {
+        FileIndex::new(self.platform.sql(), self.configuration, self.now_ms())
     }
 
     fn needs_search(&self) -> Result<bool, SqlError> {
@@ -48,7 +48,7 @@ impl<P: ObjectPlatform> Storage<'_, P> {
     fn next_due_ms(&self) -> Result<Option<u64>, SqlError> {
         let due = [
             self.needs_search()?.then_some(0),
-            self.shelf().next_expiry_ms()?,
+            self.index().next_expiry_ms()?,
             tickets::next_due_ms(self.platform.sql())?,
             catalog::next_due_ms(self.platform.sql())?,
         ];
@@ -61,12 +61,12 @@ impl<P: ObjectPlatform> Storage<'_, P> {
             tickets::prune(sql, now_ms)?;
             budget::prune(sql, now_ms)?;
         }
-        self.shelf().remove_expired(STEP_ITEMS)
+        self.index().remove_expired(STEP_ITEMS)
     }
 
     async fn delete_pieces(&self) -> Result<(), Status> {
         for _ in 0..STEP_ITEMS {
-            let due = self.shelf().take_due(self.now_ms() + RETRY_MS);
+            let due = self.index().take_due(self.now_ms() + RETRY_MS);
             let Some(piece) = due.map_err(from_sql_error)? else {
                 break;
             };

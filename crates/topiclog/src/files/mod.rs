@@ -6,15 +6,15 @@
 //! - `backend::files`: the Worker's part, which hashes an upload and serves a download. Start there;
 //! - `program`: the object's methods; `calls`: their messages;
 //! - `tickets`: the uploads that were allowed; `budget`: what each caller may still upload;
-//! - `shelf`: which pieces make which file; `cleaning`: deletes what has expired;
+//! - `index`: which pieces make which file; `cleaning`: deletes what has expired;
 //! - `address`: where the files are served.
 
 mod address;
 mod budget;
 pub(crate) mod calls;
 mod cleaning;
+mod index;
 pub(crate) mod program;
-mod shelf;
 mod tickets;
 
 use conclave_grpc_web::{Code, Status};

@@ -13,7 +13,7 @@ use super::{
     budget::{self, Budget},
     calls::{self, Begin, Create, Length, PieceName, Pieces, Put, Range, Ticket},
     cleaning::{Cleaning, Storage},
-    shelf::{self, NotShelved, Shelf},
+    index::{self, AddError, FileIndex},
     tickets,
 };
 use crate::{
@@ -40,7 +40,7 @@ const MIGRATIONS: &[Migration] = &[
         tickets::TABLE,
         tickets::EXPIRY_INDEX,
     ],
-    &shelf::TABLES,
+    &index::TABLES,
 ];
 
 /// The bytes of pieces that are being written or read at once. Each is in memory about twice.
@@ -95,7 +95,7 @@ impl<P: ObjectPlatform> Files<P> {
         let response = match command {
             Command::LargestCallers { .. } => budget::largest_callers(self.platform.sql()),
             Command::DeleteFile(digest) => {
-                let removed = self.shelf().remove(&digest.0).inspect(|_| self.arm());
+                let removed = self.index().remove(&digest.0).inspect(|_| self.arm());
                 removed.map(|is_deleted| json!({ "deleted": u8::from(is_deleted) }))
             }
             _ => return Err(command.not_served()),
@@ -121,11 +121,11 @@ impl<P: ObjectPlatform> Files<P> {
     }
 
     fn begin(&self, request: &Begin) -> Result<Encoded, Status> {
-        let (sql, shelf, digest) = (self.platform.sql(), self.shelf(), &request.digest[..]);
+        let (sql, index, digest) = (self.platform.sql(), self.index(), &request.digest[..]);
         let allowed = tickets::find(sql, &request.secret, digest, self.now_ms())
             .map_err(from_sql_error)?
             .ok_or_else(|| Status::permission_denied("the upload was not created, or its time is over"))?;
-        let stored = shelf.length_of(digest).map_err(from_sql_error)?;
+        let stored = index.length_of(digest).map_err(from_sql_error)?;
         // Otherwise the price of one byte would renew a large file.
         if [request.length, stored]
             .into_iter()
@@ -142,7 +142,7 @@ impl<P: ObjectPlatform> Files<P> {
             (true, None) => Ok(self.charge(&allowed.payer, allowed.length)?),
             (false, _) => sql.transaction(|| {
                 tickets::mark_used(sql, &request.secret)?;
-                stored.map_or(Ok(()), |_| shelf.renew(digest))
+                stored.map_or(Ok(()), |_| index.renew(digest))
             }),
         }
         .map_err(from_sql_error)?;
@@ -160,7 +160,7 @@ impl<P: ObjectPlatform> Files<P> {
         let (location, name) = self.store.choose().await?;
         // Tickets reserve nothing, or a stranger could fill the storage without sending a byte.
         self.check_room()?;
-        self.shelf()
+        self.index()
             .open(location, &name, bytes)
             .map_err(from_sql_error)?;
         self.arm();
@@ -170,29 +170,29 @@ impl<P: ObjectPlatform> Files<P> {
     }
 
     fn finish(&self, Pieces { digest, names }: &Pieces) -> Result<Encoded, Status> {
-        match self.shelf().add(digest, names) {
+        match self.index().add(digest, names) {
             Ok(()) => Ok(Encoded::of(&())),
-            Err(NotShelved::PieceIsGone) => Err(Status::aborted(
+            Err(AddError::PieceIsGone) => Err(Status::aborted(
                 "the upload took more than an hour, or the deployment was restored meanwhile",
             )),
-            Err(NotShelved::Storage(error)) => Err(from_sql_error(error)),
+            Err(AddError::Storage(error)) => Err(from_sql_error(error)),
         }
     }
 
     fn abandon(&self, pieces: &Pieces) -> Result<Encoded, Status> {
-        self.shelf().close(&pieces.names).map_err(from_sql_error)?;
+        self.index().close(&pieces.names).map_err(from_sql_error)?;
         Ok(Encoded::of(&()))
     }
 
     fn find(&self, range: &Range) -> Result<Encoded, Status> {
-        let length = self.shelf().length_of(&range.digest).map_err(from_sql_error)?;
+        let length = self.index().length_of(&range.digest).map_err(from_sql_error)?;
         Ok(Encoded::of(&Length {
             bytes: length.ok_or_else(no_such_file)?,
         }))
     }
 
     async fn read(&self, range: &Range) -> Result<Encoded, Status> {
-        let found = self.shelf().piece_at(&range.digest, range.start);
+        let found = self.index().piece_at(&range.digest, range.start);
         let (piece, start) = found.map_err(from_sql_error)?.ok_or_else(no_such_file)?;
         let length = range.length.min(piece.bytes - start);
         let _memory = self.acquire(&range.holder, length)?;
@@ -245,8 +245,8 @@ impl<P: ObjectPlatform> Files<P> {
         }
     }
 
-    fn shelf(&self) -> Shelf<'_, P::Sql> {
-        Shelf::new(self.platform.sql(), &self.configuration, self.now_ms())
+    fn index(&self) -> FileIndex<'_, P::Sql> {
+        FileIndex::new(self.platform.sql(), &self.configuration, self.now_ms())
     }
 
     fn now_ms(&self) -> u64 {

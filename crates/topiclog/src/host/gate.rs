@@ -1,4 +1,4 @@
-//! Stands between an object's program and its platform, so that the host can pause or stop the program.
+//! An output gate between an object's program and its platform, with which the host can pause or stop the program.
 //!
 //! A paused program may still write, but nothing leaves it: no answer, call or stream message. To everybody else it looks
 //! like an object with a slow disk. A stopped program is never polled again, as after a crash.

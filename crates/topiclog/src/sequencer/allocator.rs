@@ -36,7 +36,7 @@ pub const ALLOCATION_COUNT_MAX: u32 = 1 << 24;
 
 /// The allocator's view of one shard in this epoch.
 #[derive(Debug, Default)]
-struct Holder {
+struct ShardState {
     incarnation: u64,
     /// The revision of the shard's latest report in this incarnation.
     revision: u64,
@@ -47,7 +47,7 @@ struct Holder {
     /// Ids from earlier calls that are still open.
     open: Vec<IdRange>,
     /// Whether the shard has sent a report with the current epoch.
-    heard: bool,
+    has_reported: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -57,7 +57,7 @@ struct Grant {
     count: u32,
 }
 
-impl Holder {
+impl ShardState {
     fn lowest_open(&self) -> Option<u64> {
         let granted = self
             .granted
@@ -73,7 +73,7 @@ pub(crate) struct Allocator {
     next: u64,
     mark: u64,
     timeline: Timeline,
-    holders: Vec<Holder>,
+    shards: Vec<ShardState>,
     /// The greatest boundary computed so far.
     boundary: u64,
 }
@@ -91,7 +91,7 @@ impl Allocator {
             next: mark + 1,
             mark,
             timeline: Timeline::default(),
-            holders: (0..shard_count).map(|_| Holder::default()).collect(),
+            shards: (0..shard_count).map(|_| ShardState::default()).collect(),
             boundary: 0,
         };
         allocator.persist(sql, mark)?;
@@ -122,20 +122,20 @@ impl Allocator {
             return Err(Status::internal("an allocation asks for too many ids"));
         }
         self.check_epoch(report)?;
-        let holder = self.holder(report.shard)?;
-        if report.incarnation < holder.incarnation {
-            let later_incarnation = Some(holder.incarnation);
+        let state = self.shard_mut(report.shard)?;
+        if report.incarnation < state.incarnation {
+            let later_incarnation = Some(state.incarnation);
             return Ok(AllocateResponse {
                 epoch: self.epoch,
                 later_incarnation,
                 ..Default::default()
             });
         }
-        let repeated = report.incarnation == holder.incarnation && report.call == holder.call;
-        let grant = match (repeated, holder.granted) {
+        let repeated = report.incarnation == state.incarnation && report.call == state.call;
+        let grant = match (repeated, state.granted) {
             (true, Some(grant)) if grant.count == request.count => grant,
             (true, _) => return Err(Status::unavailable("the allocation call is over")),
-            (false, _) if report.incarnation == holder.incarnation && report.call < holder.call => {
+            (false, _) if report.incarnation == state.incarnation && report.call < state.call => {
                 return Err(Status::unavailable("a later allocation call is known"));
             }
             (false, _) => self.grant(sql, report, request.count, request.earliest_ns)?,
@@ -151,34 +151,34 @@ impl Allocator {
     }
 
     /// Records a polled shard's report. Ignores an outdated report, which could list ids that have since closed.
-    pub(crate) fn hear(&mut self, report: &ShardReport) -> Result<(), Status> {
+    pub(crate) fn take_report(&mut self, report: &ShardReport) -> Result<(), Status> {
         self.check_epoch(report)?;
         let epoch = self.epoch;
-        let holder = self.holder(report.shard)?;
-        if (report.incarnation, report.revision) < (holder.incarnation, holder.revision) {
+        let state = self.shard_mut(report.shard)?;
+        if (report.incarnation, report.revision) < (state.incarnation, state.revision) {
             return Ok(());
         }
-        let same_call = report.incarnation == holder.incarnation && report.call == holder.call;
+        let same_call = report.incarnation == state.incarnation && report.call == state.call;
         if report.settled {
-            holder.granted = None;
-            holder.call = report.call;
+            state.granted = None;
+            state.call = report.call;
         } else if !same_call {
             // The shard's latest call has not arrived yet.
-            holder.granted = None;
-            holder.call = report.call.saturating_sub(1);
+            state.granted = None;
+            state.call = report.call.saturating_sub(1);
         }
-        holder.incarnation = report.incarnation;
-        holder.revision = report.revision;
-        holder.open.clone_from(&report.open);
-        holder.heard |= report.epoch == epoch;
+        state.incarnation = report.incarnation;
+        state.revision = report.revision;
+        state.open.clone_from(&report.open);
+        state.has_reported |= report.epoch == epoch;
         Ok(())
     }
 
     /// Returns the shards to poll for the boundary: those with open ids or no report in this epoch.
     pub(crate) fn unsettled_shards(&self) -> BTreeSet<u32> {
         (0u32..)
-            .zip(&self.holders)
-            .filter(|(_, holder)| !holder.heard || holder.lowest_open().is_some())
+            .zip(&self.shards)
+            .filter(|(_, state)| !state.has_reported || state.lowest_open().is_some())
             .map(|(shard, _)| shard)
             .collect()
     }
@@ -187,10 +187,10 @@ impl Allocator {
     ///
     /// The boundary never decreases (API-291): ids ascend, even across restarts, and a closed range never reopens.
     pub(crate) fn boundary(&mut self) -> Option<u64> {
-        if !self.holders.iter().all(|holder| holder.heard) {
+        if !self.shards.iter().all(|state| state.has_reported) {
             return None;
         }
-        let lowest_open = self.holders.iter().filter_map(Holder::lowest_open).min();
+        let lowest_open = self.shards.iter().filter_map(ShardState::lowest_open).min();
         let computed = lowest_open.map_or(self.next - 1, |lowest| lowest - 1);
         debug_assert!(
             computed >= self.boundary,
@@ -211,8 +211,8 @@ impl Allocator {
         }
     }
 
-    fn holder(&mut self, shard: u32) -> Result<&mut Holder, Status> {
-        self.holders
+    fn shard_mut(&mut self, shard: u32) -> Result<&mut ShardState, Status> {
+        self.shards
             .get_mut(shard as usize)
             .ok_or_else(|| Status::internal(format!("there is no shard {shard}")))
     }
@@ -243,15 +243,15 @@ impl Allocator {
         };
         self.next = last + 1;
         let epoch = self.epoch;
-        let holder = self.holder(report.shard)?;
-        if (report.incarnation, report.revision) >= (holder.incarnation, holder.revision) {
-            holder.revision = report.revision;
-            holder.open.clone_from(&report.open);
+        let state = self.shard_mut(report.shard)?;
+        if (report.incarnation, report.revision) >= (state.incarnation, state.revision) {
+            state.revision = report.revision;
+            state.open.clone_from(&report.open);
         }
-        holder.incarnation = report.incarnation;
-        holder.call = report.call;
-        holder.granted = Some(grant);
-        holder.heard |= report.epoch == epoch;
+        state.incarnation = report.incarnation;
+        state.call = report.call;
+        state.granted = Some(grant);
+        state.has_reported |= report.epoch == epoch;
         Ok(grant)
     }
 

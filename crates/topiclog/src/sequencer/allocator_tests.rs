@@ -47,7 +47,7 @@ fn hear_both(allocator: &mut Allocator) {
             settled: true,
             ..report(shard, 1, 0, allocator.epoch())
         };
-        allocator.hear(&report).expect("heard");
+        allocator.take_report(&report).expect("heard");
     }
 }
 
@@ -111,7 +111,7 @@ fn a_call_that_a_later_one_overtook_gets_nothing() {
         settled: true,
         ..report(0, 1, 3, 1)
     };
-    allocator.hear(&settled).expect("heard");
+    allocator.take_report(&settled).expect("heard");
     let refused = allocator.allocate(&database, &request(report(0, 1, 3, 1), 1));
     assert_eq!(refused.expect_err("refused").code, Code::Unavailable);
 }
@@ -167,7 +167,7 @@ fn a_sequencer_with_a_successor_computes_nothing_from_what_the_successor_handed_
         ..report(0, 2, 1, 1)
     };
     for report in [later, restarted] {
-        let refusal = allocator.hear(&report).expect_err("it has a successor");
+        let refusal = allocator.take_report(&report).expect_err("it has a successor");
         assert_eq!(refusal.code, Code::Unavailable);
         assert!(allocator.allocate(&database, &request(report, 1)).is_err());
         assert_eq!(allocator.boundary(), Some(0));
@@ -196,14 +196,14 @@ fn the_boundary_follows_the_lowest_open_id() {
         settled: true,
         ..report(0, 1, 2, 1)
     };
-    allocator.hear(&done).expect("heard");
+    allocator.take_report(&done).expect("heard");
     assert_eq!(allocator.boundary(), Some(10));
     assert_eq!(allocator.unsettled_shards(), BTreeSet::from([1]));
     let done = ShardReport {
         settled: true,
         ..report(1, 1, 1, 1)
     };
-    allocator.hear(&done).expect("heard");
+    allocator.take_report(&done).expect("heard");
     assert_eq!(allocator.boundary(), Some(21));
 }
 
@@ -218,9 +218,9 @@ fn a_report_that_does_not_know_the_call_does_not_close_its_ids() {
         settled: true,
         ..report(0, 1, 1, 1)
     };
-    allocator.hear(&late).expect("ignored");
+    allocator.take_report(&late).expect("ignored");
     let unsettled = report(0, 1, 2, 1);
-    allocator.hear(&unsettled).expect("heard");
+    allocator.take_report(&unsettled).expect("heard");
     assert_eq!(allocator.boundary(), Some(0));
 }
 
@@ -242,9 +242,9 @@ fn a_report_that_a_later_one_overtook_opens_nothing_again() {
         revision: 12,
         ..holding.clone()
     };
-    allocator.hear(&done).expect("heard");
+    allocator.take_report(&done).expect("heard");
     assert_eq!(allocator.boundary(), Some(1));
-    allocator.hear(&holding).expect("ignored");
+    allocator.take_report(&holding).expect("ignored");
     assert_eq!(allocator.boundary(), Some(1));
 }
 
@@ -255,7 +255,7 @@ fn a_call_still_on_its_way_is_served_after_the_report_that_names_it() {
     let mut allocator = open(&database);
     hear_both(&mut allocator);
     first(&mut allocator, &database, report(0, 1, 1, 1), 5);
-    allocator.hear(&report(0, 1, 2, 1)).expect("heard");
+    allocator.take_report(&report(0, 1, 2, 1)).expect("heard");
     assert_eq!(allocator.boundary(), Some(5));
     assert_eq!(first(&mut allocator, &database, report(0, 1, 2, 1), 1), 6);
 }
@@ -273,7 +273,7 @@ fn a_restarted_allocator_trusts_no_report_that_does_not_know_its_epoch() {
             settled: true,
             ..report(shard, 1, 1, 1)
         };
-        allocator.hear(&unaware).expect("heard");
+        allocator.take_report(&unaware).expect("heard");
     }
     assert_eq!(allocator.boundary(), None);
     let holding = ShardReport {
@@ -281,10 +281,10 @@ fn a_restarted_allocator_trusts_no_report_that_does_not_know_its_epoch() {
         open: vec![IdRange { first: 1, last: 1 }],
         ..report(0, 1, 1, 2)
     };
-    allocator.hear(&holding).expect("heard");
+    allocator.take_report(&holding).expect("heard");
     assert_eq!(allocator.boundary(), None);
     allocator
-        .hear(&ShardReport {
+        .take_report(&ShardReport {
             settled: true,
             ..report(1, 1, 1, 2)
         })

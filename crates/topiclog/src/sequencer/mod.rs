@@ -1,6 +1,6 @@
-//! The Sequencer object: allocates sequence ids, stores the deployment record and computes the closed boundary. The
-//! logic is in `allocator`. With a single shard, shard 0 does this work (see [`crate::shard`]) and this object does not
-//! exist.
+//! The Sequencer object: allocates sequence ids, stores the deployment record and computes the *closed boundary*, a
+//! watermark at or below which no new envelope can appear. The logic is in `allocator`. With a single shard, shard 0
+//! does this work (see [`crate::shard`]) and this object does not exist.
 
 pub(crate) mod allocator;
 pub(crate) mod operator;
@@ -113,7 +113,7 @@ impl<P: ObjectPlatform> Sequencer<P> {
         .await;
         let mut allocator = self.allocator()?;
         for report in reports.into_iter().flatten() {
-            allocator.hear(&report)?;
+            allocator.take_report(&report)?;
         }
         Ok(operator::status_of(&record, &mut allocator))
     }

@@ -23,8 +23,8 @@ use crate::{meta::topic_of, sequencer::SEQUENCE_ID_MAX};
 
 /// Maximum topics per read.
 const READ_TOPICS: usize = 1_024;
-/// Budget for the envelope bodies of one topic in one turn, in bytes.
-const TURN_BYTES: u64 = 256 << 10;
+/// The round robin's quantum: the bytes of envelope bodies that one topic gets in one turn.
+const QUANTUM_BYTES: u64 = 256 << 10;
 /// Budget for the envelope bodies of one read, in bytes. Once it is used, the shard starts no further topic.
 const READ_BYTES: u64 = 1 << 20;
 /// Size to allow for a read's answer, in bytes. It can exceed the budget, because envelopes are never split.
@@ -194,7 +194,7 @@ impl Session {
                 id,
                 positions,
                 max_envelopes: FRAME_ENVELOPES_MAX,
-                max_topic_bytes: TURN_BYTES,
+                max_topic_bytes: QUANTUM_BYTES,
                 max_bytes: READ_BYTES,
                 reader: self.memory.holder.clone(),
             }),

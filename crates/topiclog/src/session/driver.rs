@@ -27,7 +27,7 @@ use futures_util::{
 use super::{
     StreamSession,
     charges::{ChargeTimers, Charges},
-    machine::{PATIENCE_MS, Session},
+    machine::{STALL_CHECK_MS, Session},
     memory::Memory,
 };
 use crate::{
@@ -39,7 +39,7 @@ pub use requests::Requests;
 pub use shard_links::ShardLinks;
 
 /// Maximum concurrent connection attempts. In production only six requests can wait for response headers.
-const CONNECT_WAVE: usize = 6;
+const CONCURRENT_CONNECTS: usize = 6;
 /// Messages taken from one shard before the others get their turn.
 const MESSAGES_PER_POLL: usize = 64;
 /// How long a static stream may take to start, in milliseconds.
@@ -141,7 +141,7 @@ fn start<P: Platform>(
     }));
     let timers = Timers {
         silence: start_timer(platform, configuration.keepalive_interval_ms),
-        patience: start_timer(platform, PATIENCE_MS),
+        stall_check: start_timer(platform, STALL_CHECK_MS),
         charges: ChargeTimers::default(),
         pause: None,
         pong: None,
@@ -278,7 +278,7 @@ impl<P: Platform> Shared<P> {
 
     /// Returns the connections for the caller to drop. The publishes that wait on them fail with an unknown outcome.
     fn take_links(&mut self) -> Vec<Link<P::Upstream>> {
-        self.session.stores.abandon();
+        self.session.pending_publishes.abandon();
         std::mem::take(&mut self.links)
     }
 
@@ -298,7 +298,7 @@ impl<P: Platform> Shared<P> {
 
 struct Timers {
     silence: Timer,
-    patience: Timer,
+    stall_check: Timer,
     charges: ChargeTimers,
     /// Set while the session lets other calls run.
     pause: Option<Timer>,
@@ -330,8 +330,8 @@ impl Timers {
             let wait_ms = shared.session.check_silence(now_ns)?;
             self.silence = start_timer(&shared.platform, wait_ms);
         }
-        while self.patience.as_mut().poll(context).is_ready() {
-            self.patience = start_timer(&shared.platform, PATIENCE_MS);
+        while self.stall_check.as_mut().poll(context).is_ready() {
+            self.stall_check = start_timer(&shared.platform, STALL_CHECK_MS);
             shared.session.check_waiting()?;
         }
         self.charges
@@ -357,14 +357,14 @@ impl Timers {
     }
 }
 
-/// Opens the pending shard connections, at most `CONNECT_WAVE` at a time.
+/// Opens the pending shard connections, at most `CONCURRENT_CONNECTS` at a time.
 fn connect<P: Platform>(
     shared: &mut Shared<P>,
     connecting: &mut FuturesUnordered<Connecting<P::Upstream>>,
     context: &mut Context<'_>,
 ) -> Result<(), Status> {
     loop {
-        while connecting.len() < CONNECT_WAVE
+        while connecting.len() < CONCURRENT_CONNECTS
             && let Some((link_index, shard)) = shared.unconnected.pop_front()
         {
             let platform = shared.platform.clone();
@@ -381,8 +381,8 @@ fn connect<P: Platform>(
 
 /// Whether an ended stream still has frames for its client. Drops them if the client stalls for too long.
 fn lingers<P: Platform>(shared: &mut Shared<P>, timers: &mut Timers, context: &mut Context<'_>) -> bool {
-    while shared.session.has_frame() && timers.patience.as_mut().poll(context).is_ready() {
-        timers.patience = start_timer(&shared.platform, PATIENCE_MS);
+    while shared.session.has_frame() && timers.stall_check.as_mut().poll(context).is_ready() {
+        timers.stall_check = start_timer(&shared.platform, STALL_CHECK_MS);
         // Ignore this error: if the client reads again, it gets the stream's original failure.
         let _given_up = shared.session.check_unread();
     }
@@ -408,7 +408,7 @@ async fn run<P: Platform>(shared: Rc<RefCell<Shared<P>>>, mut timers: Timers) {
         let mut left = Vec::new();
         match outcome {
             Ok(may_have_more) => {
-                if may_have_more || !state.unconnected.is_empty() && connecting.len() < CONNECT_WAVE {
+                if may_have_more || !state.unconnected.is_empty() && connecting.len() < CONCURRENT_CONNECTS {
                     context.waker().wake_by_ref();
                 }
                 if state.session.is_finished() {

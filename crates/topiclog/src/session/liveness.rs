@@ -2,11 +2,11 @@
 
 /// The action to take when the keepalive timer fires.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Silence {
+pub(super) enum Keepalive {
     /// Send a keepalive or Ping, and check again after a full interval.
-    Break,
+    Send,
     /// Check again after this many milliseconds.
-    Look(u32),
+    Wait(u32),
 }
 
 const NANOS_PER_MILLI: u64 = 1_000_000;
@@ -19,7 +19,7 @@ pub(super) struct Liveness {
     last_nonce: u64,
     ping: Option<Ping>,
     /// Consecutive checks that found queued frames, since the client last took one.
-    unread_looks: u32,
+    unread_checks: u32,
 }
 
 /// A Ping that is not answered.
@@ -37,25 +37,25 @@ impl Liveness {
             taken_ns: now_ns,
             last_nonce: 0,
             ping: None,
-            unread_looks: 0,
+            unread_checks: 0,
         }
     }
 
     /// Records that the client took a frame. `ping` is the nonce if the frame was a Ping.
     pub(super) fn took(&mut self, ping: Option<u64>, now_ns: u64) {
         self.taken_ns = now_ns;
-        self.unread_looks = 0;
+        self.unread_checks = 0;
         if let Some(open) = self.ping.as_mut().filter(|open| Some(open.nonce) == ping) {
             open.is_sent = true;
         }
     }
 
     /// Decides whether a keepalive is due. Call it only when no frame is queued (API-255).
-    pub(super) fn silence(&self, now_ns: u64) -> Silence {
+    pub(super) fn keepalive(&self, now_ns: u64) -> Keepalive {
         let silent_ms = now_ns.saturating_sub(self.taken_ns) / NANOS_PER_MILLI;
         match u32::try_from(silent_ms) {
-            Ok(silent_ms) if silent_ms < self.interval_ms => Silence::Look(self.interval_ms - silent_ms),
-            _ => Silence::Break,
+            Ok(silent_ms) if silent_ms < self.interval_ms => Keepalive::Wait(self.interval_ms - silent_ms),
+            _ => Keepalive::Send,
         }
     }
 
@@ -83,8 +83,8 @@ impl Liveness {
     }
 
     /// Records a periodic check. Returns how many consecutive checks found the client not reading.
-    pub(super) fn look(&mut self, has_frame: bool) -> u32 {
-        self.unread_looks = if has_frame { self.unread_looks + 1 } else { 0 };
-        self.unread_looks
+    pub(super) fn record_check(&mut self, has_frame: bool) -> u32 {
+        self.unread_checks = if has_frame { self.unread_checks + 1 } else { 0 };
+        self.unread_checks
     }
 }

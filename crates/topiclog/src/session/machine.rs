@@ -24,25 +24,25 @@ use super::{
     charges::Charges,
     frame_limiter::FrameLimiter,
     frames,
-    liveness::{Liveness, Silence},
+    liveness::{Keepalive, Liveness},
     memory::Memory,
     outbox::Outbox,
     output::{Kind, Output},
+    pending_publishes::PendingPublishes,
     registrations::Registrations,
-    stores::Stores,
     updates::{Answer, Updates, Waiting},
 };
 use crate::{Configuration, answer, moved, routing::Routing};
 
 /// How often [`Session::check_waiting`] is called, in milliseconds.
-pub(super) const PATIENCE_MS: u32 = 15_000;
+pub(super) const STALL_CHECK_MS: u32 = 15_000;
 
 #[derive(Debug)]
 pub(super) struct Session {
     limits: Limits,
     pub(super) keepalive_interval_ms: u32,
     /// How many consecutive checks may find the client not reading before the stream fails.
-    unread_looks_max: u32,
+    unread_checks_max: u32,
     pub(super) routing: Routing,
     pub(super) registrations: Registrations,
     pub(super) updates: Updates,
@@ -53,7 +53,7 @@ pub(super) struct Session {
     pub(super) output: Output,
     pub(super) memory: Memory,
     pub(super) outbox: Outbox,
-    pub(super) stores: Stores,
+    pub(super) pending_publishes: PendingPublishes,
     /// Shards to connect to, in the order of their link indexes.
     pub(super) connects: Vec<u32>,
     pub(super) read: Option<PendingRead>,
@@ -67,7 +67,7 @@ impl Session {
         let limits = configuration.limits;
         Self {
             keepalive_interval_ms: configuration.keepalive_interval_ms,
-            unread_looks_max: configuration.max_pong_wait_ms / PATIENCE_MS + 2,
+            unread_checks_max: configuration.max_pong_wait_ms / STALL_CHECK_MS + 2,
             routing: routing.clone(),
             registrations: Registrations::default(),
             updates: Updates::default(),
@@ -86,7 +86,7 @@ impl Session {
             ),
             memory: Memory::default(),
             outbox: Outbox::default(),
-            stores: Stores::default(),
+            pending_publishes: PendingPublishes::default(),
             connects: Vec::new(),
             read: None,
             last_read: 0,
@@ -216,7 +216,7 @@ impl Session {
             }
             Incoming::Push(push) => self.take_push(push)?,
             Incoming::Reintroduce(_) => self.reintroduce(link_index),
-            Incoming::Stored(stored) => self.stores.answer(stored.id, stored.answer),
+            Incoming::Stored(stored) => self.pending_publishes.answer(stored.id, stored.answer),
             Incoming::Failure(failure) => return Err(answer::from_failure(failure)),
         }
         self.plan_reads();
@@ -230,9 +230,9 @@ impl Session {
             // A keepalive is useless if the client is not reading or can no longer answer.
             return Ok(self.keepalive_interval_ms);
         }
-        match self.liveness.silence(now_ns) {
-            Silence::Look(wait_ms) => return Ok(wait_ms),
-            Silence::Break => match self.output.kind() {
+        match self.liveness.keepalive(now_ns) {
+            Keepalive::Wait(wait_ms) => return Ok(wait_ms),
+            Keepalive::Send => match self.output.kind() {
                 Kind::Static => self.output.push_frame(frames::keepalive())?,
                 Kind::Bidirectional => {
                     if let Some(nonce) = self.liveness.start_ping() {
@@ -264,7 +264,7 @@ impl Session {
         Err(Status::deadline_exceeded(super::NO_PONG))
     }
 
-    /// Checks for stalled shards and a stalled client. Called every [`PATIENCE_MS`].
+    /// Checks for stalled shards and a stalled client. Called every [`STALL_CHECK_MS`].
     ///
     /// # Errors
     /// UNAVAILABLE if a request to a shard has been pending since the previous check. RESOURCE_EXHAUSTED if the client
@@ -284,14 +284,14 @@ impl Session {
         self.check_unread()
     }
 
-    /// Checks for a stalled client. Called every [`PATIENCE_MS`], even on a failed stream that still has frames.
+    /// Checks for a stalled client. Called every [`STALL_CHECK_MS`], even on a failed stream that still has frames.
     ///
     /// # Errors
     /// RESOURCE_EXHAUSTED if the client has left frames unread for the Pong timeout. The frames are dropped.
     pub(super) fn check_unread(&mut self) -> Result<(), Status> {
         self.memory.renew();
         let has_frame = self.has_frame();
-        if self.liveness.look(has_frame) > self.unread_looks_max {
+        if self.liveness.record_check(has_frame) > self.unread_checks_max {
             return Err(self.output.give_up());
         }
         Ok(())

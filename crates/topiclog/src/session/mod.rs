@@ -7,7 +7,7 @@
 //! - `charges`: applies the caller's rate limits;
 //! - `memory`, `slots`: count the session's memory, and store its topics compactly;
 //! - `outbox`: queues messages to the shards, with pauses for other calls;
-//! - `stores`: the client's publishes that wait on the connections to the shards;
+//! - `pending_publishes`: the client's publishes that wait on the connections to the shards;
 //! - `output`, `frames`: the bounded queue to the client, and the control frames;
 //! - `registrations`, `updates`, `liveness`, `frame_limiter`: topics, pending updates, keepalives and rate limits.
 
@@ -21,10 +21,10 @@ mod machine;
 pub(crate) mod memory;
 mod outbox;
 pub mod output;
+mod pending_publishes;
 mod registering;
 mod registrations;
 mod slots;
-mod stores;
 #[cfg(test)]
 mod tests;
 mod updates;

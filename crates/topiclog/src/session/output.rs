@@ -1,6 +1,6 @@
 //! The bounded queue of a stream's output. `pop_frame` packs envelopes into a frame when the client takes it.
 //!
-//! A *turn* is a run of envelopes from one topic. Several turns can share a frame, but a turn is never split. Turns are
+//! A *run* is a series of envelopes from one topic. Several runs can share a frame, but a run is never split. Runs are
 //! sent in queue order, which preserves fairness between topics (API-261).
 
 use std::collections::VecDeque;
@@ -45,8 +45,8 @@ pub(super) struct Frame {
 enum Item {
     /// An already encoded frame.
     Frame(Frame),
-    /// One turn and its length inside a frame.
-    Turn(Vec<StoredEnvelope>, usize),
+    /// One run and its length inside a frame.
+    Run(Vec<StoredEnvelope>, usize),
 }
 
 #[derive(Debug)]
@@ -156,7 +156,7 @@ impl Output {
             ));
         }
         envelopes.truncate(fitting);
-        self.push_turn(envelopes);
+        self.push_run(envelopes);
         Ok(fitting)
     }
 
@@ -174,7 +174,7 @@ impl Output {
         if self.bytes + length > self.bytes_max {
             return Err(self.give_up());
         }
-        self.push_turn(vec![envelope]);
+        self.push_run(vec![envelope]);
         Ok(())
     }
 
@@ -187,14 +187,14 @@ impl Output {
                     self.bytes -= frame.bytes.len();
                     return Some(frame);
                 }
-                Item::Turn(turn, turn_length)
+                Item::Run(run, run_length)
                     if envelopes.is_empty()
-                        || (length + turn_length <= self.frame_bytes_max
-                            && envelopes.len() + turn.len() <= FRAME_ENVELOPES_MAX as usize) =>
+                        || (length + run_length <= self.frame_bytes_max
+                            && envelopes.len() + run.len() <= FRAME_ENVELOPES_MAX as usize) =>
                 {
-                    self.bytes -= turn_length;
-                    length += turn_length;
-                    envelopes.extend(turn);
+                    self.bytes -= run_length;
+                    length += run_length;
+                    envelopes.extend(run);
                 }
                 other => {
                     self.items.push_front(other);
@@ -221,13 +221,13 @@ impl Output {
         Some(Frame { bytes, ping: None })
     }
 
-    fn push_turn(&mut self, envelopes: Vec<StoredEnvelope>) {
+    fn push_run(&mut self, envelopes: Vec<StoredEnvelope>) {
         if envelopes.is_empty() {
             return;
         }
         let length = envelopes.iter().map(length_in_frame).sum();
         self.bytes += length;
-        self.items.push_back(Item::Turn(envelopes, length));
+        self.items.push_back(Item::Run(envelopes, length));
     }
 }
 
@@ -262,7 +262,7 @@ mod tests {
 
     // API-261
     #[test]
-    fn a_turn_never_spans_two_frames_and_turns_share_one_while_they_fit() {
+    fn a_run_never_spans_two_frames_and_runs_share_one_while_they_fit() {
         let mut output = Output::new(Kind::Static, OUTPUT_BYTES_MAX, 1_000);
         assert_eq!(output.push_history(vec![envelope(300), envelope(300)]), Ok(2));
         assert_eq!(output.push_history(vec![envelope(200)]), Ok(1));
@@ -277,7 +277,7 @@ mod tests {
 
     // API-254
     #[test]
-    fn history_beyond_a_frame_is_left_for_a_later_turn() {
+    fn history_beyond_a_frame_is_left_for_a_later_read() {
         let mut output = Output::new(Kind::Static, OUTPUT_BYTES_MAX, 1_000);
         assert_eq!(output.push_history(vec![envelope(600), envelope(600)]), Ok(1));
         assert!(output.push_history(vec![envelope(1_000)]).is_err());

@@ -1,4 +1,4 @@
-//! A session's registered topics, with their delivery positions, their shards and the queue for history reads.
+//! A session's registered topics, with their cursors, their shards and the round-robin queue for history reads.
 //!
 //! Registration ids are never reused. If a topic is removed and added again, a late answer for the old registration
 //! cannot be applied to the new one.

@@ -1,4 +1,4 @@
-//! Stores a session's registrations in one array, with an index by topic. A registration takes 64 bytes and its index
+//! A slab of a session's registrations: one array, with an index by topic. A registration takes 64 bytes and its index
 //! entry about 8, because neither has an allocation of its own.
 
 use std::hash::{BuildHasher as _, RandomState};

@@ -164,7 +164,7 @@ impl<P: ObjectPlatform> Ids<P> {
             .local
             .as_mut()
             .ok_or_else(|| Status::internal("there is no local allocator"))?;
-        local.hear(&report)?;
+        local.take_report(&report)?;
         Ok(use_it(local))
     }
 

@@ -11,7 +11,7 @@
 //! - `read`, `joined`: read pages, newest envelopes and heads;
 //! - `lookup`, `associations`: find duplicates, and inboxes by identifier or handle;
 //! - `messages`: answers the messages of streams; `runs`: reads their history;
-//! - `subscribers`, `interests`: the streams and their topics; `sleepers`, `topic_filter`: finds them again after a sleep;
+//! - `subscribers`, `interests`: the streams and their topics; `filter_index`, `topic_filter`: find them after hibernation;
 //! - `push`: lists envelopes for the Dispatcher, and hands them over;
 //! - `schema`: the tables.
 //!
@@ -25,6 +25,7 @@ mod commit;
 mod conditions;
 pub mod coordinate;
 mod decide;
+mod filter_index;
 mod finish;
 mod ids;
 mod interests;
@@ -44,7 +45,6 @@ pub mod retention;
 mod rows;
 mod runs;
 mod schema;
-mod sleepers;
 mod subscribers;
 mod times;
 mod topic_filter;

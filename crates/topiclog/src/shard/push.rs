@@ -1,5 +1,5 @@
-//! A shard's part in push: lists the eligible envelopes of watched topics, and hands them over to the Dispatcher
-//! (PUSH-257). Start at `list_for_push`.
+//! A shard's transactional outbox for push: lists the eligible envelopes of watched topics, and hands them over to the
+//! Dispatcher (PUSH-257). Start at `list_for_push`.
 //!
 //! An envelope is listed in the transaction that stores it, and stays listed until the Dispatcher has stored its
 //! deliveries. An envelope on a topic that nobody subscribes to writes nothing, and wakes nobody.

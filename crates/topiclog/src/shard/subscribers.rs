@@ -19,7 +19,7 @@ use conclave_proto::conclave::internal::v1::{
 use conclave_sql::SqlError;
 use prost::Message as _;
 
-use super::{batch::Fresh, interests::Interests, read, sleepers::Sleepers, topic_filter::TopicFilter};
+use super::{batch::Fresh, filter_index::FilterIndex, interests::Interests, read, topic_filter::TopicFilter};
 use crate::{
     meta,
     platform::{ObjectPlatform, SocketId},
@@ -32,7 +32,7 @@ const PUSH_BYTES_MAX: usize = 1 << 20;
 pub(super) struct Subscribers {
     interests: RefCell<Interests>,
     /// Read from the sockets at first use.
-    sleepers: RefCell<Option<Sleepers>>,
+    filter_index: RefCell<Option<FilterIndex>>,
 }
 
 impl Subscribers {
@@ -52,18 +52,18 @@ impl Subscribers {
         platform: &P,
         topics: &mut dyn Iterator<Item = &[u8]>,
     ) {
-        self.reintroduce(platform, |sleepers| sleepers.take_matching(topics));
+        self.reintroduce(platform, |index| index.take_matching(topics));
     }
 
     /// Asks every unknown stream to register again.
     pub(super) fn reintroduce_all<P: ObjectPlatform>(&self, platform: &P) {
-        self.reintroduce(platform, Sleepers::take_all);
+        self.reintroduce(platform, FilterIndex::take_all);
     }
 
     fn reintroduce<P: ObjectPlatform>(
         &self,
         platform: &P,
-        take: impl FnOnce(&mut Sleepers) -> Vec<SocketId>,
+        take: impl FnOnce(&mut FilterIndex) -> Vec<SocketId>,
     ) {
         let interests = self.interests.borrow();
         let is_unknown = |socket: &SocketId| !interests.knows(*socket);
@@ -73,8 +73,8 @@ impl Subscribers {
                 TopicFilter::decode(platform.attachment(socket).as_deref()),
             )
         };
-        let load = || Sleepers::new(platform.sockets().into_iter().filter(is_unknown).map(filtered));
-        let taken = take(self.sleepers.borrow_mut().get_or_insert_with(load));
+        let load = || FilterIndex::new(platform.sockets().into_iter().filter(is_unknown).map(filtered));
+        let taken = take(self.filter_index.borrow_mut().get_or_insert_with(load));
         for socket in taken.into_iter().filter(is_unknown) {
             send(platform, socket, Outgoing::Reintroduce(Reintroduce {}));
         }

@@ -230,14 +230,14 @@ impl Client {
     ) -> Result<Vec<u8>, Status> {
         let (sender, receiver) = oneshot::channel();
         let world = Rc::clone(&self.world);
-        let patience_ms = match world.random.below(4) {
+        let timeout_ms = match world.random.below(4) {
             0 => world.random.between(50, 4_000),
             _ => 30_000,
         };
         if world.random.chance(500) {
-            context.deadline_ms = u32::try_from(patience_ms).ok();
+            context.deadline_ms = u32::try_from(timeout_ms).ok();
         }
-        let (life, backend) = self.edges[edge].current();
+        let (cancellation, backend) = self.edges[edge].current();
         let is_publish = path == Publish::PATH;
         self.world.executor.spawn(async move {
             world.travel().await;
@@ -252,7 +252,7 @@ impl Client {
                 world.sleep_ms(world.random.between(100, 2_000)).await;
             }
             let running = async { backend.unary(path, message, length, &context).await };
-            let Some(reply) = life.limit(running).await else {
+            let Some(reply) = cancellation.run_until_cancelled(running).await else {
                 return;
             };
             let mut result = reply.result.map(|response| response.to_vec());
@@ -265,8 +265,8 @@ impl Client {
             }
             let _ = sender.map(|sender| sender.send(result));
         });
-        let patience = pin!(self.world.sleep_ms(patience_ms));
-        match select(receiver, patience).await {
+        let timeout = pin!(self.world.sleep_ms(timeout_ms));
+        match select(receiver, timeout).await {
             Either::Left((Ok(result), _)) => result,
             Either::Left((Err(_), _)) => Err(Status::unavailable("the connection was lost")),
             Either::Right(_) => Err(Status::deadline_exceeded("no answer in time")),

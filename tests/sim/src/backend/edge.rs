@@ -12,13 +12,13 @@ use conclave_topiclog::{
     platform::{CallError, ObjectName, Platform, SocketId, Upstream},
 };
 
-use super::{life::Life, object::Object, pipe::Pipe, world::World};
+use super::{cancellation::CancellationToken, object::Object, pipe::Pipe, world::World};
 
 /// One location where the Worker runs and restarts.
 pub(super) struct Edge {
     world: Rc<World>,
     clock_offset_ns: Rc<Cell<i64>>,
-    now: RefCell<(Life, Rc<Backend<Worker>>)>,
+    now: RefCell<(CancellationToken, Rc<Backend<Worker>>)>,
 }
 
 impl Edge {
@@ -32,8 +32,8 @@ impl Edge {
         }
     }
 
-    /// The Worker that runs here now, and its life.
-    pub(super) fn current(&self) -> (Life, Rc<Backend<Worker>>) {
+    /// The Worker that runs here now, and its cancellation token.
+    pub(super) fn current(&self) -> (CancellationToken, Rc<Backend<Worker>>) {
         self.now.borrow().clone()
     }
 
@@ -46,8 +46,8 @@ impl Edge {
     /// Replaces the Worker and cancels all its running work.
     pub(super) fn restart(&self) {
         let fresh = start(&self.world, &self.clock_offset_ns);
-        let (life, _) = self.now.replace(fresh);
-        life.end();
+        let (cancellation, _) = self.now.replace(fresh);
+        cancellation.cancel();
     }
 
     pub(super) fn set_clock_offset_ns(&self, offset_ns: i64) {
@@ -55,22 +55,22 @@ impl Edge {
     }
 }
 
-fn start(world: &Rc<World>, clock_offset_ns: &Rc<Cell<i64>>) -> (Life, Rc<Backend<Worker>>) {
+fn start(world: &Rc<World>, clock_offset_ns: &Rc<Cell<i64>>) -> (CancellationToken, Rc<Backend<Worker>>) {
     let worker = Worker::new(world, Rc::clone(clock_offset_ns));
-    let life = worker.life.clone();
+    let cancellation = worker.cancellation.clone();
     let mut configuration = world.configuration();
     // Many Workers guess the shard count wrong. Not with a planted bug, which may rewrite requests without their count.
     if world.bug.is_none() && world.random.chance(500) {
         Rc::make_mut(&mut configuration).shard_count = [1, 2, 3, 16, 32][world.random.below(5)];
     }
-    (life, Rc::new(Backend::new(worker, configuration)))
+    (cancellation, Rc::new(Backend::new(worker, configuration)))
 }
 
 /// The platform of a simulated Worker.
 #[derive(Clone)]
 pub struct Worker {
     world: Rc<World>,
-    life: Life,
+    cancellation: CancellationToken,
     clock_offset_ns: Rc<Cell<i64>>,
 }
 
@@ -78,7 +78,7 @@ impl Worker {
     pub(super) fn new(world: &Rc<World>, clock_offset_ns: Rc<Cell<i64>>) -> Self {
         Self {
             world: Rc::clone(world),
-            life: Life::default(),
+            cancellation: CancellationToken::default(),
             clock_offset_ns,
         }
     }
@@ -134,9 +134,9 @@ impl Platform for Worker {
     }
 
     fn spawn(&self, task: impl Future<Output = ()> + 'static) {
-        let life = self.life.clone();
+        let cancellation = self.cancellation.clone();
         self.world.executor.spawn(async move {
-            life.limit(task).await;
+            cancellation.run_until_cancelled(task).await;
         });
     }
 }

@@ -91,7 +91,10 @@ impl ObjectPlatform for Machine {
     }
 
     fn sql(&self) -> &View {
-        assert!(!self.run.life.is_over(), "a run that is over touches its storage");
+        assert!(
+            !self.run.cancellation.is_cancelled(),
+            "a run that is over touches its storage"
+        );
         &self.run.view
     }
 

@@ -18,8 +18,8 @@ use futures_channel::oneshot;
 
 use super::{
     bugs::Bug,
+    cancellation::CancellationToken,
     faults::Fault,
-    life::Life,
     machine::Machine,
     pipe::Pipe,
     run::{Run, Work},
@@ -114,14 +114,15 @@ impl Object {
         async move {
             let _busy = busy;
             poll_fn(move |context| {
-                if !run.life.is_over() && object.is_current(&run) && world.strikes(Fault::Crash) {
+                if !run.cancellation.is_cancelled() && object.is_current(&run) && world.strikes(Fault::Crash)
+                {
                     object.break_down(&world);
                 }
-                if run.life.is_over() {
+                if run.cancellation.is_cancelled() {
                     return Poll::Ready(None);
                 }
                 if !std::mem::replace(&mut is_registered, true) {
-                    run.life.register(context.waker());
+                    run.cancellation.register(context.waker());
                 }
                 let polled = Pin::new(&mut work).poll(context).map(Some);
                 object.flush_soon(&world, &run);
@@ -153,7 +154,7 @@ impl Object {
             world.wait_for_io(delay_ns).await;
             world.script.hold_sync(object.name).await;
             run.is_flushing.set(false);
-            if run.life.is_over() {
+            if run.cancellation.is_cancelled() {
                 return;
             }
             if world.script.failing_syncs.borrow_mut().remove(&object.name) {
@@ -182,7 +183,7 @@ impl Object {
         let run = Rc::new(Run {
             program: RefCell::new(None),
             view,
-            life: Life::default(),
+            cancellation: CancellationToken::default(),
             busy: Cell::new(0),
             requests: Cell::new(0),
             is_flushing: Cell::new(false),

@@ -41,7 +41,7 @@ pub(super) async fn run(client: Client, topics: Vec<Bytes>) {
 async fn read_one(client: &Client, positions: &mut [(Bytes, u64)]) -> Status {
     let world = Rc::clone(&client.world);
     let edge = world.random.below(client.edges.len());
-    let (life, backend) = client.edges[edge].current();
+    let (cancellation, backend) = client.edges[edge].current();
     let request = SubscribeStaticRequest {
         topics: positions.iter().map(to_query).collect(),
     };
@@ -49,7 +49,7 @@ async fn read_one(client: &Client, positions: &mut [(Bytes, u64)]) -> Status {
     let context = CallContext::operator();
     world.travel().await;
     let opening = backend.stream(SubscribeStatic::PATH, message.clone(), message.len(), &context);
-    let mut session = match life.clone().limit(opening).await {
+    let mut session = match cancellation.clone().run_until_cancelled(opening).await {
         None => return Status::unavailable("the Worker was lost"),
         Some(Err(status)) => return status,
         Some(Ok(session)) => session,
@@ -67,7 +67,7 @@ async fn read_one(client: &Client, positions: &mut [(Bytes, u64)]) -> Status {
         history.streams.len() - 1
     };
     let status = loop {
-        let frame = match life.clone().limit(session.next()).await {
+        let frame = match cancellation.clone().run_until_cancelled(session.next()).await {
             None => break Status::unavailable("the Worker was lost"),
             Some(None) => break Status::unavailable("the stream ended without a status"),
             Some(Some(Err(status))) => break status,

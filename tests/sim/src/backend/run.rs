@@ -10,13 +10,13 @@ use std::{
 
 use conclave_topiclog::{host::Host, platform::SocketId};
 
-use super::{bugs::Bug, life::Life, machine::Machine, storage::View, world::World};
+use super::{bugs::Bug, cancellation::CancellationToken, machine::Machine, storage::View, world::World};
 
 /// An object's in-memory state.
 pub(super) struct Run {
     pub(super) program: RefCell<Option<Program>>,
     pub(super) view: View,
-    pub(super) life: Life,
+    pub(super) cancellation: CancellationToken,
     /// Requests and tasks that have not ended.
     pub(super) busy: Cell<usize>,
     /// The unfinished requests alone, without background tasks.
@@ -67,7 +67,7 @@ impl Run {
     }
 
     pub(super) fn end(&self) {
-        self.life.end();
+        self.cancellation.cancel();
         self.waiting.take().iter().for_each(Waker::wake_by_ref);
         self.gated.borrow_mut().clear();
         drop(self.program.borrow_mut().take());
@@ -77,7 +77,7 @@ impl Run {
     pub(super) async fn wait_until_durable(&self) -> Result<(), Lost> {
         let position = self.view.written();
         poll_fn(|context| {
-            if self.life.is_over() {
+            if self.cancellation.is_cancelled() {
                 return Poll::Ready(Err(Lost));
             }
             if self.view.durable() >= position {

@@ -66,7 +66,7 @@ pub(super) async fn run(client: Client, topics: Vec<Bytes>, manner: Manner) {
 }
 
 /// The client's end of one stream.
-struct Held {
+struct OpenStream {
     requests: Requests<Worker>,
     /// Its number in the history.
     number: usize,
@@ -79,11 +79,11 @@ impl Subscriber {
     async fn follow(&mut self) -> Status {
         let world = Rc::clone(&self.client.world);
         let edge = world.random.below(self.client.edges.len());
-        let (life, backend) = self.client.edges[edge].current();
+        let (cancellation, backend) = self.client.edges[edge].current();
         world.travel().await;
         let context = CallContext::operator();
         let opening = backend.duplex(Subscribe::PATH, &context);
-        let (mut session, requests) = match life.clone().limit(opening).await {
+        let (mut session, requests) = match cancellation.clone().run_until_cancelled(opening).await {
             None => return Status::unavailable("the Worker was lost"),
             Some(Err(status)) => return status,
             Some(Ok(opened)) => opened,
@@ -96,17 +96,17 @@ impl Subscriber {
                 .push(Subscription::new(self.client.index, self.manner));
             history.subscriptions.len() - 1
         };
-        let mut held = Held {
+        let mut stream = OpenStream {
             requests,
             number,
             last_update: 0,
             has_ended_its_half: false,
         };
-        self.update(&mut held, 700, 0);
+        self.update(&mut stream, 700, 0);
         let status = loop {
             let pause_ms = world.random.between(20, 600);
             let next = {
-                let frame = pin!(life.clone().limit(session.next()));
+                let frame = pin!(cancellation.clone().run_until_cancelled(session.next()));
                 let pause = pin!(world.sleep_ms(pause_ms));
                 match select(frame, pause).await {
                     Either::Left((frame, _)) => Some(frame),
@@ -114,11 +114,11 @@ impl Subscriber {
                 }
             };
             match next {
-                None => self.act(&mut held).await,
+                None => self.act(&mut stream).await,
                 Some(None) => break Status::unavailable("the Worker was lost"),
                 Some(Some(None)) => break Status::ok(),
                 Some(Some(Some(Err(status)))) => break status,
-                Some(Some(Some(Ok(frame)))) => self.take(&held, &frame),
+                Some(Some(Some(Ok(frame)))) => self.take(&stream, &frame),
             }
             if world.strikes(Fault::Edge) {
                 let mut history = self.client.history.borrow_mut();
@@ -134,7 +134,7 @@ impl Subscriber {
     }
 
     /// Records a frame, advances the positions, and answers a Ping.
-    fn take(&mut self, held: &Held, frame: &[u8]) {
+    fn take(&mut self, stream: &OpenStream, frame: &[u8]) {
         let frame = SubscribeResponse::decode(frame).expect("a frame decodes");
         let event = match frame.response.expect("a response") {
             Response::Started(_) => Event::Started,
@@ -161,37 +161,37 @@ impl Subscriber {
             Event::Pinged(nonce) => Some(*nonce),
             _ => None,
         };
-        self.record(held, event);
+        self.record(stream, event);
         if let Some(nonce) = pinged.filter(|_| self.manner.answers_pings) {
-            self.send(held, Request::Pong(Pong { nonce }), Event::SentPong(nonce));
+            self.send(stream, Request::Pong(Pong { nonce }), Event::SentPong(nonce));
         }
     }
 
     /// Takes a random action, or pauses without reading.
-    async fn act(&mut self, held: &mut Held) {
+    async fn act(&mut self, stream: &mut OpenStream) {
         let world = Rc::clone(&self.client.world);
-        if !world.are_faults_on() || held.has_ended_its_half {
+        if !world.are_faults_on() || stream.has_ended_its_half {
             return;
         }
         match world.random.below(24) {
-            0..=7 => self.update(held, 350, 350),
-            8..=11 => self.ping(held),
+            0..=7 => self.update(stream, 350, 350),
+            8..=11 => self.ping(stream),
             12..=14 => {
                 let pause_ms = world.random.between(50, 1_500);
                 world.sleep_ms(pause_ms).await;
             }
             15 if world.random.chance(300) => {
-                held.has_ended_its_half = true;
-                self.record(held, Event::EndedItsHalf);
-                held.requests.end();
+                stream.has_ended_its_half = true;
+                self.record(stream, Event::EndedItsHalf);
+                stream.requests.end();
             }
             16 if world.random.chance(200) => {
                 let asked = Asked {
-                    id: held.last_update,
+                    id: stream.last_update,
                     ..Asked::default()
                 };
-                self.client.history.borrow_mut().subscriptions[held.number].breaks_rules = true;
-                self.send_update(held, asked);
+                self.client.history.borrow_mut().subscriptions[stream.number].breaks_rules = true;
+                self.send_update(stream, asked);
             }
             _ => {}
         }
@@ -199,11 +199,11 @@ impl Subscriber {
 
     /// Adds and removes random topics, with the given chances in thousandths. An added topic starts at or before the
     /// client's position.
-    fn update(&mut self, held: &mut Held, adds: u64, removes: u64) {
+    fn update(&mut self, stream: &mut OpenStream, adds: u64, removes: u64) {
         let random = &self.client.world.random;
-        held.last_update += random.between(1, 3);
+        stream.last_update += random.between(1, 3);
         let mut asked = Asked {
-            id: held.last_update,
+            id: stream.last_update,
             ..Asked::default()
         };
         for (topic, position) in &self.positions {
@@ -217,10 +217,10 @@ impl Subscriber {
                 asked.removes.push(topic.clone());
             }
         }
-        self.send_update(held, asked);
+        self.send_update(stream, asked);
     }
 
-    fn send_update(&self, held: &Held, asked: Asked) {
+    fn send_update(&self, stream: &OpenStream, asked: Asked) {
         let update = Update {
             id: asked.id,
             adds: asked.adds.iter().map(to_query).collect(),
@@ -230,33 +230,33 @@ impl Subscriber {
                 .map(|topic| Topic { topic: topic.clone() })
                 .collect(),
         };
-        self.send(held, Request::Update(update), Event::Sent(asked));
+        self.send(stream, Request::Update(update), Event::Sent(asked));
     }
 
-    fn ping(&mut self, held: &Held) {
+    fn ping(&mut self, stream: &OpenStream) {
         let now_ns = self.client.world.executor.now_ns();
         if now_ns < self.pinged_ns + PING_EVERY_NS {
             return;
         }
         self.pinged_ns = now_ns;
         let nonce = self.client.world.random.next();
-        self.send(held, Request::Ping(Ping { nonce }), Event::SentPing(nonce));
+        self.send(stream, Request::Ping(Ping { nonce }), Event::SentPing(nonce));
     }
 
-    fn send(&self, held: &Held, request: Request, event: Event) {
-        self.record(held, event);
+    fn send(&self, stream: &OpenStream, request: Request, event: Event) {
+        self.record(stream, event);
         let frame = SubscribeRequest {
             request: Some(request),
         };
-        held.requests.push(frame.encode_to_vec().into());
+        stream.requests.push(frame.encode_to_vec().into());
     }
 
-    fn record(&self, held: &Held, event: Event) {
+    fn record(&self, stream: &OpenStream, event: Event) {
         let at_ns = self.client.world.executor.now_ns();
         let history: &RefCell<_> = &self.client.history;
         let mut history = history.borrow_mut();
         let moment = history.now();
-        history.subscriptions[held.number]
+        history.subscriptions[stream.number]
             .events
             .push((moment, at_ns, event));
     }

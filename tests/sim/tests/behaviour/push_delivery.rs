@@ -334,7 +334,7 @@ fn a_publish_to_a_topic_without_subscribers_writes_no_more_and_calls_nobody() {
 }
 
 #[test]
-fn the_chores_leave_a_topic_watched_while_an_update_waits_for_its_shard() {
+fn maintenance_leaves_a_topic_watched_while_an_update_waits_for_its_shard() {
     let world = World::with(with_webhooks(1));
     let webhook = world.webhook(1, &[1; 33]);
     world.on_call(|_, method| {

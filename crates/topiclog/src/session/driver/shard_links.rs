@@ -48,7 +48,7 @@ impl<P: Platform> ShardLinks<P> {
         else {
             return Err(request);
         };
-        let (id, answer) = shared.session.stores.begin();
+        let (id, answer) = shared.session.pending_publishes.begin();
         let request = request.into();
         let message = Some(Message::Store(Store { id, request }));
         upstream.send(ToShard { message }.encode_to_vec());

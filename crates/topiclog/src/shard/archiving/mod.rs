@@ -2,10 +2,10 @@
 //! at a time. It sets no alarm when no work is left. Start at `Shard::run_archiving`.
 //!
 //! - `moving`: moves old bodies into segments;
-//! - `cleaning`: rewrites and deletes segments;
+//! - `compaction`: rewrites and deletes segments;
 //! - `loading`: puts archived bodies back into the results of reads.
 
-mod cleaning;
+mod compaction;
 mod loading;
 mod moving;
 
@@ -37,11 +37,11 @@ const READERS_MAX: usize = 1_024;
 #[derive(Clone, Copy, Debug)]
 enum Task {
     Search,
-    Clean,
+    Compact,
     Move,
 }
 
-const TASKS: [Task; 3] = [Task::Search, Task::Clean, Task::Move];
+const TASKS: [Task; 3] = [Task::Search, Task::Compact, Task::Move];
 
 /// The state in memory. Losing it only repeats some work.
 #[derive(Debug)]
@@ -127,7 +127,7 @@ impl<P: ObjectPlatform> Shard<P> {
                 let Archiving { search, store, .. } = &self.archiving;
                 search.step(&self.platform, store, &self.configuration).await
             }
-            Task::Clean => self.clean_segment().await,
+            Task::Compact => self.compact_segment().await,
             Task::Move => self.move_bodies().await,
         }
     }
@@ -143,7 +143,7 @@ impl<P: ObjectPlatform> Shard<P> {
         let due_ms = match task {
             Task::Search => progress.needs_search(&self.configuration.restored).then_some(0),
             // After an error, the step reports the failure and waits.
-            Task::Clean => catalog::next_due_ms(self.platform.sql()).unwrap_or(Some(0)),
+            Task::Compact => catalog::next_due_ms(self.platform.sql()).unwrap_or(Some(0)),
             Task::Move => self.move_due_ms(&progress),
         };
         Some(due_ms?.max(self.archiving.retry_at_ms[task as usize].get()))

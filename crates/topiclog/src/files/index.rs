@@ -27,20 +27,20 @@ const USE: &str = "UPDATE segment SET is_open = 0, is_used = 1, due_ms = NULL, d
 
 /// Why pieces did not become a file.
 #[derive(Debug)]
-pub(super) enum NotShelved {
+pub(super) enum AddError {
     /// A piece is no longer open: the upload took too long, or a restore came in between.
     PieceIsGone,
     Storage(SqlError),
 }
 
-impl From<SqlError> for NotShelved {
+impl From<SqlError> for AddError {
     fn from(error: SqlError) -> Self {
         Self::Storage(error)
     }
 }
 
 /// The files of one database at one moment.
-pub(super) struct Shelf<'a, S> {
+pub(super) struct FileIndex<'a, S> {
     sql: &'a S,
     now_ms: u64,
     /// When a file that is uploaded now expires.
@@ -49,7 +49,7 @@ pub(super) struct Shelf<'a, S> {
     deletion_ms: u64,
 }
 
-impl<'a, S: Sql> Shelf<'a, S> {
+impl<'a, S: Sql> FileIndex<'a, S> {
     pub(super) fn new(sql: &'a S, configuration: &crate::Configuration, now_ms: u64) -> Self {
         let retention_ms = u64::from(configuration.files.retention_seconds) * 1_000;
         Self {
@@ -79,7 +79,7 @@ impl<'a, S: Sql> Shelf<'a, S> {
     }
 
     /// Makes open pieces a file. If another upload or an earlier call has stored the file, keeps that one.
-    pub(super) fn add(&self, digest: &[u8], names: &[String]) -> Result<(), NotShelved> {
+    pub(super) fn add(&self, digest: &[u8], names: &[String]) -> Result<(), AddError> {
         self.sql.transaction(|| {
             if self.length_of(digest)?.is_some() {
                 self.renew(digest)?;
@@ -91,7 +91,7 @@ impl<'a, S: Sql> Shelf<'a, S> {
             for name in names {
                 let values = [digest.into(), Value::integer(length)?, name.as_str().into()];
                 let rows = self.sql.query(USE, &values)?;
-                length += rows.first().ok_or(NotShelved::PieceIsGone)?.unsigned(0)?;
+                length += rows.first().ok_or(AddError::PieceIsGone)?.unsigned(0)?;
             }
             let values = [digest.into(), Value::integer(length)?, self.expiry()?];
             Ok(self.sql.execute("INSERT INTO file VALUES (?, ?, ?)", &values)?)

@@ -1,36 +1,37 @@
-//! Finds the streams to ask for their topics, among those that a shard had before it lost its memory.
+//! An inverted index over the topic filters of the streams that a shard had before it hibernated or restarted. It finds
+//! the streams that the shard must ask to register again.
 //!
 //! Asking a stream costs two messages and a registration. So a publish asks only the streams whose filter matches.
 
 use std::collections::BTreeSet;
 
-use super::topic_filter::{Mark, TopicFilter, mark_of};
+use super::topic_filter::{HashPrefix, TopicFilter, hash_prefix};
 use crate::platform::SocketId;
 
 #[derive(Debug, Default)]
-pub(super) struct Sleepers {
+pub(super) struct FilterIndex {
     /// The streams that nobody has asked yet.
     unasked: BTreeSet<SocketId>,
-    /// The marks of all filters, sorted.
-    marks: Vec<(Mark, SocketId)>,
+    /// The prefixes of all filters, sorted.
+    prefixes: Vec<(HashPrefix, SocketId)>,
     /// The streams whose filter matches every topic.
     unfiltered: Vec<SocketId>,
 }
 
-impl Sleepers {
+impl FilterIndex {
     pub(super) fn new(streams: impl Iterator<Item = (SocketId, TopicFilter)>) -> Self {
-        let mut sleepers = Self::default();
+        let mut index = Self::default();
         for (socket, filter) in streams {
-            sleepers.unasked.insert(socket);
+            index.unasked.insert(socket);
             match filter {
-                TopicFilter::Only(marks) => sleepers
-                    .marks
-                    .extend(marks.into_iter().map(|mark| (mark, socket))),
-                TopicFilter::Any => sleepers.unfiltered.push(socket),
+                TopicFilter::Only(prefixes) => index
+                    .prefixes
+                    .extend(prefixes.into_iter().map(|prefix| (prefix, socket))),
+                TopicFilter::Any => index.unfiltered.push(socket),
             }
         }
-        sleepers.marks.sort_unstable();
-        sleepers
+        index.prefixes.sort_unstable();
+        index
     }
 
     /// Returns the streams that may want one of `topics`. No stream is returned twice.
@@ -40,9 +41,11 @@ impl Sleepers {
             return Vec::new();
         }
         let mut matching = std::mem::take(&mut self.unfiltered);
-        for wanted in topics.map(mark_of).collect::<BTreeSet<Mark>>() {
-            let first = self.marks.partition_point(|(mark, _)| *mark < wanted);
-            let found = self.marks[first..].iter().take_while(|(mark, _)| *mark == wanted);
+        for wanted in topics.map(hash_prefix).collect::<BTreeSet<HashPrefix>>() {
+            let first = self.prefixes.partition_point(|(prefix, _)| *prefix < wanted);
+            let found = self.prefixes[first..]
+                .iter()
+                .take_while(|(prefix, _)| *prefix == wanted);
             matching.extend(found.map(|(_, socket)| *socket));
         }
         matching.retain(|socket| self.unasked.remove(socket));

@@ -10,21 +10,21 @@ use std::{
 
 /// A token that is cancelled when its `Run` ends.
 #[derive(Clone, Default)]
-pub(super) struct Life(Rc<State>);
+pub(super) struct CancellationToken(Rc<State>);
 
 #[derive(Default)]
 struct State {
-    is_over: Cell<bool>,
+    is_cancelled: Cell<bool>,
     waiting: RefCell<Vec<Waker>>,
 }
 
-impl Life {
-    pub(super) fn is_over(&self) -> bool {
-        self.0.is_over.get()
+impl CancellationToken {
+    pub(super) fn is_cancelled(&self) -> bool {
+        self.0.is_cancelled.get()
     }
 
-    pub(super) fn end(&self) {
-        self.0.is_over.set(true);
+    pub(super) fn cancel(&self) {
+        self.0.is_cancelled.set(true);
         self.0.waiting.take().iter().for_each(Waker::wake_by_ref);
     }
 
@@ -34,11 +34,11 @@ impl Life {
     }
 
     /// Runs `future`, and cancels it if the run ends.
-    pub(super) async fn limit<T>(self, future: impl Future<Output = T>) -> Option<T> {
+    pub(super) async fn run_until_cancelled<T>(self, future: impl Future<Output = T>) -> Option<T> {
         let mut future = Box::pin(future);
         let mut is_registered = false;
         poll_fn(|context| {
-            if self.is_over() {
+            if self.is_cancelled() {
                 return Poll::Ready(None);
             }
             if !std::mem::replace(&mut is_registered, true) {

@@ -1,7 +1,7 @@
-//! Deletes expired recipients (PUSH-226), and releases the topics that have lost their last subscriber. Start at
-//! `Dispatcher::run_chores`.
+//! Periodic maintenance: deletes expired recipients (PUSH-226), and releases the topics that have lost their last
+//! subscriber. Start at `Dispatcher::run_maintenance`.
 //!
-//! The chores run on the full hour, and only if one may be due. So an idle Dispatcher sleeps until a recipient expires.
+//! Maintenance runs on the full hour, and only if work may be due. So an idle Dispatcher sleeps until a recipient expires.
 
 use conclave_sql::{Sql, SqlError, Value};
 
@@ -16,11 +16,11 @@ const STEP_TOPICS: u32 = 1_000;
 const STEP_PAUSE_MS: u64 = 1_000;
 
 impl Dispatcher {
-    /// Runs one step of the chores if they are due. Returns the topics that their shards should cease to watch.
+    /// Runs one step of maintenance if it is due. Returns the topics that their shards should cease to watch.
     ///
     /// # Errors
     /// The database failed.
-    pub fn run_chores(&self, sql: &impl Sql, now_ms: u64) -> Result<Watch, SqlError> {
+    pub fn run_maintenance(&self, sql: &impl Sql, now_ms: u64) -> Result<Watch, SqlError> {
         sql.transaction(|| {
             let now = [Value::integer(now_ms)?];
             let statement = "UPDATE state SET chores_ms = NULL WHERE chores_ms <= ? RETURNING 1";
@@ -33,7 +33,7 @@ impl Dispatcher {
                  AND EXISTS (SELECT 1 FROM subscription WHERE subscription.topic = topic.topic)",
                 &[],
             )?;
-            if has_doubts(sql)? {
+            if may_have_unused_topics(sql)? {
                 schedule_after(sql, now_ms)?;
             }
             let version = subscriptions::version(sql)?;
@@ -59,7 +59,7 @@ impl Dispatcher {
                 let values = [Value::Blob(topic.clone()), Value::integer(watch.version)?];
                 sql.execute("DELETE FROM topic WHERE topic = ? AND version <= ?", &values)?;
             }
-            match has_doubts(sql)? {
+            match may_have_unused_topics(sql)? {
                 true => schedule(sql, now_ms + STEP_PAUSE_MS),
                 false => Ok(()),
             }
@@ -82,12 +82,12 @@ fn expire(sql: &impl Sql, now_ms: u64) -> Result<(), SqlError> {
     }
 }
 
-fn has_doubts(sql: &impl Sql) -> Result<bool, SqlError> {
+fn may_have_unused_topics(sql: &impl Sql) -> Result<bool, SqlError> {
     let rows = sql.query("SELECT 1 FROM topic WHERE is_doubtful = 1 LIMIT 1", &[])?;
     Ok(!rows.is_empty())
 }
 
-/// Makes the chores run at the first full hour after `time_ms`, or earlier.
+/// Makes maintenance run at the first full hour after `time_ms`, or earlier.
 pub(super) fn schedule_after(sql: &impl Sql, time_ms: u64) -> Result<(), SqlError> {
     schedule(sql, (time_ms / HOUR_MS + 1) * HOUR_MS)
 }

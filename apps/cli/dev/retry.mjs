@@ -3,16 +3,16 @@
 import { setTimeout } from "node:timers/promises";
 
 /** How long a start waits before it reports that something is in use, in milliseconds. */
-const PATIENCE_MS = 1_500;
+const TIMEOUT_MS = 1_500;
 
 const PAUSE_MS = 25;
 
 /**
- * Runs `attempt` until it succeeds. Throws its last error when the patience is over.
+ * Runs `attempt` until it succeeds. Throws its last error after the timeout.
  * @type {<T>(attempt: () => T | Promise<T>) => Promise<T>}
  */
-export async function patiently(attempt) {
-  for (const end = Date.now() + PATIENCE_MS; ; await setTimeout(PAUSE_MS)) {
+export async function retryBriefly(attempt) {
+  for (const end = Date.now() + TIMEOUT_MS; ; await setTimeout(PAUSE_MS)) {
     try {
       return await attempt();
     } catch (error) {

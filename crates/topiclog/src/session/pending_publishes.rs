@@ -7,12 +7,12 @@ use futures_channel::oneshot;
 
 /// The publishes that wait for an answer. The transport limits how many run at once.
 #[derive(Debug, Default)]
-pub(super) struct Stores {
+pub(super) struct PendingPublishes {
     waiting: BTreeMap<u64, oneshot::Sender<Bytes>>,
     last_id: u64,
 }
 
-impl Stores {
+impl PendingPublishes {
     /// Returns the id of a new publish, and its future answer.
     pub(super) fn begin(&mut self) -> (u64, oneshot::Receiver<Bytes>) {
         // These have passed their deadline.

@@ -1,4 +1,4 @@
-//! Removes the bodies of deleted envelopes from the archive. Start at `Shard::clean_segment`.
+//! Compacts the archive: removes the bodies of deleted envelopes. Start at `Shard::compact_segment`.
 //!
 //! A segment that has lost an envelope is replaced by one with the remaining bodies. So one envelope that never expires
 //! cannot keep its neighbours' bytes stored. The old segment stays for some days, because a read or a backup that began
@@ -19,7 +19,7 @@ const RELINK: &str = "UPDATE envelope SET segment = ?, archived_start = ? WHERE 
 
 impl<P: ObjectPlatform> Shard<P> {
     /// Rewrites or deletes one segment that is due.
-    pub(super) async fn clean_segment(&self) -> Result<(), Status> {
+    pub(super) async fn compact_segment(&self) -> Result<(), Status> {
         let sql = self.platform.sql();
         match catalog::take_due(sql, self.archive_now_ms(), self.retry_at_ms()).map_err(from_sql_error)? {
             None => Ok(()),
