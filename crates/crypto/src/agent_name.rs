@@ -28,10 +28,10 @@ impl AgentName {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum AgentNameError {
     /// Too short or too long.
-    #[error("a name has {AGENT_NAME_LENGTH_MIN} to {AGENT_NAME_LENGTH_MAX} characters, not {bytes} bytes")]
+    #[error("a name has {AGENT_NAME_LENGTH_MIN} to {AGENT_NAME_LENGTH_MAX} characters, not {characters}")]
     Length {
-        /// The actual length in bytes.
-        bytes: usize,
+        /// The actual length.
+        characters: usize,
     },
     /// A character other than `a` to `z`, `0` to `9` and `-`.
     #[error("character {offset} of the name is not one of a-z, 0-9 and -")]
@@ -51,9 +51,9 @@ impl FromStr for AgentName {
     type Err = AgentNameError;
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
-        let bytes = text.as_bytes();
-        if !(AGENT_NAME_LENGTH_MIN..=AGENT_NAME_LENGTH_MAX).contains(&bytes.len()) {
-            return Err(AgentNameError::Length { bytes: bytes.len() });
+        let (bytes, characters) = (text.as_bytes(), text.chars().count());
+        if !(AGENT_NAME_LENGTH_MIN..=AGENT_NAME_LENGTH_MAX).contains(&characters) {
+            return Err(AgentNameError::Length { characters });
         }
         let mut after_hyphen = true;
         for (offset, byte) in bytes.iter().enumerate() {
@@ -81,6 +81,14 @@ crate::text_form!(AgentName);
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_wrong_length_is_reported_in_characters() {
+        for text in ["a", "\u{e9}"] {
+            let error = text.parse::<AgentName>().unwrap_err();
+            assert_eq!(error.to_string(), "a name has 3 to 32 characters, not 1");
+        }
+    }
 
     #[test]
     fn a_name_has_exactly_one_spelling() {

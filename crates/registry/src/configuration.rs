@@ -140,7 +140,7 @@ pub enum AdmissionTokenError {
         "an admission token has {ADMISSION_TOKEN_LENGTH_MIN} to {ADMISSION_TOKEN_LENGTH_MAX} characters, not {length}"
     )]
     Length {
-        /// Its length in bytes.
+        /// Its length in characters.
         length: usize,
     },
     /// Not a `token68` (RFC 9110 section 11.2).
@@ -165,8 +165,9 @@ impl AdmissionToken {
     /// # Errors
     /// [`AdmissionTokenError`], which never contains the token.
     pub fn parse(token: &str) -> Result<Self, AdmissionTokenError> {
-        if !(ADMISSION_TOKEN_LENGTH_MIN..=ADMISSION_TOKEN_LENGTH_MAX).contains(&token.len()) {
-            return Err(AdmissionTokenError::Length { length: token.len() });
+        let length = token.chars().count();
+        if !(ADMISSION_TOKEN_LENGTH_MIN..=ADMISSION_TOKEN_LENGTH_MAX).contains(&length) {
+            return Err(AdmissionTokenError::Length { length });
         }
         let unpadded = token.trim_end_matches('=');
         let foreign = |byte: u8| !(byte.is_ascii_alphanumeric() || b"-._~+/".contains(&byte));
