@@ -15,6 +15,9 @@
 //!
 //! The rules of a conversation are in the engine. The wire protocol is in `ts/endpoint/transport`.
 
+// No error is dropped in silence: report it, or name it as the reason of an `expect` attribute.
+#![warn(clippy::let_underscore_must_use)]
+
 mod codes;
 mod endpoint;
 mod events;

@@ -5,12 +5,14 @@ use serde::Serialize;
 use wasm_bindgen::prelude::*;
 
 use crate::events::Event;
+use crate::failure::Failure;
 use crate::platform::to_js;
 
 #[wasm_bindgen]
 extern "C" {
     /// `EventHub` in `ts/endpoint/owner/event_hub.ts`.
     #[wasm_bindgen(typescript_type = "import('./endpoint/owner/event_hub.js').EventHub")]
+    #[derive(Clone)]
     pub type Observer;
 
     #[wasm_bindgen(method)]
@@ -45,6 +47,20 @@ extern "C" {
     /// Reports that a conversation is quarantined for a day: for this damage, or because its loads end in resets.
     #[wasm_bindgen(method)]
     pub(crate) fn quarantined(this: &Observer, address: &str, damage: Option<String>);
+
+    /// Whether any logger wants [`Self::log_ignored`]. Honest members cause such lines with every post.
+    #[wasm_bindgen(method, js_name = logsIgnored)]
+    pub(crate) fn logs_ignored(this: &Observer) -> bool;
+
+    /// Logs why a message was ignored. It has no `conversation` if it came on the topic for invitations.
+    #[wasm_bindgen(method, js_name = logIgnored)]
+    pub(crate) fn log_ignored(this: &Observer, conversation: Option<&str>, sequence_id: &str, reason: &str);
+
+    #[wasm_bindgen(method, js_name = logPublishFailure)]
+    pub(crate) fn log_publish_failure(this: &Observer, reason: &str);
+
+    #[wasm_bindgen(method, js_name = logFailure)]
+    fn log_js_failure(this: &Observer, work: &str, failure: JsValue);
 
     #[wasm_bindgen(method)]
     fn opening(this: &Observer, progress: JsValue);
@@ -83,6 +99,11 @@ pub(crate) enum Phase {
 impl Observer {
     pub(crate) fn report_opening(&self, phase: Phase) {
         self.opening(to_js(&phase));
+    }
+
+    /// Logs a failure that no caller gets.
+    pub(crate) fn log_failure(&self, work: &'static str, failure: Failure) {
+        self.log_js_failure(work, failure.into());
     }
 
     pub(crate) fn emit(&self, event: &Event) {

@@ -12,6 +12,12 @@ pub(crate) fn to_js(value: &impl Serialize) -> JsValue {
     js_sys::JSON::parse(&json).expect("serde_json writes valid JSON")
 }
 
+/// Answers a caller, unless it has stopped waiting.
+pub(crate) fn reply<T>(caller: oneshot::Sender<T>, answer: T) {
+    #[expect(clippy::let_underscore_must_use, reason = "the caller was cancelled")]
+    let _ = caller.send(answer);
+}
+
 /// Milliseconds since the epoch, by the browser's clock.
 pub(crate) fn now_ms() -> u64 {
     // Positive and far below 2^53, so the conversion is exact.

@@ -20,6 +20,9 @@
 //! | [`engine`] | turns each input into transitions to commit and effects to run; start here |
 //! | [`export`] | verifies an exported history with only the Registry's key |
 
+// No error is dropped in silence: report it, or name it as the reason of an `expect` attribute.
+#![warn(clippy::let_underscore_must_use)]
+
 pub mod address;
 pub mod binding;
 pub mod certificates;

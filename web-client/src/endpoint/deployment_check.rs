@@ -14,6 +14,7 @@ use futures_util::future::{Either, select};
 use gloo_timers::future::sleep;
 
 use super::driver::{Driver, Message};
+use super::handle::registry_failure;
 use crate::failure::Failure;
 use crate::platform::{Scope, now_ms};
 use crate::transport::FeedEvent;
@@ -55,8 +56,11 @@ impl Driver {
             // The task starts only after this batch of envelopes.
             self.registry.keys_asked_ms.set(now_ms());
             let (registry, (running, over)) = (Rc::clone(&self.registry), oneshot::channel());
+            let observer = self.observer.clone();
             self.scope.spawn(async move {
-                let _ = registry.current_signer().await;
+                if let Err(error) = registry.current_signer().await {
+                    observer.log_failure("fetching the Registry's keys", registry_failure(&error));
+                }
                 drop(running);
             });
             *fetch = Some((over, 0));
@@ -100,13 +104,16 @@ impl Driver {
         }
         let (registry, inbox) = (Rc::clone(&self.registry), self.inbox.clone());
         let (answer, verdict) = oneshot::channel();
-        let task = Scope::new();
+        let (task, observer) = (Scope::new(), self.observer.clone());
         task.spawn(async move {
             let jwk = loop {
                 match registry.current_signer().await {
                     Ok(jwk) => break jwk,
-                    Err(_) => sleep(RETRY_PAUSE).await,
+                    Err(error) => {
+                        observer.log_failure("fetching the Registry's keys", registry_failure(&error))
+                    }
                 }
+                sleep(RETRY_PAUSE).await;
             };
             if let Err(Err(late)) = answer.send(registry.require_pinned(&jwk)) {
                 inbox.send(Message::Ended(late));

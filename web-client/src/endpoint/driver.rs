@@ -31,9 +31,9 @@ use super::timers::{Timers, has_slept};
 use crate::codes::Code;
 use crate::failure::{Failure, corrupt};
 use crate::observer::Observer;
-use crate::platform::{BrowserRandomness, Scope, now_ms};
+use crate::platform::{BrowserRandomness, Scope, now_ms, reply};
 use crate::store::HostStore;
-use crate::transport::{FeedEnvelope, FeedEvent, Feeds, Transport, publish};
+use crate::transport::{FeedEnvelope, FeedEvent, Feeds, Transport, publish, why_not_accepted};
 
 /// The maximum number of messages per batch. Limits how long the first message waits for the last.
 const BATCH_MAX: usize = 64;
@@ -77,6 +77,7 @@ pub(super) struct Inbox(pub(super) mpsc::UnboundedSender<Message>);
 impl Inbox {
     /// Queues a message. If the driver has ended, the message is dropped, which cancels any wait for its answer.
     pub(super) fn send(&self, message: Message) {
+        #[expect(clippy::let_underscore_must_use, reason = "the driver has ended")]
         let _ = self.0.unbounded_send(message);
     }
 }
@@ -148,7 +149,10 @@ impl Driver {
                 self.check_deployment(&message).await?;
                 if self.on_message(message)?.is_break() {
                     self.commit().await?;
-                    self.store.flush().await;
+                    // The journal is durable already, so a failure loses nothing.
+                    if let Err(failure) = self.store.flush().await {
+                        self.observer.log_failure("flushing the journal", failure.into());
+                    }
                     return Ok(());
                 }
                 if now_ms().abs_diff(started_ms) >= SLICE_MS {
@@ -209,7 +213,7 @@ impl Driver {
             self.observer.topics_changed();
         }
         for answer in self.pending.choices.drain(..) {
-            let _ = answer.send(Ok(()));
+            reply(answer, Ok(()));
         }
         self.set_alarm();
         Ok(())
@@ -222,8 +226,11 @@ impl Driver {
     }
 
     pub(super) fn step(&mut self, input: Input) -> Step {
-        self.engine
-            .handle_before(input, &*self.feeds, context(&mut BrowserRandomness))
+        let step = self
+            .engine
+            .handle_before(input, &*self.feeds, context(&mut BrowserRandomness));
+        self.log_ignored(&step);
+        step
     }
 
     fn on_message(&mut self, message: Message) -> Result<ControlFlow<()>, Failure> {
@@ -344,7 +351,7 @@ impl Driver {
                     let failure = |error: conclave_conversation::engine::AcknowledgeError| {
                         Failure::new(Code::NotFound, error)
                     };
-                    let _ = answer.send(result.map_err(failure));
+                    reply(answer, result.map_err(failure));
                 }
             }
             Effect::Notice(intent) => {
@@ -402,7 +409,7 @@ impl Driver {
                 let hash = self.engine.own_post_hash(&id, post_id);
                 Ok((post_id, hash.ok_or_else(|| corrupt("a stored post is missing"))?))
             });
-        let _ = send.answer.send(answer);
+        reply(send.answer, answer);
     }
 
     /// Reads the rows that the engine requested. A failed read ends the endpoint.
@@ -421,7 +428,7 @@ impl Driver {
 
     fn transmit(&self, transmit: Transmit) {
         let (transport, inbox, feeds) = (self.transport.clone(), self.inbox.clone(), self.feeds.clone());
-        let attempt = transmit.attempt;
+        let (attempt, observer) = (transmit.attempt, self.observer.clone());
         self.scope.spawn(async move {
             let outcome = match publish(&transport, transmit).await {
                 Ok(outcome) => outcome,
@@ -430,6 +437,9 @@ impl Driver {
                     return inbox.send(Message::Feed(FeedEvent::Refused { detail }));
                 }
             };
+            if let Some(reason) = why_not_accepted(&outcome) {
+                observer.log_publish_failure(reason);
+            }
             if let SendOutcome::RouterRestarted { router_instance_id } = outcome {
                 // The stream may still be connected to the old instance.
                 feeds.saw_instance(router_instance_id);

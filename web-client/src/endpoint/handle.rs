@@ -25,7 +25,7 @@ use super::send_queue::{Position, SendQueue};
 use super::summaries;
 use crate::codes::Code;
 use crate::failure::Failure;
-use crate::platform::to_js;
+use crate::platform::{reply, to_js};
 use crate::statements;
 use crate::store::HostStore;
 use crate::transport::ErrorKind;
@@ -321,7 +321,7 @@ impl Handle {
                 return self.inbox.send(Message::Send(request, send.caller));
             }
         };
-        let _ = send.caller.answer.send(Err(failure));
+        reply(send.caller.answer, Err(failure));
     }
 
     /// The error for an operation that the driver did not answer, because the endpoint has ended.
@@ -345,7 +345,7 @@ pub(super) fn address_failure(error: &AddressError) -> Failure {
     Failure::new(code, error)
 }
 
-fn registry_failure(error: &RegistryError) -> Failure {
+pub(super) fn registry_failure(error: &RegistryError) -> Failure {
     match error {
         RegistryError::Call(call) => match call.kind {
             ErrorKind::Retryable => Failure::new(Code::NetworkUnavailable, error).retryable(),

@@ -9,6 +9,7 @@ use futures_channel::oneshot;
 use super::opening::refusal;
 use crate::codes::Code;
 use crate::failure::{Failure, corrupt};
+use crate::platform::reply;
 
 pub(super) type SendResult = Result<(PostId, PostIntentHash), Failure>;
 
@@ -63,10 +64,10 @@ impl Pending {
             } else {
                 interrupted(failure)
             };
-            let _ = send.answer.send(Err(answer));
+            reply(send.answer, Err(answer));
         }
         for (_, answer) in self.acknowledgments {
-            let _ = answer.send(Err(interrupted(failure)));
+            reply(answer, Err(interrupted(failure)));
         }
     }
 }

@@ -11,6 +11,7 @@ use wasm_bindgen_futures::{JsFuture, spawn_local};
 use super::failure::StoreFailure;
 use super::requests::{Change, Lookup, Rows, rows_from_js};
 use crate::codes::Code;
+use crate::platform::reply;
 
 #[wasm_bindgen]
 extern "C" {
@@ -104,6 +105,7 @@ impl Connection {
     fn watch(database: Database) -> Watched {
         let (lost, receiver) = mpsc::unbounded();
         let on_lost = Closure::<dyn FnMut(String)>::new(move |reason: String| {
+            #[expect(clippy::let_underscore_must_use, reason = "the store was closed first")]
             let _ = lost.unbounded_send(StoreFailure::new(Code::Closed, reason));
         });
         database.set_on_lost(on_lost.as_ref());
@@ -222,7 +224,7 @@ async fn opened(opening: Promise) -> Result<Option<Watched>, StoreFailure> {
                 .is_object()
                 .then(|| Connection::watch(found.unchecked_into()))
         };
-        let _ = done.send(opening.await.map(watch).map_err(host_failure));
+        reply(done, opening.await.map(watch).map_err(host_failure));
     });
     outcome.await.map_err(unanswered)?
 }

@@ -118,11 +118,11 @@ impl HostStore {
     }
 
     /// Moves the recent changes into their tables, so that a closed store can be read table by table.
-    pub(crate) async fn flush(&self) {
+    pub(crate) async fn flush(&self) -> Result<(), StoreFailure> {
         if self.live.borrow().needs_last_flush() {
-            // They are durable already, so a failure loses nothing.
-            let _ = self.commit(Vec::new(), Flush::Now).await;
+            self.commit(Vec::new(), Flush::Now).await?;
         }
+        Ok(())
     }
 
     async fn commit(&self, transitions: Vec<Transition>, flush: Flush) -> Result<Vec<Outcome>, StoreFailure> {

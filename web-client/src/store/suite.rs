@@ -89,7 +89,7 @@ impl Store for HostStore {
     }
 
     async fn put(&self, rows: Vec<(Table, Key, Vec<u8>)>) {
-        self.flush().await;
+        self.flush().await.expect("the journal is flushed");
         let puts = rows
             .into_iter()
             .map(|(table, key, bytes)| Change::Put(table.name(), key, bytes));

@@ -131,6 +131,18 @@ fn outcome_of_failure(error: &CallError, expected: &RouterInstanceId) -> SendOut
     }
 }
 
+/// The reason for the log, unless the Router has accepted the publish.
+pub(crate) fn why_not_accepted(outcome: &SendOutcome) -> Option<&'static str> {
+    match outcome {
+        SendOutcome::Accepted { .. } => None,
+        SendOutcome::RouterRestarted { .. } => Some("the deployment was restored or replaced"),
+        SendOutcome::TransportFailure => Some("no valid receipt has arrived"),
+        SendOutcome::MessageInvalid
+        | SendOutcome::IdempotencyConflict
+        | SendOutcome::RetryIdentityUnknown => Some("the deployment has refused it"),
+    }
+}
+
 #[cfg(test)]
 #[path = "publish_tests.rs"]
 mod tests;

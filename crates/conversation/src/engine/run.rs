@@ -140,7 +140,7 @@ impl Engine {
             Input::Acknowledge { delivery_token } => {
                 // The load finds out whether the conversation is still due.
                 if let Some(id) = self.shared.deliveries().conversation_of(&delivery_token) {
-                    let _ = self.ensure_loaded(&id, builder);
+                    self.load_if_possible(&id, builder);
                 }
                 let result = self.shared.deliveries_mut().acknowledge(delivery_token, builder);
                 builder.effect(Effect::Acknowledged {
@@ -152,7 +152,7 @@ impl Engine {
                 conversation_id,
                 places,
             } => {
-                let _ = self.ensure_loaded(&conversation_id, builder);
+                self.load_if_possible(&conversation_id, builder);
                 let (asker, asked_ms) = (self.shared.local_id(), builder.now_ms);
                 let request = HeadMessage::Request {
                     asker,

@@ -1,5 +1,6 @@
-/** Receives the wasm module's callbacks, which `src/observer.rs` declares, and passes its events to the tabs. */
+/** Receives the wasm module's callbacks, which `src/observer.rs` declares, and passes its events to the tabs and the log. */
 import type { ConnectionEvent, EndpointEvent, StoreChange } from "../../rules/events.js";
+import { withoutQuotation } from "../../rules/log/line.js";
 import type { Log } from "../../rules/log/log.js";
 import { fromCore } from "../module/core_errors.js";
 import { ConclaveError } from "../../rules/errors.js";
@@ -93,6 +94,23 @@ export class EventHub {
     const why = damage ?? "the object was reset each time that it was loaded";
     const code = damage === undefined ? "resource-exhausted" : "corrupt";
     this.#lazy?.onQuarantine(new ConclaveError(code, `the conversation ${address} is quarantined for a day: ${why}`));
+  }
+
+  logsIgnored(): boolean {
+    return this.log.isEnabled("debug");
+  }
+
+  logIgnored(conversation: string | undefined, sequence: string, reason: string): void {
+    const message = conversation === undefined ? "invitation ignored" : "message ignored";
+    this.log.debug(message, { conversation, sequence, reason: withoutQuotation(reason) });
+  }
+
+  logPublishFailure(reason: string): void {
+    this.log.debug("publish failed", { reason });
+  }
+
+  logFailure(work: string, failure: unknown): void {
+    this.log.failed(work, fromCore(failure));
   }
 
   closed(failure: unknown): void {

@@ -72,6 +72,7 @@ impl Engine {
 
     /// Advances the feed's cursor in memory and handles the envelope.
     fn take_envelope(&mut self, delivered: &Delivered, builder: &mut StepBuilder<'_>) {
+        builder.step.envelope = Some((delivered.feed, delivered.position));
         let advanced = self.feeds.cursors_mut().advance(delivered, builder);
         let taken = advanced.and_then(|()| match delivered.feed {
             Feed::Invitations => self.take_sealed_invitation(&delivered.data, builder),

@@ -20,6 +20,8 @@ pub struct Step {
     pub transitions: Vec<Transition>,
     /// The effects to carry out after the commit.
     pub effects: Vec<Effect>,
+    /// The feed and position of the envelope that this step handled. A stranger's envelope may wait for a timer's step.
+    pub envelope: Option<(Feed, u64)>,
     /// Why the delivered envelope was ignored, or a reason for each of its messages that was. Never a local fault.
     pub ignored: Vec<Ignored>,
     /// Whether the step applied a missed record, and later ones wait unread. Its commit can then wait for theirs.

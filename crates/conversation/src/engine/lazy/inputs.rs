@@ -37,7 +37,7 @@ impl Engine {
                         && (1..=row.read_to.position).contains(&position)
                 };
                 let noted = cache.on_new_envelope(&topic, position, &is_read, builder);
-                let _ = self.or_stop(noted);
+                self.stop_on_error(noted);
             }
             CacheInput::Subscribed(topics) => {
                 for topic in topics {

@@ -117,10 +117,19 @@ impl Engine {
         self.or_stop(read)
     }
 
+    /// Like [`Self::ensure_loaded`], for a caller that can do without the conversation.
+    pub(crate) fn load_if_possible(&mut self, id: &ConversationId, builder: &mut StepBuilder<'_>) {
+        #[expect(
+            clippy::let_underscore_must_use,
+            reason = "the quarantine or the stop reports it"
+        )]
+        let _ = self.ensure_loaded(id, builder);
+    }
+
     /// Loads the conversations of an index, except for corrupt ones.
     pub(super) fn ensure_index_loaded(&mut self, index: Index<'_>, builder: &mut StepBuilder<'_>) {
         for row in self.unloaded(index) {
-            let _ = self.ensure_loaded(&row.conversation_id, builder);
+            self.load_if_possible(&row.conversation_id, builder);
         }
     }
 
@@ -182,6 +191,12 @@ impl Engine {
     /// Stops the engine if rows cannot be read that all conversations depend on.
     pub(crate) fn or_stop<T>(&mut self, read: Result<T, OpenError>) -> Result<T, OpenError> {
         read.inspect_err(|error| self.shared.fail(Fatal::Unloadable(error.clone())))
+    }
+
+    /// Like [`Self::or_stop`], for a caller that needs no result.
+    pub(super) fn stop_on_error<T>(&mut self, read: Result<T, OpenError>) {
+        #[expect(clippy::let_underscore_must_use, reason = "the stop reports it")]
+        let _ = self.or_stop(read);
     }
 
     fn parties(&self, cards: &[AgentCard]) -> Vec<Option<Party>> {

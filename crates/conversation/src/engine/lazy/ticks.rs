@@ -23,7 +23,7 @@ impl Engine {
                 .map(ConversationCache::begin_tick)
                 .unwrap_or_default()
             {
-                let _ = engine.ensure_loaded(&id, builder);
+                engine.load_if_possible(&id, builder);
             }
         })
     }
@@ -36,7 +36,7 @@ impl Engine {
                 return;
             };
             let closed = cache.close(builder);
-            let _ = engine.or_stop(closed);
+            engine.stop_on_error(closed);
             engine.plan_evictions(shell, builder.now_ms);
             engine.feeds.cursors_mut().store_invitations(builder);
             engine.feeds.stop_all(builder);
@@ -52,7 +52,7 @@ impl Engine {
     pub(crate) fn end_tick(&mut self, builder: &mut StepBuilder<'_>) {
         self.unload_evicted(builder);
         let ended = self.cache.as_mut().map(|cache| cache.end_batch(builder));
-        let _ = self.or_stop(ended.transpose());
+        self.stop_on_error(ended.transpose());
     }
 
     /// Stops counting a load towards quarantine once it has lasted without a crash.

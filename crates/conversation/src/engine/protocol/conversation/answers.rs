@@ -76,7 +76,10 @@ impl Conversation {
             let postponed = self.answering.take_postponed(&member);
             // A dormant conversation has a new Router instance, where the member asks anew.
             if let Some(request) = postponed.filter(|_| self.dormancy.is_awake()) {
-                // A request that is still beyond the budget is postponed again.
+                #[expect(
+                    clippy::let_underscore_must_use,
+                    reason = "a request beyond the budget is postponed again"
+                )]
                 let _ = self.on_catch_up_request(member, request, shared, builder);
             }
         }

@@ -294,7 +294,10 @@ impl Conversation {
         self.evaluate(shared, builder);
         for (sender, proposal) in run.buffer_mut().take_proposals() {
             if self.is_recovered() && !self.is_locked() {
-                // Ignore a proposal that is still not acceptable.
+                #[expect(
+                    clippy::let_underscore_must_use,
+                    reason = "it was reported as ignored when it arrived"
+                )]
                 let _ = self.on_proposal(sender, proposal, shared, builder);
             }
         }

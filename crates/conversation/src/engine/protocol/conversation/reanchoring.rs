@@ -84,7 +84,10 @@ impl Conversation {
             return;
         };
         self.keep_vote(&vote, builder);
-        // Cannot fail: the map's subject is this body.
+        #[expect(
+            clippy::let_underscore_must_use,
+            reason = "cannot fail: the map's subject is this body"
+        )]
         let _ = votes.merge(vote);
         self.candidates.add(body, votes);
         self.send_own_vote(instance, shared, builder);

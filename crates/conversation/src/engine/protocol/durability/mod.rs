@@ -124,6 +124,7 @@ impl ActionProgress {
     /// Counts the votes of a record that arrived with both certificates. Votes that are known already stay.
     pub(crate) fn add_certificate(&mut self, votes: Vec<VerifiedEvidence>) {
         for vote in votes {
+            #[expect(clippy::let_underscore_must_use, reason = "a known vote stays")]
             let _ = self.votes.merge(vote);
         }
     }

@@ -1,11 +1,35 @@
-//! Reports the messages that no honest member would send, as `RefusalEvent`s.
+//! Logs why the engine has ignored a message, and reports those that no honest member would send as `RefusalEvent`s.
 
-use conclave_conversation::engine::{Feed, Ignored};
+use conclave_conversation::engine::{Feed, Ignored, Step};
 
 use super::driver::Driver;
 use crate::events::Event;
 
 impl Driver {
+    /// Writes one line for each ignored message of the envelope that `step` has handled.
+    pub(super) fn log_ignored(&self, step: &Step) {
+        let Some((feed, position)) = step.envelope else {
+            return;
+        };
+        if step.ignored.is_empty() || !self.observer.logs_ignored() {
+            return;
+        }
+        let conversation = match feed {
+            Feed::Invitations => None,
+            Feed::Conversation(id) => Some(
+                self.address_and_members(&id)
+                    .map_or_else(|| id.to_string(), |(address, _)| address),
+            ),
+        };
+        for reason in &step.ignored {
+            self.observer.log_ignored(
+                conversation.as_deref(),
+                &position.to_string(),
+                &reason.to_string(),
+            );
+        }
+    }
+
     /// Reports the envelope that the engine has just handled, if a message in it was invalid.
     pub(super) fn report_refusal(&self, ignored: &[Ignored], feed: Feed, position: u64) {
         if let Some(reason) = ignored.iter().find(|reason| is_invalid(reason))
