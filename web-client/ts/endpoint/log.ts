@@ -15,8 +15,13 @@ const DEFAULT_LOGGER: Logger = {
  */
 export function createLog(logger: Logger | undefined, name?: string): Log {
   if (logger === undefined) return new Log(DEFAULT_LOGGER, name);
-  const isObject = typeof logger === "object" && logger !== null;
-  if (isObject && LEVELS.every((level) => ["function", "undefined"].includes(typeof logger[level])))
-    return new Log(logger, name);
+  if (isLogger(logger)) return new Log(logger, name);
   throw invalidOptions("`logger` is an object like `console`, with the methods debug, info, warn and error");
+}
+
+/** `{}` turns the log off. An object that has only other members, such as `{ level: "debug" }`, is a mistake. */
+function isLogger(value: Logger | null): boolean {
+  if (typeof value !== "object" || value === null) return false;
+  const methods = LEVELS.map((level) => value[level]).filter((method) => method !== undefined);
+  return methods.length > 0 ? methods.every((method) => typeof method === "function") : Object.keys(value).length === 0;
 }

@@ -1,5 +1,5 @@
 /** The package's side of the log: limits and formats each line, and hands it to the loggers. Start at `Log.write`. */
-import { ConclaveError } from "../errors.js";
+import { hasCode } from "../errors.js";
 import { isError, isPromise } from "../util/kinds.js";
 import { errorFields, type Fields, formatLine, formatValue } from "./line.js";
 import { type Level, LEVELS, type Logger, type LogRecord } from "./logger.js";
@@ -57,7 +57,7 @@ export class Log {
     this.write("error", message, fields);
   }
 
-  /** Logs an error that no caller gets, as "`work` failed". It is a warning, unless the work was cancelled or may succeed later. */
+  /** Logs an error that no caller gets, as "`work` failed". It is a warning, unless the work was cancelled or the endpoint is offline. */
   failed(work: string, error: unknown, fields?: Fields): void {
     this.write(isRoutine(error) ? "debug" : "warn", `${work} failed`, { ...fields, ...errorFields(error) });
   }
@@ -100,8 +100,8 @@ export class Log {
   }
 }
 
+/** A full store and a reached limit are retryable too, but somebody must act on them. */
 function isRoutine(error: unknown): boolean {
-  if (error instanceof ConclaveError)
-    return error.retryable || error.code === "closed" || error.code === "delivery-pending";
+  if (hasCode(error, "closed", "delivery-pending", "network-unavailable", "credential-failed")) return true;
   return isError(error) && (error.name === "AbortError" || error.name === "TimeoutError");
 }

@@ -1,0 +1,149 @@
+// The log of real endpoints. rules/log.test.mjs has the form of a line and the limits, and browser/log.test.mjs workers and tabs.
+
+import assert from "node:assert/strict";
+import fs from "node:fs";
+import { test } from "node:test";
+import pino from "pino";
+import { requestApproval, serve } from "../../target/client-package/dist/app.js";
+import { registerAgent } from "../support/agents.mjs";
+import { parties, requestOn } from "../support/approval_parties.mjs";
+import * as forgery from "../support/attacks/forge_invitations.mjs";
+import { RecordingLogger, storyOf } from "../support/log.mjs";
+import { Machine } from "../support/machine.mjs";
+import { conversationId, directKeys, lookUp, publishAs, secretOf, seedOf } from "../support/private_topics.mjs";
+import { loginOf, PROGRAM_KEY } from "../support/users.mjs";
+
+const { program, device } = parties();
+
+/** Fails if a line has a text, or has bytes in one of their usual spellings. */
+function assertAbsent({ lines }, secrets) {
+  const spellings = (bytes) => [
+    ...["hex", "base64", "base64url"].map((form) => bytes.toString(form)),
+    bytes.join(),
+    bytes.join(", "),
+  ];
+  for (const text of secrets.flatMap((secret) =>
+    typeof secret === "string" ? secret : spellings(Buffer.from(secret)),
+  ))
+    assert.deepEqual(
+      lines.filter((line) => line.includes(text)),
+      [],
+    );
+}
+
+/** The private key of a closed endpoint. */
+const storedSeed = ({ storeFile }) =>
+  Buffer.from(/"seed":"([\w-]{43})"/.exec(fs.readFileSync(storeFile, "latin1"))[1], "base64url");
+
+test("a post can be followed from its call to its acknowledgment, through another endpoint that owns the store", async (t) => {
+  const [anns, bens] = [new RecordingLogger(), new RecordingLogger()];
+  await program(t, "ann");
+  const [ann, ben] = [await program(t, "ann", { logger: anns }), await program(t, "ben", { logger: bens })];
+  assert.equal(ann.state.role, "attached");
+  void serve(ben, () => undefined);
+  const { postId } = await ann.send(ben.address, "PLANTED");
+  await bens.line(/delivery acknowledged/);
+
+  const story = storyOf(anns.lines, postId);
+  assert.deepEqual(story.slice(0, 2), ["send called", "own post recorded"]);
+  assert.deepEqual(story.slice(-3), ["own post stored", "own post certified", "send resolved"]);
+  assert.deepEqual(storyOf(bens.lines, postId).slice(-3), [
+    "incoming post certified",
+    "handler called",
+    "delivery acknowledged",
+  ]);
+
+  for (const mistake of [
+    ["PLANTED words", "swapped"],
+    ["agent:nobody", "PLANTED"],
+    [ben.address, [{ type: "PLANTED" }]],
+    [ben.address, [{ type: "text", PLANTED: 1 }]],
+  ])
+    await assert.rejects(ann.send(...mistake));
+  await anns.line(/send rejected conversation=agent:nobody .* code=unknown-agent/);
+  for (const logger of [anns, bens]) assertAbsent(logger, ["PLANTED"]);
+});
+
+test("an approval can be followed on both sides, with no warning, and no content, key or token in any line", async (t) => {
+  const [shops, danas, credential] = [new RecordingLogger(), new RecordingLogger(), await loginOf("dana")];
+  const shop = await program(t, "shop", { logger: shops });
+  const asked = requestApproval(shop, "user:dana", {
+    key: "order-7",
+    text: "PLANTED text",
+    input: { PLANTED: "PLANTED input" },
+    editable: { PLANTED: { type: "string" } },
+    files: [new File(["PLANTED bytes"], "PLANTED.pdf")],
+  });
+  await shops.line(/devices found key=order-7 .* to=user:dana devices=0/);
+  const dana = await device(t, "dana", "laptop", { logger: danas, credential });
+  await (await requestOn(dana, shop)).approve({ edit: { PLANTED: "PLANTED edit" }, note: "PLANTED note" });
+  const { id } = await asked;
+  await danas.line(/outcome received/);
+  await Promise.all([shop.close(), dana.close()]);
+
+  assert.deepEqual(
+    storyOf(shops.lines, "key=order-7").filter((message) => message !== "decision ignored"),
+    [
+      "approval requested",
+      "approval stored",
+      "devices found",
+      "request posted",
+      "decision received",
+      "approval ended",
+      "outcome posted",
+    ],
+  );
+  assert.deepEqual(storyOf(danas.lines, id), ["request received", "decision posted", "outcome received"]);
+  for (const logger of [shops, danas]) {
+    assertAbsent(logger, ["PLANTED", PROGRAM_KEY, ...credential.split("."), storedSeed(shop), storedSeed(dana)]);
+    assert.deepEqual(
+      logger.lines.filter((line) => /^(warn|error)/.test(line)),
+      [],
+    );
+  }
+});
+
+test("the engine says why it ignores a message, without the topic's secret, and junk fills neither the log nor the console", async (t) => {
+  const machine = new Machine();
+  await machine.start({ CONCLAVE_LIMITS_FACTOR: 100 });
+  const [{ url }, logger] = [machine, new RecordingLogger()];
+  const endpoint = await program(t, "victim", { url, logger, credential: undefined });
+  t.after(() => machine.stop());
+  const [mallory, impersonated] = [await registerAgent(url, "mallory"), await registerAgent(url, "trent")];
+  const victim = await lookUp(url, "victim");
+
+  await forgery.attack({ url, stranger: mallory, victim, impersonated, forgery: "a wrong signature", count: 1 });
+  await logger.line(/invitation ignored sequence=\d+ reason=".*sign/);
+
+  await endpoint.accept("agent:mallory");
+  const { seal, group } = directKeys(mallory, victim);
+  const junk = (_, index) => ({
+    payload: { case: "groupMessage", value: { data: seal(Buffer.from(`PLANTED ${index}`)) } },
+  });
+  await publishAs(url, mallory, Array.from({ length: 300 }, junk));
+  await logger.line(/message ignored conversation=agent:mallory sequence=\d+ reason=/);
+  await logger.line(/lines suppressed .* message="message ignored" conversation=agent:mallory/);
+
+  assertAbsent(logger, ["PLANTED", group, secretOf(seedOf(mallory), victim.key, conversationId([mallory, victim]))]);
+  assert.deepEqual(
+    logger.lines.filter((line) => /^(warn|error)/.test(line)),
+    [],
+  );
+});
+
+test("an opening that is refused names the call, and not the token", async (t) => {
+  const logger = new RecordingLogger();
+  await assert.rejects(program(t, "refused", { logger, credential: "PLANTED-key" }), { code: "unauthenticated" });
+  await logger.line(/network call failed rpc=\w+ reason="unauthenticated/);
+  assertAbsent(logger, ["PLANTED"]);
+});
+
+test("pino is a logger as it is, and its own level decides", async (t) => {
+  const records = [];
+  const logger = pino({ level: "info" }, { write: (json) => records.push(JSON.parse(json)) }).child({ app: "shop" });
+  await (await program(t, "with-pino", { logger })).close();
+  assert.partialDeepStrictEqual(records, [
+    { app: "shop", msg: "conclave[with-pino] endpoint opened agent=agent:with-pino" },
+  ]);
+  assert.deepEqual(new Set(records.map(({ level }) => level)), new Set([pino.levels.values.info]));
+});
