@@ -309,6 +309,9 @@ const SCRIPTS = {
     },
   },
   "docs/testing.md": { startApp: ["release/own_worker", "the guide's test passes"] },
+  "docs/troubleshooting.md": {
+    "logger: console": (code) => stage.run(code).then(() => stage.prints(/own post certified conversation=agent:bob/)),
+  },
   "web-client/README.md": {
     "takeOver: true": printsMessages,
     TestEnvironment: ["agents/runners", "the package works under Jest"],
