@@ -1,4 +1,4 @@
-//! Tests an engine that loads its conversations one by one. Member 0 is that agent.
+//! Tests an engine that loads its conversations on demand. Member 0 is that agent.
 
 use conclave_conversation::engine::limits::{INVITATIONS_PER_BEGINNER_MAX, PARTIES_TO_FILL_CACHE};
 use conclave_conversation::engine::timing::{DAY_MS, QUIET_MS, STABLE_AFTER_MS, TICK_MS};

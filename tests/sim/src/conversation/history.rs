@@ -262,7 +262,7 @@ pub(super) struct History {
     /// Whether each member is honest, which means that it only runs its engine.
     pub(super) honest: Vec<bool>,
     pub(super) conversations: Vec<Known>,
-    /// The member whose engine loads its conversations one by one.
+    /// The member whose engine loads its conversations on demand.
     pub(super) lazy: Option<usize>,
     /// Whether all members know each other from the start, and have the default quotas.
     pub(super) are_friends: bool,

@@ -6,7 +6,7 @@
 //! - [`faults`], `chaos`: injected faults; [`bugs`], `planted`: planted bugs; `adversary`: Byzantine members;
 //! - `strangers`: attackers outside the conversations; `copied_store`: two endpoints with one key;
 //! - `visits`: members that never overlap; `sleepers`: programs that webhooks wake; `false_notices`: a member that lies in them;
-//! - `crowd`: a program that loads its conversations one by one;
+//! - `crowd`: a program that loads its conversations on demand;
 //! - `topics`: looks into the encrypted topics, for the checkers and the attackers;
 //! - `history`: the recorded events; [`checkers`]: the invariants they must satisfy;
 //! - [`simulation`], `end`: runs one seed; `timeline`: formats its history.

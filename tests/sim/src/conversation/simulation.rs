@@ -70,7 +70,7 @@ pub enum Scenario {
     Sleepers,
     /// One member is away while the others post. Only with four or more members.
     Away,
-    /// A program with twelve peers loads its conversations one by one. Only when named, and without Byzantine members.
+    /// A program with twelve peers loads its conversations on demand. Only when named, and without Byzantine members.
     Crowd,
 }
 

@@ -26,10 +26,10 @@ import { MaintenanceRunner } from "./maintenance.js";
 import { ReplyBudget } from "./reply_budget.js";
 import type { Schedule } from "./schedule.js";
 
-/** The idle timeout, counted from the last envelope. For half of this time, other members send no second wake-up. */
+/** The idle timeout, counted from the last envelope. For half of this time, other members assume that the agent is awake. */
 const QUIET_MS = 10_000;
 
-/** How long the agent waits for a deployment that is away or refuses it. Waiting costs money, and an alarm does not. */
+/** How long the agent waits for a deployment that is unreachable or refuses it. Waiting costs money, and an alarm does not. */
 const OFFLINE_WAIT_MS_MAX = 60_000;
 
 /** How long a message waits after its first failure. The agent usually closes before that, and an alarm opens it again. */
@@ -40,7 +40,7 @@ interface Opened {
   readonly webhook: WebhookTarget;
 }
 
-/** An object's endpoint always loads its conversations one by one. */
+/** An object's endpoint always loads its conversations on demand. */
 const cacheOf = (endpoint: Endpoint): ConversationCache => endpoint.conversationCache as ConversationCache;
 
 /** The handlers of the app's subclass. */
@@ -155,7 +155,7 @@ export class AwakeAgent {
     try {
       opened = await this.#opened;
       const { endpoint, webhook } = opened;
-      // The same call before closing reports a failure. Messages are handled meanwhile.
+      // Subscribes in the background. `#quiet` repeats the call before closing, and reports a failure.
       void settlementOf(endpoint.enablePush(webhook));
       const results = new ResultDispatcher(
         endpoint,
@@ -230,13 +230,13 @@ export class AwakeAgent {
   /** Waits for the idle timeout. Resolves with `none` if no work has come and the webhook is subscribed to every topic. */
   async #quiet({ endpoint, webhook }: Opened, signal: AbortSignal): Promise<"none" | "maybe"> {
     await sleepOrThrow(this.#isWorking() ? QUIET_MS : this.#lastActiveAt + QUIET_MS - Date.now(), signal);
-    // A flood never settles, and a result that is due again must not wait for that.
+    // Under constant traffic `settled` never resolves, and the retry of an approval's result must not wait for it.
     if (!this.#isIdle()) return "maybe";
     await endpoint.settled({ quietMs: QUIET_MS, signal });
     if (!this.#isIdle()) return "maybe";
     // Waits until every topic that is read has its subscription.
     await endpoint.enablePush(webhook).catch((thrown: unknown) => {
-      // The sweep still finds the new envelopes of a topic without a subscription.
+      // The periodic sweep (`maintenance.ts`) still finds the new envelopes of a topic without a subscription.
       if (!hasCode(thrown, "resource-exhausted")) throw thrown;
       this.#app.onError(thrown);
     });

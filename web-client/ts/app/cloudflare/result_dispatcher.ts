@@ -52,7 +52,7 @@ export class ResultDispatcher {
 
   /** Hands the results that are due to the app, one at a time. */
   async handleAll(): Promise<void> {
-    // A store that fails leaves a result due.
+    // If the store fails, a result stays due. Skipping it prevents a busy loop.
     const failed = new Set<string>();
     for (;;) {
       this.#changed = new Deferred();
@@ -70,7 +70,7 @@ export class ResultDispatcher {
     return this.#changed.promise;
   }
 
-  /** When the next opening is needed if no post arrives, in milliseconds since the epoch. */
+  /** When the endpoint must open again if no post arrives, in milliseconds since the epoch. */
   async dueAt(): Promise<number> {
     const times = await Promise.all([INDEX.due, INDEX.handOver].map((index) => this.#sentRequests.firstTime(index)));
     const waitMs = Math.min(...times) - this.#endpoint.now();
@@ -89,7 +89,7 @@ export class ResultDispatcher {
 
   async #handle(key: string): Promise<void> {
     const endpoint = this.#endpoint;
-    // The devices get the outcome before the reply.
+    // Tells the approvers' devices how the approval has ended, so that they learn it before the handler's reply.
     const { asked } = await endpoint.part(Asker).reconcile(key);
     const result = resultOf(endpoint, asked, asked.handOver?.attempts !== 0) as ApprovalResult;
     const reply = await this.#runExclusive(async () => {
@@ -102,7 +102,7 @@ export class ResultDispatcher {
     endpoint.log.debug("onApproval finished", idsOf(asked));
   }
 
-  /** A reply that some device cannot get must not make the app act again. */
+  /** Only reports a failed post to a device. Throwing would run `onApproval` again. */
   async #reply(asked: Asked, reply: string | Content): Promise<void> {
     const [endpoint, id] = [this.#endpoint, `reply-${asked.request.hash}`];
     const posts = (await this.#sentRequests.recipientsOf(asked)).map(async ({ addressee, device, heard = null }) => {

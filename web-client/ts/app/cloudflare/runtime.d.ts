@@ -2,7 +2,7 @@
 
 declare module "cloudflare:workers" {
   export abstract class DurableObject<Env> {
-    /** @internal The reference leaves it out, because an app sees the real type. */
+    /** @internal The generated API reference leaves it out, because an app sees the real type. */
     protected ctx: {
       readonly id: { readonly name?: string; toString(): string };
       readonly exports?: object;

@@ -65,7 +65,7 @@ type Next = Step | "hold" | "done";
 
 export class Server {
   readonly #endpoint: Endpoint;
-  /** It resumes the endpoint's approvals. */
+  /** Gets the decisions among the messages. Creating it also resumes the endpoint's open approvals. */
   readonly #asker: Asker;
   readonly #handler: MessageHandler;
   readonly #options: ServeOptions & Hosting;
@@ -175,7 +175,7 @@ export class Server {
     const { id, sender } = work;
     if (standing === "blocked") return end(work, { acknowledge });
     if (this.#options.admits?.({ message, standing }) === false) return "hold";
-    // A handler that trusts the sender's name cannot tell its second holder from the first.
+    // The name may now belong to someone else, and a handler that trusts names would not notice.
     if (standing !== "known" && endpoint.state.keyChanges.some(({ address }) => address === sender))
       return this.#hold(work, `${sender} is held back, because this name has appeared with two keys`);
     // An earlier run has replied, and ended before the acknowledgment.
@@ -228,7 +228,7 @@ export class Server {
       onDropped: (error) => this.#emit(work, { kind: "reply-dropped", id, sender, error }),
     });
     await ending?.acknowledge().catch((thrown: unknown) => {
-      // Another process came first.
+      // Another process has already acknowledged it.
       if (!hasCode(thrown, "not-found")) throw thrown;
     });
     return "done";

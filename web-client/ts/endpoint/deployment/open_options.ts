@@ -142,8 +142,8 @@ export interface InvitationOptions {
   readonly quotaBytes?: { readonly known?: number; readonly stranger?: number; readonly allStrangers?: number };
   /**
    * Set this in a program that closes when it is idle, and that a webhook wakes. It then wakes other such programs only with
-   * news, or they would wake each other for ever. It must stay open until `settled({ quietMs: 10_000 })` resolves, and call
-   * `nudge` once a day.
+   * new messages, because resends would make them wake each other for ever. It must stay open until
+   * `settled({ quietMs: 10_000 })` resolves, and call `nudge` once a day.
    */
   readonly sleeps?: boolean;
 }

@@ -38,7 +38,7 @@ export interface Database {
   onLost?: (reason: string) => void;
   /** Reads, decides and writes in one transaction. The changes are on disk when it resolves. */
   transact(isWrite: boolean, tables: readonly string[], lookups: readonly Lookup[], decide: Decide): Promise<void>;
-  /** Reads without waiting. An endpoint on a database that can do so loads its conversations one by one. */
+  /** Reads without waiting. An endpoint on a database that can do so loads its conversations on demand. */
   readNow?(lookups: readonly Lookup[]): readonly (readonly Row[])[];
   close(): void;
 }

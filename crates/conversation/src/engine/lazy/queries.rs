@@ -8,7 +8,7 @@ use crate::store::rows::{Party, SummaryRow, UsageRow};
 use crate::store::{Key, Read, Table};
 
 impl Engine {
-    /// Whether the engine loads its conversations one by one. Its other queries then see only the loaded ones.
+    /// Whether the engine loads its conversations on demand. Its other queries then see only the loaded ones.
     pub fn is_lazy(&self) -> bool {
         self.cache.is_some()
     }
@@ -19,7 +19,7 @@ impl Engine {
         cache.is_some_and(|cache| cache.has_waiting(with_strangers, now_ms))
     }
 
-    /// The earliest time at which a conversation is due, as far as that is committed.
+    /// The earliest time at which a conversation is due. Uncommitted changes do not count.
     ///
     /// # Errors
     /// [`OpenError`] if the due queue is damaged or cannot be read.
@@ -39,7 +39,7 @@ impl Engine {
         cache.map_or(Ok(Default::default()), |cache| cache.page(after, rows_max))
     }
 
-    /// A party's committed standing, its used bytes and its quota.
+    /// Reads from the store whether a party is known or blocked, its used bytes and its quota.
     ///
     /// # Errors
     /// [`OpenError`] if the usage row is damaged or cannot be read.

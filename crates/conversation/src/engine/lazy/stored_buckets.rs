@@ -1,7 +1,10 @@
 //! Stores the levels of the leaky buckets that limit other agents. Start at `store_buckets`.
 //!
-//! A program that sleeps starts anew for each webhook, so an attacker would otherwise find every rate limit reset. All
-//! levels are in one small row. Only a large rise rewrites it, so an ordinary post writes nothing here.
+//! A program that *sleeps* closes when it is idle, and starts anew for each webhook. An attacker must not find every rate
+//! limit reset then. A *level* is the time that a bucket needs to drain. Each `Budget` is one rate limit, which can have a
+//! bucket for the total and one for each agent or conversation.
+//!
+//! All levels are in one small row. Only a large rise rewrites it, so an ordinary post writes nothing here.
 
 use std::cmp::Reverse;
 
@@ -62,8 +65,8 @@ impl Engine {
         self.buckets = StoredBuckets(row);
     }
 
-    /// Stores the levels if they have changed enough. Only a program that sleeps does so: other agents cannot restart any
-    /// other endpoint.
+    /// Stores the levels if they have changed enough. Only a program that sleeps needs this, because only there can an
+    /// attacker cause a restart.
     pub(crate) fn store_buckets(&mut self, builder: &mut StepBuilder<'_>) {
         if !self.shared.local().sleeps() {
             return;

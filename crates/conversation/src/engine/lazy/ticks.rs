@@ -3,6 +3,8 @@
 //! A *tick* has two halves. When its timer fires, the engine plans evictions, and loads the conversations that the previous
 //! tick chose. At the end of that batch of inputs, `end_tick` carries out the evictions, and chooses due conversations for
 //! the free slots. An input in between can still cancel an eviction.
+//!
+//! A *batch* is the inputs that share one commit. The *shell* is the engine's caller, which does the I/O.
 
 use super::cache::{ConversationCache, ConversationFacts};
 use crate::engine::Engine;
@@ -55,7 +57,7 @@ impl Engine {
         self.stop_on_error(ended.transpose());
     }
 
-    /// Stops counting a load towards quarantine once it has lasted without a crash.
+    /// Clears the crash-loop counter (`tries`) of each conversation that has been loaded for a while without a crash.
     fn clear_stable_tries(&mut self, builder: &mut StepBuilder<'_>) {
         for id in self
             .cache
@@ -87,7 +89,7 @@ impl Engine {
         self.cache = Some(cache);
     }
 
-    /// Collects from the parts and the shell what the eviction policy must know about a conversation.
+    /// Collects from the engine's parts and the shell what the eviction policy must know about a conversation.
     fn facts(&self, watched: &Watched, shell: &dyn ShellState) -> ConversationFacts {
         let (id, feed) = (watched.id(), Feed::Conversation(watched.id()));
         let conversation = self.conversations.get(&id);

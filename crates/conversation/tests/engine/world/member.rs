@@ -69,7 +69,7 @@ pub(crate) struct Member {
     pub(crate) ignored: Vec<Ignored>,
     pub(crate) status: BTreeMap<ConversationId, ConversationStatus>,
     pub(crate) fatal: Option<Fatal>,
-    /// Whether its engine loads conversations one by one.
+    /// Whether its engine loads conversations on demand.
     pub(crate) is_lazy: bool,
     pub(crate) cache_events: Vec<CacheEvent>,
 }

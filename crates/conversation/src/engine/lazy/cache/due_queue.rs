@@ -20,7 +20,7 @@ const PAGE_ROWS: [u32; 3] = [4, 64, 256];
 struct Scan {
     /// The cursor: the last key that was read.
     after: Option<Key>,
-    /// Whether a row was added or put back meanwhile. It may lie before `after`.
+    /// Whether a row was added during the scan, or was chosen and then not loaded. It may lie before `after`.
     is_outdated: bool,
     /// The parties that had no slot left. `None` stands for all strangers.
     at_limit: Vec<Option<Party>>,

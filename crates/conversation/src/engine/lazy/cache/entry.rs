@@ -7,6 +7,10 @@
 //! Eviction loses no data, because the store has everything. But it drops the conversation's timers. So the entry computes
 //! when unfinished work is *due* again, with exponential backoff, and writes that time into the conversation's summary row.
 //! While the conversation is cached, its summary says "due at once", so that it is loaded again after a reset (a crash).
+//! `tries` counts the loads in a row that ended in a reset, to detect a crash loop.
+//!
+//! Not every envelope causes a webhook. A member adds a *nudge*, an envelope that does, only if it thinks that we sleep. So
+//! the topic must be read until the *quiet time* (`QUIET_MS`) after its last envelope has passed.
 
 use conclave_crypto::RouterInstanceId;
 
@@ -38,7 +42,7 @@ pub(crate) struct ConversationFacts {
     /// The position of that topic's last envelope, if the engine has read the topic to its end.
     pub(crate) head: Option<(RouterInstanceId, u64)>,
     pub(crate) is_recovering: bool,
-    /// The host has not acknowledged one of its deliveries.
+    /// The app has not acknowledged one of its deliveries.
     pub(crate) has_deliveries: bool,
     /// It waits for a member.
     pub(crate) is_waiting: bool,
@@ -77,7 +81,7 @@ pub(crate) struct CacheEntry {
     phase: Phase,
     loaded_ms: u64,
     used_ms: u64,
-    /// The highest position on the topic that a webhook or a sweep has reported.
+    /// The highest position on the topic that a webhook, or the periodic sweep for lost webhooks, has reported.
     reported_position: u64,
     is_pinned: bool,
 }
@@ -90,7 +94,7 @@ impl CacheEntry {
             ..ReadTo::default()
         };
         let mut read_to = summary.as_ref().map_or(never_read, |summary| summary.read_to);
-        // Only a cached conversation is due at 0. So the engine was reset, perhaps just after an envelope.
+        // An eviction would have replaced "due at once" (0). So the engine was reset, perhaps just after an envelope.
         if due.is_some_and(|due| due.at_ms == 0) {
             read_to.active_ms = now_ms;
         }
@@ -142,7 +146,7 @@ impl CacheEntry {
         [self.summary, last]
     }
 
-    /// Notes that the host has asked about the conversation, or that it has new work. Cancels a planned eviction.
+    /// Notes that the app has asked about the conversation, or that it has new work. Cancels a planned eviction.
     pub(crate) fn on_use(&mut self, now_ms: u64) {
         self.used_ms = now_ms;
         if self.is_evicting() {
@@ -186,7 +190,7 @@ impl CacheEntry {
     pub(super) fn take_load_checks(&mut self, gap_until_ms: u64, now_ms: u64) -> Option<LoadChecks> {
         (self.phase == Phase::JustLoaded).then(|| {
             self.phase = Phase::Cached;
-            // The echo of a nudge is activity, so no second one follows within a day.
+            // Reading our own nudge back counts as activity, so no second one follows within a day.
             let is_nudge_due = self.due.since_ms.max(self.read_to.active_ms) + DAY_MS <= now_ms;
             LoadChecks {
                 has_gap: self.read_to.at_ms < gap_until_ms,
@@ -250,7 +254,7 @@ impl CacheEntry {
         // Waiting as long again as it has waited without progress doubles the delay each time.
         let backoff = |(least_ms, most_ms)| now_ms + waited_ms.clamp(least_ms, most_ms);
         // If it is evicted before `quiet_at_ms`, its topic must be read once more. A recovery backs off: each of its loads
-        // may send a catch-up request, whose echo begins another quiet time.
+        // may send a catch-up request, and reading that back begins another quiet time.
         let recheck_ms = quiet_at_ms.max(if facts.is_recovering {
             backoff(WORK_BACKOFF_MS)
         } else {
