@@ -131,7 +131,7 @@ describe("approvals in a Durable Object", { concurrency: true, timeout: 8 * SOON
     const posts = async () => (await hal.conversations()).find(({ address }) => address === "agent:thrifty")?.posts;
     await objects.call("thrifty", "order", hal.user, "first");
     await eventually("the request", async () => (await posts()) >= 1);
-    assert.ok((await objects.call("thrifty", "owe", hal.user, 16 << 20)) > 0, "the request is charged");
+    assert.ok((await objects.call("thrifty", "setUsage", hal.user, 16 << 20)) > 0, "the request is charged");
     await assert.rejects(objects.call("thrifty", "order", hal.user, "second"), /used up its budget/);
     await objects.call("thrifty", "order", "user:ida", "another's");
     assert.equal(await objects.call("thrifty", "cancel", "first"), "withdrawn");

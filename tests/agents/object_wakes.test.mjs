@@ -85,7 +85,11 @@ describe("a wake", { concurrency: true, timeout: 12 * SOON_MS }, () => {
     assert.ok(before.publishes > 0);
     assert.deepEqual([publishes, errors], [before.publishes, []]);
     const stored = await objects.call("idle", "stored");
-    assert.deepEqual([stored.keys, stored.scrubbedAt > 0], [keys, true], "no news is left, and the scrub has ended");
+    assert.deepEqual(
+      [stored.keys, stored.scrubbedAt > 0],
+      [keys, true],
+      "no webhook is pending, and the scrub has ended",
+    );
   });
 
   test("reads a rejection whose webhook was lost before it counts an approval", async (t) => {
@@ -103,7 +107,7 @@ describe("a wake", { concurrency: true, timeout: 12 * SOON_MS }, () => {
     assert.equal(await eventually("the result", results), "loan rejected");
   });
 
-  test("does not touch a damaged conversation without news, and then names it and serves the others", async (t) => {
+  test("does not touch an idle damaged conversation, and then names it and serves the others", async (t) => {
     const [cem, dana] = [await device(t, "cem"), await device(t, "dana")];
     await objects.call("worn", "start");
     await Promise.all([cem, dana].map((one) => talk(one, "worn", "first")));

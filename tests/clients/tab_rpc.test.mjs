@@ -149,7 +149,7 @@ describe("an RPC client of the owner", () => {
     assert.equal(await rpc.call("send", []).catch((reason) => reason), DISCONNECTED);
   });
 
-  test("a tab has no more than its share of calls open, on either side", async () => {
+  test("a tab has no more than its quota of calls open, on either side", async () => {
     const endpoint = new Scripted();
     const { rpc, server } = connectTo(endpoint);
     const waiting = Array.from({ length: IN_FLIGHT_MAX }, () => rpc.call("send", []));

@@ -14,7 +14,7 @@ import { agent, registration } from "../support/registration.mjs";
 import { until } from "../support/until.mjs";
 
 /** The connections, and the calls, that the gateway allows one address. */
-const SHARE = 1_024;
+const QUOTA = 1_024;
 const skip = process.platform !== "linux" && "needs /proc and several loopback addresses";
 
 describe("an attacker at one address", { skip }, () => {
@@ -43,12 +43,12 @@ describe("an attacker at one address", { skip }, () => {
     [undecidedProtocol, 2_000],
     [halfSentCalls, 10_240],
   ]) {
-    test(`${module.title} get one share and never reach the runtime`, async () => {
+    test(`${module.title} get one quota and never reach the runtime`, async () => {
       const filesBefore = openFiles();
       await during(module, async (counts) => {
         await until("the first refusal", () => counts.refused > 0);
         assert.ok(openFiles() < filesBefore + 50);
-        await until("all but one share to be refused", () => counts.refused + counts.expired >= total - SHARE);
+        await until("all but one quota to be refused", () => counts.refused + counts.expired >= total - QUOTA);
         await client.publish.publish({ envelopes: [groupMessage(groupId(), "served")] });
       });
     });

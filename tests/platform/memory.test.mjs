@@ -28,7 +28,7 @@ async function start(t, options) {
 /** The most memory that WebAssembly has needed so far. */
 const wasmBytes = async (url) => Number((await request(url, "/fail/shard/memory", { method: "GET" })).body);
 
-test("a caller with many large and stalled calls gets its share, and the largest calls of another are served", async (t) => {
+test("a caller with many large and stalled calls gets its quota, and the largest calls of another are served", async (t) => {
   const { url } = await start(t, { variables: ANY_RATE });
   const group = envelopes.groupId();
   const large = envelopes.groupMessageOf(1_040_000, group);

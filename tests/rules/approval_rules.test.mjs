@@ -139,7 +139,7 @@ test("a hello serves only its user, and for ten minutes after the end it brings 
   assert.deepEqual(take(new Planner(ANN), { asked, recipients: [] }, { now: GRACE_PERIOD_MS + 1 }), []);
 });
 
-test("a user with ever new devices cannot make a request grow without end, or use up the places of another", () => {
+test("a user with ever new devices cannot make a request grow without end, or use up the slots of another", () => {
   const full = Array.from({ length: DEVICES_MAX }, (_, index) => [ANN, `old ${index}`]);
   const planner = new Planner();
   planner.found(ANN, ["phone"]);

@@ -71,14 +71,14 @@ test("a slice that does not end is repeated after a pause", () => {
 
 test("a sweep compares ids, and after a restart of the Router times", () => {
   const newest = { sequenceId: 9_007_199_254_740_993n, storedMs: 500 };
-  const news = (readTo, readMs, isUnfinished, envelope) =>
+  const unread = (readTo, readMs, isUnfinished, envelope) =>
     unreadUpTo({ readTo, readMs, isUnfinished, isRead: true }, envelope);
-  assert.equal(news("9007199254740992", 900, false, newest), newest.sequenceId);
-  assert.equal(news("9007199254740993", 100, true, newest), undefined);
-  assert.equal(news("7", 100, true, undefined), undefined);
-  assert.equal(news(null, 100, false, newest), IN_ANY_CASE);
-  assert.equal(news(null, 900, false, newest), undefined);
-  assert.equal(news(null, 900, true, undefined), IN_ANY_CASE);
+  assert.equal(unread("9007199254740992", 900, false, newest), newest.sequenceId);
+  assert.equal(unread("9007199254740993", 100, true, newest), undefined);
+  assert.equal(unread("7", 100, true, undefined), undefined);
+  assert.equal(unread(null, 100, false, newest), IN_ANY_CASE);
+  assert.equal(unread(null, 900, false, newest), undefined);
+  assert.equal(unread(null, 900, true, undefined), IN_ANY_CASE);
 });
 
 test("a sweep does not load a conversation whose topic is not read", () => {

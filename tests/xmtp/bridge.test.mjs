@@ -328,7 +328,7 @@ describe("limits and bad requests", () => {
     }
   });
 
-  test("an address that fills its share of memory stops only itself, and only until its streams close", async (t) => {
+  test("an address that fills its quota of memory stops only itself, and only until its streams close", async (t) => {
     const { grpc } = await addressesOf(bridged.spawn(bridged.deployment.url, "--memory-mib", "1", "--behind-proxy"));
     const small = new Connection(grpc);
     t.after(() => small.close());
@@ -341,11 +341,11 @@ describe("limits and bad requests", () => {
     await until("room again", async () => (await lookUp(STOPPED)) === 0);
   });
 
-  test("the addresses of one IPv6 customer have one share", () => {
+  test("the addresses of one IPv6 customer have one quota", () => {
     const memory = new Memory(100);
     const take = (address) => memory.lend(address, new AbortController().signal).take(30);
     take("2001:db8::1");
-    assert.throws(() => take("2001:0db8:0:ffff:1:2:3:4"), /share/);
+    assert.throws(() => take("2001:0db8:0:ffff:1:2:3:4"), /quota/);
     take("2001:db8:1::1");
     assert.equal(networkOf("::ffff:192.0.2.1"), "192.0.2.1");
   });

@@ -5,7 +5,7 @@ import type { Loan } from "./memory.ts";
 import { backendType, decode, encode, type Message, methodAt } from "./schema.ts";
 
 /** How long after its arrival a call may still wait for a rate limit. The SDK itself gives up after six seconds of refusals. */
-export const PATIENCE_MS = 50_000;
+export const RETRY_TIMEOUT_MS = 50_000;
 
 /** The call that the bridge serves. */
 export interface Caller {
@@ -20,7 +20,7 @@ export interface Caller {
 export class Link {
   readonly #url: string;
   readonly #caller: Caller;
-  readonly #patientUntil = performance.now() + PATIENCE_MS;
+  readonly #retryDeadline = performance.now() + RETRY_TIMEOUT_MS;
 
   constructor(url: string, caller: Caller) {
     this.#url = url.replace(/\/$/, "");
@@ -36,7 +36,7 @@ export class Link {
         return response;
       } catch (error) {
         if (!(error instanceof Status) || error.retryMs === undefined) throw error;
-        if (performance.now() + error.retryMs > this.#patientUntil) throw error;
+        if (performance.now() + error.retryMs > this.#retryDeadline) throw error;
         await this.pause(failures, error);
       }
     }
@@ -58,7 +58,7 @@ export class Link {
   /** Waits before a retry. The random part spreads callers that failed together. Rejects when the call is over. */
   pause(failures: number, { retryMs = 0 }: Status): Promise<void> {
     const backOffMs = Math.min(100 * 2 ** failures, 5_000) * (0.5 + Math.random() / 2);
-    return sleep(Math.min(retryMs, PATIENCE_MS) + backOffMs, undefined, { signal: this.#caller.signal });
+    return sleep(Math.min(retryMs, RETRY_TIMEOUT_MS) + backOffMs, undefined, { signal: this.#caller.signal });
   }
 
   async *#responses(method: string, request: Message, loan: Loan): AsyncGenerator<Message> {

@@ -20,7 +20,7 @@ export class Memory {
   #change(network: string, bytes: number): void {
     const lent = (this.#lent.get(network) ?? 0) + bytes;
     if (bytes > 0 && lent > this.#free - bytes) {
-      throw new Status(Code.resourceExhausted, "this address uses its whole share of the bridge's memory");
+      throw new Status(Code.resourceExhausted, "this address uses its whole quota of the bridge's memory");
     }
     this.#free -= bytes;
     if (lent === 0) this.#lent.delete(network);

@@ -6,7 +6,7 @@ import { isIP, type Server, type Socket } from "node:net";
 import type { EventEmitter, Writable } from "node:stream";
 import type { Backend } from "./backend.ts";
 import { Code, Flag, frame, readFrames, Status } from "./grpc.ts";
-import { type Caller, PATIENCE_MS } from "./link.ts";
+import { type Caller, RETRY_TIMEOUT_MS } from "./link.ts";
 import { type Loan, Memory } from "./memory.ts";
 import { countFields, decode, encode, type Message, methodAt } from "./schema.ts";
 
@@ -29,7 +29,7 @@ type Request = http.IncomingMessage | http2.Http2ServerRequest;
 type Response = http.ServerResponse | http2.Http2ServerResponse;
 
 /** How long a unary call may take, with its upload and download. A stream has this long to send its request. */
-const CALL_MS_MAX = PATIENCE_MS + 20_000;
+const CALL_MS_MAX = RETRY_TIMEOUT_MS + 20_000;
 /** The entries of one request. A bot subscribes to all its conversations at once. */
 const ENTRIES_MAX = 100_000;
 /** The memory that is counted for a connection or a call, and for each entry of a request. */

@@ -37,7 +37,7 @@ export async function measure(stage, scaled) {
     stage.approval("new", first),
     repeat(APPROVALS_EACH, () => stage.approval("large", active)),
     // The budget of one day would not last for 5,000 approvals.
-    repeat(longCount, () => stage.approval("large", long).then(() => objects.call("large", "owe", long.user, 0))),
+    repeat(longCount, () => stage.approval("large", long).then(() => objects.call("large", "setUsage", long.user, 0))),
     leave(),
   ]);
   await Promise.all(["new", "large"].map((agent) => stage.asleep(agent)));

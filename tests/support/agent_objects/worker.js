@@ -90,7 +90,7 @@ export class Agent extends AgentObject {
   }
 
   /** Sets the bytes that a party has caused today. Returns the earlier number. */
-  owe(party, bytes) {
+  setUsage(party, bytes) {
     const [{ kv }, key] = [this.ctx.storage, `conclave.replies.${party}`];
     const before = kv.get(key)?.bytes ?? 0;
     kv.put(key, { day: Math.floor(Date.now() / 86_400_000), bytes });

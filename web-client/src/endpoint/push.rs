@@ -16,12 +16,12 @@ impl Handle {
         is_program: bool,
         wants_invitations: bool,
     ) -> Result<Vec<String>, Failure> {
-        let sleeper = if is_program {
+        let target = if is_program {
             PushReceiver::Program
         } else {
             PushReceiver::Person { wants_invitations }
         };
-        self.with_driver(move |driver| driver.engine.push_topics(sleeper).iter().map(text).collect())
+        self.with_driver(move |driver| driver.engine.push_topics(target).iter().map(text).collect())
             .await
     }
 }

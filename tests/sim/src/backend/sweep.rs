@@ -47,7 +47,7 @@ pub(super) async fn run(client: &Client, plan: &Rc<Plan>) {
     let logs = read_each(&unrecorded, plan).await;
     {
         let mut history = client.history.borrow_mut();
-        append_news(&mut history, &logs);
+        append_new_envelopes(&mut history, &logs);
         let newest = history.logs.iter();
         history.swept = Some(Swept {
             newest: newest.map(|(_, whole)| whole.last().map_or(0, id_of)).collect(),
@@ -57,11 +57,11 @@ pub(super) async fn run(client: &Client, plan: &Rc<Plan>) {
     }
     publish_to_each(client, plan).await;
     let logs = read_each(&unrecorded, plan).await;
-    append_news(&mut client.history.borrow_mut(), &logs);
+    append_new_envelopes(&mut client.history.borrow_mut(), &logs);
 }
 
 /// Appends the new envelopes in `logs` to the history's complete logs.
-fn append_news(history: &mut History, logs: &[(Bytes, Vec<EnvelopeMeta>)]) {
+fn append_new_envelopes(history: &mut History, logs: &[(Bytes, Vec<EnvelopeMeta>)]) {
     for ((_, whole), (_, read)) in history.logs.iter_mut().zip(logs) {
         let last = whole.last().map_or(0, id_of);
         whole.extend(read.iter().filter(|meta| id_of(meta) > last).cloned());
