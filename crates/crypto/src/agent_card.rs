@@ -7,7 +7,7 @@
 use crate::{
     agent_name::AgentName,
     base64url,
-    canonical_json::{self, CanonicalJsonError, FormError, KnownForm, Limits},
+    canonical_json::{self, CanonicalJsonError, LayoutError, LayoutParser, Limits},
     identifiers::{AgentCardDigest, AgentId, PrincipalId},
     issued_at::IssuedAt,
     jws::{EncodedJws, JwsTexts},
@@ -58,19 +58,19 @@ impl AgentCardClaims {
     }
 
     /// Accepts only the spelling that [`encode`](Self::encode) writes.
-    fn parse(bytes: &[u8]) -> Result<Self, FormError> {
-        let mut form = KnownForm::new(bytes);
-        let agent_id = form.value(r#"{"agentId":""#, str::parse)?;
-        let agent_name = form.value(r#","agentName":""#, str::parse)?;
-        let issued_at = form.value(r#","issuedAt":""#, str::parse)?;
-        form.literal(r#","kind":""#)?;
-        form.literal(AGENT_CARD_KIND)?;
-        let principal_id = form.value(r#"","principalId":""#, str::parse)?;
-        let public_key = form.value(r#","publicKey":{"crv":"Ed25519","kty":"OKP","x":""#, |x| {
+    fn parse(bytes: &[u8]) -> Result<Self, LayoutError> {
+        let mut parser = LayoutParser::new(bytes);
+        let agent_id = parser.value(r#"{"agentId":""#, str::parse)?;
+        let agent_name = parser.value(r#","agentName":""#, str::parse)?;
+        let issued_at = parser.value(r#","issuedAt":""#, str::parse)?;
+        parser.literal(r#","kind":""#)?;
+        parser.literal(AGENT_CARD_KIND)?;
+        let principal_id = parser.value(r#"","principalId":""#, str::parse)?;
+        let public_key = parser.value(r#","publicKey":{"crv":"Ed25519","kty":"OKP","x":""#, |x| {
             PublicKey::from_bytes(base64url::decode_array(x).map_err(drop)?).map_err(drop)
         })?;
-        let version = form.value(r#"},"sharnessVersion":""#, str::parse)?;
-        form.end("}")?;
+        let version = parser.value(r#"},"sharnessVersion":""#, str::parse)?;
+        parser.end("}")?;
         Ok(Self {
             agent_id,
             principal_id,
@@ -105,17 +105,17 @@ impl EncodedAgentCard {
     ///
     /// Fails unless the bytes are the canonical JSON of an array of at least one card.
     pub fn list_from_canonical_bytes(bytes: &[u8]) -> Result<Vec<Self>, CanonicalJsonError> {
-        let malformed = |error: FormError| CanonicalJsonError::NotCanonical { offset: error.offset };
-        let mut form = KnownForm::new(bytes);
-        form.literal("[").map_err(malformed)?;
+        let malformed = |error: LayoutError| CanonicalJsonError::NotCanonical { offset: error.offset };
+        let mut parser = LayoutParser::new(bytes);
+        parser.literal("[").map_err(malformed)?;
         let mut cards = Vec::new();
-        while cards.is_empty() || form.literal(",").is_ok() {
-            let card = Self::of_texts(&JwsTexts::take(&mut form).map_err(malformed)?);
+        while cards.is_empty() || parser.literal(",").is_ok() {
+            let card = Self::of_texts(&JwsTexts::take(&mut parser).map_err(malformed)?);
             cards.push(card.map_err(|error| CanonicalJsonError::Schema {
                 message: error.to_string(),
             })?);
         }
-        form.end("]").map_err(malformed)?;
+        parser.end("]").map_err(malformed)?;
         Ok(cards)
     }
 

@@ -3,7 +3,7 @@
 
 use crate::{
     base64url,
-    canonical_json::{FormError, KnownForm},
+    canonical_json::{LayoutError, LayoutParser},
     key::{AgentKey, PublicKey, Signature, is_thumbprint_uri},
     schema_error::{SchemaError, member_error},
 };
@@ -40,19 +40,19 @@ struct SignatureTexts<'a> {
 
 impl<'a> JwsTexts<'a> {
     /// Splits a canonical JWS into its three strings.
-    pub(crate) fn of_canonical_bytes(bytes: &'a [u8]) -> Result<Self, FormError> {
-        let mut form = KnownForm::new(bytes);
-        let texts = Self::take(&mut form)?;
-        form.end("")?;
+    pub(crate) fn of_canonical_bytes(bytes: &'a [u8]) -> Result<Self, LayoutError> {
+        let mut parser = LayoutParser::new(bytes);
+        let texts = Self::take(&mut parser)?;
+        parser.end("")?;
         Ok(texts)
     }
 
     /// Consumes one canonical JWS.
-    pub(crate) fn take(form: &mut KnownForm<'a>) -> Result<Self, FormError> {
-        let payload = form.text(r#"{"payload":""#)?.into();
-        let protected = form.text(r#","signatures":[{"protected":""#)?.into();
-        let signature = form.text(r#","signature":""#)?.into();
-        form.literal("}]}")?;
+    pub(crate) fn take(parser: &mut LayoutParser<'a>) -> Result<Self, LayoutError> {
+        let payload = parser.text(r#"{"payload":""#)?.into();
+        let protected = parser.text(r#","signatures":[{"protected":""#)?.into();
+        let signature = parser.text(r#","signature":""#)?.into();
+        parser.literal("}]}")?;
         let signatures = [SignatureTexts { protected, signature }];
         Ok(Self { payload, signatures })
     }
@@ -166,14 +166,14 @@ fn decode_part(what: &'static str, member: &str, text: &str) -> Result<Vec<u8>, 
 }
 
 /// Parses a protected header and returns its only variable field, `kid`.
-fn key_id<'a>(typ: &str, header: &'a [u8]) -> Result<&'a str, FormError> {
-    let mut form = KnownForm::new(header);
-    form.literal(r#"{"alg":""#)?;
-    form.literal(ALGORITHM)?;
-    let key_id = form.text(r#"","kid":""#)?;
-    form.literal(r#","typ":""#)?;
-    form.literal(typ)?;
-    form.end(r#""}"#)?;
+fn key_id<'a>(typ: &str, header: &'a [u8]) -> Result<&'a str, LayoutError> {
+    let mut parser = LayoutParser::new(header);
+    parser.literal(r#"{"alg":""#)?;
+    parser.literal(ALGORITHM)?;
+    let key_id = parser.text(r#"","kid":""#)?;
+    parser.literal(r#","typ":""#)?;
+    parser.literal(typ)?;
+    parser.end(r#""}"#)?;
     Ok(key_id)
 }
 
@@ -228,7 +228,7 @@ mod tests {
     #[test]
     fn the_texts_of_a_jws_are_those_of_its_canonical_text_and_no_other() {
         let bytes = EncodedJws::sign(&AgentKey::from_seed([1; 32]), TYP, b"{}").to_canonical_bytes();
-        let texts = JwsTexts::of_canonical_bytes(&bytes).expect("the known form");
+        let texts = JwsTexts::of_canonical_bytes(&bytes).expect("the fixed layout");
         let (jws, payload) = EncodedJws::parse("it", TYP, &texts).expect("a JWS");
         assert_eq!(
             (jws.to_canonical_bytes(), &payload[..]),
@@ -247,16 +247,16 @@ mod tests {
 
     /// Visits the variants of `bytes` with one byte replaced, inserted or removed.
     fn for_each_change(bytes: &[u8], mut visit: impl FnMut(&[u8])) {
-        for place in 0..bytes.len() {
+        for index in 0..bytes.len() {
             for byte in *b"\"\\,:{}[]A0 \n\x00\x80" {
                 let mut changed = bytes.to_vec();
-                changed[place] = byte;
+                changed[index] = byte;
                 visit(&changed);
-                changed.insert(place, bytes[place]);
+                changed.insert(index, bytes[index]);
                 visit(&changed);
             }
             let mut changed = bytes.to_vec();
-            changed.remove(place);
+            changed.remove(index);
             visit(&changed);
         }
     }

@@ -5,10 +5,10 @@
 //! bytes. That one check rejects duplicate names, whitespace, `1.0` and integers that a double cannot represent.
 
 mod encoder;
-mod known_form;
+mod layout_parser;
 mod tree;
 
-pub(crate) use self::known_form::{FormError, KnownForm};
+pub(crate) use self::layout_parser::{LayoutError, LayoutParser};
 pub use self::tree::from_tree;
 
 use self::encoder::Encoder;

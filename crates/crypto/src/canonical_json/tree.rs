@@ -1,4 +1,4 @@
-//! Reads a typed value from a parsed JSON tree, in which only an object can be a struct.
+//! A serde `Deserializer` over a parsed JSON tree, which reads a struct only from an object.
 //!
 //! `serde_json` also reads a struct from an array of its fields. No format of ours allows that, and the code for it
 //! would be compiled into the client once for each struct (decision 0043).
@@ -15,12 +15,12 @@ use serde_json::{Error, Map, Value};
 ///
 /// `value` is not a `T`. An array in the place of a struct is an error at any depth outside an enum.
 pub fn from_tree<T: DeserializeOwned>(value: Value) -> Result<T, Error> {
-    T::deserialize(Tree(value))
+    T::deserialize(TreeDeserializer(value))
 }
 
-struct Tree(Value);
+struct TreeDeserializer(Value);
 
-impl IntoDeserializer<'_, Error> for Tree {
+impl IntoDeserializer<'_, Error> for TreeDeserializer {
     type Deserializer = Self;
 
     fn into_deserializer(self) -> Self {
@@ -33,12 +33,12 @@ fn visit_members<'de, V: Visitor<'de>>(members: Map<String, Value>, visitor: V) 
 }
 
 fn visit_items<'de, V: Visitor<'de>>(items: Vec<Value>, visitor: V) -> Result<V::Value, Error> {
-    SeqDeserializer::new(items.into_iter().map(Tree)).deserialize_any(visitor)
+    SeqDeserializer::new(items.into_iter().map(TreeDeserializer)).deserialize_any(visitor)
 }
 
 // A named function: a closure in a generic function would be a new type, and so new code, for each visitor.
-fn member((name, value): (String, Value)) -> (String, Tree) {
-    (name, Tree(value))
+fn member((name, value): (String, Value)) -> (String, TreeDeserializer) {
+    (name, TreeDeserializer(value))
 }
 
 /// Leaves the methods for values without members to `serde_json`.
@@ -50,7 +50,7 @@ macro_rules! scalars {
     )+};
 }
 
-impl<'de> Deserializer<'de> for Tree {
+impl<'de> Deserializer<'de> for TreeDeserializer {
     type Error = Error;
 
     scalars! {

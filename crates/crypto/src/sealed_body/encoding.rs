@@ -3,7 +3,7 @@
 use super::key_wrap::{ALGORITHM, WRAPPED_KEY_LENGTH};
 use crate::{
     base64url,
-    canonical_json::{FormError, KnownForm},
+    canonical_json::{LayoutError, LayoutParser},
     identifiers::{AgentId, MessageId},
     literals::{SEALED_BODY_COMMITMENT_MEMBER, SEALED_BODY_MESSAGE_ID_MEMBER, SEALED_BODY_SENDER_MEMBER},
     signed_message::{BODY_BYTES_MAX, RECIPIENTS_MAX},
@@ -57,22 +57,22 @@ impl Protected {
     }
 
     /// Reads a header and its ephemeral key, if it has one. Accepts only the spelling that [`header_json`] writes.
-    fn parse(text: &str) -> Result<(Self, Option<[u8; 32]>), FormError> {
-        let json = base64url::decode(text).map_err(|_| FormError { offset: 0 })?;
+    fn parse(text: &str) -> Result<(Self, Option<[u8; 32]>), LayoutError> {
+        let json = base64url::decode(text).map_err(|_| LayoutError { offset: 0 })?;
         let member = |name: &str| format!(r#","{name}":""#);
-        let mut form = KnownForm::new(&json);
-        form.literal(&format!(r#"{{"alg":"{ALGORITHM}","enc":"{CONTENT_ENCRYPTION}""#))?;
+        let mut parser = LayoutParser::new(&json);
+        parser.literal(&format!(r#"{{"alg":"{ALGORITHM}","enc":"{CONTENT_ENCRYPTION}""#))?;
         let bindings = Bindings {
-            commitment: form.value(&member(SEALED_BODY_COMMITMENT_MEMBER), base64url::decode_array)?,
-            message_id: form.value(&member(SEALED_BODY_MESSAGE_ID_MEMBER), str::parse)?,
-            sender: form.value(&member(SEALED_BODY_SENDER_MEMBER), str::parse)?,
+            commitment: parser.value(&member(SEALED_BODY_COMMITMENT_MEMBER), base64url::decode_array)?,
+            message_id: parser.value(&member(SEALED_BODY_MESSAGE_ID_MEMBER), str::parse)?,
+            sender: parser.value(&member(SEALED_BODY_SENDER_MEMBER), str::parse)?,
         };
         let mut ephemeral_key = None;
-        if form.literal(r#","epk":"#).is_ok() {
-            ephemeral_key = Some(form.value(r#"{"x":""#, base64url::decode_array)?);
-            form.literal(r#","crv":"X25519","kty":"OKP"}"#)?;
+        if parser.literal(r#","epk":"#).is_ok() {
+            ephemeral_key = Some(parser.value(r#"{"x":""#, base64url::decode_array)?);
+            parser.literal(r#","crv":"X25519","kty":"OKP"}"#)?;
         }
-        form.end("}")?;
+        parser.end("}")?;
         let text = text.to_owned();
         Ok((Self { bindings, text }, ephemeral_key))
     }
@@ -125,28 +125,28 @@ impl EncodedSealedBody {
     }
 
     /// Parses the canonical JSON of a sealed body.
-    pub(super) fn parse(bytes: &[u8]) -> Result<Self, FormError> {
+    pub(super) fn parse(bytes: &[u8]) -> Result<Self, LayoutError> {
         if bytes.len() > BODY_BYTES_MAX {
-            return Err(FormError {
+            return Err(LayoutError {
                 offset: BODY_BYTES_MAX,
             });
         }
-        let mut form = KnownForm::new(bytes);
-        let ciphertext = form.value(r#"{"ciphertext":""#, base64url::decode)?;
-        let iv = form.value(r#","iv":""#, base64url::decode_array)?;
-        let (protected, header_key) = form.value(r#","protected":""#, Protected::parse)?;
-        form.literal(r#","recipients":["#)?;
-        let mut entries = vec![parse_entry(&mut form, header_key)?];
+        let mut parser = LayoutParser::new(bytes);
+        let ciphertext = parser.value(r#"{"ciphertext":""#, base64url::decode)?;
+        let iv = parser.value(r#","iv":""#, base64url::decode_array)?;
+        let (protected, header_key) = parser.value(r#","protected":""#, Protected::parse)?;
+        parser.literal(r#","recipients":["#)?;
+        let mut entries = vec![parse_entry(&mut parser, header_key)?];
         // A key in the header means exactly one recipient. Without it there are at least two.
         if header_key.is_none() {
-            form.literal(",")?;
-            entries.push(parse_entry(&mut form, None)?);
-            while entries.len() < RECIPIENTS_MAX && form.literal(",").is_ok() {
-                entries.push(parse_entry(&mut form, None)?);
+            parser.literal(",")?;
+            entries.push(parse_entry(&mut parser, None)?);
+            while entries.len() < RECIPIENTS_MAX && parser.literal(",").is_ok() {
+                entries.push(parse_entry(&mut parser, None)?);
             }
         }
-        let tag = form.value(r#"],"tag":""#, base64url::decode_array)?;
-        form.end("}")?;
+        let tag = parser.value(r#"],"tag":""#, base64url::decode_array)?;
+        parser.end("}")?;
         Ok(Self {
             ciphertext,
             iv,
@@ -168,14 +168,14 @@ fn entry_json(entry: &Entry, sole: bool) -> String {
     )
 }
 
-fn parse_entry(form: &mut KnownForm<'_>, header_key: Option<[u8; 32]>) -> Result<Entry, FormError> {
+fn parse_entry(parser: &mut LayoutParser<'_>, header_key: Option<[u8; 32]>) -> Result<Entry, LayoutError> {
     const BEFORE_KEY: &str = r#","header":{"epk":{"crv":"X25519","kty":"OKP","x":""#;
-    let encrypted_key = form.value(r#"{"encrypted_key":""#, base64url::decode_array)?;
+    let encrypted_key = parser.value(r#"{"encrypted_key":""#, base64url::decode_array)?;
     let (ephemeral_key, end) = match header_key {
         Some(key) => (key, "}"),
-        None => (form.value(BEFORE_KEY, base64url::decode_array)?, "}}}"),
+        None => (parser.value(BEFORE_KEY, base64url::decode_array)?, "}}}"),
     };
-    form.literal(end)?;
+    parser.literal(end)?;
     Ok(Entry {
         encrypted_key,
         ephemeral_key,

@@ -3,7 +3,7 @@
 use crate::{
     agent_card::AgentCard,
     base64url,
-    canonical_json::{FormError, KnownForm},
+    canonical_json::{LayoutError, LayoutParser},
     identifiers::{AgentCardDigest, AgentId, MessageId},
     literals::{SIGNED_MESSAGE_KIND, VERSION_MEMBER},
     schema_error::{SchemaError, member_error},
@@ -102,22 +102,22 @@ struct MessageTexts<'a> {
 
 impl<'a> MessageTexts<'a> {
     /// Splits a canonical payload with 1 to [`RECIPIENTS_MAX`] recipients into its strings.
-    fn of_canonical_bytes(payload: &'a [u8]) -> Result<Self, FormError> {
-        let mut form = KnownForm::new(payload);
-        let agent_card_digest = form.text(r#"{"agentCardDigest":""#)?;
-        let body = form.text(r#","body":""#)?;
-        form.literal(r#","kind":""#)?;
-        form.literal(SIGNED_MESSAGE_KIND)?;
-        let message_id = form.text(r#"","messageId":""#)?;
-        let mut recipients = vec![form.text(r#","recipientAgentIds":[""#)?];
-        while recipients.len() < RECIPIENTS_MAX && form.literal(",").is_ok() {
-            recipients.push(form.text("\"")?);
+    fn of_canonical_bytes(payload: &'a [u8]) -> Result<Self, LayoutError> {
+        let mut parser = LayoutParser::new(payload);
+        let agent_card_digest = parser.text(r#"{"agentCardDigest":""#)?;
+        let body = parser.text(r#","body":""#)?;
+        parser.literal(r#","kind":""#)?;
+        parser.literal(SIGNED_MESSAGE_KIND)?;
+        let message_id = parser.text(r#"","messageId":""#)?;
+        let mut recipients = vec![parser.text(r#","recipientAgentIds":[""#)?];
+        while recipients.len() < RECIPIENTS_MAX && parser.literal(",").is_ok() {
+            recipients.push(parser.text("\"")?);
         }
-        let sender = form.text(r#"],"senderAgentId":""#)?;
-        form.literal(r#",""#)?;
-        form.literal(VERSION_MEMBER)?;
-        let version = form.text(r#"":""#)?;
-        form.end("}")?;
+        let sender = parser.text(r#"],"senderAgentId":""#)?;
+        parser.literal(r#",""#)?;
+        parser.literal(VERSION_MEMBER)?;
+        let version = parser.text(r#"":""#)?;
+        parser.end("}")?;
         Ok(Self {
             agent_card_digest,
             body,
@@ -214,7 +214,7 @@ mod tests {
             recipients in 1_u8..4,
             body in proptest::collection::vec(any::<u8>(), 0..20),
             version in proptest::sample::select(VERSIONS.to_vec()),
-            place: proptest::sample::Index,
+            index: proptest::sample::Index,
             change in prop_oneof![
                 proptest::sample::select(b"\"\\,:{}[]Aa0_- \n.".to_vec()).prop_map(Some),
                 any::<u8>().prop_map(Some),
@@ -223,11 +223,11 @@ mod tests {
             is_inserted: bool,
         ) {
             let mut payload = encoded(&claims(recipients, &body, version));
-            let place = place.index(payload.len());
+            let index = index.index(payload.len());
             match change {
-                Some(byte) if is_inserted => payload.insert(place, byte),
-                Some(byte) => payload[place] = byte,
-                None => drop(payload.remove(place)),
+                Some(byte) if is_inserted => payload.insert(index, byte),
+                Some(byte) => payload[index] = byte,
+                None => drop(payload.remove(index)),
             }
             if let Ok(claims) = MessageClaims::parse(&payload) {
                 prop_assert_eq!(encoded(&claims), payload);

@@ -1,20 +1,20 @@
 //! Precomputed multiples of the public keys that this thread uses most. They halve the time of verifying and of sealing,
 //! and change no result (decision 0053).
 //!
-//! The tables are the only state in this crate. They hold public values, and at most 4.6 MiB.
+//! The tables are the only state in this crate. They contain only public values, and take at most 4.6 MiB.
 
-mod frequent;
-mod multiples;
+mod cache;
+mod fixed_base;
 
 use crate::key::PublicKey;
+use cache::TableCache;
 use curve25519_dalek::{
     constants::ED25519_BASEPOINT_POINT,
     edwards::{EdwardsBasepointTable, EdwardsPoint},
     scalar::Scalar,
     traits::BasepointTable,
 };
-use frequent::Frequent;
-use multiples::Multiples;
+use fixed_base::FixedBaseTable;
 use std::{cell::RefCell, rc::Rc};
 use zeroize::Zeroizing;
 
@@ -25,23 +25,23 @@ const AGREEMENTS_BEFORE_TABLE: u32 = 32;
 
 thread_local! {
     /// 215 KiB, made on first use.
-    static BASE_POINT: Multiples = Multiples::new(ED25519_BASEPOINT_POINT, 6);
-    static VERIFYING: RefCell<Frequent<VerifyingTable>> =
-        const { RefCell::new(Frequent::new(VERIFICATIONS_BEFORE_TABLE)) };
-    static SEALING: RefCell<Frequent<SealingTable>> = const { RefCell::new(Frequent::new(AGREEMENTS_BEFORE_TABLE)) };
+    static BASE_POINT: FixedBaseTable = FixedBaseTable::new(ED25519_BASEPOINT_POINT, 6);
+    static VERIFYING: RefCell<TableCache<VerifyingTable>> =
+        const { RefCell::new(TableCache::new(VERIFICATIONS_BEFORE_TABLE)) };
+    static SEALING: RefCell<TableCache<SealingTable>> = const { RefCell::new(TableCache::new(AGREEMENTS_BEFORE_TABLE)) };
 }
 
 /// The multiples of one negated key, to verify its signatures. It takes 80 KiB.
-pub(crate) struct VerifyingTable(Multiples);
+pub(crate) struct VerifyingTable(FixedBaseTable);
 
 impl VerifyingTable {
     /// Counts a use of `key`, and returns its table if it has one.
     pub(crate) fn of(key: &PublicKey) -> Option<Rc<Self>> {
-        VERIFYING.with_borrow_mut(|keys| keys.table_of(key, Self::new))
+        VERIFYING.with_borrow_mut(|cache| cache.table_of(key, Self::new))
     }
 
     fn new(key: &PublicKey) -> Option<Self> {
-        Some(Self(Multiples::new(-key.point()?, 4)))
+        Some(Self(FixedBaseTable::new(-key.point()?, 4)))
     }
 
     /// `[S]B - [k]A`, for the response `S` and the challenge `k`.
@@ -59,7 +59,7 @@ pub(crate) struct SealingTable {
 impl SealingTable {
     /// Counts a use of `key`, and returns its table if it has one.
     pub(crate) fn of(key: &PublicKey) -> Option<Rc<Self>> {
-        SEALING.with_borrow_mut(|keys| keys.table_of(key, Self::new))
+        SEALING.with_borrow_mut(|cache| cache.table_of(key, Self::new))
     }
 
     fn new(key: &PublicKey) -> Option<Self> {

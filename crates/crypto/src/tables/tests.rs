@@ -46,8 +46,8 @@ fn multiples_are_right_where_every_digit_carries_or_none_does() {
         bytes[31] &= 0x0f;
         Scalar::from_bytes_mod_order(bytes)
     });
-    for digit_bits in 2..=8 {
-        let multiples = Multiples::new(ED25519_BASEPOINT_POINT, digit_bits);
+    for window_bits in 2..=8 {
+        let multiples = FixedBaseTable::new(ED25519_BASEPOINT_POINT, window_bits);
         for scalar in repeated.iter().chain(&[Scalar::ONE, -Scalar::ONE]) {
             assert_eq!(multiples.times(scalar), EdwardsPoint::mul_base(scalar));
         }

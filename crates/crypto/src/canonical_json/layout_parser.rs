@@ -1,4 +1,4 @@
-//! Handles canonical JSON with a fixed layout: known literals, separated by strings that need no escapes.
+//! Parses canonical JSON with a fixed layout: known literals, separated by strings that need no escapes.
 //!
 //! An agent reads thousands of signed messages, which differ only in a few such strings. Input that matches the layout
 //! is always canonical, so there is no need to parse it into a tree and encode it again.
@@ -8,7 +8,7 @@
 
 /// A cursor that matches the input against the expected layout.
 #[derive(Clone)]
-pub(crate) struct KnownForm<'a> {
+pub(crate) struct LayoutParser<'a> {
     bytes: &'a [u8],
     at: usize,
 }
@@ -16,22 +16,22 @@ pub(crate) struct KnownForm<'a> {
 /// The input does not match the expected layout.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("not of the expected form from byte {offset}")]
-pub(crate) struct FormError {
+pub(crate) struct LayoutError {
     /// The byte offset of the mismatch.
     pub(crate) offset: usize,
 }
 
-impl<'a> KnownForm<'a> {
+impl<'a> LayoutParser<'a> {
     pub(crate) const fn new(bytes: &'a [u8]) -> Self {
         Self { bytes, at: 0 }
     }
 
-    const fn error(&self) -> FormError {
-        FormError { offset: self.at }
+    const fn error(&self) -> LayoutError {
+        LayoutError { offset: self.at }
     }
 
     /// Consumes `literal`, which must come next.
-    pub(crate) fn literal(&mut self, literal: &str) -> Result<(), FormError> {
+    pub(crate) fn literal(&mut self, literal: &str) -> Result<(), LayoutError> {
         if !self.bytes[self.at..].starts_with(literal.as_bytes()) {
             return Err(self.error());
         }
@@ -40,7 +40,7 @@ impl<'a> KnownForm<'a> {
     }
 
     /// Consumes `literal`, which ends with an opening quote, then a string without escapes and its closing quote.
-    pub(crate) fn text(&mut self, literal: &str) -> Result<&'a str, FormError> {
+    pub(crate) fn text(&mut self, literal: &str) -> Result<&'a str, LayoutError> {
         self.literal(literal)?;
         let rest = &self.bytes[self.at..];
         let is_plain = |byte: &&u8| !matches!(byte, b'"' | b'\\' | 0x00..=0x1f);
@@ -56,13 +56,13 @@ impl<'a> KnownForm<'a> {
         &mut self,
         literal: &str,
         convert: impl FnOnce(&'a str) -> Result<T, E>,
-    ) -> Result<T, FormError> {
+    ) -> Result<T, LayoutError> {
         let offset = self.at + literal.len();
-        convert(self.text(literal)?).map_err(|_| FormError { offset })
+        convert(self.text(literal)?).map_err(|_| LayoutError { offset })
     }
 
     /// Consumes the final literal and checks that no input remains.
-    pub(crate) fn end(mut self, literal: &str) -> Result<(), FormError> {
+    pub(crate) fn end(mut self, literal: &str) -> Result<(), LayoutError> {
         self.literal(literal)?;
         if self.at < self.bytes.len() {
             return Err(self.error());
@@ -77,13 +77,13 @@ mod tests {
 
     #[test]
     fn literals_and_texts_are_taken_in_turn_and_nothing_may_be_left() {
-        let mut form = KnownForm::new("{\"a\":\"\u{e4} z\"}".as_bytes());
-        assert_eq!(form.literal(r#"{"b":"#), Err(FormError { offset: 0 }));
-        assert_eq!(form.text(r#"{"a":""#), Ok("\u{e4} z"));
-        assert_eq!(form.end("}"), Ok(()));
-        let mut form = KnownForm::new(b"\"a\"b");
-        assert_eq!(form.text("\""), Ok("a"));
-        assert_eq!(form.end(""), Err(FormError { offset: 3 }));
+        let mut parser = LayoutParser::new("{\"a\":\"\u{e4} z\"}".as_bytes());
+        assert_eq!(parser.literal(r#"{"b":"#), Err(LayoutError { offset: 0 }));
+        assert_eq!(parser.text(r#"{"a":""#), Ok("\u{e4} z"));
+        assert_eq!(parser.end("}"), Ok(()));
+        let mut parser = LayoutParser::new(b"\"a\"b");
+        assert_eq!(parser.text("\""), Ok("a"));
+        assert_eq!(parser.end(""), Err(LayoutError { offset: 3 }));
     }
 
     #[test]
@@ -98,8 +98,8 @@ mod tests {
             (b"\"\xff\"", 1),
         ] {
             assert_eq!(
-                KnownForm::new(text).text("\""),
-                Err(FormError { offset }),
+                LayoutParser::new(text).text("\""),
+                Err(LayoutError { offset }),
                 "{text:?}"
             );
         }

@@ -1,4 +1,7 @@
-//! Decides which keys are used often enough to get a table.
+//! A bounded cache of precomputed tables, by public key, with an admission policy based on frequency.
+//!
+//! Building a table is costly, so a key is admitted only after a number of uses. An LRU list counts the uses of the keys
+//! that have no table. A full cache evicts an idle table, or else admits no key.
 
 use crate::key::PublicKey;
 use std::rc::Rc;
@@ -7,27 +10,27 @@ use std::rc::Rc;
 const CANDIDATES_MAX: usize = 128;
 /// Enough for the largest conversation, and some other contacts.
 const TABLES_MAX: usize = 40;
-/// A table is replaced only after this many uses of other keys. Otherwise many contacts in turn, or a stranger with
+/// A table is evicted only after this many uses of other keys. Otherwise many contacts in turn, or a stranger with
 /// many keys, would evict each table before it has paid for itself.
 const IDLE_USES_MIN: u64 = 4_096;
 
 /// The tables of the keys in frequent use.
-pub(super) struct Frequent<Table> {
+pub(super) struct TableCache<Table> {
     uses_before_table: u32,
-    /// All uses so far. It serves as the clock.
+    /// All uses so far. It serves as a logical clock.
     uses: u64,
     /// Keys and their uses, the least recently used first.
     candidates: Vec<(PublicKey, u32)>,
-    tables: Vec<Kept<Table>>,
+    tables: Vec<CacheEntry<Table>>,
 }
 
-struct Kept<Table> {
+struct CacheEntry<Table> {
     key: PublicKey,
     table: Rc<Table>,
     used_at: u64,
 }
 
-impl<Table> Frequent<Table> {
+impl<Table> TableCache<Table> {
     pub(super) const fn new(uses_before_table: u32) -> Self {
         Self {
             uses_before_table,
@@ -37,26 +40,26 @@ impl<Table> Frequent<Table> {
         }
     }
 
-    /// Counts a use of `key`. Returns its table, if it has one or has now earned one and `build` succeeds.
+    /// Counts a use of `key`. Returns its table, if it has one or is now admitted and `build` succeeds.
     pub(super) fn table_of(
         &mut self,
         key: &PublicKey,
         build: fn(&PublicKey) -> Option<Table>,
     ) -> Option<Rc<Table>> {
         self.uses += 1;
-        if let Some(kept) = self.tables.iter_mut().find(|kept| kept.key == *key) {
-            kept.used_at = self.uses;
-            return Some(Rc::clone(&kept.table));
+        if let Some(entry) = self.tables.iter_mut().find(|entry| entry.key == *key) {
+            entry.used_at = self.uses;
+            return Some(Rc::clone(&entry.table));
         }
-        if !self.has_earned_table(key) {
+        if !self.admits(key) {
             return None;
         }
-        let place = self.free_place()?;
+        let slot = self.free_slot()?;
         let table = Rc::new(build(key)?);
-        if place < self.tables.len() {
-            self.tables.swap_remove(place);
+        if slot < self.tables.len() {
+            self.tables.swap_remove(slot);
         }
-        self.tables.push(Kept {
+        self.tables.push(CacheEntry {
             key: *key,
             table: Rc::clone(&table),
             used_at: self.uses,
@@ -64,10 +67,10 @@ impl<Table> Frequent<Table> {
         Some(table)
     }
 
-    /// Counts a use of a key without a table. Its count starts again once it has earned one.
-    fn has_earned_table(&mut self, key: &PublicKey) -> bool {
-        let place = self.candidates.iter().position(|(candidate, _)| candidate == key);
-        let earlier_uses = place.map_or(0, |place| self.candidates.remove(place).1);
+    /// Counts a use of a key without a table. Returns whether the key has enough uses, and then resets its count.
+    fn admits(&mut self, key: &PublicKey) -> bool {
+        let index = self.candidates.iter().position(|(candidate, _)| candidate == key);
+        let earlier_uses = index.map_or(0, |index| self.candidates.remove(index).1);
         if earlier_uses == self.uses_before_table {
             return true;
         }
@@ -79,11 +82,11 @@ impl<Table> Frequent<Table> {
     }
 
     /// The index after the last table, or that of an idle one.
-    fn free_place(&self) -> Option<usize> {
+    fn free_slot(&self) -> Option<usize> {
         if self.tables.len() < TABLES_MAX {
             return Some(self.tables.len());
         }
-        let is_idle = |kept: &Kept<Table>| self.uses - kept.used_at >= IDLE_USES_MIN;
+        let is_idle = |entry: &CacheEntry<Table>| self.uses - entry.used_at >= IDLE_USES_MIN;
         self.tables.iter().position(is_idle)
     }
 }
@@ -99,38 +102,38 @@ mod tests {
     }
 
     /// Uses a key `times` times. Returns whether the last use had the key's own table.
-    fn has_table(keys: &mut Frequent<PublicKey>, number: usize, times: u64) -> bool {
+    fn has_table(cache: &mut TableCache<PublicKey>, number: usize, times: u64) -> bool {
         let mut table = None;
         for _ in 0..times {
-            table = keys.table_of(&key(number), |key| Some(*key));
+            table = cache.table_of(&key(number), |key| Some(*key));
         }
         table.inspect(|table| assert_eq!(**table, key(number))).is_some()
     }
 
     #[test]
     fn a_key_gets_its_table_only_after_enough_uses() {
-        let mut keys = Frequent::new(3);
-        assert!(!has_table(&mut keys, 0, 3));
-        assert!(has_table(&mut keys, 0, 1));
-        assert!(!has_table(&mut keys, 1, 1));
+        let mut cache = TableCache::new(3);
+        assert!(!has_table(&mut cache, 0, 3));
+        assert!(has_table(&mut cache, 0, 1));
+        assert!(!has_table(&mut cache, 1, 1));
     }
 
     #[test]
     fn many_keys_fill_a_bounded_memory_and_take_no_table_that_is_in_use() {
-        let mut keys = Frequent::new(3);
-        assert!(has_table(&mut keys, 0, 4));
+        let mut cache = TableCache::new(3);
+        assert!(has_table(&mut cache, 0, 4));
         for stranger in 1..5_000 {
-            has_table(&mut keys, stranger, 5);
-            assert!(has_table(&mut keys, 0, 1));
-            assert!(keys.tables.len() <= TABLES_MAX && keys.candidates.len() <= CANDIDATES_MAX);
+            has_table(&mut cache, stranger, 5);
+            assert!(has_table(&mut cache, 0, 1));
+            assert!(cache.tables.len() <= TABLES_MAX && cache.candidates.len() <= CANDIDATES_MAX);
         }
     }
 
     #[test]
     fn only_an_idle_table_makes_room_for_another() {
-        let mut keys = Frequent::new(3);
-        assert!((0..TABLES_MAX).all(|number| has_table(&mut keys, number, 4)));
-        assert!(!has_table(&mut keys, TABLES_MAX, 4));
-        assert!(has_table(&mut keys, TABLES_MAX, IDLE_USES_MIN));
+        let mut cache = TableCache::new(3);
+        assert!((0..TABLES_MAX).all(|number| has_table(&mut cache, number, 4)));
+        assert!(!has_table(&mut cache, TABLES_MAX, 4));
+        assert!(has_table(&mut cache, TABLES_MAX, IDLE_USES_MIN));
     }
 }
