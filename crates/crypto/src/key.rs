@@ -11,9 +11,9 @@ use curve25519_dalek::{
     edwards::{CompressedEdwardsY, EdwardsPoint},
     scalar::Scalar,
 };
-use ed25519_dalek::{Signer, SigningKey};
+use ed25519_dalek::{Signer, SigningKey, Verifier, VerifyingKey};
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
-use sha2::{Digest, Sha256, Sha512};
+use sha2::{Digest, Sha256};
 use std::fmt;
 use zeroize::Zeroizing;
 
@@ -124,38 +124,25 @@ impl PublicKey {
     /// It encodes `[S]B - [k]A` and compares the bytes with `R` (RFC 8032, section 5.1.7), so `R` must be canonical. `R` may
     /// have small order, as the profile allows. [`PublicKey::from_bytes`] has rejected unreduced and small-order keys.
     ///
+    /// `ed25519-dalek` does this, unless the key is used so often that it has a precomputed table. Both give the same verdict.
+    ///
     /// # Errors
     ///
     /// Fails if the signature is invalid or the key is not a curve point.
     pub fn verify(&self, message: &[u8], signature: &Signature) -> Result<(), SignatureVerificationError> {
         hook::run(Operation::Verify(&self.0, message, &signature.0), || {
-            let is_valid = self.accepts(message, signature, VerifyingTable::of(self).as_deref());
+            let is_valid = match VerifyingTable::of(self) {
+                Some(table) => table.accepts(message, signature),
+                None => self.accepts_without_table(message, signature),
+            };
             is_valid.then_some(()).ok_or(SignatureVerificationError)
         })
     }
 
-    /// The library's own verification does the same, but would add a second table of 7 KiB to the client's download.
-    pub(crate) fn accepts(
-        &self,
-        message: &[u8],
-        signature: &Signature,
-        table: Option<&VerifyingTable>,
-    ) -> bool {
+    pub(crate) fn accepts_without_table(&self, message: &[u8], signature: &Signature) -> bool {
         let signature = ed25519_dalek::Signature::from_bytes(&signature.0);
-        let hash = Sha512::new()
-            .chain_update(signature.r_bytes())
-            .chain_update(self.0)
-            .chain_update(message);
-        let challenge = Scalar::from_bytes_mod_order_wide(&hash.finalize().into());
-        // A `Signature` has a reduced `S`, so nothing is reduced here.
-        let response = Scalar::from_bytes_mod_order(*signature.s_bytes());
-        let expected = match table {
-            Some(table) => Some(table.combine(&response, &challenge)),
-            None => self
-                .point()
-                .map(|key| EdwardsPoint::mul_base(&response) - key * challenge),
-        };
-        expected.is_some_and(|point| point.compress().as_bytes() == signature.r_bytes())
+        // Not `verify_strict`: it rejects an `R` of small order, which the profile allows.
+        VerifyingKey::from_bytes(&self.0).is_ok_and(|key| key.verify(message, &signature).is_ok())
     }
 
     pub(crate) fn point(&self) -> Option<EdwardsPoint> {

@@ -6,15 +6,14 @@
 mod cache;
 mod fixed_base;
 
-use crate::key::PublicKey;
+use crate::key::{PublicKey, Signature};
 use cache::TableCache;
 use curve25519_dalek::{
-    constants::ED25519_BASEPOINT_POINT,
-    edwards::{EdwardsBasepointTable, EdwardsPoint},
-    scalar::Scalar,
+    constants::ED25519_BASEPOINT_POINT, edwards::EdwardsBasepointTable, scalar::Scalar,
     traits::BasepointTable,
 };
 use fixed_base::FixedBaseTable;
+use sha2::{Digest, Sha512};
 use std::{cell::RefCell, rc::Rc};
 use zeroize::Zeroizing;
 
@@ -31,8 +30,11 @@ thread_local! {
     static SEALING: RefCell<TableCache<SealingTable>> = const { RefCell::new(TableCache::new(AGREEMENTS_BEFORE_TABLE)) };
 }
 
-/// The multiples of one negated key, to verify its signatures. It takes 80 KiB.
-pub(crate) struct VerifyingTable(FixedBaseTable);
+/// Verifies the signatures of one key. It takes 80 KiB.
+pub(crate) struct VerifyingTable {
+    key: PublicKey,
+    negated_key: FixedBaseTable,
+}
 
 impl VerifyingTable {
     /// Counts a use of `key`, and returns its table if it has one.
@@ -41,12 +43,27 @@ impl VerifyingTable {
     }
 
     fn new(key: &PublicKey) -> Option<Self> {
-        Some(Self(FixedBaseTable::new(-key.point()?, 4)))
+        Some(Self {
+            key: *key,
+            negated_key: FixedBaseTable::new(-key.point()?, 4),
+        })
     }
 
-    /// `[S]B - [k]A`, for the response `S` and the challenge `k`.
-    pub(crate) fn combine(&self, response: &Scalar, challenge: &Scalar) -> EdwardsPoint {
-        BASE_POINT.with(|base| base.times(response)) + self.0.times(challenge)
+    /// Whether `R` is the encoding of `[S]B - [k]A`, for the response `S` and the challenge `k`.
+    ///
+    /// This must agree with `ed25519-dalek` on every input. Otherwise a member with this table and one without it could
+    /// disagree on whether a post is certified.
+    pub(crate) fn accepts(&self, message: &[u8], signature: &Signature) -> bool {
+        let signature = ed25519_dalek::Signature::from_bytes(signature.as_bytes());
+        let hash = Sha512::new()
+            .chain_update(signature.r_bytes())
+            .chain_update(self.key.as_bytes())
+            .chain_update(message);
+        let challenge = Scalar::from_bytes_mod_order_wide(&hash.finalize().into());
+        // A `Signature` has a reduced `S`, so nothing is reduced here.
+        let response = Scalar::from_bytes_mod_order(*signature.s_bytes());
+        let expected = BASE_POINT.with(|base| base.times(&response)) + self.negated_key.times(&challenge);
+        expected.compress().as_bytes() == signature.r_bytes()
     }
 }
 

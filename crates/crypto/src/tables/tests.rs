@@ -1,11 +1,9 @@
-//! Compares the tables with the library and with Wycheproof.
+//! Compares the tables with the dalek libraries and with Wycheproof.
 
 use super::*;
-use crate::{AgentKey, Signature, x25519};
-use curve25519_dalek::constants::EIGHT_TORSION;
-use ed25519_dalek::{Verifier, VerifyingKey};
+use crate::{AgentKey, x25519};
+use curve25519_dalek::{EdwardsPoint, constants::EIGHT_TORSION};
 use proptest::prelude::*;
-use sha2::{Digest, Sha512};
 use wycheproof::{TestResult, eddsa};
 
 /// A key with a part of small order, unless `torsion` is 0.
@@ -16,6 +14,61 @@ fn mixed_key(secret: &Scalar, torsion: usize) -> PublicKey {
 
 fn scalar() -> impl Strategy<Value = Scalar> {
     any::<[u8; 32]>().prop_map(Scalar::from_bytes_mod_order)
+}
+
+/// Signs with `point` as `R`, whether or not it is `[nonce]B`.
+fn sign_with_point(
+    key: &PublicKey,
+    secret: &Scalar,
+    nonce: &Scalar,
+    point: [u8; 32],
+    message: &[u8],
+) -> Signature {
+    let hash = Sha512::new()
+        .chain_update(point)
+        .chain_update(key.as_bytes())
+        .chain_update(message);
+    let response = nonce + Scalar::from_bytes_mod_order_wide(&hash.finalize().into()) * secret;
+    let signature = ed25519_dalek::Signature::from_components(point, response.to_bytes());
+    Signature::from_bytes(signature.to_bytes()).unwrap()
+}
+
+/// Verifies with the table and with `ed25519-dalek`. Panics if they disagree.
+fn verdict_of_both(table: &VerifyingTable, message: &[u8], signature: &Signature) -> bool {
+    let verdict = table.accepts(message, signature);
+    assert_eq!(
+        verdict,
+        table.key.accepts_without_table(message, signature),
+        "{signature:?} by {:?}",
+        table.key
+    );
+    verdict
+}
+
+/// A nonce of zero makes `R` a point of small order, where `verify_strict` would differ. With a part of small order in the
+/// key or in `R`, the cofactored equation would differ. The other sign bit makes two of the encodings non-canonical.
+#[test]
+fn a_table_and_dalek_agree_on_every_part_of_small_order() {
+    let secret = Scalar::from_bytes_mod_order([7; 32]);
+    for torsion in 0..8 {
+        let key = mixed_key(&secret, torsion);
+        let table = VerifyingTable::new(&key).unwrap();
+        for nonce in [Scalar::ZERO, Scalar::from_bytes_mod_order([9; 32])] {
+            let mut verdicts = Vec::new();
+            for small in EIGHT_TORSION {
+                let point = (EdwardsPoint::mul_base(&nonce) + small).compress().to_bytes();
+                let mut other_sign = point;
+                other_sign[31] ^= 0x80;
+                for message in 0..8 {
+                    verdicts.extend([point, other_sign].map(|point| {
+                        let signature = sign_with_point(&key, &secret, &nonce, point, &[message]);
+                        verdict_of_both(&table, &[message], &signature)
+                    }));
+                }
+            }
+            assert!(verdicts.contains(&true) && verdicts.contains(&false));
+        }
+    }
 }
 
 #[test]
@@ -31,7 +84,7 @@ fn wycheproof_agrees_on_every_signature() {
             let is_accepted = <[u8; 64]>::try_from(test.sig.as_ref())
                 .ok()
                 .and_then(|signature| Signature::from_bytes(signature).ok())
-                .is_some_and(|signature| key.accepts(&test.msg, &signature, Some(&table)));
+                .is_some_and(|signature| verdict_of_both(&table, &test.msg, &signature));
             assert_eq!(is_accepted, test.result == TestResult::Valid, "{}", test.tc_id);
             tests += 1;
         }
@@ -71,21 +124,14 @@ fn a_key_in_frequent_use_gets_both_tables() {
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(64))]
 
-    /// With a part of small order in the key or in `R`, the equation holds only for some messages.
+    /// Half of all `noise` is no curve point.
     #[test]
-    fn a_key_accepts_exactly_what_the_library_accepts_with_and_without_its_table(secret in scalar(), nonce in scalar(), torsion in 0_usize..8) {
+    fn a_table_and_dalek_agree_on_random_keys(secret in scalar(), nonce in scalar(), torsion in 0_usize..8, noise: [u8; 32], message: Vec<u8>) {
         let key = mixed_key(&secret, torsion);
-        let (table, library) = (VerifyingTable::new(&key).unwrap(), VerifyingKey::from_bytes(key.as_bytes()).unwrap());
-        for (message, small) in EIGHT_TORSION.iter().enumerate() {
-            let message = message.to_le_bytes();
-            let point = (EdwardsPoint::mul_base(&nonce) + small).compress().to_bytes();
-            let hash = Sha512::new().chain_update(point).chain_update(key.as_bytes()).chain_update(message);
-            let response = nonce + Scalar::from_bytes_mod_order_wide(&hash.finalize().into()) * secret;
-            let signature = ed25519_dalek::Signature::from_components(point, response.to_bytes());
-            let ours = Signature::from_bytes(signature.to_bytes()).unwrap();
-            for table in [Some(&table), None] {
-                prop_assert_eq!(key.accepts(&message, &ours, table), library.verify(&message, &signature).is_ok());
-            }
+        let table = VerifyingTable::new(&key).unwrap();
+        let points = EIGHT_TORSION.map(|small| (EdwardsPoint::mul_base(&nonce) + small).compress().to_bytes());
+        for point in points.into_iter().chain([noise]) {
+            verdict_of_both(&table, &message, &sign_with_point(&key, &secret, &nonce, point, &message));
         }
     }
 
