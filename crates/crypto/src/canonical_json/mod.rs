@@ -1,17 +1,15 @@
 //! Canonical JSON (RFC 8785, JCS): each value has one encoding, and `decode` rejects all others.
 //!
-//! The encoder sorts members in UTF-16 order and prints numbers as ECMAScript prints doubles. It is tested against the
-//! RFC's vectors (`rfc8785.rs`) and another implementation. The decoder encodes the parsed value again and compares the
-//! bytes. That one check rejects duplicate names, whitespace, `1.0` and integers that a double cannot represent.
+//! `serde_jcs` encodes: it sorts members in UTF-16 order and prints numbers as ECMAScript prints doubles. Strict decoding
+//! is ours: [`decode`] encodes the parsed value again and compares the bytes. That one check rejects duplicate names,
+//! whitespace, `1.0` and integers that a double cannot represent.
 
-mod encoder;
 mod layout_parser;
 mod tree;
 
 pub(crate) use self::layout_parser::{LayoutError, LayoutParser};
 pub use self::tree::from_tree;
 
-use self::encoder::Encoder;
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 
 /// Maximum nesting depth of this layer's artifacts. The root container counts as one level, a scalar as none.
@@ -42,10 +40,14 @@ impl Limits {
 
 /// Encodes `value` as canonical JSON.
 ///
+/// Do not give `T` a float field, or two members of one name. `serde_jcs` reports neither mistake: inside a container it
+/// writes NaN and infinity as `null`, and it keeps only the last of the two members. A [`serde_json::Value`] can contain
+/// neither. Encoding recurses for each level, so the caller must limit the depth.
+///
 /// # Panics
 ///
-/// If `value` has no JSON form: a non-string or duplicate member name, a non-finite number, an enum variant with
-/// content, or a failing `Serialize`. Our types have none of these; use [`try_encode`] for a type that might.
+/// If `value` has no JSON form: it is a non-finite number, a map's key cannot be written as a string, or `Serialize` fails.
+/// Our types have none of these; use [`try_encode`] for a type that might.
 pub fn encode<T: Serialize + ?Sized>(value: &T) -> Vec<u8> {
     try_encode(value).expect("the value has a JSON form")
 }
@@ -56,7 +58,14 @@ pub fn encode<T: Serialize + ?Sized>(value: &T) -> Vec<u8> {
 ///
 /// [`CanonicalJsonError::NoJsonForm`] where [`encode`] panics.
 pub fn try_encode<T: Serialize + ?Sized>(value: &T) -> Result<Vec<u8>, CanonicalJsonError> {
-    Encoder::encode(value).map_err(|error| CanonicalJsonError::NoJsonForm { message: error.0 })
+    serde_jcs::to_vec(value).map_err(no_json_form)
+}
+
+// Not a closure, which would be compiled again for each `T`.
+fn no_json_form(error: serde_json::Error) -> CanonicalJsonError {
+    CanonicalJsonError::NoJsonForm {
+        message: error.to_string(),
+    }
 }
 
 /// Reads JSON in any spelling, such as a stored row or an argument from the host. Use [`decode`] for bytes from other

@@ -244,15 +244,28 @@ fn reading_any_spelling_has_a_depth_limit_too() {
 fn a_value_without_a_json_form_is_an_error_of_try_encode() {
     let has_none = |encoded| matches!(encoded, Err(CanonicalJsonError::NoJsonForm { .. }));
     assert!(has_none(try_encode(&f64::NAN)));
-    assert!(has_none(try_encode(&[1.0, f64::INFINITY])));
-    assert!(has_none(try_encode(&std::collections::BTreeMap::from([(1, 2)]))));
-    let twice = ["b", "a", "b"].map(|name| (name.to_owned(), Value::Null));
-    assert!(has_none(try_encode(&Members(twice.to_vec()))));
+    assert!(has_none(try_encode(&std::collections::BTreeMap::from([(
+        [1],
+        2
+    )]))));
+}
+
+// `serde_jcs` would write such a number as `null`, so it must never get one.
+#[test]
+fn no_spelling_is_read_as_a_number_that_is_not_finite() {
+    for text in [
+        "[1e400]",
+        r#"{"a":-1e400}"#,
+        "[NaN]",
+        &format!("[{}]", "9".repeat(400)),
+    ] {
+        assert!(read::<Value>(text.as_bytes()).is_err(), "{text}");
+    }
 }
 
 /// An object that serializes its members in the given order.
 #[derive(Debug)]
-struct Members(Vec<(String, Value)>);
+struct Members(Vec<(String, u8)>);
 
 impl Serialize for Members {
     fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
@@ -280,11 +293,12 @@ fn json() -> impl Strategy<Value = Value> {
 }
 
 /// Members in any order, with names that UTF-8 and UTF-16 order differently and names that need escapes.
-fn members() -> impl Strategy<Value = Vec<(String, Value)>> {
+fn members() -> impl Strategy<Value = Vec<(String, u8)>> {
     let letter = proptest::sample::select(vec![
         'a',
         'b',
         '1',
+        ' ',
         '"',
         '\\',
         '\n',
@@ -296,7 +310,7 @@ fn members() -> impl Strategy<Value = Vec<(String, Value)>> {
     ]);
     let name =
         proptest::collection::vec(letter, 0..3).prop_map(|letters| letters.into_iter().collect::<String>());
-    proptest::collection::hash_map(name, json(), 0..8).prop_map(|members| members.into_iter().collect())
+    proptest::collection::hash_map(name, any::<u8>(), 0..8).prop_map(|members| members.into_iter().collect())
 }
 
 proptest! {
@@ -308,14 +322,11 @@ proptest! {
     }
 
     #[test]
-    fn the_encoder_writes_what_another_implementation_writes(value in json()) {
-        prop_assert_eq!(encode(&value), serde_jcs::to_vec(&value).unwrap());
-    }
-
-    #[test]
     fn members_are_put_in_order_whatever_order_they_come_in(members in members()) {
-        let sorted: serde_json::Map<String, Value> = members.iter().cloned().collect();
-        prop_assert_eq!(encode(&Members(members)), serde_jcs::to_vec(&sorted).unwrap());
+        let mut sorted = members.clone();
+        sorted.sort_by(|(one, _), (other, _)| one.encode_utf16().cmp(other.encode_utf16()));
+        // `serde_json` writes the members in the order in which it gets them.
+        prop_assert_eq!(encode(&Members(members)), serde_json::to_vec(&Members(sorted)).unwrap());
     }
 
     #[test]

@@ -134,7 +134,7 @@ impl World {
             let other = if key.starts_with('A') { "B" } else { "A" };
             body["recipients"][index]["encrypted_key"] = format!("{other}{}", &key[1..]).into();
         }
-        let body = serde_jcs::to_vec(&body).expect("a body");
+        let body = conclave_crypto::canonical_json::encode(&body);
         SignedMessage::sign(
             card,
             key,
