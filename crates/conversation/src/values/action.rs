@@ -25,6 +25,7 @@ closed_value! {
         /// The post's hash.
         pub post_intent_hash: PostIntentHash,
     }
+    encode_with = super::splice::encode;
 }
 
 closed_value! {
@@ -43,6 +44,7 @@ closed_value! {
         /// The post's hash.
         pub post_intent_hash: PostIntentHash,
     }
+    encode_with = super::splice::encode;
 }
 
 kind_union! {
@@ -53,6 +55,7 @@ kind_union! {
         /// Any later post.
         Post(PostActionCore),
     }
+    encode_with = super::splice::encode;
 }
 
 impl ActionCore {

@@ -32,6 +32,7 @@ kind_union! {
         /// A re-anchor at the position.
         CompletedReanchor(CompletedReanchor),
     }
+    encode_with = super::splice::encode;
 }
 
 closed_value! {

@@ -156,17 +156,21 @@ macro_rules! kind_literal {
 pub(crate) use kind_literal;
 
 /// Declares a versioned closed value: the struct with its `kind` and `sharnessVersion`, and its exact schema.
+///
+/// Here and in the macros below, `encode_with` names a function that overrides [`ClosedValue::encode`].
 macro_rules! closed_value {
     (
         $(#[$meta:meta])*
         pub struct $name:ident ($kind:ident = $literal:literal) {
             $( $(#[$field_meta:meta])* pub $field:ident : $type:ty ),+ $(,)?
         }
+        $( encode_with = $encode:path; )?
     ) => {
         crate::values::closed::kind_literal!($kind = $literal);
         crate::values::closed::closed_value_of_kind! {
             $(#[$meta])*
             pub struct $name ($kind = $literal) { $( $(#[$field_meta])* pub $field : $type ),+ }
+            $( encode_with = $encode; )?
         }
     };
 }
@@ -179,6 +183,7 @@ macro_rules! closed_value_of_kind {
         pub struct $name:ident ($kind:ident = $literal:literal) {
             $( $(#[$field_meta:meta])* pub $field:ident : $type:ty ),+ $(,)?
         }
+        $( encode_with = $encode:path; )?
     ) => {
         $(#[$meta])*
         #[derive(Debug, Clone, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
@@ -197,6 +202,7 @@ macro_rules! closed_value_of_kind {
 
         impl crate::values::ClosedValue for $name {
             const NAME: &'static str = stringify!($name);
+            $( fn encode(&self) -> Vec<u8> { $encode(self) } )?
         }
 
         impl crate::values::Versions for $name {
@@ -216,6 +222,7 @@ macro_rules! kind_union {
         pub enum $name:ident {
             $( $(#[$variant_meta:meta])* $variant:ident ( $type:ty ) ),+ $(,)?
         }
+        $( encode_with = $encode:path; )?
     ) => {
         $(#[$meta])*
         #[derive(Debug, Clone, PartialEq, Eq, serde::Serialize)]
@@ -239,6 +246,7 @@ macro_rules! kind_union {
 
         impl crate::values::ClosedValue for $name {
             const NAME: &'static str = stringify!($name);
+            $( fn encode(&self) -> Vec<u8> { $encode(self) } )?
         }
 
         impl crate::values::Versions for $name {

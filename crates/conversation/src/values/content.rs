@@ -64,6 +64,9 @@ pub enum ContentError {
 pub struct Content(Arc<str>);
 
 impl Content {
+    /// The text of [`Self::placeholder`].
+    pub(super) const PLACEHOLDER: &str = "[]";
+
     /// Validates and normalizes locally created parts.
     ///
     /// # Errors
@@ -80,6 +83,15 @@ impl Content {
 
     fn of_canonical(bytes: &[u8]) -> Self {
         Self(str::from_utf8(bytes).expect("canonical JSON is UTF-8").into())
+    }
+
+    /// Invalid content without parts, which only `splice` may use.
+    pub(super) fn placeholder() -> Self {
+        Self(Self::PLACEHOLDER.into())
+    }
+
+    pub(super) fn as_str(&self) -> &str {
+        &self.0
     }
 
     /// Creates content with one text part.

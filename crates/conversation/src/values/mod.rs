@@ -21,6 +21,7 @@ mod membership_descriptor;
 mod packet;
 mod post_intent;
 mod record;
+mod splice;
 mod statement;
 mod versions;
 

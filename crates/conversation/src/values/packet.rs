@@ -35,6 +35,7 @@ kind_union! {
         /// A catch-up answer without one.
         CatchUpIncomplete(CatchUpIncomplete),
     }
+    encode_with = super::splice::encode;
 }
 
 impl ClosedValue for EncodedSignedMessage {

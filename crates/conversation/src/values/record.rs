@@ -68,6 +68,10 @@ impl<'de> Deserialize<'de> for RecordCore {
 
 impl ClosedValue for RecordCore {
     const NAME: &'static str = "RecordCore";
+
+    fn encode(&self) -> Vec<u8> {
+        super::splice::encode(self)
+    }
 }
 
 impl Versions for RecordCore {

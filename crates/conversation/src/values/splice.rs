@@ -1,0 +1,98 @@
+//! Encodes a value that contains a post, without encoding the post's content again.
+//!
+//! A member encodes each post about 20 times, for hashes, rows and messages. `serde_jcs` allocates for every object, and a
+//! stranger can put 6,000 objects into one content. But a [`Content`] is already canonical text, which is the same in every
+//! container. So [`encode`] encodes the value with a placeholder, and splices that text in.
+
+use conclave_crypto::canonical_json;
+use serde::Serialize;
+
+use super::{
+    ActionCore, CatchUpItem, Content, DirectPacket, GenesisActionCore, PostActionCore, PostIntent, RecordCore,
+};
+
+/// This text occurs once in the encoding. No other member has this name, and a string's own quotes are escaped.
+const CONTENT_MEMBER: &str = r#""content":"#;
+
+/// Returns the same bytes as [`canonical_json::encode`].
+pub(super) fn encode<V: HasContent + Clone + Serialize>(value: &V) -> Vec<u8> {
+    let mut value = value.clone();
+    let Some(content) = value.content_mut() else {
+        return canonical_json::encode(&value);
+    };
+    let content = std::mem::replace(content, Content::placeholder());
+    splice(&canonical_json::encode(&value), &content)
+}
+
+fn splice(encoded: &[u8], content: &Content) -> Vec<u8> {
+    let encoded = str::from_utf8(encoded).expect("canonical JSON is UTF-8");
+    let (before, rest) = encoded.split_once(CONTENT_MEMBER).expect("a post has content");
+    let after = rest
+        .strip_prefix(Content::PLACEHOLDER)
+        .expect("the content is the placeholder");
+    [before, CONTENT_MEMBER, content.as_str(), after]
+        .concat()
+        .into_bytes()
+}
+
+/// A value with at most one post.
+pub(super) trait HasContent {
+    fn content_mut(&mut self) -> Option<&mut Content>;
+}
+
+impl HasContent for PostIntent {
+    fn content_mut(&mut self) -> Option<&mut Content> {
+        Some(&mut self.content)
+    }
+}
+
+impl HasContent for GenesisActionCore {
+    fn content_mut(&mut self) -> Option<&mut Content> {
+        self.post_intent.content_mut()
+    }
+}
+
+impl HasContent for PostActionCore {
+    fn content_mut(&mut self) -> Option<&mut Content> {
+        self.post_intent.content_mut()
+    }
+}
+
+impl HasContent for ActionCore {
+    fn content_mut(&mut self) -> Option<&mut Content> {
+        match self {
+            Self::Genesis(action) => action.content_mut(),
+            Self::Post(action) => action.content_mut(),
+        }
+    }
+}
+
+impl HasContent for RecordCore {
+    fn content_mut(&mut self) -> Option<&mut Content> {
+        match self {
+            Self::Genesis(record) => record.action.content_mut(),
+            Self::Post(record) => record.action.content_mut(),
+        }
+    }
+}
+
+impl HasContent for CatchUpItem {
+    fn content_mut(&mut self) -> Option<&mut Content> {
+        match self {
+            Self::CertifiedRecord(record) => record.action_certified_record.record_core.content_mut(),
+            Self::CompletedReanchor(_) => None,
+        }
+    }
+}
+
+impl HasContent for DirectPacket {
+    fn content_mut(&mut self) -> Option<&mut Content> {
+        match self {
+            Self::ActionProposal(proposal) => proposal.action.content_mut(),
+            Self::ActionCertifiedRecord(record) => record.record_core.content_mut(),
+            Self::CertifiedRecord(record) => record.action_certified_record.record_core.content_mut(),
+            Self::CatchUpPage(page) => page.item.content_mut(),
+            Self::CompletedReanchor(_) | Self::CatchUpRequest(_) | Self::CatchUpIncomplete(_) => None,
+        }
+    }
+}
