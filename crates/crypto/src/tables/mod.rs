@@ -1,4 +1,4 @@
-//! Precomputed multiples of the public keys that this thread uses most. They halve the time of verifying and of sealing,
+//! Precomputed multiples of the public keys that this thread uses most. They speed up verifying and sealing,
 //! and change no result (decision 0053).
 //!
 //! The tables are the only state in this crate. They contain only public values, and take at most 4.6 MiB.
@@ -17,7 +17,7 @@ use sha2::{Digest, Sha512};
 use std::{cell::RefCell, rc::Rc};
 use zeroize::Zeroizing;
 
-/// A table takes as long as two verifications. So keys that are never used again cost at most an eighth more.
+/// A table takes as long as a few verifications. So keys that are never used again cost only a fraction more.
 const VERIFICATIONS_BEFORE_TABLE: u32 = 16;
 /// A table takes as long as 16 agreements. So keys that are never used again cost at most half as much more.
 const AGREEMENTS_BEFORE_TABLE: u32 = 32;
