@@ -82,7 +82,7 @@ export function storesInPage() {
       return { version, stores };
     },
     /**
-     * Returns the texts in one table of an agent's store, with the recent changes that have not reached the table yet.
+     * Returns the texts in one table of an agent's store, with the journal's changes that have not reached the table yet.
      * @param {string} name @param {string} table @returns {Promise<string[]>}
      */
     async rows(name, table) {

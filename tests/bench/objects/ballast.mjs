@@ -27,7 +27,7 @@ function template(text, names) {
   };
 }
 
-/** A closed store still has recent changes that are not in their tables. This moves them there. */
+/** A closed store still has changes in its journal that are not in their tables. This moves them there. */
 function flush(database) {
   const run = (statement, ...values) => database.prepare(statement).all(...values);
   for (const { value } of run(`SELECT value FROM "${PREFIX}recent_changes"`))

@@ -159,7 +159,7 @@ export class Agent extends AgentObject {
     );
     const parts = found.toArray().map(({ key }) => new TextDecoder().decode(key).slice(1, -1).split("\0\x02"));
     const places = new Set(parts.map((key) => JSON.stringify([table, ...key])));
-    // A closed store still has recent changes that are not in their tables. A line without a row is a deletion.
+    // A closed store still has changes in its journal that are not in their tables. A line without a row is a deletion.
     for (const { value } of this.ctx.storage.sql.exec(`SELECT value FROM ${tableOf("recent_changes")}`))
       for (const [place, row] of new TextDecoder()
         .decode(value)

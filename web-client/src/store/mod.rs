@@ -19,7 +19,9 @@ pub(crate) mod suite;
 use std::cell::{Cell, RefCell};
 use std::rc::Rc;
 
-use conclave_conversation::store::{Flush, Key, LiveRows, Outcome, Read, Snapshot, Table, Transition, Write};
+use conclave_conversation::store::{
+    Flush, Journal, Key, LiveRows, MirroredRows, Outcome, Read, Snapshot, Table, Transition, Write,
+};
 use futures_channel::mpsc::UnboundedReceiver;
 
 pub(crate) use connection::host_failure;
@@ -42,7 +44,7 @@ pub(crate) struct HostStore {
     name: String,
     connection: Connection,
     /// Empty until [`load`](Self::load). Shared with the transaction that decides a batch.
-    live: Rc<RefCell<LiveRows>>,
+    live: Rc<RefCell<Box<dyn LiveRows>>>,
     unverified_since: Option<u32>,
     was_started: Cell<bool>,
 }
@@ -94,16 +96,16 @@ impl HostStore {
     /// Reads the engine's rows except the certified records, and keeps a copy. Call it before the first batch.
     pub(crate) async fn load(&self) -> Result<Snapshot, StoreFailure> {
         let mut tables = Table::ALL.map(Table::name).to_vec();
-        let recent = Table::RecentChanges.name();
+        let journal = Table::Journal.name();
         tables.retain(|table| {
-            ![recent, Table::CertifiedRecords.name(), Table::Summaries.name()].contains(table)
+            ![journal, Table::CertifiedRecords.name(), Table::Summaries.name()].contains(table)
         });
         // Each table is read in its own transaction. The fence comes first, so that it shows any commit made meanwhile.
-        let mut read = read_tables(&self.connection, vec![recent]).await?;
+        let mut read = read_tables(&self.connection, vec![journal]).await?;
         read.extend(read_tables(&self.connection, tables).await?);
-        let live = LiveRows::new(snapshot_of(read))?;
+        let live = MirroredRows::new(snapshot_of(read))?;
         let rows = live.rows().clone();
-        self.live.replace(live);
+        self.live.replace(Box::new(live));
         Ok(rows)
     }
 
@@ -117,7 +119,7 @@ impl HostStore {
         self.commit(transitions, Flush::WhenDue).await
     }
 
-    /// Moves the recent changes into their tables, so that a closed store can be read table by table.
+    /// Flushes the journal to the tables, so that a closed store can be read table by table.
     pub(crate) async fn flush(&self) -> Result<(), StoreFailure> {
         if self.live.borrow().needs_last_flush() {
             self.commit(Vec::new(), Flush::Now).await?;
@@ -146,14 +148,14 @@ impl HostStore {
 
     /// Runs `reads` on the database, in one transaction. The result has their rows, and may have others.
     pub(crate) async fn read(&self, mut reads: Vec<Read>) -> Result<Snapshot, StoreFailure> {
-        // The recent changes in memory will not do: a commit may move them into their tables before the answer arrives.
-        reads.push(LiveRows::recent_read());
+        // The journal in memory will not do: a commit may flush it before the answer arrives.
+        reads.push(Journal::lookup());
         let lookups = reads.iter().map(lookup).collect();
         let answers = self
             .connection
             .answers(&Table::ALL.map(Table::name), lookups)
             .await?;
-        Ok(LiveRows::new(found(&reads, answers))?.into_rows())
+        Ok(MirroredRows::new(found(&reads, answers))?.into_rows())
     }
 
     /// Closes the connection after its running transactions finish. Later calls fail with `closed`.

@@ -10,7 +10,9 @@ use conclave_conversation::store::opening::{
     Backup, Found, FoundTables, Opening, OpeningRefusal, judge, judge_restore,
 };
 use conclave_conversation::store::rows::IdentityBindingRow;
-use conclave_conversation::store::{Flush, Key, LiveRows, Row as _, SchemaRow, Snapshot, Table};
+use conclave_conversation::store::{
+    Flush, Key, LiveRows, MirroredRows, Row as _, SchemaRow, Snapshot, Table,
+};
 use conclave_crypto::randomness::random_array;
 use conclave_crypto::{WireVersions, base64url};
 use futures_util::future::try_join_all;
@@ -191,10 +193,10 @@ pub(crate) async fn inspect(name: &str) -> Result<&'static str, StoreFailure> {
 async fn upgrade(name: &str, from: u32, (connection, _): Watched) -> Result<Watched, StoreFailure> {
     let rows = read_all(&connection).await?;
     let tables = snapshot_of(rows.clone());
-    let live = LiveRows::new(tables.clone())?;
+    let live = MirroredRows::new(tables.clone())?;
     admit_outbox(live.rows(), &WireVersions::live()).map_err(|error| StoreFailure::from(&error))?;
     back_up(name, rows).await?;
-    // A migration writes to the tables, where no recent change may hide its rows.
+    // A migration writes to the tables, where the journal must not hide its rows.
     let flushed = live.decide(&[], &tables, Flush::Now);
     let (_, mut writes) = flushed.map_err(|(index, refusal)| StoreFailure::Refused { index, refusal })?;
     let migrated = layouts().migrate(live.rows(), from);

@@ -2,7 +2,7 @@
 
 use std::rc::Rc;
 
-use conclave_conversation::store::{Key, LiveRows, Page, Read, Snapshot, Source, Table, Unreadable};
+use conclave_conversation::store::{Key, Page, Read, ReadThroughRows, Snapshot, Source, Table, Unreadable};
 
 use super::requests::{Lookup, Rows};
 use super::{HostStore, LOCAL, StoreFailure, found, lookup};
@@ -16,10 +16,11 @@ impl HostStore {
         self.connection.answers_at_once()
     }
 
-    /// Takes the place of [`load`](Self::load): keeps only the recent changes in memory.
+    /// A lazy engine needs this instead of [`load`](Self::load). It keeps only the journal in memory.
     pub(crate) fn source(self: &Rc<Self>) -> Result<HostSource, StoreFailure> {
-        let recent = [Read::Prefix(Table::RecentChanges, Key::default())];
-        self.live.replace(LiveRows::in_database(self.read_now(&recent)?)?);
+        let journal = [Read::Prefix(Table::Journal, Key::default())];
+        let live = ReadThroughRows::new(self.read_now(&journal)?)?;
+        self.live.replace(Box::new(live));
         Ok(HostSource(Rc::clone(self)))
     }
 
@@ -44,7 +45,7 @@ impl HostStore {
 impl Source for HostSource {
     fn read(&self, reads: &[Read]) -> Result<Snapshot, Unreadable> {
         let found = self.0.read_now(reads).map_err(unreadable)?;
-        Ok(self.0.live.borrow().complete(reads, found))
+        Ok(self.0.live.borrow().journal().overlay(reads, found))
     }
 
     fn page(&self, table: Table, after: &Key, rows_max: u32) -> Result<Page, Unreadable> {
@@ -55,7 +56,8 @@ impl Source for HostSource {
             .0
             .live
             .borrow()
-            .complete_page(table, after, rows_max, rows.map_err(unreadable)?))
+            .journal()
+            .overlay_page(table, after, rows_max, rows.map_err(unreadable)?))
     }
 }
 

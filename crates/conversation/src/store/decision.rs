@@ -25,7 +25,7 @@ pub enum Write {
 
 impl Write {
     /// The table and the key of the row.
-    pub fn place(&self) -> (Table, &Key) {
+    pub fn target(&self) -> (Table, &Key) {
         let (Write::Put { table, key, .. } | Write::Delete { table, key }) = self;
         (*table, key)
     }

@@ -2,7 +2,7 @@
 //!
 //! Tables are plain keys and rows, and every change is a [`Transition`]. A transition lists the rows it needs
 //! ([`Transition::reads`]) and computes its writes from those rows alone ([`Transition::decide`]). [`LiveRows`] answers
-//! those reads from memory, and turns a batch into the few writes of one transaction. All of that is pure, so every
+//! those reads, and turns a batch into the few writes of one transaction. All of that is pure, so every
 //! store follows the same rules: the client's database, and the tests' `MemoryStore`.
 //!
 //! This module checks no signatures or hashes. `crate::engine` verifies rows at startup and writes only verified
@@ -17,7 +17,6 @@ mod live;
 pub mod migration;
 pub mod opening;
 mod read;
-mod recent;
 pub mod rows;
 mod schema;
 mod snapshot;
@@ -27,7 +26,7 @@ pub mod transition;
 
 pub use decision::{Decision, Outcome, Refusal, Write};
 pub use key::{Key, KeyPart};
-pub use live::{Commit, Flush, LiveRows};
+pub use live::{Commit, Decided, Flush, Journal, LiveRows, MirroredRows, ReadThroughRows};
 pub use read::{Read, ReadSet};
 pub use row::{Corruption, Row};
 pub use schema::SchemaRow;

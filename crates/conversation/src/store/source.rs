@@ -2,8 +2,8 @@
 
 use super::{Key, Read, Snapshot, Table};
 
-/// A store that can be read without waiting, such as a Durable Object's. It shows what is committed, with the recent
-/// changes: see [`LiveRows::complete`](super::LiveRows::complete).
+/// A store that can be read without waiting, such as a Durable Object's. It shows what is committed, with the changes
+/// in the journal: see [`Journal::overlay`](super::Journal::overlay).
 pub trait Source {
     /// Returns the rows that match these reads, and no others.
     ///

@@ -63,12 +63,12 @@ tables! {
     Summaries = "summaries",
     /// The next number of each sequence.
     Sequences = "sequences",
-    /// The changes that are not in their own tables yet, and the number of commits. Only `LiveRows` uses it.
-    RecentChanges = "recent_changes",
+    /// The changes that are not in their own tables yet, and the number of commits. The stored name is an older word.
+    Journal = "recent_changes",
 }
 
 impl Table {
-    /// Whether most rows are replaced or deleted within a post, so that their changes wait in [`Table::RecentChanges`].
+    /// Whether most rows are replaced or deleted within a post, so that their changes wait in [`Table::Journal`].
     /// The rows of such a table must be text without line breaks.
     pub(super) const fn is_short_lived(self) -> bool {
         matches!(

@@ -3,7 +3,8 @@
 use std::sync::{Arc, Mutex, PoisonError};
 
 use crate::store::{
-    Flush, Key, LiveRows, Outcome, Page, Read, Refusal, Snapshot, Source, Table, Transition, Unreadable,
+    Flush, Journal, Key, LiveRows, MirroredRows, Outcome, Page, Read, ReadThroughRows, Refusal, Snapshot,
+    Source, Table, Transition, Unreadable,
 };
 
 /// An in-memory store. Clones share their content, like two handles on one database. To simulate a crash and restart,
@@ -17,14 +18,14 @@ pub struct MemoryStore {
 struct Content {
     /// What a database would hold.
     tables: Snapshot,
-    live: LiveRows,
+    live: Box<dyn LiveRows>,
     failpoint: Option<Failpoint>,
 }
 
 impl Content {
     fn new(tables: Snapshot) -> Self {
         Content {
-            live: present(tables.clone()),
+            live: Box::new(present(tables.clone())),
             tables,
             failpoint: None,
         }
@@ -40,8 +41,8 @@ impl Content {
     }
 }
 
-fn present(tables: Snapshot) -> LiveRows {
-    LiveRows::new(tables).expect("well-formed recent changes")
+fn present(tables: Snapshot) -> MirroredRows {
+    MirroredRows::new(tables).expect("a well-formed journal")
 }
 
 /// A fault to inject into the next commit.
@@ -83,8 +84,8 @@ impl MemoryStore {
     /// Keeps no rows in memory from now on, as a Durable Object's store, and returns what a lazy engine reads.
     pub fn source(&self) -> Box<dyn Source> {
         let mut content = self.lock();
-        let recent = content.find(&[Read::Prefix(Table::RecentChanges, Key::default())]);
-        content.live = LiveRows::in_database(recent).expect("well-formed recent changes");
+        let journal = content.find(&[Read::Prefix(Table::Journal, Key::default())]);
+        content.live = Box::new(ReadThroughRows::new(journal).expect("a well-formed journal"));
         Box::new(self.clone())
     }
 
@@ -131,7 +132,7 @@ impl MemoryStore {
 
     /// The keys and bytes that answer one read.
     pub fn rows(&self, read: &Read) -> Vec<(Key, Vec<u8>)> {
-        let found = self.lock().find(&[read.clone(), LiveRows::recent_read()]);
+        let found = self.lock().find(&[read.clone(), Journal::lookup()]);
         present(found).rows().read(read)
     }
 
@@ -164,7 +165,7 @@ impl MemoryStore {
 impl Source for MemoryStore {
     fn read(&self, reads: &[Read]) -> Result<Snapshot, Unreadable> {
         let content = self.lock();
-        Ok(content.live.complete(reads, content.find(reads)))
+        Ok(content.live.journal().overlay(reads, content.find(reads)))
     }
 
     fn page(&self, table: Table, after: &Key, rows_max: u32) -> Result<Page, Unreadable> {
@@ -173,7 +174,10 @@ impl Source for MemoryStore {
         let rows = later
             .take(rows_max as usize)
             .map(|(key, bytes)| (key.clone(), bytes.clone()));
-        Ok(content.live.complete_page(table, after, rows_max, rows.collect()))
+        Ok(content
+            .live
+            .journal()
+            .overlay_page(table, after, rows_max, rows.collect()))
     }
 }
 

@@ -5,7 +5,7 @@ use conclave_conversation::store::migration::Layouts;
 use conclave_conversation::store::rows::{
     CertifiedRecordRow, OutboundRow, Sequence, SequenceRow, TransportCursorRow,
 };
-use conclave_conversation::store::{Key, KeyPart, LiveRows, Row, SchemaRow, Snapshot, Table};
+use conclave_conversation::store::{Key, KeyPart, MirroredRows, Row, SchemaRow, Snapshot, Table};
 use conclave_conversation::test_support::{NEXT_LAYOUTS, SECOND_VERSION};
 use conclave_crypto::randomness::SeededRandomness;
 use conclave_crypto::{AgentKey, EncodedAgentCard, PublicJwk, WireVersions, base64url};
@@ -31,7 +31,7 @@ fn recorded() -> (Snapshot, Vec<(String, String)>) {
             }
         }
     }
-    (LiveRows::new(rows).unwrap().into_rows(), own)
+    (MirroredRows::new(rows).unwrap().into_rows(), own)
 }
 
 fn part(value: &Value) -> KeyPart {

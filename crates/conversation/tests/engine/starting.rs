@@ -185,7 +185,7 @@ fn a_row_that_a_certified_record_has_replaced_refuses_the_start() {
         unfolded.rows::<StagedRecordRow>().unwrap()[0].put(),
         unfolded.rows::<EvidenceRow>().unwrap()[0].put(),
     ] {
-        let (mut rows, table) = (store.snapshot(), write.place().0);
+        let (mut rows, table) = (store.snapshot(), write.target().0);
         rows.apply(&[write]);
         assert_eq!(refused_at(&world.members[0].local(), &rows), table);
     }

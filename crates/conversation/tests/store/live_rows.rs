@@ -2,7 +2,9 @@
 
 use conclave_conversation::store::rows::OutboundRow;
 use conclave_conversation::store::transition::{BeginOutbound, CompleteOutbound, Enqueue, MergeEvidence};
-use conclave_conversation::store::{Flush, Key, LiveRows, Refusal, Snapshot, Table, Transition, Write};
+use conclave_conversation::store::{
+    Flush, Key, LiveRows, MirroredRows, Refusal, Snapshot, Table, Transition, Write,
+};
 use conclave_conversation::test_support::sample_rows::*;
 use proptest::prelude::*;
 
@@ -10,11 +12,11 @@ use proptest::prelude::*;
 #[derive(Clone, Default)]
 struct Database {
     tables: Snapshot,
-    live: LiveRows,
+    live: MirroredRows,
 }
 
 impl Database {
-    /// A database with one certified record, and no recent changes.
+    /// A database with one certified record, and an empty journal.
     fn new() -> Self {
         let mut database = Database::default();
         database.commit(&certified_genesis(), Flush::Now);
@@ -26,14 +28,14 @@ impl Database {
         let (commit, writes) = self.live.decide(batch, &self.tables, flush).unwrap();
         self.tables.apply(&writes);
         self.live.apply(commit);
-        writes.iter().map(|write| write.place().0).collect()
+        writes.iter().map(|write| write.target().0).collect()
     }
 
     fn restart(&mut self) {
         let mut tables = self.tables.clone();
         let records = self.tables.keys(Table::CertifiedRecords);
         records.for_each(|key| drop(tables.remove(Table::CertifiedRecords, key)));
-        self.live = LiveRows::new(tables).unwrap();
+        self.live = MirroredRows::new(tables).unwrap();
     }
 
     fn stored_envelopes(&self) -> usize {
@@ -73,14 +75,14 @@ fn each_commit_of_a_post_writes_two_rows_and_only_its_record_reaches_another_tab
         enqueuing(1).into(),
     ];
     let certifying = [completing(1), certifying(&a, 1, delivery(1)).into()];
-    let recent = Table::RecentChanges;
+    let journal = Table::Journal;
     for batch in [&signing[..], &voting] {
         assert_eq!(database.live.lookups(batch).len(), 1);
-        assert_eq!(database.commit(batch, Flush::WhenDue), [recent, recent]);
+        assert_eq!(database.commit(batch, Flush::WhenDue), [journal, journal]);
     }
     assert_eq!(
         database.commit(&certifying, Flush::WhenDue),
-        [Table::CertifiedRecords, recent, recent]
+        [Table::CertifiedRecords, journal, journal]
     );
     assert_eq!(
         database.commit(&certifying, Flush::WhenDue),
@@ -90,7 +92,7 @@ fn each_commit_of_a_post_writes_two_rows_and_only_its_record_reaches_another_tab
     let mut flushed = database.commit(&[], Flush::Now);
     flushed.sort();
     flushed.dedup();
-    assert_eq!(flushed, [Table::ConversationState, Table::Sequences, recent]);
+    assert_eq!(flushed, [Table::ConversationState, Table::Sequences, journal]);
 }
 
 #[test]
@@ -130,12 +132,12 @@ fn a_writer_is_refused_after_another_has_committed_or_the_store_was_emptied() {
 }
 
 #[test]
-fn malformed_recent_changes_are_corruption_and_name_their_line() {
+fn a_malformed_journal_is_corruption_and_names_its_line() {
     let open = |name: &str, text: &str| {
-        let (table, key, bytes) = (Table::RecentChanges, Key::of(name), text.into());
+        let (table, key, bytes) = (Table::Journal, Key::of(name), text.into());
         let mut tables = Snapshot::new();
         tables.apply(&[Write::Put { table, key, bytes }]);
-        LiveRows::new(tables)
+        MirroredRows::new(tables)
             .map(drop)
             .map_err(|found| (found.table, found.problem))
     };
@@ -152,7 +154,7 @@ fn malformed_recent_changes_are_corruption_and_name_their_line() {
         let problem = "line 3 is malformed".to_owned();
         assert_eq!(
             open("changes", &format!("{valid}{line}")),
-            Err((Table::RecentChanges, problem)),
+            Err((Table::Journal, problem)),
             "{line}"
         );
     }
@@ -166,12 +168,12 @@ proptest! {
         let (mut lazy, mut eager) = (Database::new(), Database::new());
         let (mut pending, mut next) = (Vec::new(), 0);
         for (what, flushes, restarts) in steps {
-            let place = usize::from(what) % pending.len().max(1);
-            let transition = match (what % 3, pending.get(place).copied()) {
+            let index = usize::from(what) % pending.len().max(1);
+            let transition = match (what % 3, pending.get(index).copied()) {
                 (1, Some(number)) => {
                     BeginOutbound { conversation_id: id(CONVERSATION), outbound_sequence: number, outbound_id: outbound(number).outbound_id }.into()
                 }
-                (2, Some(_)) => completing(pending.remove(place)),
+                (2, Some(_)) => completing(pending.remove(index)),
                 _ => {
                     pending.push(next);
                     next += 1;
@@ -188,7 +190,7 @@ proptest! {
         }
         lazy.commit(&[], Flush::Now);
         for database in [&mut lazy, &mut eager] {
-            database.tables.remove(Table::RecentChanges, &Key::of("commits"));
+            database.tables.remove(Table::Journal, &Key::of("commits"));
         }
         prop_assert_eq!(lazy.tables, eager.tables);
     }

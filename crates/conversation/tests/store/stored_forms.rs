@@ -33,7 +33,7 @@ fn rewritten(table: Table, key: &Value, text: &str) -> String {
         Table::CertifiedRecords => through_binary,
         Table::RecordPages => unreachable!("`a_page_keeps_its_bytes` pins them"),
         Table::Reanchors => through::<ReanchorRow>,
-        Table::RecentChanges => unreachable!("`live_rows` pins its text"),
+        Table::Journal => unreachable!("`live_rows` pins its text"),
         Table::OutboundMessages => through::<OutboundRow>,
         Table::DisseminationObligations => through::<ObligationRow>,
         Table::TransportCursors => through::<TransportCursorRow>,
@@ -55,7 +55,7 @@ fn rewritten(table: Table, key: &Value, text: &str) -> String {
 
 #[test]
 fn every_kind_of_row_keeps_its_key_and_its_text() {
-    let mut seen = BTreeSet::from([Table::RecordPages, Table::RecentChanges]);
+    let mut seen = BTreeSet::from([Table::RecordPages, Table::Journal]);
     for line in include_str!("rows_v5.txt").lines() {
         let (name, rest) = line.split_once(' ').unwrap();
         let (key, text) = rest.split_once(' ').unwrap();
@@ -71,10 +71,7 @@ fn every_row_of_the_recorded_store_is_written_back_unchanged() {
     let store: Value = include_str!("../../../../tests/fixtures/store_v5.json")
         .parse()
         .unwrap();
-    for table in Table::ALL
-        .into_iter()
-        .filter(|table| *table != Table::RecentChanges)
-    {
+    for table in Table::ALL.into_iter().filter(|table| *table != Table::Journal) {
         for row in store["stores"][table.name()].as_array().unwrap() {
             let text = row[1].as_str().unwrap();
             assert_eq!(rewritten(table, &row[0], text), text);

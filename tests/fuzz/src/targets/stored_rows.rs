@@ -1,10 +1,12 @@
-//! Fuzzes the two rows of an endpoint's store that are not JSON: a certified record, and the recent changes.
+//! Fuzzes the two rows of an endpoint's store that are not JSON: a certified record, and the journal.
 
-use conclave_conversation::store::{Flush, Key, LiveRows, Row, Snapshot, Table, rows::CertifiedRecordRow};
+use conclave_conversation::store::{
+    Flush, Key, LiveRows, MirroredRows, Row, Snapshot, Table, rows::CertifiedRecordRow,
+};
 
 use super::outer_message::GROUP;
 
-/// Checks that a record has one encoding, and that recent changes give the same rows before and after a flush.
+/// Checks that a record has one encoding, and that a journal gives the same rows before and after a flush.
 pub fn run(data: &[u8]) {
     let key = CertifiedRecordRow::key_of(*GROUP.membership.conversation_id(), 1);
     if let Ok(row) = CertifiedRecordRow::decode(&key, data) {
@@ -12,10 +14,13 @@ pub fn run(data: &[u8]) {
     }
     let mut tables = Snapshot::new();
     tables.insert(Table::OutboundMessages, Key::of(1_u64), b"{}".to_vec());
-    tables.insert(Table::RecentChanges, Key::of("changes"), data.to_vec());
-    if let Ok(live) = LiveRows::new(tables.clone()) {
+    tables.insert(Table::Journal, Key::of("changes"), data.to_vec());
+    if let Ok(live) = MirroredRows::new(tables.clone()) {
         let (_, writes) = live.decide(&[], &tables, Flush::Now).expect("no other writer");
         tables.apply(&writes);
-        assert_eq!(LiveRows::new(tables).expect("flushed tables").rows(), live.rows());
+        assert_eq!(
+            MirroredRows::new(tables).expect("flushed tables").rows(),
+            live.rows()
+        );
     }
 }

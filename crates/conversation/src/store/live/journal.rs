@@ -1,0 +1,229 @@
+//! A write-ahead journal: the changes that are durable, but not in their own tables yet. Start at `Journal::append`.
+//!
+//! A post creates and deletes about a dozen short-lived rows: its lock, signatures, votes and envelopes. The journal keeps only the
+//! last change of each row, and is flushed to the tables now and then. So most of those rows never reach their tables.
+//!
+//! It is stored as one row of text, with a line for each change: a JSON array of the table and the key's parts, then a tab
+//! and the row. A deletion has no tab and no row.
+
+use conclave_crypto::canonical_json;
+use serde_json::Value;
+
+use super::is_among;
+use crate::store::{Corruption, Key, KeyPart, Page, Read, Snapshot, Table, Write};
+
+/// Every commit rewrites the journal, so it is flushed when it exceeds this many bytes. Chromium would keep a value of 64 KiB in a
+/// file of its own.
+const JOURNAL_BYTES_MAX: usize = 60 * 1024;
+
+/// It is also flushed after this many commits, so that a stalled post is not rewritten for ever.
+const COMMITS_A_FLUSH: u64 = 64;
+
+/// The key of the journal's text.
+const CHANGES: &str = "changes";
+/// The key of the number of commits, in decimal. Only `MirroredRows` stores it, as its fence against a second writer.
+const COMMITS: &str = "commits";
+
+/// When a commit moves the journal's changes into their tables.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Flush {
+    /// If they are large or old.
+    WhenDue,
+    /// In any case.
+    Now,
+}
+
+/// The committed changes of short-lived rows since the last flush.
+#[derive(Clone, Debug, Default)]
+pub struct Journal {
+    /// The last change of each row, in the order of first changes.
+    changes: Vec<Change>,
+    commits: u64,
+}
+
+#[derive(Clone, Debug)]
+struct Change {
+    write: Write,
+    /// Whether the row's table has an older version of it.
+    hides_row: bool,
+}
+
+impl Journal {
+    /// Removes the journal's rows from `tables`, and decodes them. `exists` says whether a table may have the row of a write.
+    pub(super) fn take_from(
+        tables: &mut Snapshot,
+        exists: fn(&Snapshot, &Write) -> bool,
+    ) -> Result<Self, Corruption> {
+        let corrupt = |name: &str, problem: &str| Corruption::at(Table::Journal, &Key::of(name), problem);
+        let commits = commits_in(tables).ok_or_else(|| corrupt(COMMITS, "it is no number"))?;
+        tables.remove(Table::Journal, &Key::of(COMMITS));
+        let text = tables
+            .remove(Table::Journal, &Key::of(CHANGES))
+            .unwrap_or_default();
+        let mut journal = Journal {
+            changes: Vec::new(),
+            commits,
+        };
+        for (line, number) in text.split_inclusive(|byte| *byte == b'\n').zip(1_usize..) {
+            let malformed = || corrupt(CHANGES, &format!("line {number} is malformed"));
+            let write = decode_line(line).ok_or_else(malformed)?;
+            let existed = exists(tables, &write);
+            journal.add(write, existed);
+        }
+        Ok(journal)
+    }
+
+    /// Journals one commit's writes of short-lived rows. Returns the writes for the database: those of the other rows, those of
+    /// a flush, and the journal itself. `existed` says whether the row of a write existed before the commit.
+    pub(super) fn append(
+        &mut self,
+        decided: Vec<Write>,
+        flush: Flush,
+        existed: impl Fn(&Write) -> bool,
+    ) -> Vec<Write> {
+        if decided.is_empty() && (flush == Flush::WhenDue || self.is_empty()) {
+            return Vec::new();
+        }
+        let mut writes = Vec::new();
+        for write in decided {
+            if write.target().0.is_short_lived() {
+                let existed = existed(&write);
+                self.add(write, existed);
+            } else {
+                writes.push(write);
+            }
+        }
+        self.commits = self.commits.wrapping_add(1);
+        let mut text = self.encode();
+        if flush == Flush::Now
+            || text.len() > JOURNAL_BYTES_MAX
+            || self.commits.is_multiple_of(COMMITS_A_FLUSH)
+        {
+            writes.extend(self.changes.drain(..).map(|change| change.write));
+            text.clear();
+        }
+        writes.push(put(CHANGES, text));
+        writes
+    }
+
+    /// The read of the stored journal. Add it to other reads, so that [`MirroredRows::new`](super::MirroredRows::new) can replay the
+    /// journal on their results.
+    pub fn lookup() -> Read {
+        Read::Row(Table::Journal, Key::of(CHANGES))
+    }
+
+    /// Applies the journal to what the tables have answered to `reads`.
+    pub fn overlay(&self, reads: &[Read], mut found: Snapshot) -> Snapshot {
+        for write in self.writes().filter(|write| is_among(reads, write)) {
+            found.apply(std::slice::from_ref(write));
+        }
+        found
+    }
+
+    /// Applies the journal to the first `rows_max` rows that a table has after a key.
+    pub fn overlay_page(&self, table: Table, after: &Key, rows_max: u32, rows: Vec<(Key, Vec<u8>)>) -> Page {
+        let last = rows.last().filter(|_| rows.len() >= rows_max as usize);
+        let next = last.map(|(key, _)| key.clone());
+        let (all, mut found) = (Read::Prefix(table, Key::default()), Snapshot::new());
+        found.add_answer(&all, rows);
+        let mut rows = self.overlay(std::slice::from_ref(&all), found).read(&all);
+        rows.retain(|(key, _)| key > after && next.as_ref().is_none_or(|last| key <= last));
+        Page { rows, next }
+    }
+
+    pub(super) fn fence_lookup() -> Read {
+        Read::Row(Table::Journal, Key::of(COMMITS))
+    }
+
+    /// Whether the stored number of commits is the one that this journal has counted.
+    pub(super) fn matches_fence(&self, found: &Snapshot) -> bool {
+        commits_in(found) == Some(self.commits)
+    }
+
+    pub(super) fn put_fence(&self) -> Write {
+        put(COMMITS, self.commits.to_string().into_bytes())
+    }
+
+    /// Adds a change. `existed` says whether the row existed before it.
+    ///
+    /// A row that is created and deleted here leaves nothing, so it never reaches its table.
+    fn add(&mut self, write: Write, existed: bool) {
+        let earlier = self
+            .changes
+            .iter()
+            .position(|change| change.write.target() == write.target());
+        let hides_row = earlier.map_or(existed, |index| self.changes[index].hides_row);
+        let is_needed = hides_row || matches!(write, Write::Put { .. });
+        match (earlier, is_needed) {
+            (Some(index), true) => self.changes[index].write = write,
+            (Some(index), false) => drop(self.changes.remove(index)),
+            (None, true) => self.changes.push(Change { write, hides_row }),
+            (None, false) => {}
+        }
+    }
+
+    pub(super) fn writes(&self) -> impl Iterator<Item = &Write> {
+        self.changes.iter().map(|change| &change.write)
+    }
+
+    pub(super) fn is_empty(&self) -> bool {
+        self.changes.is_empty()
+    }
+
+    pub(super) fn encode(&self) -> Vec<u8> {
+        let mut text = Vec::new();
+        for Change { write, .. } in &self.changes {
+            let (table, key) = write.target();
+            let parts = key.parts().iter().map(|part| match part {
+                KeyPart::Number(number) => Value::from(*number),
+                KeyPart::Text(text) => Value::from(text.as_str()),
+            });
+            let target: Value = [Value::from(table.name())].into_iter().chain(parts).collect();
+            text.extend_from_slice(target.to_string().as_bytes());
+            if let Write::Put { bytes, .. } = write {
+                text.push(b'\t');
+                text.extend_from_slice(bytes);
+            }
+            text.push(b'\n');
+        }
+        text
+    }
+}
+
+fn decode_line(line: &[u8]) -> Option<Write> {
+    let mut halves = line.strip_suffix(b"\n")?.splitn(2, |byte| *byte == b'\t');
+    let target: Value = canonical_json::read(halves.next()?).ok()?;
+    let (name, parts) = target.as_array()?.split_first()?;
+    let table = Table::ALL
+        .into_iter()
+        .find(|table| table.is_short_lived() && name.as_str() == Some(table.name()))?;
+    let part = |part: &Value| match part.as_str() {
+        Some(text) => Some(KeyPart::from(text)),
+        None => part
+            .as_u64()
+            .filter(|number| *number <= KeyPart::NUMBER_MAX)
+            .map(KeyPart::Number),
+    };
+    let key = Key::new(parts.iter().map(part).collect::<Option<Vec<_>>>()?);
+    Some(match halves.next() {
+        Some(bytes) => Write::Put {
+            table,
+            key,
+            bytes: bytes.to_vec(),
+        },
+        None => Write::Delete { table, key },
+    })
+}
+
+fn put(name: &str, bytes: Vec<u8>) -> Write {
+    let (table, key) = (Table::Journal, Key::of(name));
+    Write::Put { table, key, bytes }
+}
+
+/// The stored number of commits, or `None` if it is malformed.
+fn commits_in(rows: &Snapshot) -> Option<u64> {
+    match rows.bytes(Table::Journal, &Key::of(COMMITS)) {
+        Some(text) => str::from_utf8(text).ok()?.parse().ok(),
+        None => Some(0),
+    }
+}

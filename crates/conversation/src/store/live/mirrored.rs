@@ -1,0 +1,91 @@
+//! A write-through copy of a store's tables in memory, without the certified records.
+//!
+//! The copy is valid only while nobody else writes. So each commit checks and raises a stored counter, the *fence*. This is
+//! optimistic locking: a writer that finds another number than it wrote is refused.
+
+use super::{Commit, Decided, Flush, Journal, LiveRows, has_row_of};
+use crate::store::transition::decide_batch;
+use crate::store::{Corruption, Outcome, Read, ReadSet, Refusal, Snapshot, Table, Transition, Write};
+
+/// [`LiveRows`] that answer a transition's reads from memory.
+#[derive(Clone, Debug, Default)]
+pub struct MirroredRows {
+    rows: Snapshot,
+    journal: Journal,
+}
+
+impl MirroredRows {
+    /// Replays the stored journal on the rows of the other tables.
+    ///
+    /// # Errors
+    /// [`Corruption`] if a row of [`Table::Journal`] is malformed.
+    pub fn new(mut rows: Snapshot) -> Result<Self, Corruption> {
+        let journal = Journal::take_from(&mut rows, has_row_of)?;
+        for write in journal.writes() {
+            rows.apply(std::slice::from_ref(write));
+        }
+        Ok(MirroredRows { rows, journal })
+    }
+
+    /// The rows as the transitions left them.
+    pub fn rows(&self) -> &Snapshot {
+        &self.rows
+    }
+
+    /// Gives up the rows.
+    pub fn into_rows(self) -> Snapshot {
+        self.rows
+    }
+}
+
+impl LiveRows for MirroredRows {
+    fn lookups(&self, transitions: &[Transition]) -> Vec<Read> {
+        let mut reads = vec![Journal::fence_lookup()];
+        reads.extend(transitions.iter().filter_map(Transition::record_read));
+        reads
+    }
+
+    fn decide(&self, transitions: &[Transition], found: &Snapshot, flush: Flush) -> Decided {
+        if !self.journal.matches_fence(found) {
+            return Err((0, Refusal::Overtaken));
+        }
+        let mut reads = ReadSet::new();
+        for read in transitions.iter().flat_map(Transition::reads) {
+            let (Read::Row(table, _) | Read::Prefix(table, _)) = read;
+            reads.answer(read, if is_mirrored(table) { &self.rows } else { found });
+        }
+        let (outcomes, decided) = decide_batch(transitions, reads)?;
+        let mirrored = decided.iter().filter(|write| is_mirrored(write.target().0));
+        let changes = mirrored.cloned().collect();
+        let existed = |write: &Write| has_row_of(&self.rows, write);
+        let mut journal = self.journal.clone();
+        let mut writes = journal.append(decided, flush, existed);
+        if !writes.is_empty() {
+            writes.push(journal.put_fence());
+        }
+        let commit = Commit {
+            outcomes,
+            changes,
+            journal,
+        };
+        Ok((commit, writes))
+    }
+
+    fn apply(&mut self, commit: Commit) -> Vec<Outcome> {
+        self.rows.apply(&commit.changes);
+        self.journal = commit.journal;
+        commit.outcomes
+    }
+
+    fn journal(&self) -> &Journal {
+        &self.journal
+    }
+
+    fn needs_last_flush(&self) -> bool {
+        !self.journal.is_empty()
+    }
+}
+
+fn is_mirrored(table: Table) -> bool {
+    table != Table::CertifiedRecords
+}
