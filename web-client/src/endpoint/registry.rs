@@ -26,6 +26,9 @@ const ROTATIONS: &str = "registry-rotations";
 /// The key prefix of the pinned cards in the store.
 const CARD: &str = "card";
 
+/// How many cards an endpoint that loads lazily keeps in memory. It may have pinned thousands.
+const LAZY_CARDS_MAX: usize = 128;
+
 const UNVERIFIED_PIN: &str = "a pinned card does not verify";
 
 /// Why a lookup failed.
@@ -60,7 +63,7 @@ pub(crate) struct Registry {
     keys: RefCell<RegistryKeys>,
     /// When the Registry was last asked for its keys, in milliseconds since the epoch.
     pub(super) keys_asked_ms: Cell<u64>,
-    /// The pinned cards. Empty if the store answers at once, because an agent may have pinned thousands.
+    /// All pinned cards. If the store answers at once, only a read-through cache of them, which saves verifying a card again.
     cards: RefCell<HashMap<String, AgentCard>>,
 }
 
@@ -151,7 +154,7 @@ impl Registry {
         ))
     }
 
-    /// Calls `visit` with every pinned card.
+    /// Calls `visit` with every pinned card that is in memory.
     pub(crate) fn each_pinned(&self, visit: &dyn Fn(&AgentCard)) {
         self.cards.borrow().values().for_each(visit);
     }
@@ -166,16 +169,17 @@ impl Registry {
 
     /// Returns the card that is pinned for a name.
     pub(crate) fn pinned(&self, name: &str) -> Result<Option<AgentCard>, RegistryError> {
-        if !self.store.answers_at_once() {
-            return Ok(self.cards.borrow().get(name).cloned());
+        let cached = self.cards.borrow().get(name).cloned();
+        if cached.is_some() || !self.store.answers_at_once() {
+            return Ok(cached);
         }
         let Some(bytes) = self.store.local_now(Key::new([CARD, name]))? else {
             return Ok(None);
         };
         let card = verify(&bytes, &self.keys()).filter(|card| card.agent_name().as_str() == name);
-        Ok(Some(
-            card.ok_or(StoreFailure::new(Code::Corrupt, UNVERIFIED_PIN))?,
-        ))
+        let card = card.ok_or(StoreFailure::new(Code::Corrupt, UNVERIFIED_PIN))?;
+        self.cache(&card);
+        Ok(Some(card))
     }
 
     /// Like [`Self::card_named`], but pins the verified card `held` instead of asking the Registry.
@@ -185,7 +189,7 @@ impl Registry {
         held: Option<&AgentCard>,
     ) -> Result<Option<AgentCard>, RegistryError> {
         if held.is_some() && !self.is_pinned(name)? {
-            return self.keep(held.cloned()).await;
+            return self.pin(held.cloned()).await;
         }
         self.card_named(name).await
     }
@@ -199,7 +203,7 @@ impl Registry {
         if card.as_ref().is_some_and(|card| card.agent_name() != name) {
             return Err(RegistryError::Untrusted("it is the card of another name"));
         }
-        self.keep(card).await
+        self.pin(card).await
     }
 
     /// Verifies a card with the known keys.
@@ -226,17 +230,23 @@ impl Registry {
     }
 
     /// Pins a card. Cards are pinned before use, so that a member's identity can never change.
-    async fn keep(&self, card: Option<AgentCard>) -> Result<Option<AgentCard>, RegistryError> {
+    async fn pin(&self, card: Option<AgentCard>) -> Result<Option<AgentCard>, RegistryError> {
         let Some(card) = card else { return Ok(None) };
         let name = card.agent_name().as_str();
         let key = Key::new([CARD, name]);
         self.store
             .put_local(key, card.encoded().to_canonical_bytes())
             .await?;
-        if !self.store.answers_at_once() {
-            self.cards.borrow_mut().insert(name.to_owned(), card.clone());
-        }
+        self.cache(&card);
         Ok(Some(card))
+    }
+
+    fn cache(&self, card: &AgentCard) {
+        let mut cards = self.cards.borrow_mut();
+        if self.store.answers_at_once() && cards.len() >= LAZY_CARDS_MAX {
+            cards.clear();
+        }
+        cards.insert(card.agent_name().to_string(), card.clone());
     }
 }
 
