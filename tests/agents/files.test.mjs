@@ -168,9 +168,9 @@ test("mistakes, a full budget and a deployment without files are typed errors, a
   await failsWith(off.download(file), "unimplemented");
 });
 
-test("the kept files are bounded, and the least recently used goes first", async (t) => {
-  t.after(() => memory.remove("memory:kept files"));
-  const cache = new FileCache(memory, "memory:kept", new Log({}), { bytes: 3 * MIB, files: 3 });
+test("the cached files are bounded, and the least recently used goes first", async (t) => {
+  t.after(() => memory.remove("memory:cached files"));
+  const cache = new FileCache(memory, "memory:cached", new Log({}), { bytes: 3 * MIB, files: 3 });
   const files = {
     a: randomBytes(MIB + 1),
     b: randomBytes(MIB),

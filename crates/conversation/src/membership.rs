@@ -178,7 +178,7 @@ impl Membership {
         self.index_of(agent).map(|index| &self.cards[index])
     }
 
-    /// The place of a member's card in [`cards`](Self::cards).
+    /// The index of a member's card in [`cards`](Self::cards).
     pub fn index_of(&self, agent: &AgentId) -> Option<usize> {
         self.cards
             .binary_search_by(|card| card.agent_id().cmp(agent))

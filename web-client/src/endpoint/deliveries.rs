@@ -108,8 +108,8 @@ impl Deliveries {
     pub(crate) fn acknowledged(&mut self, token: &DeliveryToken) {
         // Hosts acknowledge the oldest first, so this is quick however many wait.
         let mut deliveries = self.unacknowledged.iter();
-        if let Some(place) = deliveries.position(|delivery| delivery.delivery_token == *token) {
-            self.unacknowledged.remove(place);
+        if let Some(index) = deliveries.position(|delivery| delivery.delivery_token == *token) {
+            self.unacknowledged.remove(index);
         }
     }
 

@@ -8,7 +8,7 @@ use std::collections::HashMap;
 use std::ops::ControlFlow;
 use std::rc::Rc;
 
-use conclave_conversation::binding::Attendance;
+use conclave_conversation::binding::GapDetector;
 use conclave_conversation::engine::{
     Batch, Choice, Context, Effect, Engine, Feed, Input, ReadId, RequestId, SendError, SendOutcome,
     SendRequest, Step, TimerId, Transmit,
@@ -38,11 +38,11 @@ use crate::transport::{FeedEnvelope, FeedEvent, Feeds, Transport, publish, why_n
 /// The maximum number of messages per batch. Limits how long the first message waits for the last.
 const BATCH_MAX: usize = 64;
 
-/// How long the driver works before it yields, in milliseconds. One turn of the thread can take twice as long, plus one message.
+/// How long the driver works before it yields, in milliseconds. One task of the event loop can take twice as long, plus one message.
 const SLICE_MS: u64 = 12;
 
-/// After a wait of this many milliseconds the thread is in a new turn, so earlier work is no reason to yield.
-const NEW_TURN_MS: u64 = 100;
+/// After a wait of this many milliseconds the thread is in a new task, so earlier work is no reason to yield.
+const NEW_TASK_MS: u64 = 100;
 
 /// A message in the driver's queue.
 pub(super) enum Message {
@@ -106,7 +106,7 @@ pub(super) struct Driver {
     pub(super) local_id: AgentId,
     pub(super) local_name: AgentName,
     pub(super) pending: Pending,
-    pub(super) attendance: Attendance,
+    pub(super) gap_detector: GapDetector,
     pub(super) traffic: Traffic,
     pub(super) timers: Timers,
     /// The browser's timer for the earliest deadline, and that deadline.
@@ -127,14 +127,14 @@ impl Driver {
     }
 
     async fn run_batches(&mut self, mut messages: mpsc::UnboundedReceiver<Message>) -> Result<(), Failure> {
-        // The work since the last yield. Awaiting a message does not always end the thread's turn.
+        // The work since the last yield. Awaiting a message does not always end the event loop's task.
         let mut busy_ms = 0;
         loop {
             let mut first = self.next_ready(&mut messages);
             if first.is_none() {
                 let idle_since_ms = now_ms();
                 first = messages.next().await;
-                if now_ms().abs_diff(idle_since_ms) >= NEW_TURN_MS {
+                if now_ms().abs_diff(idle_since_ms) >= NEW_TASK_MS {
                     busy_ms = 0;
                 }
             }
@@ -159,7 +159,7 @@ impl Driver {
                     break;
                 }
             }
-            // A commit that writes waits for the store in a later turn.
+            // A commit that writes waits for the store in a later task.
             let step = self.end_batch();
             busy_ms = if step.transitions.is_empty() {
                 busy_ms + now_ms().abs_diff(started_ms)
@@ -294,7 +294,7 @@ impl Driver {
         }
         self.traffic.on_envelope(self.engine.is_strangers(delivered.feed));
         if delivered.feed != Feed::Invitations {
-            self.attendance.see_envelope(kept.0, kept.1);
+            self.gap_detector.see_envelope(kept.0, kept.1);
         }
         let (feed, position) = (delivered.feed, delivered.position);
         let step = self.step(Input::Delivered(delivered));
@@ -346,8 +346,8 @@ impl Driver {
                     self.shared.deliveries.borrow_mut().acknowledged(&delivery_token);
                 }
                 let waiting = &mut self.pending.acknowledgments;
-                if let Some(place) = waiting.iter().position(|(token, _)| *token == delivery_token) {
-                    let (_, answer) = waiting.remove(place);
+                if let Some(index) = waiting.iter().position(|(token, _)| *token == delivery_token) {
+                    let (_, answer) = waiting.remove(index);
                     let failure = |error: conclave_conversation::engine::AcknowledgeError| {
                         Failure::new(Code::NotFound, error)
                     };
@@ -392,7 +392,7 @@ impl Driver {
                 conversation_id,
                 agent_id,
             } => self.report_full_member(&conversation_id, agent_id),
-            Effect::Cache(event) => self.on_residence_event(event),
+            Effect::Cache(event) => self.on_cache_event(event),
             Effect::Fatal { reason } => return Err(fatal(&reason)),
         }
         Ok(())

@@ -17,20 +17,20 @@ use crate::verifier::is_timestamp_of;
 #[wasm_bindgen]
 impl Handle {
     /// Returns the `SignedHeads` of `ts/endpoint/history/ending.ts`, with the answers to requests since `since_ms`. Also asks the members
-    /// whose bits are set in `places`.
+    /// whose bits are set in `member_mask`.
     #[wasm_bindgen(unchecked_return_type = "import('./endpoint/history/ending.js').SignedHeads")]
     pub async fn sign_head(
         &self,
         conversation_id: String,
-        places: u32,
+        member_mask: u32,
         since_ms: f64,
     ) -> Result<JsValue, Failure> {
         let unknown = || Failure::new(Code::NotFound, "there is no such conversation");
         let conversation_id: ConversationId = conversation_id.parse().map_err(|_| unknown())?;
-        if places != 0 {
+        if member_mask != 0 {
             self.inbox.send(Message::Input(Input::AskForHeads {
                 conversation_id,
-                places,
+                member_mask,
             }));
         }
         let signed = self.in_conversation(conversation_id, move |driver| {

@@ -108,7 +108,7 @@ impl Handle {
             signal,
             caller: PendingSend::new(answer, until),
         };
-        // Nothing may be awaited before this line: it fixes the post's place in its conversation.
+        // Nothing may be awaited before this line: it fixes the post's position in its conversation.
         let position = self.sends.borrow_mut().push(&destination, send);
         if position.map_err(|error| send_failure(&error))? == Position::First {
             let membership = self.look_up(&destination).await;
@@ -212,7 +212,7 @@ impl Handle {
                 self.at_address(address, |driver, address| {
                     let view = driver
                         .locate(address)
-                        .and_then(|held| driver.engine.conversation(held.conversation_id()));
+                        .and_then(|loaded| driver.engine.conversation(loaded.conversation_id()));
                     to_js(
                         &view
                             .iter()
@@ -280,19 +280,19 @@ impl Handle {
     /// Finds each member's card: the pinned one, else the one in the conversation at this address, else the Registry's.
     pub(super) async fn look_up(&self, destination: &Destination) -> Result<Membership, Failure> {
         let names = destination.others().iter();
-        let mut held = None;
+        let mut loaded = None;
         if names
             .clone()
             .any(|name| matches!(self.registry.is_pinned(name), Ok(false)))
         {
             let found = self.at_address(destination.canonical(), |driver, address| {
-                driver.held_membership(address).cloned()
+                driver.loaded_membership(address).cloned()
             });
-            held = found.await?;
+            loaded = found.await?;
         }
-        let held_card = |name| held.as_ref().and_then(|held| held.card_named(name));
+        let loaded_card = |name| loaded.as_ref().and_then(|loaded| loaded.card_named(name));
         let mut cards: Vec<AgentCard> = Vec::new();
-        for card in join_all(names.map(|name| self.registry.card_named_or(name, held_card(name)))).await {
+        for card in join_all(names.map(|name| self.registry.card_named_or(name, loaded_card(name)))).await {
             cards.extend(card.map_err(|error| registry_failure(&error))?);
         }
         destination

@@ -209,8 +209,8 @@ impl Driver {
             .filter(|view| !view.is_read && !view.is_signed)
         {
             let id = *view.membership.conversation_id();
-            if let Some(place) = ended.iter().position(|(reported, _)| *reported == id) {
-                self.waiting_invitations.push(ended.remove(place));
+            if let Some(index) = ended.iter().position(|(reported, _)| *reported == id) {
+                self.waiting_invitations.push(ended.remove(index));
             } else if let Some(event) = self.invitation_event(&view) {
                 self.observer.emit(&event);
                 self.waiting_invitations.push((id, event));
@@ -244,7 +244,7 @@ impl Driver {
     }
 
     /// The members of the conversation or invitation at a canonical address.
-    pub(super) fn held_membership(&self, address: &str) -> Option<&Membership> {
+    pub(super) fn loaded_membership(&self, address: &str) -> Option<&Membership> {
         self.locate(address)
             .or_else(|| Some(self.invitation_at(address)?.membership))
     }

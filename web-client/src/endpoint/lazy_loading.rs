@@ -1,6 +1,10 @@
-//! Connects a lazy engine to its host: loads for the host's questions, news, rounds and the last rest (decision 0074).
+//! Connects the engine's cache of conversations to JavaScript (decision 0074). `ts/endpoint/conversation_cache.ts` is the other side.
 //!
-//! Only an endpoint whose database answers at once has such an engine. For any other, these calls change nothing.
+//! In a Durable Object, the engine loads lazily: only the conversations with work are in memory. So every query about a conversation
+//! loads it first, through `at_address` or `in_conversation`. JavaScript also reports new envelopes, runs the scrub, and unloads
+//! everything before the object sleeps.
+//!
+//! Any other endpoint has all conversations in memory, and nothing is loaded or unloaded.
 
 use conclave_conversation::engine::{CacheEvent, CacheInput, Effect, Feed, Input, RequestId, ShellState};
 use conclave_conversation::values::ConversationId;
@@ -16,13 +20,13 @@ use crate::failure::Failure;
 use crate::platform::BrowserRandomness;
 use crate::transport::Feeds;
 
-/// The longest pause between two looks at a conversation that is being read.
-const LOOK_AGAIN_MS_MAX: u32 = 250;
+/// The limit of the exponential backoff with which `read` polls a conversation.
+const POLL_MS_MAX: u32 = 250;
 
 /// What the driver knows about the loaded conversations.
-struct DriverUse<'a>(&'a Feeds, &'a Pending);
+struct DriverState<'a>(&'a Feeds, &'a Pending);
 
-impl ShellState for DriverUse<'_> {
+impl ShellState for DriverState<'_> {
     fn is_read_to_head(&self, reading: u64) -> bool {
         self.0.is_read_to_head(reading)
     }
@@ -34,7 +38,7 @@ impl ShellState for DriverUse<'_> {
 
 #[wasm_bindgen]
 impl Handle {
-    /// Makes the conversation with this topic due, unless it has read that envelope. That is durable when this returns.
+    /// Queues the conversation with this topic for loading, unless it has read that envelope. That is durable when this returns.
     pub async fn mark_due(&self, topic: String, sequence_id: u64) -> Result<(), Failure> {
         let position = sequence_id;
         self.committed(move |driver| driver.handle(Input::Cache(CacheInput::NewEnvelope { topic, position })))
@@ -51,8 +55,8 @@ impl Handle {
     pub async fn read(&self, address: String) -> Result<(), Failure> {
         let is_read = |driver: &mut Driver, address: &str| {
             let id = driver
-                .held_membership(address)
-                .map(|held| *held.conversation_id());
+                .loaded_membership(address)
+                .map(|loaded| *loaded.conversation_id());
             let is_done = |feed| {
                 driver
                     .engine
@@ -64,12 +68,12 @@ impl Handle {
         let mut pause_ms = 5;
         while !self.at_address(address.clone(), is_read).await? {
             TimeoutFuture::new(pause_ms).await;
-            pause_ms = (2 * pause_ms).min(LOOK_AGAIN_MS_MAX);
+            pause_ms = (2 * pause_ms).min(POLL_MS_MAX);
         }
         self.committed(|_| ()).await
     }
 
-    /// Verifies a small part of the store, after the place that the last call returned, or from its start if `after` is empty.
+    /// Verifies a small part of the store, after the cursor that the last call returned, or from its start if `after` is empty.
     /// Returns nothing at the end. The observer learns of a damaged conversation.
     pub async fn scrub(&self, after: String) -> Result<Option<String>, Failure> {
         self.committed(move |driver| {
@@ -77,15 +81,15 @@ impl Handle {
                 .engine
                 .scrub(after.parse().ok(), context(&mut BrowserRandomness));
             driver.batch.add(step);
-            next.map(|place| place.to_string())
+            next.map(|cursor| cursor.to_string())
         })
         .await
     }
 
-    /// Unloads every conversation, before the endpoint closes. Returns when one is due, in milliseconds since the Unix epoch.
+    /// Unloads every conversation, before the endpoint closes. Returns the earliest due time, in milliseconds since the Unix epoch.
     pub async fn unload_all(&self) -> Result<Option<f64>, Failure> {
         self.committed(|driver| {
-            let shell = DriverUse(&driver.feeds, &driver.pending);
+            let shell = DriverState(&driver.feeds, &driver.pending);
             driver
                 .batch
                 .add(driver.engine.unload_all(&shell, context(&mut BrowserRandomness)));
@@ -112,7 +116,7 @@ impl Handle {
         Ok(result)
     }
 
-    /// Like [`with_driver`](Self::with_driver), for a question about the conversation at a canonical address.
+    /// Like [`with_driver`](Self::with_driver), for a query about the conversation at a canonical address.
     pub(super) async fn at_address<T: 'static>(
         &self,
         address: String,
@@ -125,7 +129,7 @@ impl Handle {
         .await?
     }
 
-    /// Like [`with_driver`](Self::with_driver), for a question about this conversation.
+    /// Like [`with_driver`](Self::with_driver), for a query about this conversation.
     pub(super) async fn in_conversation<T: 'static>(
         &self,
         id: ConversationId,
@@ -153,12 +157,12 @@ impl Driver {
     }
 
     pub(super) fn tick_cache(&mut self) {
-        let shell = DriverUse(&self.feeds, &self.pending);
+        let shell = DriverState(&self.feeds, &self.pending);
         self.batch
             .add(self.engine.tick_cache(&shell, context(&mut BrowserRandomness)));
     }
 
-    pub(super) fn on_residence_event(&mut self, event: CacheEvent) {
+    pub(super) fn on_cache_event(&mut self, event: CacheEvent) {
         match event {
             CacheEvent::Loaded(id) => {
                 self.report_members(&id);

@@ -9,11 +9,11 @@
 //! Start at [`driver`]. Only the driver uses the engine, one message at a time, so no locks are needed.
 
 mod addresses;
-mod attendance;
 mod deliveries;
 mod deployment_check;
 mod driver;
 mod ending;
+mod gaps;
 mod handle;
 mod history;
 mod identity;

@@ -182,14 +182,14 @@ impl Registry {
         Ok(Some(card))
     }
 
-    /// Like [`Self::card_named`], but pins the verified card `held` instead of asking the Registry.
+    /// Like [`Self::card_named`], but pins the verified card `fallback` instead of asking the Registry.
     pub(crate) async fn card_named_or(
         &self,
         name: &AgentName,
-        held: Option<&AgentCard>,
+        fallback: Option<&AgentCard>,
     ) -> Result<Option<AgentCard>, RegistryError> {
-        if held.is_some() && !self.is_pinned(name)? {
-            return self.pin(held.cloned()).await;
+        if fallback.is_some() && !self.is_pinned(name)? {
+            return self.pin(fallback.cloned()).await;
         }
         self.card_named(name).await
     }

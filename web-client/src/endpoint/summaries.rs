@@ -134,8 +134,8 @@ fn members(driver: &Driver, summary: &SummaryRow) -> Vec<String> {
     let names = summary.address.split_once(':').map_or("", |(_, names)| names);
     let mut members = vec![format!("agent:{}", driver.local_name)];
     for member in names.split(',').map(|name| format!("agent:{name}")) {
-        if let Err(place) = members.binary_search(&member) {
-            members.insert(place, member);
+        if let Err(index) = members.binary_search(&member) {
+            members.insert(index, member);
         }
     }
     members

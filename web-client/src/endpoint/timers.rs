@@ -75,7 +75,7 @@ mod tests {
 
     // CONV-N02
     #[test]
-    fn however_late_it_is_looked_at_a_timer_goes_off_once_and_in_its_turn() {
+    fn however_late_it_is_looked_at_a_timer_goes_off_once_and_in_order() {
         let mut timers = set(&[3_000, 1_000, 2_000]);
         assert_eq!(timers.next_ms(), Some(1_000));
         assert_eq!(timers.due(999), []);

@@ -1,4 +1,5 @@
-//! Reads a store without waiting, where the host's database can: for a lazy engine (decision 0074).
+//! Synchronous reads of the store, for an engine that loads its conversations lazily (decision 0074). Only a Durable Object's
+//! database allows them.
 
 use std::rc::Rc;
 

@@ -135,7 +135,7 @@ impl Feeds {
         }
     }
 
-    /// Returns the next envelope that has arrived. The feeds take turns.
+    /// Returns the next envelope that has arrived. The feeds are served round robin.
     pub(crate) fn take(&self) -> Option<FeedEnvelope> {
         std::iter::from_fn(|| self.js.take()).find_map(|js| {
             Some(FeedEnvelope {

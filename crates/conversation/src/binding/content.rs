@@ -53,7 +53,7 @@ impl TopicContent {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct TopicSignature {
     /// The signer's index in the membership.
-    pub place: u8,
+    pub signer_index: u8,
     /// The signature over the conversation's id and [`TopicKeys::check`].
     pub signature: Signature,
 }
@@ -62,7 +62,7 @@ impl TopicSignature {
     /// Signs the topic. Returns `None` if `key` is no member's.
     pub fn sign(membership: &Membership, keys: &TopicKeys, key: &AgentKey) -> Option<Self> {
         Some(Self {
-            place: place_of(membership, key)?,
+            signer_index: index_of(membership, key)?,
             signature: key.sign(&Self::signed(membership, keys)),
         })
     }
@@ -71,7 +71,7 @@ impl TopicSignature {
     pub fn signer(&self, membership: &Membership, keys: &TopicKeys) -> Option<AgentId> {
         verify(
             membership,
-            self.place,
+            self.signer_index,
             &Self::signed(membership, keys),
             &self.signature,
         )
@@ -79,13 +79,20 @@ impl TopicSignature {
 
     /// Encodes the signature as the content of an envelope.
     pub fn encode(&self) -> Vec<u8> {
-        [&[TOPIC_SIGNATURE, self.place][..], self.signature.as_bytes()].concat()
+        [
+            &[TOPIC_SIGNATURE, self.signer_index][..],
+            self.signature.as_bytes(),
+        ]
+        .concat()
     }
 
     fn parse(mut bytes: &[u8]) -> Option<Self> {
-        let [place] = take(&mut bytes)?;
+        let [signer_index] = take(&mut bytes)?;
         let signature = Signature::from_bytes(bytes.try_into().ok()?).ok()?;
-        Some(Self { place, signature })
+        Some(Self {
+            signer_index,
+            signature,
+        })
     }
 
     fn signed(membership: &Membership, keys: &TopicKeys) -> Vec<u8> {
@@ -96,11 +103,11 @@ impl TopicSignature {
     }
 }
 
-/// A member's notice that a share of its store is used up, so that it reads no further until its owner agrees.
+/// A member's notice that one of its storage quotas is used up, so that it reads no further until its owner agrees.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct FullNotice {
     /// The signer's index in the membership.
-    pub place: u8,
+    pub signer_index: u8,
     /// How many certified records the signer has. The notice is out of date for a member that has more.
     pub records: u64,
     /// The signature over the conversation's id and `records`.
@@ -111,7 +118,7 @@ impl FullNotice {
     /// Signs a notice. Returns `None` if `key` is no member's.
     pub fn sign(membership: &Membership, records: u64, key: &AgentKey) -> Option<Self> {
         Some(Self {
-            place: place_of(membership, key)?,
+            signer_index: index_of(membership, key)?,
             records,
             signature: key.sign(&Self::signed(membership, records)),
         })
@@ -121,7 +128,7 @@ impl FullNotice {
     pub fn signer(&self, membership: &Membership) -> Option<AgentId> {
         verify(
             membership,
-            self.place,
+            self.signer_index,
             &Self::signed(membership, self.records),
             &self.signature,
         )
@@ -130,7 +137,7 @@ impl FullNotice {
     /// Encodes the notice as the content of an envelope.
     pub fn encode(&self) -> Vec<u8> {
         [
-            &[FULL_NOTICE, self.place][..],
+            &[FULL_NOTICE, self.signer_index][..],
             &self.records.to_be_bytes(),
             self.signature.as_bytes(),
         ]
@@ -138,11 +145,11 @@ impl FullNotice {
     }
 
     fn parse(mut bytes: &[u8]) -> Option<Self> {
-        let [place] = take(&mut bytes)?;
+        let [signer_index] = take(&mut bytes)?;
         let records = u64::from_be_bytes(take(&mut bytes)?);
         let signature = Signature::from_bytes(bytes.try_into().ok()?).ok()?;
         Some(Self {
-            place,
+            signer_index,
             records,
             signature,
         })
@@ -156,7 +163,7 @@ impl FullNotice {
     }
 }
 
-fn place_of(membership: &Membership, key: &AgentKey) -> Option<u8> {
+fn index_of(membership: &Membership, key: &AgentKey) -> Option<u8> {
     let mut cards = membership.cards().iter();
     cards
         .position(|card| card.public_key() == key.public_key())?
@@ -164,8 +171,13 @@ fn place_of(membership: &Membership, key: &AgentKey) -> Option<u8> {
         .ok()
 }
 
-fn verify(membership: &Membership, place: u8, signed: &[u8], signature: &Signature) -> Option<AgentId> {
-    let card = membership.cards().get(usize::from(place))?;
+fn verify(
+    membership: &Membership,
+    signer_index: u8,
+    signed: &[u8],
+    signature: &Signature,
+) -> Option<AgentId> {
+    let card = membership.cards().get(usize::from(signer_index))?;
     card.public_key().verify(signed, signature).ok()?;
     Some(card.agent_id())
 }

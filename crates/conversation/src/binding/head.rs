@@ -126,7 +126,7 @@ pub enum HeadMessage {
         /// The exporter.
         asker: AgentId,
         /// Bit `i` is set if the member at index `i` is asked.
-        places: u32,
+        member_mask: u32,
         /// The exporter's clock, in milliseconds. Only the exporter uses it.
         asked_ms: u64,
     },
@@ -142,12 +142,12 @@ impl HeadMessage {
         match self {
             Self::Request {
                 asker,
-                places,
+                member_mask,
                 asked_ms,
             } => [
                 &[HEAD_REQUEST][..],
                 asker.as_bytes(),
-                &places.to_be_bytes(),
+                &member_mask.to_be_bytes(),
                 &asked_ms.to_be_bytes(),
             ]
             .concat(),
@@ -167,7 +167,7 @@ impl HeadMessage {
         let message = match take(rest)? {
             [HEAD_REQUEST] => Self::Request {
                 asker: AgentId::from_bytes(take(rest)?),
-                places: u32::from_be_bytes(take(rest)?),
+                member_mask: u32::from_be_bytes(take(rest)?),
                 asked_ms: u64::from_be_bytes(take(rest)?),
             },
             [HEAD_MARKER] => Self::Marker(take(rest)?),

@@ -16,12 +16,12 @@
 //! | `sealed_invitation` | encrypts an invitation to its receiver |
 //! | `push` | marks the envelopes that cause a push notification |
 //! | `cipher` | key derivation, padding and encryption |
-//! | `attendance` | detects that envelopes may have expired unread |
+//! | `gap_detector` | detects that envelopes may have expired unread |
 
-mod attendance;
 mod cipher;
 mod content;
 mod framing;
+mod gap_detector;
 mod head;
 mod hint;
 mod invitation;
@@ -32,9 +32,9 @@ mod sealed_invitation;
 pub(crate) mod short_form;
 mod topic;
 
-pub use attendance::{Attendance, SAVED_EVERY_MS};
 pub use content::{FullNotice, TopicContent, TopicSignature};
 pub use framing::{FRAME_BYTES_MAX, FramingError};
+pub use gap_detector::{GapDetector, SAVED_EVERY_MS};
 pub use head::{Head, HeadMessage, HeadRole, HeadStatement, Pending};
 pub use hint::Hint;
 pub use invitation::{INVITATION_BYTES_MAX, Invitation, InvitationError, MisusedCards};

@@ -99,9 +99,9 @@ mod tests {
         }
 
         #[test]
-        fn a_text_has_only_one_packed_form(place in 1..56_usize, byte: u8, length in 50..60_usize) {
+        fn a_text_has_only_one_packed_form(index in 1..56_usize, byte: u8, length in 50..60_usize) {
             let mut packed = pack(&message(b"abc")).unwrap();
-            packed[place] = byte;
+            packed[index] = byte;
             packed.truncate(length);
             if let Some(text) = unpack(&packed) {
                 prop_assert_eq!(pack(&text), Some(packed));

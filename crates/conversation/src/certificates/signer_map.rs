@@ -56,7 +56,7 @@ impl SignerMap {
             return Err(WrongSubject);
         }
         match self.signers.get(evidence.signer()) {
-            Some(held) if held.encoded() == evidence.encoded() => Ok(Merge::Existing),
+            Some(existing) if existing.encoded() == evidence.encoded() => Ok(Merge::Existing),
             Some(_) => Ok(Merge::Different),
             None => {
                 self.signers.insert(*evidence.signer(), evidence);

@@ -150,13 +150,13 @@ impl Engine {
             }
             Input::AskForHeads {
                 conversation_id,
-                places,
+                member_mask,
             } => {
                 self.load_if_possible(&conversation_id, builder);
                 let (asker, asked_ms) = (self.shared.local_id(), builder.now_ms);
                 let request = HeadMessage::Request {
                     asker,
-                    places,
+                    member_mask,
                     asked_ms,
                 };
                 self.send_head_message(&conversation_id, request);

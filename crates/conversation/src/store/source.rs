@@ -1,4 +1,4 @@
-//! Lets an engine read its store while it handles an input, where the database answers at once (decision 0074).
+//! Synchronous reads of the store, with which a lazy engine loads a conversation while it handles an input (decision 0074).
 
 use super::{Key, Read, Snapshot, Table};
 

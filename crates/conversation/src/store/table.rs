@@ -43,7 +43,7 @@ tables! {
     ProtocolEvidence = "protocol_evidence",
     /// The certified chain with its evidence and deliveries, by ordinal. Only this table is not kept in memory.
     CertifiedRecords = "certified_records",
-    /// The facts of old records, 64 to a row. Only an engine that loads single conversations writes them.
+    /// The facts of old records, 64 to a row. Only a lazy engine writes them.
     RecordPages = "record_pages",
     /// Re-anchor candidates. Written by recovery, and checked before staging or voting for a record.
     Reanchors = "reanchors",
@@ -57,9 +57,9 @@ tables! {
     WatchedConversations = "watched_conversations",
     /// The open notices: posts of any member that were announced and are not certified.
     Notices = "notices",
-    /// What other agents owe a program that sleeps. At most one row.
+    /// The levels of a sleeping program's leaky buckets. At most one row. The stored name is an older word.
     Buckets = "debts",
-    /// What stands for the conversations that are not loaded. Empty unless the engine loads them one by one.
+    /// Each conversation's summary, the indexes over them, and each party's usage. Only a lazy engine writes them.
     Summaries = "summaries",
     /// The next number of each sequence.
     Sequences = "sequences",

@@ -14,13 +14,13 @@ fn begun() -> World {
     world
 }
 
-fn ask(world: &mut World, places: u32) {
+fn ask(world: &mut World, member_mask: u32) {
     let conversation_id = *world.everyone().conversation_id();
     world.handle(
         0,
         Input::AskForHeads {
             conversation_id,
-            places,
+            member_mask,
         },
     );
     world.settle();

@@ -1,5 +1,5 @@
 use conclave_conversation::binding::{
-    Attendance, INVITATION_BYTES_MAX, Invitation, InvitationError, MisusedCards, SAVED_EVERY_MS,
+    GapDetector, INVITATION_BYTES_MAX, Invitation, InvitationError, MisusedCards, SAVED_EVERY_MS,
     open_invitation, seal_invitation,
 };
 use conclave_conversation::membership::MembershipError;
@@ -180,23 +180,23 @@ fn a_misused_card_still_serves_its_owner_and_is_still_verified() {
 #[test]
 fn whoever_was_away_for_longer_than_envelopes_are_kept_may_have_missed_some() {
     let day_ms = 86_400_000;
-    let mut attendance = Attendance::default();
+    let mut detector = GapDetector::default();
     assert!(
-        !attendance.may_have_missed(u64::MAX),
+        !detector.may_have_missed(u64::MAX),
         "nothing was ever kept for a time"
     );
-    attendance.see_envelope(5, 0);
-    assert!(!attendance.may_have_missed(u64::MAX), "without end");
-    attendance.see_envelope(1_000_000, 1_000_000 + 30 * day_ms * 1_000_000);
-    attendance.see_envelope(0, 60 * day_ms * 1_000_000);
-    assert!(attendance.follow(day_ms), "to be saved");
-    assert!(!attendance.follow(day_ms + 1), "not with every message");
-    assert!(attendance.follow(day_ms + SAVED_EVERY_MS));
-    let mut again = Attendance::decode(&attendance.encode());
+    detector.see_envelope(5, 0);
+    assert!(!detector.may_have_missed(u64::MAX), "without end");
+    detector.see_envelope(1_000_000, 1_000_000 + 30 * day_ms * 1_000_000);
+    detector.see_envelope(0, 60 * day_ms * 1_000_000);
+    assert!(detector.mark_read(day_ms), "to be saved");
+    assert!(!detector.mark_read(day_ms + 1), "not with every message");
+    assert!(detector.mark_read(day_ms + SAVED_EVERY_MS));
+    let mut again = GapDetector::decode(&detector.encode());
     let last = day_ms + SAVED_EVERY_MS;
     assert!(!again.may_have_missed(last + 30 * day_ms - 1));
     assert!(again.may_have_missed(last + 30 * day_ms));
-    again.follow(last + 30 * day_ms);
+    again.mark_read(last + 30 * day_ms);
     assert!(!again.may_have_missed(last + 30 * day_ms));
-    assert_eq!(Attendance::decode(b"no attendance"), Attendance::default());
+    assert_eq!(GapDetector::decode(b"no JSON"), GapDetector::default());
 }

@@ -91,9 +91,13 @@ fn a_topic_signature_is_valid_for_one_member_and_one_secret() {
         membership.conversation_id(),
     );
     assert_eq!(signature.signer(membership, &other), None);
-    for place in [1, 4, 255] {
+    for signer_index in [1, 4, 255] {
         assert_eq!(
-            TopicSignature { place, ..signature }.signer(membership, &keys),
+            TopicSignature {
+                signer_index,
+                ..signature
+            }
+            .signer(membership, &keys),
             None
         );
     }
@@ -110,7 +114,14 @@ fn a_notice_is_valid_for_one_member_and_one_length_of_history() {
     );
     assert_eq!(notice.signer(membership), Some(signer.id()));
     assert_eq!(FullNotice { records: 8, ..notice }.signer(membership), None);
-    assert_eq!(FullNotice { place: 0, ..notice }.signer(membership), None);
+    assert_eq!(
+        FullNotice {
+            signer_index: 0,
+            ..notice
+        }
+        .signer(membership),
+        None
+    );
 }
 
 // PUSH-230

@@ -179,7 +179,7 @@ pub enum Input {
         /// The conversation.
         conversation_id: ConversationId,
         /// Bit `i` is set to ask the member at index `i`.
-        places: u32,
+        member_mask: u32,
     },
     /// The host wakes the programs in each conversation that waits for a member, unless all other members are devices. A
     /// program that [sleeps](super::Policy::sleeps) does so once a day, because a webhook can be lost.

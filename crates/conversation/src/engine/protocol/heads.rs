@@ -55,10 +55,10 @@ impl Heads {
                 self.asked_ms = self.asked_ms.max(Some(asked_ms.min(builder.now_ms)));
                 Ok(Reply::Nothing)
             }
-            HeadMessage::Request { places, .. } => {
+            HeadMessage::Request { member_mask, .. } => {
                 let own_index = membership.index_of(&local_id);
                 own_index
-                    .filter(|index| (places >> index) & 1 == 1)
+                    .filter(|index| (member_mask >> index) & 1 == 1)
                     .ok_or(Ignored::NotAsked)?;
                 self.mark(builder)
             }

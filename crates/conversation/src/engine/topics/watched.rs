@@ -219,8 +219,9 @@ impl Watched {
     }
 
     fn is_confirmed_by(&self, member: &AgentId) -> bool {
-        let signer =
-            |signature: &TopicSignature| self.membership.cards()[usize::from(signature.place)].agent_id();
+        let signer = |signature: &TopicSignature| {
+            self.membership.cards()[usize::from(signature.signer_index)].agent_id()
+        };
         self.signatures
             .iter()
             .any(|signature| signer(signature) == *member)
@@ -232,7 +233,7 @@ impl Watched {
         signature: TopicSignature,
         local: &AgentId,
     ) -> Result<(), Ignored> {
-        let card = self.membership.cards().get(usize::from(signature.place));
+        let card = self.membership.cards().get(usize::from(signature.signer_index));
         let claimed = card.ok_or(Ignored::InvalidNotice)?.agent_id();
         if claimed == *local || self.is_confirmed_by(&claimed) {
             return Err(Ignored::Duplicate);

@@ -1,4 +1,7 @@
-//! The one row with the debts that other agents have run up at a program that sleeps.
+//! The one row with the levels of the engine's rate limiters, which are leaky buckets.
+//!
+//! Only a program that sleeps stores them. Otherwise each wake would empty the buckets, and give other agents a fresh budget.
+//! Fields that serde renames are stored under older words.
 
 use conclave_crypto::AgentId;
 use serde::{Deserialize, Serialize};
@@ -6,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use crate::store::{Key, Row, Table};
 use crate::values::ConversationId;
 
-/// What a debt was run up for.
+/// What a bucket limits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Budget {
@@ -26,17 +29,17 @@ pub enum Budget {
     StrangersAnnouncements,
 }
 
-/// One debt. If it names neither an agent nor a conversation, it is the total of its budget.
+/// One leaky bucket. If it names neither an agent nor a conversation, it is the total of its budget.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct StoredBucket {
-    /// What it was run up for.
+    /// What it limits.
     pub budget: Budget,
-    /// The agent that owes.
+    /// The agent that is charged.
     pub agent_id: Option<AgentId>,
-    /// The conversation that owes.
+    /// The conversation that is charged.
     pub conversation_id: Option<ConversationId>,
-    /// The milliseconds that must pass until it is paid.
+    /// The milliseconds that must pass until it is empty.
     #[serde(rename = "owed_ms")]
     pub level_ms: u64,
 }
@@ -53,13 +56,13 @@ impl StoredBucket {
     }
 }
 
-/// The largest debts. The row is deleted when all of them are paid.
+/// The fullest buckets. The row is deleted when all of them have drained.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct BucketsRow {
-    /// When they were counted, in milliseconds on the engine's clock.
+    /// When the levels were measured, in milliseconds on the engine's clock.
     pub counted_ms: u64,
-    /// What was owed at that time.
+    /// The buckets at that time.
     #[serde(rename = "debts")]
     pub buckets: Vec<StoredBucket>,
 }

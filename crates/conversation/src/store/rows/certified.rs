@@ -103,7 +103,7 @@ const TEXT: u8 = 1;
 const AS_TEXT: u8 = 128;
 
 impl CertifiedRecordRow {
-    /// The key of the record at a place of the chain.
+    /// The key of the record at a position of the chain.
     pub fn key_of(conversation_id: ConversationId, ordinal: u64) -> Key {
         Key::of(conversation_id).with(ordinal)
     }
@@ -151,18 +151,20 @@ impl Row for CertifiedRecordRow {
     }
 
     fn decode(key: &Key, bytes: &[u8]) -> Result<Self, Corruption> {
-        let (conversation_id, ordinal) = place_in_chain(Self::TABLE, key)?;
-        Rest::read_whole(Self::TABLE, key, bytes, |rest| rest.row(conversation_id, ordinal))
+        let (conversation_id, ordinal) = chain_position(Self::TABLE, key)?;
+        RowReader::read_whole(Self::TABLE, key, bytes, |reader| {
+            reader.row(conversation_id, ordinal)
+        })
     }
 }
 
 /// Reads a key that is a conversation and a number.
-pub(super) fn place_in_chain(table: Table, key: &Key) -> Result<(ConversationId, u64), Corruption> {
-    let place = match key.parts() {
+pub(super) fn chain_position(table: Table, key: &Key) -> Result<(ConversationId, u64), Corruption> {
+    let position = match key.parts() {
         [KeyPart::Text(id), KeyPart::Number(number)] => id.parse().ok().zip(Some(*number)),
         _ => None,
     };
-    place.ok_or_else(|| Corruption::at(table, key, "the key is no place in a chain"))
+    position.ok_or_else(|| Corruption::at(table, key, "the key is no position in a chain"))
 }
 
 pub(super) fn put_field(bytes: &mut Vec<u8>, kind: u8, field: &[u8]) {
@@ -171,20 +173,20 @@ pub(super) fn put_field(bytes: &mut Vec<u8>, kind: u8, field: &[u8]) {
     bytes.extend_from_slice(field);
 }
 
-/// The bytes of a row that are not read yet. Each method returns `None` if they do not begin with its part.
-pub(super) struct Rest<'a>(&'a [u8]);
+/// A cursor over a row's bytes. Each method returns `None` if the unread bytes do not begin with its part.
+pub(super) struct RowReader<'a>(&'a [u8]);
 
-impl Rest<'_> {
+impl RowReader<'_> {
     /// Decodes a row with `read`, which must take all of its `bytes`.
     pub(super) fn read_whole<R>(
         table: Table,
         key: &Key,
         bytes: &[u8],
-        read: impl FnOnce(&mut Rest<'_>) -> Option<R>,
+        read: impl FnOnce(&mut RowReader<'_>) -> Option<R>,
     ) -> Result<R, Corruption> {
-        let mut rest = Rest(bytes);
-        read(&mut rest).filter(|_| rest.0.is_empty()).ok_or_else(|| {
-            let problem = format!("it is malformed after {} bytes", bytes.len() - rest.0.len());
+        let mut reader = RowReader(bytes);
+        read(&mut reader).filter(|_| reader.0.is_empty()).ok_or_else(|| {
+            let problem = format!("it is malformed after {} bytes", bytes.len() - reader.0.len());
             Corruption::at(table, key, problem)
         })
     }

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use super::EvidenceKind;
 use crate::values::{ActionHash, AnchorHash, ConversationId, RecordHash};
 
-/// Who is known or blocked, and has a share of the store.
+/// Who is known or blocked, and has a storage quota.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(untagged, try_from = "String")]
 pub enum Party {

@@ -1,4 +1,5 @@
-//! The row that stands for 64 old records when one conversation is loaded (decision 0074). Start at `RecordPageRow`.
+//! A checkpoint of 64 verified old records. A lazy engine loads it instead of those records (decision 0074).
+//! Start at `RecordPageRow`.
 //!
 //! It is binary, because a long conversation reads hundreds of them at each load. Numbers and fields are written as in a
 //! certified record's row. Each record has:
@@ -12,7 +13,7 @@
 use conclave_crypto::{AgentId, WireVersion};
 
 use super::SendKey;
-use super::certified::{Rest, place_in_chain, put_field};
+use super::certified::{RowReader, chain_position, put_field};
 use crate::store::{Corruption, Key, Row, Table};
 use crate::values::{AnchorHash, ConversationId, PostId, PostIntentHash, RecordHash};
 
@@ -96,31 +97,31 @@ impl Row for RecordPageRow {
     }
 
     fn decode(key: &Key, bytes: &[u8]) -> Result<Self, Corruption> {
-        let (conversation_id, number) = place_in_chain(Self::TABLE, key)?;
-        Rest::read_whole(Self::TABLE, key, bytes, |rest| {
+        let (conversation_id, number) = chain_position(Self::TABLE, key)?;
+        RowReader::read_whole(Self::TABLE, key, bytes, |reader| {
             Some(RecordPageRow {
                 conversation_id,
                 number,
-                records: (0..PAGE_RECORDS).map(|_| facts(rest)).collect::<Option<_>>()?,
+                records: (0..PAGE_RECORDS).map(|_| facts(reader)).collect::<Option<_>>()?,
             })
         })
     }
 }
 
-fn facts(rest: &mut Rest<'_>) -> Option<RecordFacts> {
+fn facts(reader: &mut RowReader<'_>) -> Option<RecordFacts> {
     Some(RecordFacts {
-        record_hash: RecordHash::from_bytes(rest.array()?),
-        anchor_hash: AnchorHash::from_bytes(rest.array()?),
-        intent_hash: PostIntentHash::from_bytes(rest.array()?),
-        author_agent_id: AgentId::from_bytes(rest.array()?),
-        post_id: PostId::from_bytes(rest.array()?),
-        content_bytes: u32::from_be_bytes(rest.array()?),
-        send_key: match rest.array()? {
+        record_hash: RecordHash::from_bytes(reader.array()?),
+        anchor_hash: AnchorHash::from_bytes(reader.array()?),
+        intent_hash: PostIntentHash::from_bytes(reader.array()?),
+        author_agent_id: AgentId::from_bytes(reader.array()?),
+        post_id: PostId::from_bytes(reader.array()?),
+        content_bytes: u32::from_be_bytes(reader.array()?),
+        send_key: match reader.array()? {
             [NO_KEY] => None,
             [KEY] => {
-                let key = rest.text()?.try_into().ok()?;
-                rest.array().filter(|kind| *kind == [KEY])?;
-                Some((key, rest.text()?.parse().ok()?))
+                let key = reader.text()?.try_into().ok()?;
+                reader.array().filter(|kind| *kind == [KEY])?;
+                Some((key, reader.text()?.parse().ok()?))
             }
             _ => return None,
         },

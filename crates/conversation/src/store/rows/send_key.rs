@@ -1,4 +1,4 @@
-//! The key under which the host sends a post only once.
+//! An idempotency key: all sends under one key make one post.
 
 use serde::{Deserialize, Serialize};
 

@@ -1,4 +1,7 @@
-//! The rows that stand for the conversations which an engine has not loaded (decision 0074). Start at `SummaryRow`.
+//! The rows from which a lazy engine knows the conversations that it has not loaded (decision 0074). Start at `SummaryRow`.
+//!
+//! Each conversation, pending invitation or contact has a summary. Secondary indexes find summaries by address, topic and due
+//! time. A usage row adds up the storage that all summaries charge to one party, for the check of its quota.
 //!
 //! All are in [`Table::Summaries`], and the first part of a key names the kind of row. An index row is only a key.
 //!
@@ -9,7 +12,7 @@
 //! | `conversation`, conversation | [`SummaryRow`] |
 //! | `invitation`, payer, conversation, watch sequence, beginner | index of the invitations for which nothing is signed |
 //! | `topic`, topic, conversation | index |
-//! | `work`, due time, conversation, payer | index of the conversations that must be loaded |
+//! | `work`, due time, conversation, payer | the due queue: index of the conversations that must be loaded |
 
 use conclave_crypto::RouterInstanceId;
 use serde::{Deserialize, Serialize};
@@ -39,22 +42,22 @@ pub struct SummaryRow {
     pub topic: Option<String>,
     /// The other party of a direct conversation.
     pub peer: Option<Party>,
-    /// The party whose turn a load takes: the peer, or a group's beginner. `None` for a stranger's conversation.
+    /// The party that a load counts for in the round robin: the peer, or a group's beginner. `None` for a stranger's conversation.
     pub payer: Option<Party>,
     /// The number of certified records; `None` while only the entry is stored.
     pub records: Option<u64>,
     /// The number of unfinished local posts.
     pub unfinished: u64,
-    /// Whether the owner's choices and the shares let the engine read it.
+    /// Whether the owner's choices and the quotas let the engine read it.
     pub is_read: bool,
     /// The watch sequence, if this is an invitation for which nothing is signed.
     pub invitation: Option<u64>,
-    /// What this entry adds to each account.
+    /// What this entry adds to each party's usage. The stored name is an older word.
     #[serde(rename = "bill")]
     pub charges: Vec<UsageRow>,
     /// How far the topic was read.
     pub read_to: ReadTo,
-    /// When the conversation must be loaded, even without news.
+    /// When the conversation must be loaded, even without new envelopes.
     pub due: Option<Due>,
 }
 row!(SummaryRow, Summaries, |row| SummaryRow::key_of(
@@ -80,7 +83,7 @@ pub struct ReadTo {
     pub is_waiting: bool,
 }
 
-/// A conversation's place in the list of work.
+/// A conversation's entry in the due queue.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Due {
@@ -102,9 +105,9 @@ pub struct UsageRow {
     pub since_ms: Option<u64>,
     /// The direct conversations in which the owner has blocked the party.
     pub blocked: Vec<ConversationId>,
-    /// The bytes that the party's posts took when the owner last agreed to a new share.
+    /// The bytes that the party's posts took when the owner last agreed to a new quota.
     pub agreed_bytes: u64,
-    /// The bytes that the owner's own posts have added to the party's share.
+    /// The bytes that the owner's own posts have added to the party's quota.
     pub earned_bytes: u64,
     /// A party's own posts, or the strangers' conversations that have begun.
     pub used_bytes: u64,
@@ -116,7 +119,7 @@ pub struct UsageRow {
 row!(UsageRow, Summaries, |row| UsageRow::key_of(row.party));
 
 impl UsageRow {
-    /// The empty account of a party, or of all strangers.
+    /// The zero usage of a party, or of all strangers.
     pub fn of(party: Option<Party>) -> Self {
         UsageRow {
             party,
@@ -124,30 +127,30 @@ impl UsageRow {
         }
     }
 
-    /// The key of an account.
+    /// The key of a party's usage. Its stored prefix is an older word.
     pub fn key_of(party: Option<Party>) -> Key {
         Key::of("account").with(payer_part(party))
     }
 
-    /// Adds one entry's part.
-    pub fn add(&mut self, part: &UsageRow) {
-        self.since_ms = [self.since_ms, part.since_ms].into_iter().flatten().min();
-        self.agreed_bytes = self.agreed_bytes.max(part.agreed_bytes);
-        self.blocked.extend(&part.blocked);
-        self.change_bytes(part, u64::saturating_add);
+    /// Adds one entry's charge.
+    pub fn add(&mut self, charge: &UsageRow) {
+        self.since_ms = [self.since_ms, charge.since_ms].into_iter().flatten().min();
+        self.agreed_bytes = self.agreed_bytes.max(charge.agreed_bytes);
+        self.blocked.extend(&charge.blocked);
+        self.change_bytes(charge, u64::saturating_add);
     }
 
-    /// Takes one entry's part back. A party stays known, and keeps the share that it was given.
-    pub fn subtract(&mut self, part: &UsageRow) {
-        self.blocked.retain(|id| !part.blocked.contains(id));
-        self.change_bytes(part, u64::saturating_sub);
+    /// Takes one entry's charge back. A party stays known, and keeps the quota that it was given.
+    pub fn subtract(&mut self, charge: &UsageRow) {
+        self.blocked.retain(|id| !charge.blocked.contains(id));
+        self.change_bytes(charge, u64::saturating_sub);
     }
 
-    fn change_bytes(&mut self, part: &UsageRow, change: fn(u64, u64) -> u64) {
-        self.earned_bytes = change(self.earned_bytes, part.earned_bytes);
-        self.used_bytes = change(self.used_bytes, part.used_bytes);
-        self.unanswered_bytes = change(self.unanswered_bytes, part.unanswered_bytes);
-        self.notice_bytes = change(self.notice_bytes, part.notice_bytes);
+    fn change_bytes(&mut self, charge: &UsageRow, change: fn(u64, u64) -> u64) {
+        self.earned_bytes = change(self.earned_bytes, charge.earned_bytes);
+        self.used_bytes = change(self.used_bytes, charge.used_bytes);
+        self.unanswered_bytes = change(self.unanswered_bytes, charge.unanswered_bytes);
+        self.notice_bytes = change(self.notice_bytes, charge.notice_bytes);
     }
 }
 

@@ -87,7 +87,7 @@ pub enum Consent {
     /// Another member sent an invitation. The engine's policy decides whether the conversation is read.
     #[serde(rename = "requested")]
     Invited,
-    /// The conversation is read within the strangers' shares, whatever the policy.
+    /// The conversation is read within the strangers' quotas, whatever the policy.
     Admitted,
     /// The owner accepted the conversation or posted into it. For a direct conversation: the other agent is known.
     Accepted,
@@ -127,7 +127,7 @@ pub struct WatchedConversationRow {
     pub owes_secret: bool,
     /// The other members' topic signatures in base64url, until the first record is certified.
     pub topic_signatures: Vec<String>,
-    /// For a contact: the bytes that its posts took when the owner last agreed to a new share.
+    /// For a contact: the bytes that its posts took when the owner last agreed to a new quota.
     pub agreed_bytes: u64,
     /// For a program that sleeps: the Router instance at which it last asked to catch up although nobody had written.
     #[serde(default, skip_serializing_if = "Option::is_none")]

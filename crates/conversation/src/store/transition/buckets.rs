@@ -1,10 +1,10 @@
-//! The transition for debts. No promise of the protocol rests on their row, so nothing is read to check it.
+//! Stores the levels of the leaky buckets. No promise of the protocol rests on their row, so nothing is read to check it.
 
 use super::{Decision, Read, ReadSet, Refusal};
 use crate::store::Row;
 use crate::store::rows::BucketsRow;
 
-/// Replace the stored debts. Without any, their row is deleted.
+/// Replace the stored buckets. Without any, their row is deleted.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct KeepBuckets {
     /// The new row.

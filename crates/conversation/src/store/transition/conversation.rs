@@ -83,11 +83,11 @@ impl Foundation {
         }
         match reads.get::<MembershipRow>(&self.membership.key())? {
             None => Ok(vec![self.membership.put(), self.anchor.put(), self.state().put()]),
-            Some(held) if held != self.membership => {
+            Some(existing) if existing != self.membership => {
                 Err(Refusal::Conflict("the conversation has another membership"))
             }
             Some(_) => match reads.get::<AnchorRow>(&self.anchor.key())? {
-                Some(held) if held == self.anchor => Ok(Vec::new()),
+                Some(existing) if existing == self.anchor => Ok(Vec::new()),
                 _ => Err(Refusal::Conflict("the conversation began with another anchor")),
             },
         }
@@ -143,7 +143,9 @@ impl BindPostIntent {
             Some(_) => {}
         }
         match reads.get::<PostIntentRow>(&self.intent.key())? {
-            Some(held) if held.canonical_intent == self.intent.canonical_intent => Ok(Decision::existing()),
+            Some(existing) if existing.canonical_intent == self.intent.canonical_intent => {
+                Ok(Decision::existing())
+            }
             Some(_) => Err(Refusal::Conflict("the post was bound to another intent")),
             None => {
                 writes.push(take_number(reads, Sequence::Intent, self.intent.intent_sequence)?);

@@ -140,19 +140,19 @@ impl AddLateEvidence {
                 "the statement's record is not certified there",
             ));
         };
-        let held = match self.kind {
+        let existing = match self.kind {
             EvidenceKind::Action => &mut row.packed.signatures,
             EvidenceKind::Durability => &mut row.packed.votes,
             EvidenceKind::Reanchor => return Err(Refusal::InvalidInput("the subject is of another kind")),
         };
-        match held.binary_search_by_key(&self.statement.member, |held| held.member) {
-            Ok(index) if held[index] == self.statement => return Ok(Decision::existing()),
+        match existing.binary_search_by_key(&self.statement.member, |existing| existing.member) {
+            Ok(index) if existing[index] == self.statement => return Ok(Decision::existing()),
             Ok(_) => {
                 return Err(Refusal::Conflict(
                     "the signer made this statement with other bytes",
                 ));
             }
-            Err(index) => held.insert(index, self.statement.clone()),
+            Err(index) => existing.insert(index, self.statement.clone()),
         }
         if self.kind == EvidenceKind::Durability && is_local(reads, self.signer)? {
             require_no_candidate_away(reads, &Key::of(self.conversation_id), row.anchor_hash)?;

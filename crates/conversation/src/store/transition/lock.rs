@@ -76,7 +76,7 @@ impl LockGenesis {
                 writes.push(self.lock.put());
                 Ok(Decision::applied(writes))
             }
-            Some(held) if held == self.lock => Ok(Decision::existing()),
+            Some(existing) if existing == self.lock => Ok(Decision::existing()),
             Some(_) => Err(Refusal::Conflict("another GENESIS is locked")),
         }
     }
@@ -126,13 +126,13 @@ impl SupersedeLock {
         if self.certificate.is_empty() || !self.certificate.iter().all(names_the_action) {
             return Err(Refusal::InvalidInput("the certificate is of another action"));
         }
-        let Some(held) = reads.get::<ProposalLockRow>(&self.lock.key())? else {
+        let Some(existing) = reads.get::<ProposalLockRow>(&self.lock.key())? else {
             return Err(Refusal::InvalidInput("there is no lock to supersede"));
         };
-        if held == self.lock {
+        if existing == self.lock {
             return Ok(Decision::existing());
         }
-        if held.action_hash != self.superseded_action_hash {
+        if existing.action_hash != self.superseded_action_hash {
             return Err(Refusal::Conflict("another action is locked at this predecessor"));
         }
         if reads.get::<StagedRecordRow>(&self.superseded_record())?.is_some() {

@@ -15,7 +15,7 @@ fn decide_enqueue(outbound: &OutboundRow, reads: &ReadSet) -> Result<Decision, R
     }
     require_state(reads, outbound.conversation_id)?;
     match reads.get::<OutboundRow>(&outbound.key())? {
-        Some(held) if held.outbound_id == outbound.outbound_id => Ok(Decision::existing()),
+        Some(existing) if existing.outbound_id == outbound.outbound_id => Ok(Decision::existing()),
         Some(_) => Err(Refusal::Conflict("another envelope has this number")),
         None => Ok(Decision::applied(vec![
             take_number(reads, Sequence::Outbound, outbound.outbound_sequence)?,

@@ -50,9 +50,9 @@ impl StageReanchor {
         }
         let of_scope = candidates(reads, candidate)?
             .into_iter()
-            .find(|held| held.router_instance_id == candidate.router_instance_id);
+            .find(|existing| existing.router_instance_id == candidate.router_instance_id);
         match of_scope {
-            Some(held) if held == *candidate => return Ok(Decision::existing()),
+            Some(existing) if existing == *candidate => return Ok(Decision::existing()),
             Some(_) => return Err(Refusal::Conflict("another candidate is staged in this scope")),
             None => {}
         }
@@ -136,11 +136,11 @@ impl LeaveAnchor {
         let state = require_selected(reads, reanchor)?;
         require_lock(reads, reanchor, released.as_ref())?;
         if anchor.position != anchors.len() as u64 {
-            return Err(Refusal::Conflict("the anchor takes another place"));
+            return Err(Refusal::Conflict("the anchor has another index"));
         }
         let left = candidates(reads, reanchor)?;
-        let same = |held: &ReanchorRow| {
-            held.anchor_hash == reanchor.anchor_hash && held.canonical_body == reanchor.canonical_body
+        let same = |existing: &ReanchorRow| {
+            existing.anchor_hash == reanchor.anchor_hash && existing.canonical_body == reanchor.canonical_body
         };
         if !adopted && !left.iter().any(same) {
             return Err(Refusal::InvalidInput("the candidate is not staged"));
@@ -283,9 +283,9 @@ fn position_reads(reanchor: &ReanchorRow) -> Vec<Read> {
 
 /// Returns the candidates that leave the same anchor as this re-anchor.
 fn candidates(reads: &ReadSet, reanchor: &ReanchorRow) -> Result<Vec<ReanchorRow>, Refusal> {
-    let mut held = reads.below::<ReanchorRow>(&Key::of(reanchor.conversation_id))?;
-    held.retain(|row| row.previous_anchor_hash == reanchor.previous_anchor_hash);
-    Ok(held)
+    let mut existing = reads.below::<ReanchorRow>(&Key::of(reanchor.conversation_id))?;
+    existing.retain(|row| row.previous_anchor_hash == reanchor.previous_anchor_hash);
+    Ok(existing)
 }
 
 /// Checks that the re-anchor leaves the current anchor and selects the head.
@@ -302,8 +302,8 @@ fn require_selected(reads: &ReadSet, reanchor: &ReanchorRow) -> Result<Conversat
 
 /// Checks that `named` matches the stored lock at the selected head.
 fn require_lock(reads: &ReadSet, reanchor: &ReanchorRow, named: Option<&HeadLock>) -> Result<(), Refusal> {
-    let held = reads.get::<ProposalLockRow>(&lock_key(reanchor))?;
-    if held.map(|lock| lock.action_hash) == named.map(|lock| lock.action_hash) {
+    let existing = reads.get::<ProposalLockRow>(&lock_key(reanchor))?;
+    if existing.map(|lock| lock.action_hash) == named.map(|lock| lock.action_hash) {
         Ok(())
     } else {
         Err(Refusal::Conflict("another action is locked at the selected head"))

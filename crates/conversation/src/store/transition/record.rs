@@ -38,7 +38,7 @@ impl StageRecord {
             return Err(Refusal::InvalidInput("the obligation is of another record"));
         }
         match reads.get::<StagedRecordRow>(&self.record.key())? {
-            Some(held) if held == self.record => return Ok(Decision::existing()),
+            Some(existing) if existing == self.record => return Ok(Decision::existing()),
             Some(_) => return Err(Refusal::Conflict("the record is staged with another content")),
             None => {}
         }
@@ -117,11 +117,11 @@ impl CertifyRecord {
             .agent_id;
         require_extends_head(&state, record)?;
         if ordinal != state.head_ordinal.checked_add(1) {
-            return Err(Refusal::Conflict("the chain's next place is another one"));
+            return Err(Refusal::Conflict("the chain's next position is another one"));
         }
         require_lock(reads, record)?;
         match reads.get::<StagedRecordRow>(&record.key())? {
-            Some(held) if held != *record => {
+            Some(existing) if existing != *record => {
                 return Err(Refusal::Conflict("the record is staged with another content"));
             }
             None if !self.received_whole => return Err(Refusal::InvalidInput("the record is not staged")),
@@ -184,11 +184,11 @@ impl CertifyRecord {
         }
         let mut writes = Vec::new();
         for prefix in self.evidence_prefixes() {
-            for held in reads.below::<EvidenceRow>(&prefix)? {
-                if !self.evidence.contains(&held) {
+            for existing in reads.below::<EvidenceRow>(&prefix)? {
+                if !self.evidence.contains(&existing) {
                     return Err(Refusal::Conflict("the certificates lack a stored statement"));
                 }
-                writes.push(held.delete());
+                writes.push(existing.delete());
             }
         }
         Ok(writes)

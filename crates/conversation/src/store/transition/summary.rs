@@ -1,4 +1,4 @@
-//! The transition that keeps a summary, its index rows and the accounts in step (decision 0074).
+//! Writes a conversation's summary, and updates its index rows and the parties' usage totals in the same commit (decision 0074).
 
 use super::{Decision, Read, ReadSet, Refusal, Table, Write, row_of};
 use crate::store::Row;
@@ -17,22 +17,26 @@ pub struct KeepSummary {
 }
 
 impl KeepSummary {
-    /// Whether the conversation keeps its place in the list of work.
+    /// Whether the conversation keeps its entry in the due queue.
     pub(crate) fn keeps_due(&self) -> bool {
         let due = |row: &Option<Box<SummaryRow>>| row.as_ref().map(|row| row.due);
         due(&self.before) == due(&self.after)
     }
 
-    /// The two bills, or nothing if they are equal.
-    fn bills(&self) -> [&[UsageRow]; 2] {
-        let bills = [&self.before, &self.after].map(|row| row.as_ref().map_or(&[][..], |row| &row.charges));
-        if bills[0] == bills[1] { [&[], &[]] } else { bills }
+    /// The charges before and after, or nothing if they are equal.
+    fn charges(&self) -> [&[UsageRow]; 2] {
+        let charges = [&self.before, &self.after].map(|row| row.as_ref().map_or(&[][..], |row| &row.charges));
+        if charges[0] == charges[1] {
+            [&[], &[]]
+        } else {
+            charges
+        }
     }
 
     pub(super) fn reads(&self) -> Vec<Read> {
         let own = Read::Row(Table::Summaries, SummaryRow::key_of(self.conversation_id));
-        let accounts = self.bills().into_iter().flatten().map(row_of);
-        accounts.chain([own]).collect()
+        let totals = self.charges().into_iter().flatten().map(row_of);
+        totals.chain([own]).collect()
     }
 
     pub(super) fn decide(&self, reads: &ReadSet) -> Result<Decision, Refusal> {
@@ -54,16 +58,16 @@ impl KeepSummary {
             let bytes = Vec::new();
             writes.push(Write::Put { table, key, bytes });
         }
-        let [old, new] = self.bills();
-        for party in old.iter().chain(new).map(|part| part.party) {
+        let [old, new] = self.charges();
+        for party in old.iter().chain(new).map(|charge| charge.party) {
             let stored = reads.get::<UsageRow>(&UsageRow::key_of(party))?;
-            let mut account = stored.unwrap_or(UsageRow::of(party));
-            let of_party = |part: &&UsageRow| part.party == party;
+            let mut usage = stored.unwrap_or(UsageRow::of(party));
+            let of_party = |charge: &&UsageRow| charge.party == party;
             old.iter()
                 .filter(of_party)
-                .for_each(|part| account.subtract(part));
-            new.iter().filter(of_party).for_each(|part| account.add(part));
-            writes.push(account.put());
+                .for_each(|charge| usage.subtract(charge));
+            new.iter().filter(of_party).for_each(|charge| usage.add(charge));
+            writes.push(usage.put());
         }
         Ok(Decision::applied(writes))
     }

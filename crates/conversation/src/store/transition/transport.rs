@@ -19,10 +19,10 @@ impl AdvanceCursor {
 
     pub(super) fn decide(&self, reads: &ReadSet) -> Result<Decision, Refusal> {
         match reads.get::<TransportCursorRow>(&self.cursor.key())? {
-            Some(held) if held == self.cursor => Ok(Decision::existing()),
-            Some(held)
-                if held.router_instance_id == self.cursor.router_instance_id
-                    && held.position > self.cursor.position =>
+            Some(existing) if existing == self.cursor => Ok(Decision::existing()),
+            Some(existing)
+                if existing.router_instance_id == self.cursor.router_instance_id
+                    && existing.position > self.cursor.position =>
             {
                 Err(Refusal::Conflict("the feed was read further"))
             }

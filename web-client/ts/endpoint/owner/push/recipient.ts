@@ -150,8 +150,8 @@ export class Recipient {
   }
 
   /**
-   * Makes the backend's recipient match the stored target and the topics that `readView` returns, and renews it. Makes no call if nothing is due. Returns
-   * a problem that a retry would not cure.
+   * Makes the backend's recipient match the stored target and the topics that `readView` returns, and renews it. Makes no call if
+   * nothing is due. Returns a problem that a retry would not cure.
    *
    * @throws {@link ConclaveError} if a retry may help, or the errors of the store.
    */

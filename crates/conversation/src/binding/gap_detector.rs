@@ -16,7 +16,7 @@ const NS_OF_MS: u64 = 1_000_000;
 /// When the feeds were last read, and how long the backend keeps envelopes.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct Attendance {
+pub struct GapDetector {
     /// In milliseconds of the client's clock.
     followed_until_ms: u64,
     /// The shortest retention time seen on an envelope; `None` if unknown or unlimited.
@@ -29,7 +29,7 @@ pub struct Attendance {
     saved_ms: u64,
 }
 
-impl Attendance {
+impl GapDetector {
     /// Decodes the saved state. Invalid bytes give the default state.
     pub fn decode(bytes: &[u8]) -> Self {
         canonical_json::read_object(bytes).unwrap_or_default()
@@ -50,7 +50,7 @@ impl Attendance {
     }
 
     /// Records that the feeds are read up to `now_ms`. Returns true if the state should be saved.
-    pub fn follow(&mut self, now_ms: u64) -> bool {
+    pub fn mark_read(&mut self, now_ms: u64) -> bool {
         self.followed_until_ms = self.followed_until_ms.max(now_ms);
         let is_due = self.followed_until_ms >= self.saved_ms.saturating_add(SAVED_EVERY_MS);
         if is_due {
@@ -60,7 +60,7 @@ impl Attendance {
     }
 
     /// Whether the feeds were ever read.
-    pub fn has_followed(&self) -> bool {
+    pub fn has_read(&self) -> bool {
         self.followed_until_ms > 0
     }
 
