@@ -6,7 +6,7 @@ import { test } from "node:test";
 import pino from "pino";
 import { requestApproval, serve } from "../../target/client-package/dist/app.js";
 import { registerAgent } from "../support/agents.mjs";
-import { parties, requestOn } from "../support/approval_parties.mjs";
+import { parties, requestOn, shows } from "../support/approval_parties.mjs";
 import * as forgery from "../support/attacks/forge_invitations.mjs";
 import { RecordingLogger, storyOf } from "../support/log.mjs";
 import { Machine } from "../support/machine.mjs";
@@ -40,16 +40,19 @@ test("a post can be followed from its call to its acknowledgment, through anothe
   await program(t, "ann");
   const [ann, ben] = [await program(t, "ann", { logger: anns }), await program(t, "ben", { logger: bens })];
   assert.equal(ann.state.role, "attached");
-  void serve(ben, () => undefined);
+  // This reply cannot be sent, and its error names the key.
+  void serve(ben, () => [{ type: "data", value: { PLANTED: 2 ** 60 } }]);
   const { postId } = await ann.send(ben.address, "PLANTED");
   await bens.line(/delivery acknowledged/);
 
   const story = storyOf(anns.lines, postId);
+  assert.equal(anns.lines.filter((line) => line.includes(postId)).length, story.length, "a line is repeated");
   assert.deepEqual(story.slice(0, 2), ["send called", "own post recorded"]);
   assert.deepEqual(story.slice(-3), ["own post stored", "own post certified", "send resolved"]);
-  assert.deepEqual(storyOf(bens.lines, postId).slice(-3), [
+  assert.deepEqual(storyOf(bens.lines, postId).slice(-4), [
     "incoming post certified",
     "handler called",
+    "delivery reply-dropped",
     "delivery acknowledged",
   ]);
 
@@ -78,7 +81,7 @@ test("an approval can be followed on both sides, with no warning, and no content
   const dana = await device(t, "dana", "laptop", { logger: danas, credential });
   await (await requestOn(dana, shop)).approve({ edit: { PLANTED: "PLANTED edit" }, note: "PLANTED note" });
   const { id } = await asked;
-  await danas.line(/outcome received/);
+  await shows(dana, { status: "edited" });
   await Promise.all([shop.close(), dana.close()]);
 
   assert.deepEqual(

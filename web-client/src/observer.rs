@@ -48,7 +48,7 @@ extern "C" {
     #[wasm_bindgen(method)]
     pub(crate) fn quarantined(this: &Observer, address: &str, damage: Option<String>);
 
-    /// Whether any logger wants [`Self::log_ignored`]. Honest members cause such lines with every post.
+    /// Whether any logger wants [`Self::log_ignored`]. If not, junk costs no formatting.
     #[wasm_bindgen(method, js_name = logsIgnored)]
     pub(crate) fn logs_ignored(this: &Observer) -> bool;
 

@@ -11,7 +11,13 @@ impl Driver {
         let Some((feed, position)) = step.envelope else {
             return;
         };
-        if step.ignored.is_empty() || !self.observer.logs_ignored() {
+        // A member reads each of its own messages back. Such copies would hide the lines that matter.
+        let mut reasons = step
+            .ignored
+            .iter()
+            .filter(|reason| **reason != Ignored::Duplicate)
+            .peekable();
+        if reasons.peek().is_none() || !self.observer.logs_ignored() {
             return;
         }
         let conversation = match feed {
@@ -21,7 +27,7 @@ impl Driver {
                     .map_or_else(|| id.to_string(), |(address, _)| address),
             ),
         };
-        for reason in &step.ignored {
+        for reason in reasons {
             self.observer.log_ignored(
                 conversation.as_deref(),
                 &position.to_string(),

@@ -16,19 +16,20 @@ export class Events {
   /** Watches until the endpoint ends, and then ends every reader. `own` is the endpoint's agent. */
   constructor(client: EndpointClient, own: AgentAddress) {
     const { log } = client;
-    const publish = (event: EndpointEvent): void => {
-      logEvent(log, own, event);
-      this.#readers.publish(event);
-    };
     const stopWatching = client.watch((events) => {
       // Copied, so that a reader who changes an event can not change what other tabs get.
       for (const event of structuredClone(events)) {
-        if (event.kind === "log") log.forward(event);
-        else this.#live.take(event).forEach(publish);
+        if (event.kind === "log") {
+          log.forward(event);
+          continue;
+        }
+        if (event.kind !== "begin" && event.kind !== "unloaded")
+          logEvent(log, own, event, this.#live.latestLike(event));
+        for (const change of this.#live.take(event)) this.#readers.publish(change);
       }
     }, log.levels);
     void client.closed.then((failure) => {
-      if (failure === undefined) log.info("endpoint closed");
+      if (failure === undefined || failure.code === "moved") log.info("endpoint closed", { code: failure?.code });
       else log.error("endpoint failed", errorFields(failure));
       stopWatching();
       this.#readers.end();

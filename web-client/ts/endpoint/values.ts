@@ -1,5 +1,5 @@
 /** Small JSON values in the agent's store. The store's owner reads and writes them, in `owner/value_rows.ts`. */
-import { ConclaveError } from "../rules/errors.js";
+import { ConclaveError, invalidOptions } from "../rules/errors.js";
 import { ANY, PAGE_ROWS_MAX, type RawValue } from "./owner/value_rows.js";
 import type { EndpointClient } from "./tabs/endpoint_client.js";
 
@@ -56,13 +56,13 @@ const parse = <T>(json: string): T => (json ? JSON.parse(json) : undefined) as T
 function keyOf(key: unknown): string {
   // SQLite can store neither a zero nor half of a UTF-16 pair in a key.
   if (typeof key === "string" && /^[^\0\p{Cs}]{1,1024}$/u.test(key)) return key;
-  throw new ConclaveError("invalid-options", "a value's key is well-formed text of 1 to 1,024 characters");
+  throw invalidOptions("a value's key is well-formed text of 1 to 1,024 characters");
 }
 
 function jsonOf(value: unknown): string {
   const json: string | undefined = JSON.stringify(value);
   if (json !== undefined && json.length <= VALUE_LENGTH_MAX) return json;
-  throw new ConclaveError("invalid-options", `a value is JSON of at most ${VALUE_LENGTH_MAX} characters`);
+  throw invalidOptions(`a value is JSON of at most ${VALUE_LENGTH_MAX} characters`);
 }
 
 type Entries = ReadonlyMap<string, string>;

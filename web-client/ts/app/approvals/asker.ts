@@ -15,7 +15,6 @@ import { type Asked, INDEX, withDecision } from "../../rules/approvals/asked.js"
 import { decisionProblem } from "../../rules/approvals/outcome.js";
 import { sortable } from "../../rules/approvals/times.js";
 import { parseStatement } from "../../rules/content/statement.js";
-import { errorFields } from "../../rules/log/line.js";
 import type { Address, AgentAddress, Post } from "../../rules/types.js";
 import { abortable, linkedController } from "../../rules/util/abort.js";
 import { Deferred } from "../../rules/util/deferred.js";
@@ -35,9 +34,18 @@ const DUE_AT_ONCE = 8;
 /** The timer's delay for overdue work. A pass is usually running for it already, and a failing store must not cause a busy loop. */
 const OVERDUE_WAIT_MS = 2_000;
 
+/** The results of `decisionProblem`, for the log. */
+const PROBLEM_TEXTS = {
+  "other-request": "it names another request",
+  addressee: "its signer was not asked",
+  late: "it is dated after the deadline",
+  edit: "the request does not allow its edit",
+  uncarriable: "an outcome's post could not carry it",
+};
+
 export class Asker {
   /** Receives the errors of background passes, and the limits that block a post. The failed work is retried automatically. */
-  onFailure: (error: unknown) => void = (error) => this.#endpoint.log.warn("approval delayed", errorFields(error));
+  onFailure: ((error: unknown) => void) | undefined;
 
   readonly #endpoint: Endpoint;
   readonly #sentRequests: SentRequests;
@@ -94,7 +102,7 @@ export class Asker {
   reconcile(key: string, trigger: Trigger = { since: Date.now() }): Promise<PassResult> {
     return this.#passes.run(key, async () => {
       const result = await new Reconciler(this.#endpoint, this.#decisions, trigger).run(key, this.#closed.signal);
-      if (result.limitError !== undefined) this.onFailure(result.limitError);
+      if (result.limitError !== undefined) this.onFailure?.(result.limitError);
       if (result.hasFailed) this.#failed.add(key);
       else this.#failed.delete(key);
       return result;
@@ -139,9 +147,12 @@ export class Asker {
   async #reconcileInBackground(key: string, trigger: Trigger): Promise<void> {
     const failure = await this.reconcile(key, trigger).then(
       ({ permanentError }) => permanentError,
-      (thrown: unknown) => thrown,
+      (thrown: unknown) => {
+        this.#endpoint.log.failed("reconciling an approval", thrown, { key });
+        return thrown;
+      },
     );
-    if (failure !== undefined && !this.#closed.signal.aborted) this.onFailure(failure);
+    if (failure !== undefined && !this.#closed.signal.aborted) this.onFailure?.(failure);
   }
 
   /**
@@ -155,13 +166,14 @@ export class Asker {
       const recipient = statement && (await this.#sentRequests.findRecipient(statement.payload.request, author));
       const ids = { key: recipient?.key, approval: statement?.payload.request, ...idsOfPost(post) };
       const ignore = (reason: string) => this.#endpoint.log.debug("decision ignored", { ...ids, reason });
-      if (statement === undefined || recipient === undefined) return ignore("the device was not asked");
+      if (statement === undefined) return ignore("it is malformed");
+      if (recipient === undefined) return ignore("the device was not asked");
       const { request, ending } = await this.#sentRequests.get(recipient.key);
       if (ending !== undefined) return ignore("the approval has ended");
       const decision = await checkAuthored(this.#endpoint, statement, author);
       if (decision === undefined) return ignore("the post's author has not signed it");
       const problem = decisionProblem(request, decision);
-      if (problem !== undefined) return ignore(problem);
+      if (problem !== undefined) return ignore(PROBLEM_TEXTS[problem]);
       // A device that repeats itself must not queue one pass after another.
       if (withDecision(recipient, decision, hash) === recipient)
         return ignore("the device has decided before, or is retired");

@@ -124,7 +124,8 @@ export class ReceivedRequests {
     const [endpoint, { author, hash, reading }] = [this.#endpoint, post];
     const statement = parseStatement(reading.approval?.statement, "request");
     const ignore = (reason: string) => endpoint.log.debug("request ignored", { ...idsOfPost(post), reason });
-    if (!statement?.payload.to.includes(endpoint.user ?? endpoint.address)) return ignore("it is for somebody else");
+    if (statement === undefined) return ignore("it is malformed");
+    if (!statement.payload.to.includes(endpoint.user ?? endpoint.address)) return ignore("it is for somebody else");
     const request = await checkAuthored(endpoint, statement, author);
     if (request === undefined) return ignore("the post's author has not signed it");
     await this.#change(author, request.hash, (received) =>
@@ -137,8 +138,9 @@ export class ReceivedRequests {
     const [{ log }, { author }, { approval }] = [this.#endpoint, post, post.reading];
     const ignore = (reason: string) => log.debug("outcome ignored", { ...idsOfPost(post), reason });
     const statement = parseStatement(approval?.statement, "outcome");
-    const outcome = statement && (await checkAuthored(this.#endpoint, statement, author));
-    if (approval === undefined || outcome === undefined) return ignore("the post's author has not signed it");
+    if (approval === undefined || statement === undefined) return ignore("it is malformed");
+    const outcome = await checkAuthored(this.#endpoint, statement, author);
+    if (outcome === undefined) return ignore("the post's author has not signed it");
     const decisions: Checked<DecisionPayload>[] = [];
     // One at a time, because each false card costs a lookup.
     for (const one of approval.decisions) {

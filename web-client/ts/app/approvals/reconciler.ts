@@ -182,13 +182,13 @@ export class Reconciler {
   async #check(recipient: Recipient, signal: AbortSignal): Promise<void> {
     if (!isUser(recipient.addressee)) return;
     const device = await deviceOf(this.#endpoint, recipient.device, { maxAgeMs: 0, signal });
-    const reason = checkDevice(device);
-    if (reason === "ok") return;
+    const state = checkDevice(device);
+    if (state === "ok") return;
     this.#endpoint.log.debug("decision ignored", {
       key: recipient.key,
       approval: recipient.id,
       conversation: recipient.device,
-      reason,
+      reason: `the device is ${state}`,
     });
     await this.#sentRequests.changeRecipient(recipient, retired);
   }

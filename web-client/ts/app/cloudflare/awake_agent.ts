@@ -13,6 +13,7 @@ import {
   type WebhookTarget,
 } from "../../endpoint/index.js";
 import { hasCode } from "../../rules/errors.js";
+import { errorFields } from "../../rules/log/line.js";
 import { LimitReports } from "../../rules/object/limits.js";
 import { abortable, linkedController } from "../../rules/util/abort.js";
 import { CoalescingTask } from "../../rules/util/coalescing_task.js";
@@ -156,7 +157,9 @@ export class AwakeAgent {
       opened = await this.#opened;
       const { endpoint, webhook } = opened;
       // Subscribes in the background. `#quiet` repeats the call before closing, and reports a failure.
-      void settlementOf(endpoint.enablePush(webhook));
+      endpoint
+        .enablePush(webhook)
+        .catch((error: unknown) => endpoint.log.debug("webhook not registered", errorFields(error)));
       const results = new ResultDispatcher(
         endpoint,
         app,

@@ -1,6 +1,6 @@
 /** Finds out whose device an endpoint without a name is. The answer selects the store (decision 0065). */
 import { callOnce } from "../backend/calls.js";
-import { ConclaveError } from "../../rules/errors.js";
+import { ConclaveError, invalidOptions } from "../../rules/errors.js";
 import { withDeadline } from "../time/timer.js";
 import type { Connection } from "../transport/connection.js";
 import type { UserAddress } from "../../rules/types.js";
@@ -24,8 +24,7 @@ export interface Login {
 /** @throws {@link ConclaveError} `invalid-options` */
 export async function loginOf(user: unknown): Promise<Login> {
   const userId = userIdOf(user);
-  if (userId === undefined)
-    throw new ConclaveError("invalid-options", "`user` is not `user:` and an id of 1 to 256 bytes");
+  if (userId === undefined) throw invalidOptions("`user` is not `user:` and an id of 1 to 256 bytes");
   return { user: `user:${userId}`, principalId: await principalOf(userId) };
 }
 

@@ -6,7 +6,7 @@
  */
 import { FILE_BYTES_MAX } from "../../rules/content/fields.js";
 import { type FilePart, readFiles } from "../../rules/content/read.js";
-import { ConclaveError } from "../../rules/errors.js";
+import { ConclaveError, invalidOptions } from "../../rules/errors.js";
 import { bytesOf, labelOf, UNKNOWN_TYPE } from "../../rules/content/file_label.js";
 import { closingOf } from "../closing.js";
 import { browser } from "../host/browser.js";
@@ -91,15 +91,14 @@ export class Files {
 
   /** See `Endpoint.attach`. */
   async attach(blob: Blob, options: AttachOptions): Promise<ContentPart> {
-    if (!isBlob(blob)) throw new ConclaveError("invalid-options", "the file is not a `Blob`: use `new Blob([bytes])`");
+    if (!isBlob(blob)) throw invalidOptions("the file is not a `Blob`: use `new Blob([bytes])`");
     const { name, type } = labelOf(blob, options.name);
     return this.#transfer(blob.size, options, async (transfer) => {
       const [key, plain] = [newKey(), await bytesOf(blob)];
       const sealed = await encrypt(key, plain);
       const [plainHash, digest] = await Promise.all([sha256(plain), sha256(sealed)]);
       const part = partOf({ name, type, size: plain.length, sha256: plainHash, digest, key });
-      if (readFiles([part]).length === 0)
-        throw new ConclaveError("invalid-options", "`name` is not well-formed text of 1 to 255 characters");
+      if (readFiles([part]).length === 0) throw invalidOptions("`name` is not well-formed text of 1 to 255 characters");
       const allow = () => this.#client.call("createUpload", [digest, sealed.length], transfer.signal);
       await this.#http.put(digest, sealed, allow, transfer);
       await this.#cache.write(digest, sealed, transfer.signal);
@@ -110,7 +109,7 @@ export class Files {
   /** See `Endpoint.download`. */
   async download(given: FilePart, options: DownloadOptions): Promise<Blob> {
     const [file] = readFiles([partOf(Object(given) as FilePart)]);
-    if (file === undefined) throw new ConclaveError("invalid-options", "the file is not one that `readFiles` returns");
+    if (file === undefined) throw invalidOptions("the file is not one that `readFiles` returns");
     return this.#transfer(file.size, options, async (transfer) => {
       const { digest, size, key, type } = file;
       const ifIntact = async (bytes: Bytes | undefined) =>
@@ -136,7 +135,7 @@ export class Files {
     }
     const { onProgress } = options;
     if (onProgress !== undefined && typeof onProgress !== "function")
-      throw new ConclaveError("invalid-options", "`onProgress` is not a function");
+      throw invalidOptions("`onProgress` is not a function");
     const running = linkedController(options.signal, this.#lifetime.signal);
     const { signal } = running;
     const onBytes = (bytes: number): void => {

@@ -1,5 +1,5 @@
 /** Exports a history with the lines that say where it ends and when it existed. Start at `exportConversation`. */
-import { ConclaveError } from "../../rules/errors.js";
+import { ConclaveError, invalidOptions } from "../../rules/errors.js";
 import type { EndpointClient } from "../tabs/endpoint_client.js";
 import type { Address, AgentAddress } from "../../rules/types.js";
 import { abortable } from "../../rules/util/abort.js";
@@ -72,10 +72,9 @@ export async function exportConversation(
   const { confirm = false, timestamp = true, ending = true, within = 10_000, signal } = options;
   if (typeof address !== "string") throw new ConclaveError("invalid-address", "an address is a string");
   if (!(within >= 0 && within <= WITHIN_MS_MAX))
-    throw new ConclaveError("invalid-options", `\`within\` is not from 0 to ${WITHIN_MS_MAX} milliseconds`);
+    throw invalidOptions(`\`within\` is not from 0 to ${WITHIN_MS_MAX} milliseconds`);
   if (!ending) {
-    if (confirm || options.timestamp)
-      throw new ConclaveError("invalid-options", "`confirm` and `timestamp` need an ending");
+    if (confirm || options.timestamp) throw invalidOptions("`confirm` and `timestamp` need an ending");
     return Object.assign(await exportHistory(client, address, signal), {
       confirmedBy: [],
       timestamp: undefined,
@@ -148,7 +147,7 @@ function membersToAsk(members: Members, own: AgentAddress, confirm: boolean | re
   const names = all.map(({ agent }) => agent);
   const wanted = confirm === true ? names : confirm || [];
   if (!Array.isArray(wanted) || !wanted.every((agent) => names.includes(agent))) {
-    throw new ConclaveError("invalid-options", "`confirm` is not a boolean or a list of members such as `agent:bob`");
+    throw invalidOptions("`confirm` is not a boolean or a list of members such as `agent:bob`");
   }
   return all.filter(({ agent }) => agent !== own && wanted.includes(agent));
 }

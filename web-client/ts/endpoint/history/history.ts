@@ -1,5 +1,5 @@
 /** Reads a conversation from the agent's own store: by pages of one snapshot, post by post, or as an export. */
-import { ConclaveError } from "../../rules/errors.js";
+import { ConclaveError, invalidOptions } from "../../rules/errors.js";
 import type { EndpointClient } from "../tabs/endpoint_client.js";
 import type { Address, HistoryEntry } from "../../rules/types.js";
 import { bindMembers } from "../../rules/util/proxy.js";
@@ -106,7 +106,7 @@ function within({ end, head }: SnapshotEnd, cursor: Cursor): PageQuery {
  * @throws {@link ConclaveError} `corrupt` if this page is empty: reading would not advance, and missing posts would go
  * unnoticed.
  */
-function linkedController(snapshot: Snapshot, { next, items }: Lines): PageQuery {
+function nextPageQuery(snapshot: Snapshot, { next, items }: Lines): PageQuery {
   if (items.length === 0)
     throw new ConclaveError("corrupt", `the store gives nothing after ${next[0]} of ${snapshot.end[0]} posts`);
   return within(snapshot, next);
@@ -142,10 +142,7 @@ export class Snapshots {
     const snapshot = this.#byId.get(id);
     const cursor = [Number(records), Number(reanchors)] as const;
     if (snapshot?.address !== address || !cursor.every(isCount)) {
-      throw new ConclaveError(
-        "invalid-options",
-        "the continuation was released, or is not of this history; read its first page again",
-      );
+      throw invalidOptions("the continuation was released, or is not of this history; read its first page again");
     }
     // Mark the snapshot as most recently used.
     this.#byId.delete(id);
@@ -231,13 +228,10 @@ export class History implements Promise<HistoryPage>, AsyncIterable<HistoryEntry
     const address = this.#address;
     if (typeof address !== "string") throw new ConclaveError("invalid-address", "an address is a string");
     if (!isCount(limit) || limit < 1 || limit > HISTORY_PAGE_MAX) {
-      throw new ConclaveError("invalid-options", `\`limit\` is not a whole number from 1 to ${HISTORY_PAGE_MAX}`);
+      throw invalidOptions(`\`limit\` is not a whole number from 1 to ${HISTORY_PAGE_MAX}`);
     }
     if (after !== undefined && (continuation !== undefined || (typeof after !== "string" && !isCount(after)))) {
-      throw new ConclaveError(
-        "invalid-options",
-        "`after` is a record hash or a number of posts, without `continuation`",
-      );
+      throw invalidOptions("`after` is a record hash or a number of posts, without `continuation`");
     }
     const resumed = continuation === undefined ? undefined : this.#snapshots.resume(continuation, address);
     let query: PageQuery =
@@ -268,7 +262,7 @@ export class History implements Promise<HistoryPage>, AsyncIterable<HistoryEntry
         const id = resumed?.id ?? this.#snapshots.add(snapshot);
         return { entries, total: end[0], next: this.#snapshots.continuation(id, next) };
       }
-      query = linkedController(snapshot, lines);
+      query = nextPageQuery(snapshot, lines);
     }
   }
 }
@@ -296,6 +290,6 @@ export async function exportHistory(
     parts.push(new Blob(lines.map((line) => `${line}\n`)));
     const snapshot = { address, end, head };
     if (isEnd(snapshot, next)) return new Blob(parts, { type: "application/jsonl" });
-    query = linkedController(snapshot, page);
+    query = nextPageQuery(snapshot, page);
   }
 }

@@ -1,6 +1,6 @@
 /** Chooses the host of a store. */
 import { LONE_SURROGATE } from "../../rules/content/encode.js";
-import { ConclaveError } from "../../rules/errors.js";
+import { type ConclaveError, invalidOptions } from "../../rules/errors.js";
 import { isUrl } from "../../rules/util/kinds.js";
 import { browser } from "./browser.js";
 import type { Databases, FileHost, Host, PlatformHost } from "./host.js";
@@ -51,11 +51,11 @@ export function selectHost({
 }): [Host, string] | [PlatformHost, undefined] {
   if (passed !== undefined) {
     if ((store ?? storageName) === undefined) return [passed, "agent"];
-    throw new ConclaveError("invalid-options", "there is only one store here: leave out `store` and `storageName`");
+    throw invalidOptions("there is only one store here: leave out `store` and `storageName`");
   }
   // A file's name has U+FFFD for every lone surrogate. An app may make the name from a user id, so two users would share a store.
   if ([store, storageName].some((name) => typeof name === "string" && LONE_SURROGATE.test(name)))
-    throw new ConclaveError("invalid-options", "the name of the store is not well-formed Unicode");
+    throw invalidOptions("the name of the store is not well-formed Unicode");
   if (store === undefined) {
     // An Electron window has both. Its pages keep using IndexedDB.
     const host = files === undefined || ("document" in globalThis && "indexedDB" in globalThis) ? browser : files;
@@ -63,14 +63,11 @@ export function selectHost({
     return namedOn(host, storageName);
   }
   if (files === undefined)
-    throw new ConclaveError(
-      "invalid-options",
-      "`store` names a file, which needs Node, Bun or Deno: use `storageName` in a browser",
-    );
+    throw invalidOptions("`store` names a file, which needs Node, Bun or Deno: use `storageName` in a browser");
   if (storageName !== undefined && store !== ":memory:")
-    throw new ConclaveError("invalid-options", "pass either a file as `store`, or `storageName`");
+    throw invalidOptions("pass either a file as `store`, or `storageName`");
   const isPath = isUrl(store) ? store.protocol === "file:" : typeof store === "string" && store !== "";
-  if (!isPath) throw new ConclaveError("invalid-options", "`store` is neither a path nor a `file:` URL");
+  if (!isPath) throw invalidOptions("`store` is neither a path nor a `file:` URL");
   files.require();
   return store === ":memory:" ? namedOn(files.memory, storageName) : [files, files.storeAt(store as string | URL)];
 }

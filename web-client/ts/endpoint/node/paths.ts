@@ -6,7 +6,7 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { fileURLToPath } from "node:url";
-import { ConclaveError } from "../../rules/errors.js";
+import { type ConclaveError, invalidOptions } from "../../rules/errors.js";
 
 const HOME = /^~(?=$|[/\\])/;
 
@@ -33,8 +33,7 @@ function expand(given: string | URL): string {
   if (HOME.test(given)) return os.homedir() + given.slice(1);
   const [start] = NOT_LITERAL.exec(given) ?? [];
   if (start === undefined) return given;
-  throw new ConclaveError(
-    "invalid-options",
+  throw invalidOptions(
     `the store's path begins with "${start}", which is not expanded here: write the whole path, or begin it with ~/ or ./`,
   );
 }

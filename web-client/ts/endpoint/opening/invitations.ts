@@ -5,7 +5,7 @@
 import { errorFields } from "../../rules/log/line.js";
 import type { InvitationOptions, Policy } from "../deployment/open_options.js";
 import { optionCheck } from "../../rules/util/options.js";
-import { ConclaveError } from "../../rules/errors.js";
+import { type ConclaveError, invalidOptions } from "../../rules/errors.js";
 import type { EndpointClient } from "../tabs/endpoint_client.js";
 import type { Address, AgentAddress, Invitation } from "../../rules/types.js";
 import { isAgent } from "../../rules/addresses.js";
@@ -15,7 +15,7 @@ const DECISIONS_MAX = 8;
 
 const checkQuotaBytes = optionCheck<NonNullable<InvitationOptions["quotaBytes"]>>(
   { known: true, stranger: true, allStrangers: true },
-  (message) => new ConclaveError("invalid-options", `in \`quotaBytes\`, ${message}`),
+  (message) => invalidOptions(`in \`quotaBytes\`, ${message}`),
 );
 
 /** An invitation as a plain value. */
@@ -23,12 +23,12 @@ export type RawInvitation = Omit<Invitation, "preview">;
 
 /** @throws {@link ConclaveError} `invalid-options` */
 export function parsePolicy({ accept = "all", known = [], quotaBytes, sleeps = false }: InvitationOptions): Policy {
-  if (typeof sleeps !== "boolean") throw new ConclaveError("invalid-options", "`sleeps` is not a boolean");
+  if (typeof sleeps !== "boolean") throw invalidOptions("`sleeps` is not a boolean");
   if (accept !== "all" && accept !== "none" && typeof accept !== "function") {
-    throw new ConclaveError("invalid-options", '`accept` is not "all", "none" or a function');
+    throw invalidOptions('`accept` is not "all", "none" or a function');
   }
   if (!Array.isArray(known) || !known.every(isAgent)) {
-    throw new ConclaveError("invalid-options", "`known` is not a list of addresses such as `agent:bob`");
+    throw invalidOptions("`known` is not a list of addresses such as `agent:bob`");
   }
   checkQuotaBytes(quotaBytes);
   const { known: knownBytes, stranger: strangerBytes, allStrangers: allStrangersBytes } = quotaBytes ?? {};
@@ -37,7 +37,7 @@ export function parsePolicy({ accept = "all", known = [], quotaBytes, sleeps = f
       (bytes) => bytes !== undefined && !(Number.isSafeInteger(bytes) && bytes > 0),
     )
   ) {
-    throw new ConclaveError("invalid-options", "a value of `quotaBytes` is not a positive whole number");
+    throw invalidOptions("a value of `quotaBytes` is not a positive whole number");
   }
   return { admitsAll: accept === "all", knownBytes, strangerBytes, allStrangersBytes, sleeps };
 }

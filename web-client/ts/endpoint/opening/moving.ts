@@ -1,5 +1,5 @@
 /** The two ends of a move: see `Endpoint.move` and `Endpoint.arrive`. `host/keys/move.ts` copies the store. */
-import { ConclaveError } from "../../rules/errors.js";
+import { ConclaveError, invalidOptions } from "../../rules/errors.js";
 import type { Host } from "../host/host.js";
 import { checkPassphrase, packStore, readMovedAgent, unpackStore } from "../host/keys/move.js";
 import { selectHost } from "../host/select.js";
@@ -17,7 +17,7 @@ export async function moveAgent(
   client: EndpointClient,
   passphrase: string,
 ): Promise<Blob> {
-  if (user !== undefined) throw new ConclaveError("invalid-options", "a device does not move: log in on the other one");
+  if (user !== undefined) throw invalidOptions("a device does not move: log in on the other one");
   checkPassphrase(passphrase);
   await client.call("retire", [url]).catch((thrown: unknown) => {
     // The end of the endpoint can overtake the response.
@@ -37,12 +37,12 @@ export async function unpackAgent(
   const { backend, url, signal, credential, headers, fetch } = options;
   // A stranger's file could name any server.
   if ((backend ?? url) === undefined && (credential ?? headers ?? fetch) !== undefined) {
-    throw new ConclaveError("invalid-options", "pass `url` too: credentials are not sent to an address from a file");
+    throw invalidOptions("pass `url` too: credentials are not sent to an address from a file");
   }
   const moved = await abortable(readMovedAgent(file, passphrase), signal);
   const name = moved.agent.agent_name;
   if (((options as Partial<OpenOptions>).name ?? name) !== name)
-    throw new ConclaveError("invalid-options", `the file has the agent ${name}: leave out \`name\``);
+    throw invalidOptions(`the file has the agent ${name}: leave out \`name\``);
   const address = backend === undefined ? (url ?? moved.url) : url;
   // The caller has chosen this agent for this address. The server had no say in that.
   const opening = { confirmAddress: true, ...options, name, url: address } as OpenOptions;

@@ -2,7 +2,7 @@
 import { settlementOf } from "../../rules/util/settlement.js";
 import { createLog } from "../log.js";
 import { loadCore } from "../module/core.js";
-import { ConclaveError } from "../../rules/errors.js";
+import { ConclaveError, invalidOptions } from "../../rules/errors.js";
 import { browser } from "../host/browser.js";
 import type { Host } from "../host/host.js";
 import { isPlatform, selectHost } from "../host/select.js";
@@ -36,8 +36,7 @@ export async function openEndpoint<T extends object>(
   options: OpenOptions,
   create: (host: Host, settings: EndpointSettings, client: EndpointClient, connection: Connection) => T,
 ): Promise<T> {
-  if (typeof options !== "object" || options === null)
-    throw new ConclaveError("invalid-options", "there are no options");
+  if (typeof options !== "object" || options === null) throw invalidOptions("there are no options");
   const { credential } = options;
   if (typeof credential !== "function") return join(options, create);
   // The function's error would reach the caller only as text, through the wasm module and perhaps a worker.
@@ -60,40 +59,36 @@ async function join<T extends object>(
   create: (host: Host, settings: EndpointSettings, client: EndpointClient, connection: Connection) => T,
 ): Promise<T> {
   const { name, user, newDevices = "accept", admissionToken, storageName, share, signal, wasm } = options;
+  // The lines get their name below, because a device learns it from its login.
+  let log = createLog(options.logger);
   const phases = new Set<OpeningProgress["phase"]>();
   const onOpening: OpenOptions["onOpening"] = (progress) => {
     if (!phases.has(progress.phase)) log.debug("opening", { phase: progress.phase });
     phases.add(progress.phase);
     options.onOpening?.(progress);
   };
-  // A device learns from its login whose name the lines of its log get.
-  const beforeLogin = connectionOf(options).withLog(createLog(options.logger));
+  const beforeLogin = connectionOf(options).withLog(log);
   const { url } = beforeLogin;
   const registryKey = encodeRegistryKey(options.registryKey);
   const policy = parsePolicy(options);
   for (const [option, value] of Object.entries({ name, admissionToken, storageName })) {
     if (typeof value !== "string" && value !== undefined) {
-      throw new ConclaveError("invalid-options", `\`${option}\` is not a string`);
+      throw invalidOptions(`\`${option}\` is not a string`);
     }
   }
-  if (name !== undefined && user !== undefined)
-    throw new ConclaveError("invalid-options", "pass either `name` or `user`");
-  if (newDevices !== "accept" && newDevices !== "ask")
-    throw new ConclaveError("invalid-options", '`newDevices` is not "accept" or "ask"');
+  if (name !== undefined && user !== undefined) throw invalidOptions("pass either `name` or `user`");
+  if (newDevices !== "accept" && newDevices !== "ask") throw invalidOptions('`newDevices` is not "accept" or "ask"');
   signal?.throwIfAborted();
   const [host, named] = selectHost(options);
   if (host !== browser && options.worker)
-    throw new ConclaveError(
-      "invalid-options",
-      "`worker` is for browsers: here, open the endpoint in a worker thread of your own",
-    );
+    throw invalidOptions("`worker` is for browsers: here, open the endpoint in a worker thread of your own");
   // Not awaited, because some browsers prompt the user.
   void requestPersistence();
   const startWorker = host === browser ? workerStarter({ ...options, onOpening }) : undefined;
   // Preload the module, also for a later takeover. A load failure is reported when the module is needed.
   if (startWorker === undefined && isPlatform(host)) void settlementOf(loadCore(wasm));
   const login = name === undefined ? await findLogin(beforeLogin, user, signal) : undefined;
-  const log = beforeLogin.log.child(login?.user ?? String(name));
+  log = log.child(login?.user ?? String(name));
   const connection = beforeLogin.withLog(log);
   const owner = login?.principalId ?? String(name);
   const choice: StoreChoice =
@@ -144,14 +139,11 @@ export function connectionOf({ url, backend, credential, credentials, headers, f
   if (backend !== undefined) {
     for (const [option, value] of Object.entries({ url, credential, credentials, headers, fetch })) {
       if (value !== undefined)
-        throw new ConclaveError(
-          "invalid-options",
-          `with \`backend\`, pass \`${option}\` to \`Backend.connect\` instead`,
-        );
+        throw invalidOptions(`with \`backend\`, pass \`${option}\` to \`Backend.connect\` instead`);
     }
     const shared = unwrap(backend)?.[CONNECTION];
     if (shared instanceof Connection) return shared;
-    throw new ConclaveError("invalid-options", "`backend` is not what `Backend.connect` gave");
+    throw invalidOptions("`backend` is not what `Backend.connect` gave");
   }
   return connectTo(url ?? "", credential, { credentials, headers, fetch });
 }

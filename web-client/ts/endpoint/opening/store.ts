@@ -1,7 +1,7 @@
 /** Works on a store without opening an endpoint. The static methods of `Endpoint` call {@link Store}, and document each step. */
 import { checkOpenOptions, type EndpointOptions } from "../deployment/open_options.js";
 import { throwFromCore } from "../module/core_errors.js";
-import { ConclaveError } from "../../rules/errors.js";
+import { ConclaveError, invalidOptions } from "../../rules/errors.js";
 import { cacheDatabase } from "../files/cache.js";
 import type { Host } from "../host/host.js";
 import { checkPassphrase, packStore } from "../host/keys/move.js";
@@ -116,10 +116,7 @@ export class SelectedStore implements Store {
     if (named !== undefined) return [host, named];
     const { url, name, user, credential, ...http } = this.#options as Extract<StoreOptions, { url: unknown }>;
     if (url === undefined || (name !== undefined && (typeof name !== "string" || user !== undefined)))
-      throw new ConclaveError(
-        "invalid-options",
-        "pass a `storageName`, or a `url` with at most one of `name` and `user`",
-      );
+      throw invalidOptions("pass a `storageName`, or a `url` with at most one of `name` and `user`");
     const connection = connectTo(url, name === undefined ? credential : undefined, http);
     // A given user need not be logged in: an app may delete the store after signing out.
     const owner = name ?? (await (user === undefined ? findLogin(connection, user) : loginOf(user))).principalId;

@@ -4,7 +4,7 @@ import type { Log } from "../../rules/log/log.js";
 import { settlementOf } from "../../rules/util/settlement.js";
 import { startDedicated, startShared } from "../../worker_starters.js";
 import { compileCore } from "../module/core.js";
-import { ConclaveError, hasCode } from "../../rules/errors.js";
+import { ConclaveError, hasCode, invalidOptions } from "../../rules/errors.js";
 import type { EndpointSettings } from "../owner/local_endpoint.js";
 import type { TabOptions } from "../tabs/tab_client.js";
 import { runInWorker, watchEarly, type WorkerChoice } from "../tabs/worker_host.js";
@@ -22,10 +22,9 @@ export function workerStarter(options: OpenOptions): WorkerStarter | undefined {
   const isOwn =
     typeof worker === "function" ||
     (typeof worker === "object" && worker !== null && ("postMessage" in worker || "port" in worker));
-  if (worker !== "shared" && worker !== "dedicated" && !isOwn)
-    throw new ConclaveError("invalid-options", "`worker` is none of its values");
+  if (worker !== "shared" && worker !== "dedicated" && !isOwn) throw invalidOptions("`worker` is none of its values");
   const conflict = conflictWithWorker(options);
-  if (conflict !== undefined) throw new ConclaveError("invalid-options", conflict);
+  if (conflict !== undefined) throw invalidOptions(conflict);
   // Some contexts, such as certain workers, cannot start a worker. The endpoint then runs here.
   if (!isOwn && typeof Worker === "undefined") return undefined;
   const address = isUrl(wasm) || typeof wasm === "string" ? new URL(String(wasm), location.href).href : wasm;

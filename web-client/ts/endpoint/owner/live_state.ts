@@ -78,6 +78,11 @@ export class LiveState {
     return [event];
   }
 
+  /** The current event about the same subject as `event`. */
+  latestLike(event: EndpointEvent): EndpointEvent | undefined {
+    return this.#latest.get(subject(event));
+  }
+
   /** Returns the events that a new reader gets first. */
   current(): readonly EndpointEvent[] {
     return [...this.#latest.values()];

@@ -1,5 +1,5 @@
 /** Reads unacknowledged messages without taking the endpoint's one subscription. */
-import { ConclaveError } from "../../rules/errors.js";
+import { invalidOptions } from "../../rules/errors.js";
 import type { EndpointClient } from "../tabs/endpoint_client.js";
 import type { Delivery } from "../../rules/types.js";
 import { toDelivery } from "./messages.js";
@@ -23,8 +23,7 @@ export async function* readInbox(
   client: EndpointClient,
   { from = 0, follow = false, signal }: InboxOptions,
 ): AsyncIterableIterator<Delivery> {
-  if (!Number.isSafeInteger(from) || from < 0)
-    throw new ConclaveError("invalid-options", "`from` is not the `sequence` of a delivery");
+  if (!Number.isSafeInteger(from) || from < 0) throw invalidOptions("`from` is not the `sequence` of a delivery");
   while (signal?.aborted !== true) {
     const raw = await client.call("peek", [from, follow], signal).catch((thrown: unknown) => {
       if (thrown !== signal?.reason) throw thrown;

@@ -1,5 +1,5 @@
 /** Checks a post, and hands it to the store's owner. Nothing is awaited before that, so posts keep the order of their calls. */
-import { ConclaveError } from "../../rules/errors.js";
+import { ConclaveError, invalidOptions } from "../../rules/errors.js";
 import { errorFields } from "../../rules/log/line.js";
 import type { Log } from "../../rules/log/log.js";
 import type { EndpointClient } from "../tabs/endpoint_client.js";
@@ -62,8 +62,7 @@ function logged(log: Log, [to, , post]: PostArguments, sending: Promise<SentPost
 }
 
 function postOf(to: unknown, content: unknown, { until = "certified", signal }: SendOptions): PostArguments {
-  if (until !== "stored" && until !== "certified")
-    throw new ConclaveError("invalid-options", '`until` is "stored" or "certified"');
+  if (until !== "stored" && until !== "certified") throw invalidOptions('`until` is "stored" or "certified"');
   signal?.throwIfAborted();
   const parts = typeof content === "string" ? [{ type: "text", text: content }] : content;
   // Generate the id here, so that a call repeated to a new owner tab is still the same post.
@@ -79,5 +78,5 @@ function addressOf(to: unknown): string {
 /** The wasm module checks the length. It would get every lone surrogate as U+FFFD, so two different keys would become one. */
 function keyOf(key: unknown): string {
   if (typeof key === "string" && !LONE_SURROGATE.test(key)) return key;
-  throw new ConclaveError("invalid-options", "a key is a string of well-formed Unicode");
+  throw invalidOptions("a key is a string of well-formed Unicode");
 }

@@ -1,5 +1,5 @@
 /** Checks the options of `Endpoint.settled`. The store's owner does the waiting, so the answer is the same in every tab. */
-import { ConclaveError } from "../../rules/errors.js";
+import { invalidOptions } from "../../rules/errors.js";
 import type { EndpointClient } from "../tabs/endpoint_client.js";
 
 const QUIET_MS_DEFAULT = 1_000;
@@ -17,7 +17,6 @@ export async function settled(
   client: EndpointClient,
   { quietMs = QUIET_MS_DEFAULT, signal }: SettledOptions,
 ): Promise<void> {
-  if (!Number.isFinite(quietMs) || quietMs < 0)
-    throw new ConclaveError("invalid-options", "`quietMs` is not a number of milliseconds");
+  if (!Number.isFinite(quietMs) || quietMs < 0) throw invalidOptions("`quietMs` is not a number of milliseconds");
   await client.call("settled", [quietMs], signal);
 }

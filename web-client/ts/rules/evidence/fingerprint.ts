@@ -1,6 +1,6 @@
 /** Finds the Registry key that a file names, and gives keys a form that people can compare. */
 import { keyJson, parseJwk } from "./registry_key.js";
-import { ConclaveError } from "../errors.js";
+import { ConclaveError, invalidOptions } from "../errors.js";
 import type { Ed25519Jwk } from "../types.js";
 import { fromBase64url } from "../util/base64url.js";
 
@@ -53,9 +53,6 @@ export async function parseExpectedKey(given: Ed25519Jwk | string): Promise<{ fi
   if (thumbprint !== undefined) return { fingerprint: shorten(fromBase64url(thumbprint)) };
   const key = parseJwk(text);
   if (key === undefined)
-    throw new ConclaveError(
-      "invalid-options",
-      "the key is not a JWK, a thumbprint URI, or a fingerprint of 32 characters",
-    );
+    throw invalidOptions("the key is not a JWK, a thumbprint URI, or a fingerprint of 32 characters");
   return { fingerprint: await fingerprintOf(key), key };
 }

@@ -1,5 +1,5 @@
 /** Reads a Registry's key from text, and encodes it for the wasm module. */
-import { ConclaveError } from "../errors.js";
+import { type ConclaveError, invalidOptions } from "../errors.js";
 import type { Ed25519Jwk } from "../types.js";
 
 /** Returns a key as canonical JSON, or `undefined` if it is not an object. The wasm module validates the key. */
@@ -34,8 +34,5 @@ export function encodeRegistryKey(key: string | Ed25519Jwk | undefined): string 
   if (/^urn:ietf:params:oauth:jwk-thumbprint:sha-256:[\w-]{43}$/.test(text)) return text;
   const json = keyJson(parseJwk(typeof key === "string" ? text : (keyJson(key) ?? "")));
   if (json !== undefined) return json;
-  throw new ConclaveError(
-    "invalid-options",
-    "`registryKey` is not a key, a thumbprint URI or a fingerprint of 32 digits",
-  );
+  throw invalidOptions("`registryKey` is not a key, a thumbprint URI or a fingerprint of 32 digits");
 }

@@ -1,69 +1,67 @@
-/** Decides which line each event of an endpoint writes to the log, and at which level. Each field is picked by name: a post's event has its content. */
+/** Decides which line each event of an endpoint writes to the log. Each field is picked by name, because a post's event has its content. */
 import type { EndpointEvent } from "../events.js";
 import type { AgentAddress } from "../types.js";
+import type { Fields } from "./line.js";
 import type { Log } from "./log.js";
+import type { Level } from "./logger.js";
 
-/** `own` is the endpoint's agent. */
-export function logEvent(log: Log, own: AgentAddress, event: EndpointEvent): void {
+type Entry = readonly [level: Level, message: string, fields: Fields];
+
+/**
+ * Logs an event, unless its line would repeat that of `previous`, the last event about the same subject. So a post writes one line for
+ * each stage, and not for each signature. `own` is the endpoint's agent.
+ */
+export function logEvent(log: Log, own: AgentAddress, event: EndpointEvent, previous: EndpointEvent | undefined): void {
+  const entry = entryOf(event, own);
+  if (entry === undefined || !log.isEnabled(entry[0])) return;
+  if (JSON.stringify(entry) !== JSON.stringify(previous && entryOf(previous, own))) log.write(...entry);
+}
+
+function entryOf(event: EndpointEvent, own: AgentAddress): Entry | undefined {
+  const conversation = "address" in event ? event.address : undefined;
   switch (event.kind) {
     case "post":
       // Each message has its own rate limit, so other agents' posts cannot crowd out the lines about ours.
-      return log.debug(`${event.author === own ? "own" : "incoming"} post ${event.stage}`, {
-        conversation: event.address,
-        post: event.postId,
-        author: event.author === own ? undefined : event.author,
-        signatures: `${event.signedBy.length}/${event.signaturesNeeded}`,
-        votes: `${event.storedBy.length}/${event.votesNeeded}`,
-      });
+      return event.author === own
+        ? ["debug", `own post ${event.stage}`, { conversation, post: event.postId }]
+        : ["debug", `incoming post ${event.stage}`, { conversation, post: event.postId, author: event.author }];
     case "connection":
-      return log.write(event.isRetired ? "warn" : "info", event.state, { reason: event.detail });
+      return [event.isRetired ? "warn" : "info", event.state, { reason: event.detail }];
     case "role":
-      return log.debug("role changed", { role: event.role });
+      return ["debug", "role changed", { role: event.role }];
     case "limit":
-      return log.info(event.retryAt === null ? "rate limit lifted" : "rate limit reached", {
-        category: event.category,
-      });
-    case "stall":
-      return log.info(event.waits ? "conversation stalled" : "conversation resumed", {
-        conversation: event.address,
-        for: event.waits?.for,
-        missing: event.waits?.missing.join(),
-      });
-    case "recovery":
-      return log.debug(event.waits ? "conversation recovering" : "conversation recovered", {
-        conversation: event.address,
-        phase: event.waits?.phase,
-        missing: event.waits?.missing.join(),
-      });
+      return ["info", `rate limit ${event.retryAt === null ? "lifted" : "reached"}`, { category: event.category }];
+    case "stall": {
+      const { waits } = event;
+      if (waits === null) return ["info", "conversation resumed", { conversation }];
+      return ["info", "conversation stalled", { conversation, for: waits.for, missing: waits.missing.join() }];
+    }
+    case "recovery": {
+      const { waits } = event;
+      if (waits === null) return undefined;
+      return ["debug", "conversation recovering", { conversation, phase: waits.phase, missing: waits.missing.join() }];
+    }
     case "conversation":
-      return log.debug(`conversation ${event.state}`, { conversation: event.address, reason: event.detail });
+      return ["debug", `conversation ${event.state}`, { conversation, reason: event.detail }];
     case "invitation":
-      if (event.isWaiting) log.info("invitation waits", { conversation: event.address, from: event.from });
-      return;
+      return event.isWaiting ? ["info", "invitation waits", { conversation, from: event.from }] : undefined;
     case "quota":
-      if (event.usedUpBy !== null) log.warn("quota used up", { conversation: event.address, by: event.usedUpBy });
-      return;
+      return event.usedUpBy === null ? undefined : ["warn", "quota used up", { conversation, by: event.usedUpBy }];
     case "member-full":
-      if (event.isFull) log.warn("member has no room", { conversation: event.address, member: event.member });
-      return;
+      return event.isFull ? ["warn", "member has no room", { conversation, member: event.member }] : undefined;
     case "key-change":
-      return log.warn("name has a second key", { agent: event.address });
+      return ["warn", "name has a second key", { agent: event.address }];
     case "push":
-      return log.write(event.state === "failed" ? "warn" : "debug", `push ${event.state}`, {
-        code: event.code,
-        reason: event.detail,
-      });
+      if (event.state !== "failed") return ["debug", `push ${event.state}`, {}];
+      return ["warn", "push failed", { code: event.code, reason: event.detail }];
     case "storage":
-      if (event.pressure !== "none") log.warn("storage is running out", { usage: event.usage, quota: event.quota });
-      return;
+      return event.pressure === "none" ? undefined : ["warn", "storage is running out", { pressure: event.pressure }];
     // The store's owner logs a refusal among the ignored messages. The others only tell a reader to read the store again.
     case "refusal":
     case "value":
     case "acknowledgment":
     case "contacts":
     case "missed":
-      return;
-    default:
-      return event satisfies never;
+      return undefined;
   }
 }

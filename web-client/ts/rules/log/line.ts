@@ -1,6 +1,6 @@
 /** Formats a log line as a message and logfmt pairs. No value can end the line, pass for another pair, or make the line long. */
 import { ConclaveError } from "../errors.js";
-import { describeError } from "../util/foreign_error.js";
+import { describeError, printableText } from "../util/foreign_error.js";
 
 /** Ids and reasons. The type admits no object and no bytes, so nobody logs a post or a key by passing it whole. */
 export type Fields = Readonly<Record<string, string | number | boolean | null | undefined>>;
@@ -32,7 +32,7 @@ export function withoutQuotation(reason: string): string {
 export function errorFields(error: unknown): Fields {
   if (!(error instanceof ConclaveError)) return { reason: describeError(error) };
   const { code, message } = error;
-  const reason = describeError(message);
-  // These come from a parser of content or of stored rows.
-  return { code, reason: code === "content-invalid" || code === "corrupt" ? withoutQuotation(reason) : reason };
+  // The first names the keys and numbers of a content, and the second may quote a stored row.
+  if (code === "content-invalid") return { code };
+  return { code, reason: printableText(code === "corrupt" ? withoutQuotation(message) : message) };
 }

@@ -10,15 +10,15 @@
  * @example
  * ```ts
  * await Endpoint.open({ url, name: "ann", logger: console });
- * // conclave[ann] own post certified conversation=agent:ben post=pst_Zm9v… signatures=2/2 votes=2/2
+ * // conclave[ann] own post certified conversation=agent:ben post=pst_Zm9v…
  * ```
  */
 export interface Logger {
-  /** Each step of a post or an approval, each ignored message, and each failure that may pass by itself. */
+  /** Each step of a post or an approval, each ignored message, and each failed call over the network. */
   debug?(line: string): void;
   /** The endpoint opens, connects, waits for somebody, or closes. */
   info?(line: string): void;
-  /** Work in the background has failed or is blocked, and no call rejects to tell you. */
+  /** Work in the background has failed or is blocked. */
   warn?(line: string): void;
   /** The endpoint has ended with a failure, or one of your handlers has thrown. */
   error?(line: string): void;

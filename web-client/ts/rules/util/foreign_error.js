@@ -59,10 +59,21 @@ const ADVICE = [
 export function describeError(error, secrets = []) {
   const { code, text } = innermost(error);
   const advice = ADVICE.find(([pattern]) => pattern.test(`${code} ${text}`))?.[1];
-  const safe = withoutSecrets(text, secrets).replace(/[^\P{Cc}\n]|\p{Bidi_Control}/gu, " ");
-  const short = safe.length > LENGTH_MAX ? `${safe.slice(0, LENGTH_MAX)}…` : safe.trim();
+  const short = printableText(text, secrets);
   if (advice === undefined) return short;
   return [short.replace(/\.$/, ""), advice, proxyNote(`${code} ${text}`)].filter(Boolean).join(". ");
+}
+
+/**
+ * Makes a text safe to print, as {@link describeError} does, and adds no advice.
+ *
+ * @param {string} text
+ * @param {readonly (string | undefined)[]} [secrets]
+ * @returns {string}
+ */
+export function printableText(text, secrets = []) {
+  const safe = withoutSecrets(text, secrets).replace(/[^\P{Cc}\n]|\p{Bidi_Control}/gu, " ");
+  return safe.length > LENGTH_MAX ? `${safe.slice(0, LENGTH_MAX)}…` : safe.trim();
 }
 
 /**

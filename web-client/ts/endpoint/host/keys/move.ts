@@ -4,7 +4,7 @@
  * The running endpoint first marks its store as moved, and a marked store never opens again. Only a marked store is packed,
  * and packing changes nothing. So a file always has the agent's last signature, and a lost file can be made again.
  */
-import { ConclaveError } from "../../../rules/errors.js";
+import { ConclaveError, invalidOptions } from "../../../rules/errors.js";
 import { isArrayBuffer, isBlob } from "../../../rules/util/kinds.js";
 import type { Host } from "../host.js";
 import { openFile, sealFile } from "./move_file.js";
@@ -49,7 +49,7 @@ export interface MovedAgent {
 /** @throws {@link ConclaveError} `invalid-options` */
 export function checkPassphrase(passphrase: string): void {
   if (typeof passphrase !== "string" || passphrase.length < PASSPHRASE_LENGTH_MIN) {
-    throw new ConclaveError("invalid-options", `the passphrase must have at least ${PASSPHRASE_LENGTH_MIN} characters`);
+    throw invalidOptions(`the passphrase must have at least ${PASSPHRASE_LENGTH_MIN} characters`);
   }
 }
 
@@ -72,7 +72,7 @@ export function packStore(host: Host, store: string, passphrase: string): Promis
 /** Decrypts a file. Writes nothing. */
 export async function readMovedAgent(file: Blob | BufferSource, passphrase: string): Promise<MovedAgent> {
   if (!(isBlob(file) || isArrayBuffer(file) || ArrayBuffer.isView(file)) || typeof passphrase !== "string") {
-    throw new ConclaveError("invalid-options", "pass the file as a Blob or as bytes, and the passphrase as a string");
+    throw invalidOptions("pass the file as a Blob or as bytes, and the passphrase as a string");
   }
   const pages = await openFile(isBlob(file) ? file : new Blob([file]), passphrase);
   const localPages = pages.filter(({ table }) => table === LOCAL);

@@ -7,6 +7,7 @@
  */
 import { settlementOf } from "../../../rules/util/settlement.js";
 import type { Rpc } from "../../backend/calls.js";
+import { fromCore } from "../../module/core_errors.js";
 import type { Handle } from "../../../conclave_web_client.js";
 import { type ConclaveError, hasCode } from "../../../rules/errors.js";
 import type { PushStateEvent } from "../../../rules/events.js";
@@ -24,6 +25,8 @@ const GAP_MS = 250;
 
 /** The longest delay before a failed update is tried again. */
 const RETRY_MS_MAX = 60_000;
+/** The failures of an update that become a `push` event. */
+const REPORTED_CODES = ["network-unavailable", "unauthenticated", "credential-failed", "resource-exhausted"] as const;
 
 const OFF: PushStateEvent = { kind: "push", state: "off", code: null, detail: null };
 
@@ -108,8 +111,7 @@ export class PushReconciler {
   async flush(): Promise<boolean> {
     await this.loaded;
     if (this.#changed === undefined) return false;
-    // Expected: the failure that `#update` has reported as an event.
-    await this.#update().catch(() => undefined);
+    await this.#update().catch((thrown: unknown) => this.#logUnreported(thrown));
     return true;
   }
 
@@ -145,12 +147,17 @@ export class PushReconciler {
         failures = 0;
         await sleep(RENEW_MS, changed.signal);
         await sleep(GAP_MS, signal);
-      } catch {
-        // Expected: the failure that `#update` has reported as an event.
+      } catch (thrown) {
+        this.#logUnreported(thrown);
         failures += 1;
         await pause(delayAfter(failures, RETRY_MS_MAX), signal);
       }
     }
+  }
+
+  #logUnreported(thrown: unknown): void {
+    if (!hasCode(thrown, ...REPORTED_CODES))
+      this.#connection.log.failed("updating push subscriptions", fromCore(thrown));
   }
 
   /** Runs `change` and an update, after all earlier ones. The update sees the engine's topics, and `more`. */
@@ -171,8 +178,7 @@ export class PushReconciler {
       };
       const problem = await recipient.update(readView).catch((thrown: unknown) => {
         // A failure of the store has an event of its own.
-        if (hasCode(thrown, "network-unavailable", "unauthenticated", "credential-failed", "resource-exhausted"))
-          this.#report(true, thrown);
+        if (hasCode(thrown, ...REPORTED_CODES)) this.#report(true, thrown);
         throw thrown;
       });
       if (problem && own.length === 0 && recipient.target) own = await this.#listed(recipient.target);
