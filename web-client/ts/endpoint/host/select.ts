@@ -1,6 +1,6 @@
 /** Chooses the host of a store. */
 import { LONE_SURROGATE } from "../../rules/content/encode.js";
-import { type ConclaveError, invalidOptions } from "../../rules/errors.js";
+import { invalidOptions } from "../../rules/errors.js";
 import { isUrl } from "../../rules/util/kinds.js";
 import { browser } from "./browser.js";
 import type { Databases, FileHost, Host, PlatformHost } from "./host.js";
@@ -38,7 +38,7 @@ const namedOn = (host: PlatformHost, storageName: unknown): [Host, string] | [Pl
 /**
  * Returns the host that the options select, and the store if they name one.
  *
- * @throws {@link ConclaveError} `invalid-options`, or if no agent can be stored here.
+ * @throws `invalid-options`, or if no agent can be stored here.
  */
 export function selectHost({
   store,

@@ -6,7 +6,7 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { fileURLToPath } from "node:url";
-import { type ConclaveError, invalidOptions } from "../../rules/errors.js";
+import { invalidOptions } from "../../rules/errors.js";
 
 const HOME = /^~(?=$|[/\\])/;
 
@@ -16,7 +16,7 @@ const NOT_LITERAL = /^(~|\$|%\w+%|[a-z][a-z0-9+.-]+:|:)/i;
 /**
  * Expands `~`, and resolves symbolic links, so that all paths to a store lead to one lock.
  *
- * @throws {@link ConclaveError} `invalid-options`
+ * @throws `invalid-options`
  */
 export function resolvePath(given: string | URL): string {
   const file = path.resolve(expand(given));

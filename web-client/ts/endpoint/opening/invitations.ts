@@ -5,7 +5,7 @@
 import { errorFields } from "../../rules/log/line.js";
 import type { InvitationOptions, Policy } from "../deployment/open_options.js";
 import { optionCheck } from "../../rules/util/options.js";
-import { type ConclaveError, invalidOptions } from "../../rules/errors.js";
+import { invalidOptions } from "../../rules/errors.js";
 import type { EndpointClient } from "../tabs/endpoint_client.js";
 import type { Address, AgentAddress, Invitation } from "../../rules/types.js";
 import { isAgent } from "../../rules/addresses.js";
@@ -21,7 +21,7 @@ const checkQuotaBytes = optionCheck<NonNullable<InvitationOptions["quotaBytes"]>
 /** An invitation as a plain value. */
 export type RawInvitation = Omit<Invitation, "preview">;
 
-/** @throws {@link ConclaveError} `invalid-options` */
+/** @throws `invalid-options` */
 export function parsePolicy({ accept = "all", known = [], quotaBytes, sleeps = false }: InvitationOptions): Policy {
   if (typeof sleeps !== "boolean") throw invalidOptions("`sleeps` is not a boolean");
   if (accept !== "all" && accept !== "none" && typeof accept !== "function") {

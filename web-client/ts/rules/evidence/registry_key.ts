@@ -1,5 +1,5 @@
 /** Reads a Registry's key from text, and encodes it for the wasm module. */
-import { type ConclaveError, invalidOptions } from "../errors.js";
+import { invalidOptions } from "../errors.js";
 import type { Ed25519Jwk } from "../types.js";
 
 /** Returns a key as canonical JSON, or `undefined` if it is not an object. The wasm module validates the key. */
@@ -24,7 +24,7 @@ export function parseJwk(text: string): Ed25519Jwk | undefined {
  * Returns the option `registryKey` as the text that the wasm module compares: a thumbprint URI, a fingerprint as 32 lowercase digits,
  * or a key's canonical JSON. Another spelling of the right key must not look like a false Registry.
  *
- * @throws {@link ConclaveError} `invalid-options`
+ * @throws `invalid-options`
  */
 export function encodeRegistryKey(key: string | Ed25519Jwk | undefined): string | undefined {
   if (key === undefined) return undefined;
