@@ -138,7 +138,36 @@ impl<'de> Deserialize<'de> for Content {
     /// Reads content inside a larger value, whose decoder checks that the bytes are canonical.
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         let parts = Vec::<ContentPart>::deserialize(deserializer)?;
+        // The larger value may be six times as long as a content. Encoding is expensive for each element, so count those first.
+        let punctuation = parts.iter().map(|part| match part {
+            ContentPart::Text { .. } => 0,
+            ContentPart::Data { value } => punctuation_bytes(value),
+        });
+        if punctuation.sum::<usize>() > CONTENT_BYTES_MAX {
+            return Err(D::Error::custom("content has more elements than fit its limit"));
+        }
         Self::new(parts).map_err(D::Error::custom)
+    }
+}
+
+/// A lower bound of a value's canonical length: its brackets, commas and colons, and the quotes of its member names.
+///
+/// It recurses, so `value` must come from a parser, which limits the depth.
+fn punctuation_bytes(value: &Value) -> usize {
+    match value {
+        Value::Array(items) => {
+            1 + items
+                .iter()
+                .map(|item| 1 + punctuation_bytes(item))
+                .sum::<usize>()
+        }
+        Value::Object(members) => {
+            1 + members
+                .values()
+                .map(|member| 4 + punctuation_bytes(member))
+                .sum::<usize>()
+        }
+        _ => 0,
     }
 }
 
@@ -226,5 +255,23 @@ mod tests {
         ] {
             assert_eq!(read(json), None, "{json}");
         }
+    }
+
+    #[test]
+    fn content_with_too_many_elements_is_refused_before_it_is_encoded_and_the_densest_that_fits_is_not() {
+        let nested = format!("{}[]{}", r#"{"":"#.repeat(20), "}".repeat(20));
+        let content = |count| {
+            format!(
+                r#"[{{"type":"data","value":[{}]}}]"#,
+                vec![nested.as_str(); count].join(",")
+            )
+        };
+        let most = (1..)
+            .take_while(|count| content(*count).len() <= CONTENT_BYTES_MAX)
+            .count();
+        let read = |count| canonical_json::read::<Content>(content(count).as_bytes());
+        assert_eq!(read(most).expect("it fits").as_str(), content(most));
+        let error = read(most + 10).expect_err("it is too long");
+        assert!(error.to_string().contains("more elements"), "{error}");
     }
 }

@@ -19,6 +19,10 @@ pub const DEPTH_MAX_IDENTITY: usize = 16;
 /// smallest stack we run on (a browser's wasm stack) many times over.
 pub const DEPTH_MAX_CEILING: usize = 120;
 
+/// A longer input with the wrong schema is not encoded again only to choose its error. Encoding costs up to 800
+/// instructions a byte, and a stranger chooses the input.
+const EXPLAINED_BYTES_MAX: usize = 8 * 1024;
+
 /// Size and depth limits, checked before parsing.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Limits {
@@ -119,18 +123,22 @@ pub fn decode<T: DeserializeOwned + Serialize>(
     }
 }
 
-/// Classifies a parse failure in this order: not JSON, then not canonical, then wrong schema.
+/// Classifies a parse failure in this order: not JSON, then not canonical (if it is short), then wrong schema.
 fn explain(bytes: &[u8], typed: &serde_json::Error) -> CanonicalJsonError {
     match read::<serde_json::Value>(bytes) {
         Err(error) => CanonicalJsonError::NotJson {
             message: error.to_string(),
         },
-        Ok(value) => match try_encode(&value).and_then(|canonical| compare(bytes, &canonical)) {
-            Err(error) => error,
-            Ok(()) => CanonicalJsonError::Schema {
+        Ok(value) => {
+            if bytes.len() <= EXPLAINED_BYTES_MAX
+                && let Err(error) = try_encode(&value).and_then(|canonical| compare(bytes, &canonical))
+            {
+                return error;
+            }
+            CanonicalJsonError::Schema {
                 message: typed.to_string(),
-            },
-        },
+            }
+        }
     }
 }
 
