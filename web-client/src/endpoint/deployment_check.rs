@@ -15,7 +15,9 @@ use gloo_timers::future::sleep;
 
 use super::driver::{Driver, Message};
 use super::handle::registry_failure;
+use super::registry::Registry;
 use crate::failure::Failure;
+use crate::observer::Observer;
 use crate::platform::{Scope, now_ms};
 use crate::transport::FeedEvent;
 
@@ -58,9 +60,7 @@ impl Driver {
             let (registry, (running, over)) = (Rc::clone(&self.registry), oneshot::channel());
             let observer = self.observer.clone();
             self.scope.spawn(async move {
-                if let Err(error) = registry.current_signer().await {
-                    observer.log_failure("fetching the Registry's keys", registry_failure(&error));
-                }
+                fetch_signer(&registry, &observer).await;
                 drop(running);
             });
             *fetch = Some((over, 0));
@@ -107,13 +107,10 @@ impl Driver {
         let (task, observer) = (Scope::new(), self.observer.clone());
         task.spawn(async move {
             let jwk = loop {
-                match registry.current_signer().await {
-                    Ok(jwk) => break jwk,
-                    Err(error) => {
-                        observer.log_failure("fetching the Registry's keys", registry_failure(&error))
-                    }
+                match fetch_signer(&registry, &observer).await {
+                    Some(jwk) => break jwk,
+                    None => sleep(RETRY_PAUSE).await,
                 }
-                sleep(RETRY_PAUSE).await;
             };
             if let Err(Err(late)) = answer.send(registry.require_pinned(&jwk)) {
                 inbox.send(Message::Ended(late));
@@ -126,4 +123,12 @@ impl Driver {
             _ => Ok(()),
         }
     }
+}
+
+/// [`Registry::current_signer`] for background work, which can only log a failure.
+pub(super) async fn fetch_signer(registry: &Registry, observer: &Observer) -> Option<Vec<u8>> {
+    let fetched = registry.current_signer().await;
+    fetched
+        .inspect_err(|error| observer.log_failure("fetching the Registry's keys", registry_failure(error)))
+        .ok()
 }

@@ -6,7 +6,7 @@ use conclave_crypto::AgentCard;
 use wasm_bindgen::prelude::*;
 
 use super::driver::{Driver, Message};
-use super::handle::Handle;
+use super::handle::{Handle, registry_failure};
 use crate::codes::Code;
 use crate::failure::Failure;
 use crate::store::StoreFailure;
@@ -44,8 +44,12 @@ impl Driver {
 
     fn report_pinned(&self, name: &str) {
         // A pin that cannot be read fails the next send to that name.
-        if let Ok(Some(card)) = self.registry.pinned(name) {
-            self.report_key(&card);
+        match self.registry.pinned(name) {
+            Ok(Some(card)) => self.report_key(&card),
+            Ok(None) => {}
+            Err(error) => self
+                .observer
+                .log_failure("reading a pinned key", registry_failure(&error)),
         }
     }
 

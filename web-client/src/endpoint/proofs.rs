@@ -5,6 +5,7 @@ use std::rc::Rc;
 use conclave_crypto::{AgentCard, AgentKey, agent_proof};
 use wasm_bindgen::prelude::*;
 
+use super::deployment_check::fetch_signer;
 use super::driver::{Driver, Message};
 use crate::transport::Transport;
 
@@ -29,11 +30,12 @@ impl Driver {
     /// over the address, no retry can succeed, so the Registry's key is checked after each refusal.
     pub(super) fn keep_proving(&self, prover: Prover) {
         let (registry, inbox) = (Rc::clone(&self.registry), self.inbox.clone());
+        let observer = self.observer.clone();
         self.scope.spawn(async move {
             let _prover = prover;
             loop {
                 registry.transport.proof_refused().await;
-                if let Ok(jwk) = registry.current_signer().await
+                if let Some(jwk) = fetch_signer(&registry, &observer).await
                     && let Err(failure) = registry.require_pinned(&jwk)
                 {
                     inbox.send(Message::Ended(failure));

@@ -218,7 +218,11 @@ impl HistoryPlan {
 fn cursor_of(start: HistoryStart, conversation: &Conversation) -> Result<HistoryCursor, HistoryError> {
     let chain = conversation.chain();
     let after = |records: u64| {
-        let anchor_of = |ordinal| chain.link(ordinal).and_then(|link| chain.index_of_anchor(link));
+        let anchor_of = |ordinal| {
+            chain
+                .link(ordinal)
+                .and_then(|link| chain.anchor_index_of_record(link))
+        };
         let reanchors = records.checked_sub(1).map_or(Some(0), anchor_of);
         HistoryCursor {
             records,
@@ -243,7 +247,9 @@ fn cursor_of(start: HistoryStart, conversation: &Conversation) -> Result<History
             let link = chain.link(ordinal).ok_or(HistoryError::UnknownPost)?;
             Ok(HistoryCursor {
                 records: ordinal,
-                reanchors: chain.index_of_anchor(link).ok_or(HistoryError::UnknownPost)?,
+                reanchors: chain
+                    .anchor_index_of_record(link)
+                    .ok_or(HistoryError::UnknownPost)?,
             })
         }
     }

@@ -18,7 +18,7 @@ impl Engine {
             return;
         };
         match input {
-            CacheInput::Load(id) => drop(self.ensure_loaded(&id, builder)),
+            CacheInput::Load(id) => self.load_if_possible(&id, builder),
             CacheInput::LoadAddress(address) => {
                 for id in cache.ids() {
                     let entry = cache.get_mut(&id);

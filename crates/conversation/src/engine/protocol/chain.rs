@@ -162,7 +162,7 @@ impl Chain {
     }
 
     /// Returns the index of the anchor that a record was certified under.
-    pub(crate) fn index_of_anchor(&self, link: &Link) -> Option<u64> {
+    pub(crate) fn anchor_index_of_record(&self, link: &Link) -> Option<u64> {
         let index = self.anchor_index(&link.anchor_hash)?;
         Some(index as u64)
     }

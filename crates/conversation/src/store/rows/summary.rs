@@ -42,7 +42,7 @@ pub struct SummaryRow {
     pub topic: Option<String>,
     /// The other party of a direct conversation.
     pub peer: Option<Party>,
-    /// The party that a load counts for in the round robin: the peer, or a group's beginner. `None` for a stranger's conversation.
+    /// The party whose cache slots a load counts against: the peer, or a group's beginner. `None` for a stranger's conversation.
     pub payer: Option<Party>,
     /// The number of certified records; `None` while only the entry is stored.
     pub records: Option<u64>,

@@ -63,7 +63,7 @@ pub(crate) struct ConversationCache {
     /// reset.
     chosen: Vec<ConversationId>,
     /// The conversations that were loaded on schedule. Only their slots count as taken when due conversations are chosen.
-    /// Otherwise a stranger could starve the due queue, because any invitation loads its conversation on demand.
+    /// Otherwise a stranger could starve the due queue, because any member's invitation loads its conversation on demand.
     scheduled: Vec<ConversationId>,
     due_queue: DueQueue,
     /// Envelopes may have expired unread on each topic that was last read before this time.

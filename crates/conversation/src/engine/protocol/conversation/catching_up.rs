@@ -296,7 +296,7 @@ impl Conversation {
             if self.is_recovered() && !self.is_locked() {
                 #[expect(
                     clippy::let_underscore_must_use,
-                    reason = "it was reported as ignored when it arrived"
+                    reason = "still not acceptable; its envelope was logged as ignored"
                 )]
                 let _ = self.on_proposal(sender, proposal, shared, builder);
             }
