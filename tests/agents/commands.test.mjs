@@ -220,6 +220,13 @@ test("--verbose follows a post on standard error, without its text or the creden
   assert.match(ofPost.join("\n"), /own post proposed[^]*own post certified/);
 });
 
+test("a command finishes although nobody reads its log any more", async () => {
+  await machine.member("pipe-reader");
+  const child = machine.startCommand("pipe-author", ["send", "pipe-reader", "hello", "--verbose"]);
+  child.process.stderr.destroy();
+  assert.equal(await child.ended, 0);
+});
+
 test("mcp --verbose keeps its log off standard output", async () => {
   const server = machine.spawn([process.execPath, AGENT, "mcp", "--verbose", "--name", "log-model"]);
   await until("a line of the log", () => server.stderr.includes("info: conclave[log-model]"));

@@ -13,6 +13,8 @@ import { checkArguments } from "./exact.js";
 setMaxListeners(0);
 // A closed pipe is reported by the write that fails.
 process.stdout.on("error", () => undefined);
+// Expected: EPIPE, if nobody reads the log any more. The work goes on.
+process.stderr.on("error", () => undefined);
 
 const stop = new AbortController();
 // The first signal closes the agent. A second one ends the process at once.

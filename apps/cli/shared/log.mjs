@@ -16,6 +16,8 @@ const writer = (/** @type {string} */ level) => (/** @type {string} */ line) =>
 export const logger = { warn: writer("warn"), error: writer("error") };
 
 export function enableVerboseLog() {
+  // Expected: EPIPE, if nobody reads the log any more. The work goes on.
+  process.stderr.on("error", () => undefined);
   logger.debug = writer("debug");
   logger.info = writer("info");
 }
