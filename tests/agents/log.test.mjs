@@ -11,6 +11,8 @@ import * as forgery from "../support/attacks/forge_invitations.mjs";
 import { RecordingLogger, storyOf } from "../support/log.mjs";
 import { Machine } from "../support/machine.mjs";
 import { conversationId, directKeys, lookUp, publishAs, secretOf, seedOf } from "../support/private_topics.mjs";
+import { Stage } from "../support/sample_stage.mjs";
+import { until } from "../support/until.mjs";
 import { loginOf, PROGRAM_KEY } from "../support/users.mjs";
 
 const { program, device } = parties();
@@ -84,23 +86,20 @@ test("an approval can be followed on both sides, with no warning, and no content
   await shows(dana, { status: "edited" });
   await Promise.all([shop.close(), dana.close()]);
 
-  assert.deepEqual(
-    storyOf(shops.lines, "key=order-7").filter((message) => message !== "decision ignored"),
-    [
-      "approval requested",
-      "approval stored",
-      "devices found",
-      "request posted",
-      "decision received",
-      "approval ended",
-      "outcome posted",
-    ],
-  );
+  assert.deepEqual(storyOf(shops.lines, "key=order-7"), [
+    "approval requested",
+    "approval stored",
+    "devices found",
+    "request posted",
+    "decision received",
+    "approval ended",
+    "outcome posted",
+  ]);
   assert.deepEqual(storyOf(danas.lines, id), ["request received", "decision posted", "outcome received"]);
   for (const logger of [shops, danas]) {
     assertAbsent(logger, ["PLANTED", PROGRAM_KEY, ...credential.split("."), storedSeed(shop), storedSeed(dana)]);
     assert.deepEqual(
-      logger.lines.filter((line) => /^(warn|error)/.test(line)),
+      logger.lines.filter((line) => /^(warn|error)| failed /.test(line)),
       [],
     );
   }
@@ -125,13 +124,37 @@ test("the engine says why it ignores a message, without the topic's secret, and 
   });
   await publishAs(url, mallory, Array.from({ length: 300 }, junk));
   await logger.line(/message ignored conversation=agent:mallory sequence=\d+ reason=/);
-  await logger.line(/lines suppressed .* message="message ignored" conversation=agent:mallory/);
+  await logger.line(/lines suppressed .* message="message ignored" source=agent:mallory/);
 
   assertAbsent(logger, ["PLANTED", group, secretOf(seedOf(mallory), victim.key, conversationId([mallory, victim]))]);
   assert.deepEqual(
     logger.lines.filter((line) => /^(warn|error)/.test(line)),
     [],
   );
+});
+
+test("an `AgentObject` writes to its logger, and a handler's error names the sender and the post", async (t) => {
+  const stage = new Stage();
+  t.after(() => stage.stop());
+  await stage.start();
+  const call = await stage.startObject(
+    "clerk",
+    `import { AgentObject } from "@conclave/client/cloudflare";
+    class Sample extends AgentObject {
+      options(name) { return { name, logger: { debug: note, error: note } }; }
+      onMessage() { throw new Error("out of stock"); }
+    }`,
+  );
+  await call("start");
+  const dana = await stage.partner("user:dana");
+  const { postId } = await dana.send("agent:clerk", "PLANTED");
+  const failure = `conclave[clerk] agent failed conversation=${dana.address} post=${postId} from=user:dana reason="out of stock"`;
+  const lines = await until("the object's error", async () => {
+    const written = (await call("notes")).flat();
+    return written.includes(failure) && written;
+  });
+  assert.ok(storyOf(lines, postId).includes("incoming post certified"));
+  assertAbsent({ lines }, ["PLANTED", PROGRAM_KEY]);
 });
 
 test("an opening that is refused names the call, and not the token", async (t) => {

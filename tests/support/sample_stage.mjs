@@ -117,7 +117,7 @@ export class Stage {
         notes() { return notes; }
         options(name) {
           const { CONCLAVE_URL: url, PUBLIC_URL, CREDENTIAL: credential } = this.env;
-          return { url, name, credential, webhook: PUBLIC_URL + "/" + name + "/webhook" };
+          return { ...super.options(name), url, credential, webhook: PUBLIC_URL + "/" + name + "/webhook" };
         }
       }`;
     this.machine.project.write("worker.js", worker);

@@ -23,5 +23,6 @@ export function createLog(logger: Logger | undefined, name?: string): Log {
 function isLogger(value: Logger | null): boolean {
   if (typeof value !== "object" || value === null) return false;
   const methods = LEVELS.map((level) => value[level]).filter((method) => method !== undefined);
-  return methods.length > 0 ? methods.every((method) => typeof method === "function") : Object.keys(value).length === 0;
+  if (methods.length === 0) return Object.keys(value).length === 0 && !("log" in value);
+  return methods.every((method) => typeof method === "function");
 }

@@ -168,6 +168,8 @@ export class Asker {
       const ignore = (reason: string) => this.#endpoint.log.debug("decision ignored", { ...ids, reason });
       if (statement === undefined) return ignore("it is malformed");
       if (recipient === undefined) return ignore("the device was not asked");
+      // Each post is read several times.
+      if (recipient.heard === hash) return;
       const { request, ending } = await this.#sentRequests.get(recipient.key);
       if (ending !== undefined) return ignore("the approval has ended");
       const decision = await checkAuthored(this.#endpoint, statement, author);

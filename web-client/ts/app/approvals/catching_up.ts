@@ -39,12 +39,15 @@ function forEachPass(cache: ConversationCache, reader: PostReader, log: Log, clo
       const progress = {
         isDone: false,
         async wait(devices: readonly AgentAddress[]): Promise<void> {
-          await withDeadline({ ms: WAIT_MS_MAX }, closed, (signal) =>
-            Promise.all(
-              devices.map((conversation) =>
-                cache.read(conversation, signal).catch(log.onFailure("loading a conversation", { conversation })),
+          await withDeadline(
+            { ms: WAIT_MS_MAX, late: () => new DOMException("it was not read in time", "TimeoutError") },
+            closed,
+            (signal) =>
+              Promise.all(
+                devices.map((conversation) =>
+                  cache.read(conversation, signal).catch(log.onFailure("loading a conversation", { conversation })),
+                ),
               ),
-            ),
           );
           await reader.takeLoaded((address) => devices.includes(address as AgentAddress));
           progress.isDone = true;

@@ -149,11 +149,15 @@ export class ReceivedRequests {
       decisions.push(decision);
     }
     const { request } = outcome.statement.payload;
-    await this.#change(author, request, (received) => withOutcome(received, { outcome, decisions }));
+    const { endings } = await this.#change(author, request, (received) =>
+      withOutcome(received, { outcome, decisions }),
+    );
+    if (!endings.some((ending) => ending.outcome.hash === outcome.hash))
+      return ignore("it does not follow from its decisions, or is a third outcome");
     log.debug("outcome received", { approval: request, ...idsOfPost(post) });
   }
 
-  async #change(asker: AgentAddress, id: string, change: (received: Received) => Received): Promise<void> {
-    await this.table.change(nameOf({ asker, id }), (stored = newReceived(asker, id)) => change(stored));
+  #change(asker: AgentAddress, id: string, change: (received: Received) => Received): Promise<Received> {
+    return this.table.change(nameOf({ asker, id }), (stored = newReceived(asker, id)) => change(stored));
   }
 }

@@ -7,7 +7,7 @@
  */
 import { invalidOptions } from "../../rules/errors.js";
 import { DurableObject } from "cloudflare:workers";
-import { errorFields } from "../../rules/log/line.js";
+import { errorFields, type Fields } from "../../rules/log/line.js";
 import {
   findApproval,
   type ListApprovalsOptions,
@@ -109,6 +109,8 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
   });
   readonly #schedule = new Schedule(this.ctx.storage, () => this.#http.callbacks.dueAt);
   #awake: AwakeAgent | undefined;
+  /** While `onError` runs: the ids of what has failed. They also let the log limit each sender apart. */
+  #failing: Fields | undefined;
   /** Each opening replaces it with a log on the app's `logger`. */
   #log = createLog(undefined, this.ctx.id.name);
 
@@ -155,7 +157,7 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
    * agent from working. By default the error goes to the `logger` of {@link AgentObject.options}.
    */
   protected onError(error: unknown): void {
-    this.#log.error("agent failed", errorFields(error));
+    this.#log.error("agent failed", { ...this.#failing, ...errorFields(error) });
   }
 
   /**
@@ -290,7 +292,15 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
   }
 
   /** In a task of its own, so that an error in `onError` cannot stop the agent. */
-  readonly #report = (error: unknown): void => void Promise.resolve().then(() => this.onError(error));
+  readonly #report = (error: unknown, ids?: Fields): void =>
+    void Promise.resolve().then(() => {
+      this.#failing = ids;
+      try {
+        return this.onError(error);
+      } finally {
+        this.#failing = undefined;
+      }
+    });
 
   async #open() {
     const { objectName, signingKey } = this.#identity() ?? this.#createIdentity();

@@ -194,11 +194,11 @@ export class AwakeAgent {
       firstRetryMs: FIRST_RETRY_MS,
       runExclusive: (work) => this.#runExclusive(work),
       replies: new ReplyBudget(this.#storage),
-      onEvent: (event) => {
-        if (event.kind === "acknowledged") {
-          this.#schedule.provedStable();
-          this.#lastActiveAt = Date.now();
-        } else if (event.kind !== "dropped") app.onError(event.error);
+      onError: app.onError,
+      onEvent: ({ kind }) => {
+        if (kind !== "acknowledged") return;
+        this.#schedule.provedStable();
+        this.#lastActiveAt = Date.now();
       },
     });
   }

@@ -8,6 +8,7 @@
 import type { Endpoint } from "../../endpoint/index.js";
 import { type Asked, idsOf, handingOver, INDEX, OPEN_MAX, partyAt } from "../../rules/approvals/asked.js";
 import { withContext } from "../../rules/content/context.js";
+import type { Fields } from "../../rules/log/line.js";
 import { RoundRobin } from "../../rules/object/round_robin.js";
 import type { Content } from "../../rules/types.js";
 import { Deferred } from "../../rules/util/deferred.js";
@@ -29,7 +30,8 @@ const DUE_MAX = 2 * OPEN_MAX;
 
 export interface ApprovalHandlers {
   onApproval(result: ApprovalResult): Reply | Promise<Reply>;
-  onError(error: unknown): void;
+  /** `ids` say in the log what has failed. */
+  onError(error: unknown, ids?: Fields): void;
 }
 
 export class ResultDispatcher {
@@ -60,7 +62,7 @@ export class ResultDispatcher {
       if (next === undefined) return;
       await this.#handle(next.key).catch((error: unknown) => {
         failed.add(next.key);
-        this.#handlers.onError(error);
+        this.#handlers.onError(error, { key: next.key, from: next.party });
       });
     }
   }
@@ -112,6 +114,6 @@ export class ResultDispatcher {
       this.#sentRequests.budget?.chargeAddressee(addressee, content);
     });
     for (const post of await Promise.allSettled(posts))
-      if (post.status === "rejected") this.#handlers.onError(post.reason);
+      if (post.status === "rejected") this.#handlers.onError(post.reason, idsOf(asked));
   }
 }

@@ -47,14 +47,9 @@ export async function routeApprovals(
   options: RouteApprovalsOptions,
 ): Promise<Response | null> {
   if (resourceOf(new URL(request.url)) === undefined) return null;
-  const { status, body } = await answer(request, agents as Agents, options).catch((thrown: unknown) => {
-    if (thrown instanceof ConclaveError) return failure(thrown, hasCode(thrown, "unimplemented") ? 405 : undefined);
-    // Usually the object was reset. The text may be the app's, so only the log gets it.
-    log.error("call for approvals failed", errorFields(thrown));
-    return failure(
-      new ConclaveError("unavailable", "the Worker has failed, and its log says why", { retryable: true }),
-    );
-  });
+  const { status, body } = await answer(request, agents as Agents, options).catch((thrown: unknown) =>
+    answerError("authenticate failed", thrown),
+  );
   const headers = { "cache-control": "no-store", ...(status === 401 && { "www-authenticate": "Bearer" }) };
   return Response.json(body, { status, headers });
 }
@@ -75,7 +70,19 @@ async function answer(request: Request, agents: Agents, { authenticate }: RouteA
       401,
     );
   const call = parseCall(method, new URL(url), headers);
-  return agents.getByName(login.agent).conclaveApprovals(call, request.body);
+  try {
+    return await agents.getByName(login.agent).conclaveApprovals(call, request.body);
+  } catch (thrown) {
+    // Usually the object was reset. Strangers cannot use up the rate limit of this message.
+    return answerError("call for approvals failed", thrown);
+  }
+}
+
+function answerError(message: string, thrown: unknown): Answer {
+  if (thrown instanceof ConclaveError) return failure(thrown, hasCode(thrown, "unimplemented") ? 405 : undefined);
+  // The text may be the app's, so only the log gets it.
+  log.error(message, errorFields(thrown));
+  return failure(new ConclaveError("unavailable", "the Worker has failed, and its log says why", { retryable: true }));
 }
 
 /**

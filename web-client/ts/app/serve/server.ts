@@ -7,7 +7,7 @@
  */
 import { type Endpoint, HandedOut, startTimer } from "../../endpoint/index.js";
 import { hasCode } from "../../rules/errors.js";
-import { errorFields } from "../../rules/log/line.js";
+import { errorFields, type Fields } from "../../rules/log/line.js";
 import type { Level } from "../../rules/log/logger.js";
 import { type Job, type Rank, type Step, FairScheduler } from "../../rules/serve/fair_scheduler.js";
 import type { AgentAddress, Content, Delivery, UserAddress } from "../../rules/types.js";
@@ -41,6 +41,8 @@ export type RunExclusive = <T>(work: () => Promise<T>) => Promise<T>;
 interface Hosting {
   readonly firstRetryMs?: number;
   readonly runExclusive?: RunExclusive;
+  /** Gets the error of each event but `dropped`, with the ids for the log. */
+  readonly onError?: (error: unknown, ids: Fields) => void;
   /** Limits the replies that one party can cause. */
   readonly replies?: {
     /** Why the party's messages must wait, if they must. */
@@ -247,16 +249,13 @@ export class Server {
   }
 
   /** An error in the listener must not stop the loop. */
-  #emit({ conversation, post }: Work, event: ServeEvent): void {
-    const [{ log }, { onEvent }] = [this.#endpoint, this.#options];
+  #emit({ conversation, post, from }: Work, event: ServeEvent): void {
+    const [{ log }, { onEvent, onError }] = [this.#endpoint, this.#options];
+    const ids = { conversation, post, from };
     // An app that listens reports the errors itself.
     const level = onEvent === undefined ? LOG_LEVELS[event.kind] : "debug";
-    log.write(level, `delivery ${event.kind}`, {
-      conversation,
-      post,
-      author: event.sender,
-      ...("error" in event && errorFields(event.error)),
-    });
+    log.write(level, `delivery ${event.kind}`, { ...ids, ...("error" in event && errorFields(event.error)) });
+    if ("error" in event && event.kind !== "dropped") onError?.(event.error, ids);
     try {
       onEvent?.(event);
     } catch (thrown) {

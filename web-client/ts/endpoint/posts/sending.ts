@@ -52,7 +52,7 @@ type PostArguments = [to: string, json: string, postId: string, untilStored: boo
 /** Logs the start and the end of a send. `rules/log/events.ts` logs the stages between them. */
 function logged(log: Log, [to, , post]: PostArguments, sending: Promise<SentPost>): Promise<SentPost> {
   // The module checks the address later. A caller who has swapped the arguments must not get content into the log.
-  const fields = { conversation: /^(agent|group):/.test(to) ? to : undefined, post };
+  const fields = { conversation: /^(agent|group):[\w,-]+$/.test(to) ? to : undefined, post };
   log.debug("send called", fields);
   sending.then(
     ({ postId }) => log.debug("send resolved", { ...fields, repeats: postId === post ? undefined : postId }),

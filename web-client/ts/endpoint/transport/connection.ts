@@ -4,7 +4,6 @@
  */
 import { Log } from "../../rules/log/log.js";
 import { abortable, linkedController } from "../../rules/util/abort.js";
-import { printableText } from "../../rules/util/foreign_error.js";
 import { settlementOf } from "../../rules/util/settlement.js";
 import { sleep, startTimer } from "../time/timer.js";
 import type { ProofSource } from "./agent_proof.js";
@@ -161,7 +160,7 @@ export class Connection {
           : this.#attemptAsCaller(path, body, options));
       } catch (thrown) {
         if (!(thrown instanceof CallFailure)) throw thrown;
-        this.#log.debug("network call failed", { rpc: path.split("/").at(-1), reason: printableText(thrown.message) });
+        this.#log.debug("network call failed", { rpc: path.split("/").at(-1), reason: thrown.message });
         // An open stream must not go on receiving for a user who has left.
         if (this.#shared.credential.isLogin && credentialCodeOf(thrown.end) !== undefined)
           for (const stream of [...this.#shared.streams]) stream.check();

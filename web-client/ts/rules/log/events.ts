@@ -2,7 +2,7 @@
 import type { EndpointEvent } from "../events.js";
 import type { AgentAddress } from "../types.js";
 import type { Fields } from "./line.js";
-import type { Log } from "./log.js";
+import { type Log, ROUTINE_CODES } from "./log.js";
 import type { Level } from "./logger.js";
 
 type Entry = readonly [level: Level, message: string, fields: Fields];
@@ -24,9 +24,9 @@ function entryOf(event: EndpointEvent, own: AgentAddress): Entry | undefined {
       // Each message has its own rate limit, so other agents' posts cannot crowd out the lines about ours.
       return event.author === own
         ? ["debug", `own post ${event.stage}`, { conversation, post: event.postId }]
-        : ["debug", `incoming post ${event.stage}`, { conversation, post: event.postId, author: event.author }];
+        : ["debug", `incoming post ${event.stage}`, { conversation, post: event.postId, from: event.author }];
     case "connection":
-      return [event.isRetired ? "warn" : "info", event.state, { reason: event.detail }];
+      return ["info", event.state, { reason: event.detail }];
     case "role":
       return ["debug", "role changed", { role: event.role }];
     case "limit":
@@ -53,7 +53,11 @@ function entryOf(event: EndpointEvent, own: AgentAddress): Entry | undefined {
       return ["warn", "name has a second key", { agent: event.address }];
     case "push":
       if (event.state !== "failed") return ["debug", `push ${event.state}`, {}];
-      return ["warn", "push failed", { code: event.code, reason: event.detail }];
+      return [
+        event.code !== null && ROUTINE_CODES.includes(event.code) ? "info" : "warn",
+        "push failed",
+        { code: event.code, reason: event.detail },
+      ];
     case "storage":
       return event.pressure === "none" ? undefined : ["warn", "storage is running out", { pressure: event.pressure }];
     // The store's owner logs a refusal among the ignored messages. The others only tell a reader to read the store again.

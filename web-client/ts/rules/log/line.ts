@@ -12,10 +12,13 @@ const NEEDS_NO_QUOTES = /^[\w.,:@/+-]+$/;
 /** Line breaks, terminal controls and invisible characters that `JSON.stringify` leaves as they are. */
 const UNPRINTABLE = /[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu;
 
-/** Leaves out the fields that are `null` or `undefined`. */
+/** Leaves out the fields that are `null` or `undefined`. A `reason` may be a server's text, so its tokens are hidden. */
 export function formatLine(message: string, fields: Fields): string {
   const given = Object.entries(fields).filter(([, value]) => value !== undefined && value !== null);
-  return [message, ...given.map(([name, value]) => `${name}=${formatValue(String(value))}`)].join(" ");
+  const pairs = given.map(
+    ([name, value]) => `${name}=${formatValue(name === "reason" ? printableText(String(value)) : String(value))}`,
+  );
+  return [message, ...pairs].join(" ");
 }
 
 export function formatValue(text: string): string {
@@ -28,11 +31,11 @@ export function withoutQuotation(reason: string): string {
   return reason.replace(/["`].*/s, "…");
 }
 
-/** The code and the reason of an error, without the tokens that `describeError` recognises. */
+/** The code and the reason of an error. */
 export function errorFields(error: unknown): Fields {
   if (!(error instanceof ConclaveError)) return { reason: describeError(error) };
   const { code, message } = error;
   // The first names the keys and numbers of a content, and the second may quote a stored row.
   if (code === "content-invalid") return { code };
-  return { code, reason: printableText(code === "corrupt" ? withoutQuotation(message) : message) };
+  return { code, reason: code === "corrupt" ? withoutQuotation(message) : message };
 }

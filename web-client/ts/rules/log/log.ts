@@ -1,9 +1,17 @@
 /** The package's side of the log: limits and formats each line, and hands it to the loggers. Start at `Log.write`. */
-import { hasCode } from "../errors.js";
+import { type ErrorCode, hasCode } from "../errors.js";
 import { isError, isPromise } from "../util/kinds.js";
 import { errorFields, type Fields, formatLine, formatValue } from "./line.js";
 import { type Level, LEVELS, type Logger, type LogRecord } from "./logger.js";
 import { RateLimit } from "./rate_limit.js";
+
+/** These failures are no warnings: they pass by themselves, or the app has chosen them. */
+export const ROUTINE_CODES: readonly ErrorCode[] = [
+  "blocked",
+  "credential-failed",
+  "delivery-pending",
+  "network-unavailable",
+];
 
 /** Every `message` must be a constant: it is not escaped, and each one gets a rate limit. Put all that varies into `fields`. */
 export class Log {
@@ -57,9 +65,11 @@ export class Log {
     this.write("error", message, fields);
   }
 
-  /** Logs an error that no caller gets, as "`work` failed". It is a warning, unless the work was cancelled or the endpoint is offline. */
+  /** Logs an error that no caller gets, as "`work` failed". Work that was cancelled has not failed. */
   failed(work: string, error: unknown, fields?: Fields): void {
-    this.write(isRoutine(error) ? "debug" : "warn", `${work} failed`, { ...fields, ...errorFields(error) });
+    if (hasCode(error, "closed") || (isError(error) && error.name === "AbortError")) return;
+    const isRoutine = hasCode(error, ...ROUTINE_CODES) || (isError(error) && error.name === "TimeoutError");
+    this.write(isRoutine ? "debug" : "warn", `${work} failed`, { ...fields, ...errorFields(error) });
   }
 
   /** {@link failed} as the handler for a promise's `catch`. */
@@ -72,13 +82,16 @@ export class Log {
     const key = `${level} ${message}`;
     const limit = this.#limits.get(key) ?? new RateLimit(level);
     this.#limits.set(key, limit);
-    const { conversation } = fields;
-    const verdict = limit.take(conversation, Date.now());
+    const source = fields["from"] ?? fields["conversation"];
+    const verdict = limit.take(source, Date.now());
     if (verdict === "suppress") return;
     const text =
       verdict === "write"
         ? formatLine(message, fields)
-        : formatLine("lines suppressed for up to a minute", { message, conversation });
+        : formatLine("lines suppressed for up to a minute", {
+            message,
+            source: verdict === "announce-source" ? source : "all",
+          });
     this.forward({ level, line: `${this.#prefix} ${text}` });
   }
 
@@ -98,10 +111,4 @@ export class Log {
   #loggers(): readonly Logger[] {
     return this.#subscribers.size > 0 ? [...this.#subscribers] : [this.#logger];
   }
-}
-
-/** A full store and a reached limit are retryable too, but somebody must act on them. */
-function isRoutine(error: unknown): boolean {
-  if (hasCode(error, "closed", "delivery-pending", "network-unavailable", "credential-failed")) return true;
-  return isError(error) && (error.name === "AbortError" || error.name === "TimeoutError");
 }

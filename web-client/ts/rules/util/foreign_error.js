@@ -122,7 +122,8 @@ function withoutSecrets(text, secrets) {
       .replace(/\b(Bearer|Basic) [\w.~+/=-]{8,}/g, `$1 ${HIDDEN}`)
       .replace(/\b(eyJ[\w-]+\.|whsec_)[\w.+/=-]+/g, HIDDEN)
       .replace(/((?:token|secret|password|credential|key)(?:=|": ?"))[^\s"'&]+/gi, `$1${HIDDEN}`)
-      // `JSON.parse` quotes its input.
+      // `Headers` and `JSON.parse` quote their input.
+      .replace(/".*" is an invalid header value/s, "a header value is invalid")
       .replace(/(\.{3})?".*"(\.{3})? is not valid JSON/s, "the text is not valid JSON")
   );
 }
