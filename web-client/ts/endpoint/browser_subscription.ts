@@ -33,7 +33,9 @@ export class BrowserSubscription {
   }
 
   /** Replaces or ends the subscription if it no longer matches the store. It never asks the person for a permission. */
-  follow(facts: AgentFacts): Promise<void> {
+  async follow(facts: AgentFacts): Promise<void> {
+    // A tab of Safari on iOS has service workers, but no push.
+    if (this.#registration.pushManager === undefined) return;
     return withPushLock(async () => {
       const { step, target, current } = await this.#compare(facts);
       if (step === "replace" && target !== undefined) {
