@@ -12,6 +12,7 @@ const { RpcServer } = await import(`${dist}endpoint/tabs/rpc_server.js`);
 const { OWNER_ENDED } = await import(`${dist}endpoint/owner/messages.js`);
 const { HandedOut } = await import(`${dist}endpoint/posts/handed_out.js`);
 const { Messages } = await import(`${dist}endpoint/posts/messages.js`);
+const { Log } = await import(`${dist}rules/log/log.js`);
 const { Broadcast } = await import(`${dist}rules/util/broadcast.js`);
 const { TabSubscription } = await import(`${dist}endpoint/tabs/subscription.js`);
 const { fromCore } = await import(`${dist}endpoint/module/core_errors.js`);
@@ -399,6 +400,7 @@ describe("a subscription over several owners", () => {
     const { rpc } = connectTo(new Owner(read));
     let held;
     return {
+      log: new Log({}),
       closed: new Promise(() => {}),
       subscribe() {
         if (held !== undefined) throw new ConclaveError("already-listening", "messages are already being read");
