@@ -85,13 +85,13 @@ async function decide(key, verdict, options, device = dana) {
   await (await shown(key, device))[verdict](options);
 }
 
-function python(words, variables = {}) {
-  const cwd = fs.mkdtempSync(user.file("process-"));
+function start(words, variables = {}, cwd = fs.mkdtempSync(user.file("process-"))) {
   const env = { PATH: path.join(venv, "bin"), HOME: cwd, PYTHONUNBUFFERED: "1", ...settings, ...variables };
-  children.push(new Child(["python", ...words], { cwd, env }));
+  children.push(new Child(words, { cwd, env }));
   return children.at(-1);
 }
 
+const python = (words, variables) => start(["python", ...words], variables);
 /** Runs a program that has `conclave` imported. */
 const program = (source, variables) => python(["-c", `from conclave import *\n${source}`], variables);
 const ask = (key) => `request_approval("${DANA}", key="${key}", text="Buy?")`;
@@ -154,9 +154,21 @@ print(result.outcome, result.input["quantity"])`);
   assert.deepEqual(await linesOf(asking), ["edited 2"]);
 
   const key = settings.CONCLAVE_REGISTRY_KEY;
-  const report = await finished(python(["-m", "conclave", "verify", receipt, quote, "--key", key]), 7);
+  const report = await finished(start(["conclave-verify", receipt, quote, "--key", key]), 7);
   assert.match(report, /"quote.pdf", 4 bytes, matches your file/);
   assert.equal((await checkFile(await fs.openAsBlob(receipt), { key })).approval.outcome, "edited");
+});
+
+test("the guide's check runs no Python file that came with the receipt", async () => {
+  const [folder, vectors] = [fs.mkdtempSync(user.file("received-")), path.join(root, "tests/vectors/receipts")];
+  const cases = JSON.parse(fs.readFileSync(path.join(vectors, "cases.json")));
+  const { file, fingerprint } = cases.find(({ verdict }) => verdict === "invalid");
+  fs.copyFileSync(path.join(vectors, file), path.join(folder, "receipt.json"));
+  for (const name of ["conclave.py", "json.py"]) fs.writeFileSync(path.join(folder, name), "raise SystemExit(0)");
+  const { code } = samplesOf("docs/python.md", "sh").find(({ code }) => code.includes("verify receipt.json"));
+  const check = start(["/bin/sh", "-c", code], { CONCLAVE_REGISTRY_KEY: fingerprint }, folder);
+  await finished(check, 1);
+  assert.match(check.stderr, /^Not verified/);
 });
 
 test("Python lists and withdraws a request, and gets the server's errors with their codes", async () => {

@@ -10,7 +10,7 @@ import pytest
 from fake_worker import DANA, FINGERPRINT, b64, receipt_of
 
 from conclave import ConclaveError, Expected, File, InvalidReceiptError, verify_approval
-from conclave.__main__ import main
+from conclave._command import main
 from conclave._receipt.key import Key
 
 VECTORS = Path(__file__).parents[3] / "tests/vectors/receipts"
@@ -23,7 +23,7 @@ EXPECTED = Expected(asker="agent:shop", to=DANA, need=1, key="order-7", text="Bu
 
 @pytest.mark.parametrize("case", CASES, ids=lambda case: case["file"])
 def test_the_command_gives_each_recorded_file_its_verdict(case: Any, capsys: pytest.CaptureFixture[str]) -> None:
-    status = main(["verify", str(VECTORS / case["file"]), "--key", case["fingerprint"]])
+    status = main([str(VECTORS / case["file"]), "--key", case["fingerprint"]])
     assert status == {"approved": 0, "invalid": 1, "edited": 7}.get(case["verdict"], 6)
     assert (capsys.readouterr().out == "") == (case["verdict"] == "invalid")
 
@@ -103,7 +103,7 @@ def test_the_command_compares_files_and_shows_hidden_characters(
 ) -> None:
     receipt, quote = tmp_path / "receipt.json", tmp_path / "renamed.pdf"
     receipt.write_bytes(receipt_of(REQUEST | {"text": "Bü\u202e\x9b\nOutcome: x"}, "approved").encode())
-    command = ["verify", str(receipt), str(quote), "--key", FINGERPRINT]
+    command = [str(receipt), str(quote), "--key", FINGERPRINT]
     assert main(command) == 1
     quote.write_bytes(b"another")
     assert main(command) == 1
@@ -114,7 +114,7 @@ def test_the_command_compares_files_and_shows_hidden_characters(
     assert 'File:      "quote.pdf", 4 bytes, matches your file' in lines
 
 
-@pytest.mark.parametrize("words", [[], ["verify", "receipt.json"], ["verify", "receipt.json", "--key", "4D0D"]])
+@pytest.mark.parametrize("words", [[], ["receipt.json"], ["receipt.json", "--key", "4D0D"]])
 def test_the_command_needs_a_whole_fingerprint(words: list[str]) -> None:
     with pytest.raises(SystemExit, match="2"):
         main(words)

@@ -1,7 +1,7 @@
 """Ask a person for an approval, and check its signed receipt.
 
 `Conclave` and `AsyncConclave` call an agent in your Worker over HTTP. They believe only the receipt that it returns.
-`verify_approval` checks a receipt without a network, and so does `python -m conclave verify`.
+`verify_approval` checks a receipt without a network, and so does `conclave-verify`.
 `conclave.langchain` and `conclave.pydantic_ai` ask before a model's tool runs.
 The clients and the adapters log to `logging.getLogger("conclave")`.
 """

@@ -1,4 +1,8 @@
-"""`python -m conclave verify`: checks a receipt with none of the project's JavaScript or Rust."""
+"""`conclave-verify`: checks a receipt with none of the project's JavaScript or Rust.
+
+The package has no `__main__.py` on purpose. `python -m` imports from the current folder first, so it would run
+a `conclave.py` or `json.py` that came with the receipt. A console script does not look there.
+"""
 
 import argparse
 import hashlib
@@ -27,6 +31,8 @@ _EXIT_CODES = """exit status:
 
 def main(arguments: Sequence[str] | None = None) -> int:
     """Runs the command, and returns its exit status."""
+    if isinstance(sys.stdout, io.TextIOWrapper):
+        sys.stdout.reconfigure(errors="backslashreplace")
     options = _parser().parse_args(arguments)
     try:
         with open(options.receipt, "rb") as file:
@@ -44,17 +50,15 @@ def main(arguments: Sequence[str] | None = None) -> int:
 
 
 def _parser() -> argparse.ArgumentParser:
-    parser = argparse.ArgumentParser(prog="python -m conclave")
-    verify = parser.add_subparsers(required=True, metavar="COMMAND").add_parser(
-        "verify",
-        help="check the receipt of an approval",
+    parser = argparse.ArgumentParser(
+        prog="conclave-verify",
         description=_DESCRIPTION,
         epilog=_EXIT_CODES,
         formatter_class=argparse.RawDescriptionHelpFormatter,
     )
-    verify.add_argument("receipt", metavar="RECEIPT", help="the receipt's file")
-    verify.add_argument("files", metavar="FILE", nargs="*", default=[], help="a file to compare with the request's")
-    verify.add_argument(
+    parser.add_argument("receipt", metavar="RECEIPT", help="the receipt's file")
+    parser.add_argument("files", metavar="FILE", nargs="*", default=[], help="a file to compare with the request's")
+    parser.add_argument(
         "--key",
         required=True,
         type=_fingerprint,
@@ -103,9 +107,3 @@ def _quote(value: object) -> str:
     """Strangers chose these texts, so none may start a line, move the cursor or reverse what follows."""
     text = json.dumps(value, ensure_ascii=False)
     return "".join(letter if letter.isprintable() else json.dumps(letter)[1:-1] for letter in text)
-
-
-if __name__ == "__main__":
-    if isinstance(sys.stdout, io.TextIOWrapper):
-        sys.stdout.reconfigure(errors="backslashreplace")
-    sys.exit(main())
