@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { Endpoint } from "../../target/client-package/dist/node.js";
+import { Endpoint, withContext } from "../../target/client-package/dist/node.js";
 import { checkExport, reportText, verify } from "../../target/client-package/dist/verify.js";
 import {
   acceptDevice,
@@ -17,7 +17,7 @@ import {
 import { DELAYED } from "../support/deployment.mjs";
 import { Machine, texts } from "../support/machine.mjs";
 import { Relay } from "../support/relay.mjs";
-import { until } from "../support/until.mjs";
+import { SOON_MS, until } from "../support/until.mjs";
 import { loginOf, PROGRAM_KEY, WITH_USERS } from "../support/users.mjs";
 
 const NOW = { maxAgeMs: 0 };
@@ -317,4 +317,24 @@ test("an export names the user, and its report gives the device's date of regist
   const stripped = undated.replace('"users":["dana@example.org"],', "");
   const { findings } = await checkExport(new Blob([stripped]), { key });
   assert.equal(findings.find(({ topic }) => topic === "devices").support, "none");
+});
+
+test("an export of a conversation with one device is not green, because another device may have said more", async () => {
+  await using ann = await program("anns-shop");
+  await using laptop = await device("ben@example.org", "laptop");
+  await using phone = await device("ben@example.org", "phone");
+  const say = (author, reader, text, after = null) =>
+    author.send(reader.address, withContext(text, { at: author.now(), after }));
+  const { hash } = await say(laptop, ann, "Ten chairs for 400?");
+  await say(phone, ann, "Sorry, I mean one chair");
+  await say(ann, laptop, "Yes", hash);
+  await until("the reply", async () => (await texts(laptop, ann.address)).length === 2);
+  const file = await laptop.export(ann.address, { confirm: true, within: SOON_MS });
+  const report = await checkExport(file, { key: await ann.registryKey() });
+  assert.deepEqual(
+    [report.verdict, report.headline],
+    ["partial", "The signatures are valid, but messages may be missing, and a user's other devices may have said more"],
+  );
+  assert.doesNotMatch(reportText(report), /Complete/);
+  assert.match((await checkExport(file)).headline, /not checked yet, and a user's other devices may have said more$/);
 });

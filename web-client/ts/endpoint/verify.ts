@@ -128,7 +128,8 @@ export interface VerifiedExport extends Found {
   readonly fromFirstPost: boolean;
   /**
    * Who signed where the history ends, the exporter first. Empty for an excerpt or a bare history. **Anybody can strip a file to a
-   * shorter bare history**, so check this list if the end matters.
+   * shorter bare history**, so check this list if the end matters. A device signs only for itself: its user's other
+   * devices have their own conversations.
    */
   readonly complete: readonly Completeness[];
   /** The file existed before this time, by the Registry's clock: RFC 3339, in UTC. `undefined` without a timestamp. */

@@ -14,6 +14,12 @@ function deviceText(member: Member): string {
   return `The server registered ${member.agent.slice("agent:".length)} on ${timeText(member.issuedAt)}, as a device of ${whose}.`;
 }
 
+/** The doubt about every file for which {@link mayOmitDevices} holds. */
+export const OTHER_DEVICES = "a user's other devices may have said more";
+
+/** An app shows the two-member conversations of all of a user's devices as one thread, and an export has only one of them. */
+export const mayOmitDevices = (members: readonly Member[]): boolean => members.length === 2 && members.some(isDevice);
+
 /** Returns nothing for a file without devices. */
 export function devicesFinding(members: readonly Member[]): Finding[] {
   const devices = members.filter(isDevice);

@@ -5,7 +5,7 @@
 import { timeText } from "../../rules/content/text.js";
 import type { AgentAddress } from "../../rules/types.js";
 import type { Completeness, VerifiedExport } from "../../endpoint/verify.js";
-import { devicesFinding } from "./devices.js";
+import { devicesFinding, mayOmitDevices, OTHER_DEVICES } from "./devices.js";
 import { type FileMatching, filesFinding } from "./files.js";
 import { type Mark, type ReportedMessage, TIME_GAP_MS_MAX } from "./messages.js";
 import { lookalikes, namesText } from "./names.js";
@@ -153,6 +153,11 @@ function completeness({ complete, members, posts, fromFirstPost, existedBefore }
   if (waiting.length > 0) {
     const answer = `Not proven: ${namesText(waiting, members)} had unfinished messages, which this file may leave out`;
     return { ...asked, support: "none", answer, details };
+  }
+  if (mayOmitDevices(members)) {
+    const why =
+      "Each device of a user has its own conversation, and an app shows them together. This file has only one. A reply in it may answer a message that it lacks.";
+    return { ...asked, support: "partial", answer: `Not proven: ${OTHER_DEVICES}`, details: [why, ...details] };
   }
   const isEveryone = current.length === members.length;
   const [earliest = exporter.time] = current.map((word) => word.time).sort();

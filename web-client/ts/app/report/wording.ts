@@ -4,6 +4,7 @@
  * The reader knows nothing of Conclave, so the Registry is "the server" and a post is a "message".
  */
 import type { ExportProblem, ExportVerification } from "../../endpoint/verify.js";
+import { mayOmitDevices, OTHER_DEVICES } from "./devices.js";
 import { type FileMatching, type ReportedFile, withoutFiles } from "./files.js";
 import { type Finding, findingsOf } from "./findings.js";
 import { type ReportedMessage, reportMessages } from "./messages.js";
@@ -137,7 +138,8 @@ export function explain(
   const { posts, members } = result;
   const findings = findingsOf(result, messages, matching, isKeyTrusted);
   const weak = findings.filter(({ support }) => support !== "full").map(({ topic }) => topic);
-  const doubt = matching.strays.length > 0 ? WRONG_FILE : DOUBTS.find(([topic]) => weak.includes(topic))?.[1];
+  const first = matching.strays.length > 0 ? WRONG_FILE : DOUBTS.find(([topic]) => weak.includes(topic))?.[1];
+  const doubt = [first, mayOmitDevices(members) && OTHER_DEVICES].filter(Boolean).join(", and ");
   const contents = `The file has ${posts.length} ${posts.length === 1 ? "message" : "messages"} between ${namesText(members, members)}.`;
   const step = isKeyTrusted
     ? "It comes from the server that you expected."
@@ -145,7 +147,7 @@ export function explain(
   // An old file is as valid as a new one, so its date belongs beside the verdict.
   const end = findings.find(({ topic, support }) => topic === "completeness" && support === "full");
   return {
-    headline: `The signatures are valid${doubt === undefined ? "" : `, but ${doubt}`}`,
+    headline: `The signatures are valid${doubt === "" ? "" : `, but ${doubt}`}`,
     summary: [contents, isKeyTrusted && end && `${end.answer}.`, step].filter(Boolean).join(" "),
     remarks: messages.some(({ written }) => written === undefined) ? [NO_CONTEXT, ...remarks] : remarks,
     messages,
