@@ -170,10 +170,13 @@ def test_a_final_error_keeps_its_code(conclave: Conclave, worker: FakeWorker, st
     assert (caught.value.code, len(worker.received)) == (code, 1)
 
 
-def test_a_wait_ends_at_its_timeout_and_never_spins(conclave: Conclave, worker: FakeWorker) -> None:
+def test_a_wait_ends_at_its_timeout_and_never_spins(
+    conclave: Conclave, worker: FakeWorker, pauses: list[float]
+) -> None:
     with pytest.raises(ConclaveError, match="deadline-exceeded"):
-        conclave.request_approval(DANA, **ORDER, timeout=3)
+        conclave.request_approval(DANA, **ORDER, timeout=2.9)
     assert [request.url.params["wait"] for request in worker.received[1:]] == ["3", "2", "1"]
+    assert sum(pauses) == 2.9
 
 
 @pytest.mark.parametrize("value", [float("nan"), 2**53, "\ud800", {"\ud800": 1, "a": 1}, {1: 1}, b"", {1}], ids=ascii)

@@ -115,7 +115,7 @@ class Calls:
             while approval is None:
                 # A server that answers a long poll at once must not make this loop spin.
                 if (early := next_poll.seconds_left()) > 0:
-                    yield Sleep(early)
+                    yield Sleep(deadline.cap(early))
                 if (left := deadline.seconds_left()) <= 0:
                     raise ConclaveError("deadline-exceeded", "The request is still open. Call again to resume.", True)
                 next_poll, wait = Deadline(_MIN_POLL_SECONDS), math.ceil(min(left, _MAX_WAIT_SECONDS))

@@ -7,12 +7,13 @@ import os
 import re
 import time
 from collections.abc import AsyncIterator, Iterator, Sequence
-from contextlib import aclosing, closing
 from datetime import datetime
-from typing import TYPE_CHECKING, Generic, TypeVar
+from typing import TYPE_CHECKING, Any, Generic, TypeVar
 
 import httpx
 
+from ._address import is_loopback, parse_address
+from ._attempt import Attempt
 from ._callback import Callback, Headers, read_callback
 from ._calls import Calls, ListedApproval, Paginator, RequestOptions, Status
 from ._errors import ConclaveError
@@ -33,6 +34,7 @@ _LIMITS = httpx.Limits(max_connections=256, max_keepalive_connections=0)
 
 class _Client(Generic[_Http]):
     _http_class: type[_Http]
+    _transport_class: type[Any]
 
     def __init__(
         self,
@@ -47,7 +49,7 @@ class _Client(Generic[_Http]):
         """Makes a client. It sends nothing yet. Each text defaults to its variable, such as `CONCLAVE_REGISTRY_KEY`.
 
         Args:
-            url: The deployment, such as `https://shop.example/conclave`.
+            url: The deployment, such as `https://shop.example/conclave`. Only this machine may have `http://`.
             credential: The secret that the Worker's `routeApprovals` accepts.
             agent: The name of the agent that asks, such as `shop`. Every receipt must name it.
             registry_key: The Registry's fingerprint. A key that came from the same server would prove nothing.
@@ -57,7 +59,8 @@ class _Client(Generic[_Http]):
         Raises:
             ConclaveError: `invalid-options`, if a setting is missing or malformed.
         """
-        self._route = _route_of(_setting("url", url))
+        address = parse_address(_setting("url", url))
+        self._route = str(address).rstrip("/") + "/approvals"
         self._credential = _setting("credential", credential)
         # Otherwise httpx would refuse the header, with the secret in its message.
         if not re.fullmatch("[!-~]+", self._credential):
@@ -65,7 +68,10 @@ class _Client(Generic[_Http]):
         self._calls = Calls(_setting("agent", agent), parse_fingerprint(_setting("registry_key", registry_key)))
         self._callback_secret = _setting("callback_secret", callback_secret, self._credential)
         self._owns_http = http_client is None
-        self._http: _Http = http_client or self._http_class(limits=_LIMITS)
+        # With a given transport, httpx ignores the proxy variables. `trust_env=False` would ignore SSL_CERT_FILE too.
+        self._http: _Http = http_client or self._http_class(
+            limits=_LIMITS, transport=self._transport_class(limits=_LIMITS) if is_loopback(address) else None
+        )
 
     def read_callback(self, headers: Headers, body: bytes) -> Callback:
         """Checks a callback that your web server has received. Pass the body as it arrived. This does no I/O.
@@ -78,9 +84,9 @@ class _Client(Generic[_Http]):
         """
         return read_callback(self._callback_secret, headers, body, time.time())
 
-    def _build(self, send: Send) -> httpx.Request:
+    def _attempt(self, send: Send) -> Attempt:
         headers = {"authorization": f"Bearer {self._credential}"}
-        return self._http.build_request(
+        request = self._http.build_request(
             send.method,
             self._route + send.path,
             params=send.query,
@@ -88,15 +94,16 @@ class _Client(Generic[_Http]):
             content=send.json,
             # A part without a file name would arrive as text.
             files=[(name, (name, data)) for name, data in send.parts] or None,
-            timeout=send.timeout_seconds,
+            timeout=send.silence_seconds,
         )
+        return Attempt(request, send.limit_seconds)
 
 
 class Conclave(_Client[httpx.Client]):
     """Asks for approvals through an agent in your Worker. Threads can share one.
 
     An outcome comes only from a receipt that is valid and is for the caller's own request.
-    A call is repeated for about a minute if the connection is lost or the server is unavailable.
+    If the connection is lost or the server is unavailable, a call is tried nine times, with a minute of pauses in all.
 
     Example:
         with Conclave() as conclave:
@@ -106,6 +113,7 @@ class Conclave(_Client[httpx.Client]):
     """
 
     _http_class = httpx.Client
+    _transport_class = httpx.HTTPTransport
 
     def request_approval(
         self,
@@ -125,14 +133,15 @@ class Conclave(_Client[httpx.Client]):
             key: Names this approval for ever, in 1 to 128 characters. Use your own id of the order or the refund.
                 Never use a model's id of a tool call: providers repeat those.
             text: What the person is asked.
-            timeout: After about this many seconds, stop waiting. The request stays open. By default, wait for its end.
+            timeout: The most seconds for the whole call, with its upload and its retries. If the request has arrived
+                by then, it stays open. By default, wait for its end.
             **options: `input`, `need`, `editable`, `files`, `expires_at` and `state`. See `RequestOptions`.
 
         Raises:
             ConclaveError: `idempotency-conflict` if the key was used for another request, `content-invalid` if a value
                 would change when it is signed (such as NaN, or an integer beyond 2^53 - 1), `unauthenticated` for a
                 wrong secret, `unexpected-receipt` if the server returns the receipt of another request, or another
-                code of the server. `deadline-exceeded` and `unavailable` are retryable.
+                code of the server. `deadline-exceeded` after `timeout`, and `unavailable` if the network fails.
             InvalidReceiptError: The receipt is forged, or `registry_key` is wrong.
             OSError: A file cannot be read.
         """
@@ -181,7 +190,7 @@ class Conclave(_Client[httpx.Client]):
         self.close()
 
     def _run(self, call: Call[_T]) -> _T:
-        result: Response | Exception | None = None
+        result: Response | ConclaveError | None = None
         while True:
             try:
                 step = call.send(result)
@@ -190,19 +199,13 @@ class Conclave(_Client[httpx.Client]):
                 return value
             result = self._perform(step)
 
-    def _perform(self, step: Send | Sleep) -> Response | Exception | None:
+    def _perform(self, step: Send | Sleep) -> Response | ConclaveError | None:
         if isinstance(step, Sleep):
             time.sleep(step.seconds)
             return None
         try:
-            with closing(self._http.send(self._build(step), stream=True, follow_redirects=False)) as stream:
-                response = Response(stream.status_code)
-                for chunk in stream.iter_bytes():
-                    response.add(chunk)
-                    if response.is_too_large:
-                        break
-                return response
-        except httpx.RequestError as error:
+            return self._attempt(step).run(self._http)
+        except ConclaveError as error:
             return error  # `exchange` logs or raises it.
 
 
@@ -210,6 +213,7 @@ class AsyncConclave(_Client[httpx.AsyncClient]):
     """`Conclave` for asyncio, with the same methods and errors. Cancelling a call leaves its request open."""
 
     _http_class = httpx.AsyncClient
+    _transport_class = httpx.AsyncHTTPTransport
 
     async def request_approval(
         self,
@@ -254,7 +258,7 @@ class AsyncConclave(_Client[httpx.AsyncClient]):
         await self.aclose()
 
     async def _run(self, call: Call[_T]) -> _T:
-        result: Response | Exception | None = None
+        result: Response | ConclaveError | None = None
         while True:
             try:
                 step = call.send(result)
@@ -263,20 +267,13 @@ class AsyncConclave(_Client[httpx.AsyncClient]):
                 return value
             result = await self._perform(step)
 
-    async def _perform(self, step: Send | Sleep) -> Response | Exception | None:
+    async def _perform(self, step: Send | Sleep) -> Response | ConclaveError | None:
         if isinstance(step, Sleep):
             await asyncio.sleep(step.seconds)
             return None
         try:
-            request = self._build(step)
-            async with aclosing(await self._http.send(request, stream=True, follow_redirects=False)) as stream:
-                response = Response(stream.status_code)
-                async for chunk in stream.aiter_bytes():
-                    response.add(chunk)
-                    if response.is_too_large:
-                        break
-                return response
-        except httpx.RequestError as error:
+            return await self._attempt(step).run_async(self._http)
+        except ConclaveError as error:
             return error  # `exchange` logs or raises it.
 
 
@@ -285,17 +282,3 @@ def _setting(name: str, given: str | None, default: str = "") -> str:
     if value := (os.environ.get(variable, "") if given is None else given).strip() or default:
         return value
     raise ConclaveError("invalid-options", f"Pass `{name}`, or set {variable}.")
-
-
-def _route_of(url: str) -> str:
-    if not _is_http_url(url) or re.search("[?#@]", url):
-        raise ConclaveError("invalid-options", "`url` must be an address such as https://shop.example/conclave.")
-    return url.rstrip("/") + "/approvals"
-
-
-def _is_http_url(url: str) -> bool:
-    try:
-        address = httpx.URL(url)
-    except httpx.InvalidURL:
-        return False
-    return address.scheme in ("http", "https") and bool(address.host)

@@ -7,7 +7,7 @@ without `await`. So the two clients share every rule.
 import random
 import time
 from collections.abc import Generator, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import TypeAlias, TypeVar
 
 from ._encoding import parse_json
@@ -19,6 +19,8 @@ _T = TypeVar("_T")
 # Together they bridge about a minute, which is enough for a deploy or a restart.
 _BACKOFF_SECONDS = (0.5, 1, 2, 4, 8, 15, 15, 15)
 _RESPONSE_TIMEOUT_SECONDS = 30
+# Enough to upload 9 MiB of files at 300 kbit/s.
+_MAX_ATTEMPT_SECONDS = 300
 # A full page of the list has about 3 MiB.
 _MAX_RESPONSE_BYTES = 8 * 2**20
 
@@ -33,9 +35,11 @@ class Send:
     json: bytes | None = None
     parts: Sequence[tuple[str, bytes]] = ()
     wait_seconds: int = 0
+    limit_seconds: float = _MAX_ATTEMPT_SECONDS
+    """How long one attempt may take, from the DNS lookup to the last byte."""
 
     @property
-    def timeout_seconds(self) -> int:
+    def silence_seconds(self) -> int:
         """How long the connection may be silent."""
         return self.wait_seconds + _RESPONSE_TIMEOUT_SECONDS
 
@@ -55,18 +59,13 @@ class Response:
         self._body = bytearray()
 
     def add(self, chunk: bytes) -> None:
-        """Adds to the body."""
+        """Adds to the body. Raises a `ConclaveError` once it is larger than any true response."""
         self._body += chunk
-
-    @property
-    def is_too_large(self) -> bool:
-        """Whether the body is larger than any true response. The client must then stop reading."""
-        return len(self._body) > _MAX_RESPONSE_BYTES
+        if len(self._body) > _MAX_RESPONSE_BYTES:
+            raise unexpected_response(self.status)
 
     def read(self) -> object:
         """Returns the JSON of a success. Raises the `ConclaveError` of any other response."""
-        if self.is_too_large:
-            raise unexpected_response()
         value = parse_json(bytes(self._body))
         if self.status == 200:
             return value
@@ -78,7 +77,7 @@ class Response:
         raise unexpected_response(self.status)
 
 
-Call: TypeAlias = Generator[Send | Sleep, Response | Exception | None, _T]
+Call: TypeAlias = Generator[Send | Sleep, Response | ConclaveError | None, _T]
 """For a `Send` it gets the response, or the error of the connection. For a `Sleep` it gets `None`."""
 
 
@@ -92,6 +91,10 @@ class Deadline:
         """It is negative after the deadline."""
         return self._at - time.monotonic()
 
+    def cap(self, seconds: float) -> float:
+        """Shortens a wait so that it ends by the deadline."""
+        return max(0, min(seconds, self.seconds_left()))
+
 
 def exchange(send: Send, deadline: Deadline, log: Log) -> Call[object]:
     """Sends a request until it is answered, and returns the JSON. Every call of the route is safe to repeat."""
@@ -99,10 +102,11 @@ def exchange(send: Send, deadline: Deadline, log: Log) -> Call[object]:
     while True:
         attempt += 1
         log.debug("HTTP request", method=send.method, path=f"/approvals{send.path}", attempt=attempt)
-        response = yield send
+        response = yield replace(send, limit_seconds=deadline.cap(send.limit_seconds))
+        assert response is not None
         try:
-            if not isinstance(response, Response):
-                raise ConclaveError("unavailable", "The server cannot be reached.", retryable=True) from response
+            if isinstance(response, ConclaveError):
+                raise response
             log.debug("HTTP response", status=response.status)
             return response.read()
         except ConclaveError as error:
