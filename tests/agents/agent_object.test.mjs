@@ -103,6 +103,8 @@ describe("an agent in a Durable Object", { concurrency: true, timeout: 12 * SOON
   test("replies once to each post, whichever commit a reset follows", async (t) => {
     const [bob, expected] = [await person(t, "bob"), []];
     await objects.call("fragile", "start");
+    // A reset in a slice of maintenance sets the alarm ten minutes ahead, and `asleep` waits for the daily one.
+    await eventually("its first maintenance", async () => (await objects.call("fragile", "stored")).scrubbedAt > 0);
     const resets = async () => (await objects.call("fragile", "log")).resets;
     for (let round = 0; round < 6; round += 1) {
       await objects.call("fragile", "resetAfter", 1 + round, round % 2 === 0);
