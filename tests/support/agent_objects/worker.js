@@ -116,9 +116,9 @@ export class Agent extends AgentObject {
     return `${outcome}, thank you`;
   }
 
-  onError(error) {
+  onError(error, ids) {
     this.#log.errors.push(error.message);
-    super.onError(error);
+    super.onError(error, ids);
   }
 
   /** Keeps the agent open until the object ends. */

@@ -109,8 +109,6 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
   });
   readonly #schedule = new Schedule(this.ctx.storage, () => this.#http.callbacks.dueAt);
   #awake: AwakeAgent | undefined;
-  /** While `onError` runs: the ids of what has failed. They also let the log limit each sender apart. */
-  #failing: Fields | undefined;
   /** Each opening replaces it with a log on the app's `logger`. */
   #log = createLog(undefined, this.ctx.id.name);
 
@@ -155,9 +153,14 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
   /**
    * Called when an opening or a message fails, which an alarm tries again, when a reply can never be sent, and when a limit keeps the
    * agent from working. By default the error goes to the `logger` of {@link AgentObject.options}.
+   *
+   * `ids` name the message or the approval that has failed. Pass them on if you call `super.onError`.
    */
-  protected onError(error: unknown): void {
-    this.#log.error("agent failed", { ...this.#failing, ...errorFields(error) });
+  protected onError(
+    error: unknown,
+    ids?: Readonly<Record<string, string | number | boolean | null | undefined>>,
+  ): void {
+    this.#log.error("agent failed", { ...ids, ...errorFields(error) });
   }
 
   /**
@@ -293,14 +296,7 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
 
   /** In a task of its own, so that an error in `onError` cannot stop the agent. */
   readonly #report = (error: unknown, ids?: Fields): void =>
-    void Promise.resolve().then(() => {
-      this.#failing = ids;
-      try {
-        return this.onError(error);
-      } finally {
-        this.#failing = undefined;
-      }
-    });
+    void Promise.resolve().then(() => this.onError(error, ids));
 
   async #open() {
     const { objectName, signingKey } = this.#identity() ?? this.#createIdentity();
