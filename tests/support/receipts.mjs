@@ -72,7 +72,7 @@ const signWith = (keys, message, point, nonce) =>
 /** @param {Signer} signer @param {Keys["sign"]} sign */
 const signingBy = (signer, sign) => ({ ...signer, keys: { ...signer.keys, sign } });
 
-/** The same signer, whose signatures have the neutral point as `R`. OpenSSL accepts them, and libsodium does not. @param {Signer} signer */
+/** The same signer, whose signatures have the neutral point as `R`. Only some libraries accept them. @param {Signer} signer */
 export const withSmallOrderR = (signer) =>
   signingBy(signer, (message) => signWith(signer.keys, message, littleEndian(1n), 0n));
 

@@ -19,7 +19,7 @@ pub(crate) fn sign(key: &AgentKey, payload: &[u8]) -> String {
 
 /// Whether the Ed25519 key `key` made `signature` over `message`. All three are base64url.
 ///
-/// Unlike a conversation, this refuses an `R` of small order. OpenSSL accepts such a signature and libsodium does not, so
+/// Unlike a conversation, this refuses an `R` of small order. Some libraries accept such a signature and others do not, so
 /// its signer could make two checkers disagree on one receipt.
 #[wasm_bindgen]
 pub fn is_signed(key: &str, message: &str, signature: &str) -> bool {

@@ -229,13 +229,20 @@ impl Driver {
         let step = self
             .engine
             .handle_before(input, &*self.feeds, context(&mut BrowserRandomness));
-        self.log_ignored(&step);
+        self.report_ignored(&step);
         step
     }
 
     fn on_message(&mut self, message: Message) -> Result<ControlFlow<()>, Failure> {
         match message {
-            Message::Input(input) => self.handle(input),
+            Message::Input(input) => {
+                if let Input::SendOutcome { outcome, .. } = &input
+                    && let Some(reason) = why_not_accepted(outcome)
+                {
+                    self.observer.log_publish_failure(reason);
+                }
+                self.handle(input);
+            }
             Message::Alarm => {
                 if matches!(self.alarm, Some((at_ms, _)) if has_slept(at_ms, now_ms())) {
                     self.transport.reconnect_now();
@@ -296,10 +303,7 @@ impl Driver {
         if delivered.feed != Feed::Invitations {
             self.gap_detector.see_envelope(kept.0, kept.1);
         }
-        let (feed, position) = (delivered.feed, delivered.position);
-        let step = self.step(Input::Delivered(delivered));
-        self.report_refusal(&step.ignored, feed, position);
-        self.batch.add(step);
+        self.handle(Input::Delivered(delivered));
     }
 
     fn run_effect(&mut self, effect: Effect) -> Result<(), Failure> {
@@ -428,7 +432,7 @@ impl Driver {
 
     fn transmit(&self, transmit: Transmit) {
         let (transport, inbox, feeds) = (self.transport.clone(), self.inbox.clone(), self.feeds.clone());
-        let (attempt, observer) = (transmit.attempt, self.observer.clone());
+        let attempt = transmit.attempt;
         self.scope.spawn(async move {
             let outcome = match publish(&transport, transmit).await {
                 Ok(outcome) => outcome,
@@ -437,9 +441,6 @@ impl Driver {
                     return inbox.send(Message::Feed(FeedEvent::Refused { detail }));
                 }
             };
-            if let Some(reason) = why_not_accepted(&outcome) {
-                observer.log_publish_failure(reason);
-            }
             if let SendOutcome::RouterRestarted { router_instance_id } = outcome {
                 // The stream may still be connected to the old instance.
                 feeds.saw_instance(router_instance_id);

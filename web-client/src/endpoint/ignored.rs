@@ -6,14 +6,17 @@ use super::driver::Driver;
 use crate::events::Event;
 
 impl Driver {
-    /// Writes one line for each ignored message of the envelope that `step` has handled.
-    pub(super) fn log_ignored(&self, step: &Step) {
-        let Some((feed, position)) = step.envelope else {
-            return;
-        };
+    /// Logs and reports the ignored messages of the envelope that `step` has handled, if it has handled one.
+    pub(super) fn report_ignored(&self, step: &Step) {
+        if let Some((feed, position)) = step.envelope {
+            self.log_ignored(&step.ignored, feed, position);
+            self.report_refusal(&step.ignored, feed, position);
+        }
+    }
+
+    fn log_ignored(&self, ignored: &[Ignored], feed: Feed, position: u64) {
         // A member reads each of its own messages back. Such copies would hide the lines that matter.
-        let mut reasons = step
-            .ignored
+        let mut reasons = ignored
             .iter()
             .filter(|reason| **reason != Ignored::Duplicate)
             .peekable();
@@ -36,8 +39,7 @@ impl Driver {
         }
     }
 
-    /// Reports the envelope that the engine has just handled, if a message in it was invalid.
-    pub(super) fn report_refusal(&self, ignored: &[Ignored], feed: Feed, position: u64) {
+    fn report_refusal(&self, ignored: &[Ignored], feed: Feed, position: u64) {
         if let Some(reason) = ignored.iter().find(|reason| is_invalid(reason))
             && let Feed::Conversation(id) = feed
             && let Some((address, _)) = self.address_and_members(&id)

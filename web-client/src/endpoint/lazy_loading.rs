@@ -6,6 +6,7 @@
 //!
 //! Any other endpoint has all conversations in memory, and nothing is loaded or unloaded.
 
+use conclave_conversation::engine::timing::doubled;
 use conclave_conversation::engine::{CacheEvent, CacheInput, Effect, Feed, Input, RequestId, ShellState};
 use conclave_conversation::values::ConversationId;
 use futures_channel::oneshot;
@@ -20,8 +21,8 @@ use crate::failure::Failure;
 use crate::platform::BrowserRandomness;
 use crate::transport::Feeds;
 
-/// The limit of the exponential backoff with which `read` polls a conversation.
-const POLL_MS_MAX: u32 = 250;
+/// The first and the longest wait of the exponential backoff with which `read` polls a conversation.
+const POLL_MS: (u64, u64) = (5, 250);
 
 /// What the driver knows about the loaded conversations.
 struct DriverState<'a>(&'a Feeds, &'a Pending);
@@ -65,10 +66,10 @@ impl Handle {
             };
             driver.engine.router_instance().is_some() && id.map(Feed::Conversation).is_none_or(is_done)
         };
-        let mut pause_ms = 5;
+        let mut polls = 0;
         while !self.at_address(address.clone(), is_read).await? {
-            TimeoutFuture::new(pause_ms).await;
-            pause_ms = (2 * pause_ms).min(POLL_MS_MAX);
+            TimeoutFuture::new(doubled(POLL_MS.0, polls).min(POLL_MS.1) as u32).await;
+            polls += 1;
         }
         self.committed(|_| ()).await
     }

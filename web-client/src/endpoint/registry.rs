@@ -161,8 +161,9 @@ impl Registry {
 
     /// Whether a card is pinned for a name. Unlike [`Self::pinned`], this checks no signature.
     pub(crate) fn is_pinned(&self, name: &AgentName) -> Result<bool, RegistryError> {
-        if !self.store.answers_at_once() {
-            return Ok(self.cards.borrow().contains_key(name.as_str()));
+        let is_cached = self.cards.borrow().contains_key(name.as_str());
+        if is_cached || !self.store.answers_at_once() {
+            return Ok(is_cached);
         }
         Ok(self.store.local_now(Key::new([CARD, name.as_str()]))?.is_some())
     }

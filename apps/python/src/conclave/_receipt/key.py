@@ -24,7 +24,7 @@ class Key:
         return self._thumbprint()[:16]
 
     def has_signed(self, message: bytes, signature: bytes) -> bool:
-        """Checks a signature. OpenSSL accepts points of small order, so they are refused here first."""
+        """Checks a signature. OpenSSL may accept points of small order, so they are refused here first."""
         point, scalar = signature[:32], int.from_bytes(signature[32:], "little")
         if len(signature) != 64 or scalar >= _GROUP_ORDER or _is_weak(point) or _is_weak(self.raw):
             return False
