@@ -7,7 +7,7 @@ use std::{
     sync::Arc,
 };
 
-use conclave_crypto::{AgentId, base64url};
+use conclave_crypto::{AgentId, AgentName, UserId, base64url};
 use sha2::{Digest as _, Sha256};
 
 use crate::Login;
@@ -81,6 +81,18 @@ impl CallerId {
             kind: CallerKind::Jwt,
             text: format!("{role}:{part}").into(),
         }
+    }
+
+    /// A user of the app, with all its devices.
+    #[must_use]
+    pub fn user(user: &UserId) -> Self {
+        Self::of_app("user", &shorten(user.as_str()))
+    }
+
+    /// A program for which the app vouches.
+    #[must_use]
+    pub fn program(name: &AgentName) -> Self {
+        Self::of_app("program", name.as_str())
     }
 
     /// A registered agent.
@@ -325,10 +337,8 @@ impl Caller {
         } = &mut self.role
         {
             match &login {
-                Login::User(user) => *account = CallerId::of_app("user", &shorten(user.as_str())),
-                Login::Program(name) => {
-                    (*account, *address) = (CallerId::of_app("program", name.as_str()), None)
-                }
+                Login::User(user) => *account = CallerId::user(user),
+                Login::Program(name) => (*account, *address) = (CallerId::program(name), None),
                 Login::NotOffered | Login::Absent => {}
             }
             *own = login;

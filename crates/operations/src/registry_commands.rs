@@ -59,6 +59,7 @@ fn describe(device: &Device) -> Value {
     let (state, retired_ms) = match device.state() {
         State::Active => ("active", None),
         State::Idle | State::Unspecified => ("idle", None),
+        State::Suspended => ("suspended", None),
         State::Retired => ("retired", Some(device.retired_ms)),
     };
     json!({

@@ -1,5 +1,7 @@
 //! Suspends callers. The Worker learns of them from the access list, and refuses their calls.
+//! A suspended agent can still sign, and publish through another caller. So lookups also tell its peers.
 
+use conclave_crypto::{AgentId, AgentName, UserId};
 use conclave_grpc_web::Status;
 use conclave_limits::CallerId;
 use conclave_sql::Sql;
@@ -42,6 +44,24 @@ impl<S: Sql> Registry<S> {
                 &[caller.as_str().into()],
             )
         })
+    }
+
+    /// Whether an agent is suspended in any way: by its name, by its id, or as the device of `user` or else as a program.
+    pub(crate) fn is_agent_suspended(
+        &self,
+        agent: AgentId,
+        name: &AgentName,
+        user: Option<&UserId>,
+    ) -> Result<bool, Failure> {
+        let account = user.map_or_else(|| CallerId::program(name), CallerId::user);
+        self.exists(
+            "SELECT 1 WHERE ? IN suspension OR ? IN suspended_caller OR ? IN suspended_caller",
+            &[
+                name.as_str().into(),
+                CallerId::agent(agent).as_str().into(),
+                account.as_str().into(),
+            ],
+        )
     }
 
     /// The suspended callers as text, in alphabetical order.

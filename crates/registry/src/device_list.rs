@@ -3,6 +3,8 @@
 use conclave_crypto::{AgentId, UserId, user::device_name};
 use conclave_proto::conclave::registry::v1::{Device, User, device::State};
 
+use crate::failure::Failure;
+
 /// How many devices of a user are active at once. A post to the user costs one post for each.
 pub const ACTIVE_DEVICES_MAX: usize = 5;
 
@@ -19,7 +21,6 @@ pub(crate) struct StoredDevice {
     pub(crate) registered_ms: u64,
     pub(crate) opened_ms: u64,
     pub(crate) retired_ms: Option<u64>,
-    pub(crate) is_suspended: bool,
 }
 
 /// The devices of one user that a lookup returns.
@@ -46,13 +47,20 @@ impl DeviceList {
     }
 
     /// The answer for `reader`. Only the user itself learns when it opened a device.
-    pub(crate) fn into_wire(self, user: &UserId, reader: Option<&UserId>, now_ms: u64) -> User {
+    pub(crate) fn into_wire(
+        self,
+        user: &UserId,
+        reader: Option<&UserId>,
+        now_ms: u64,
+        is_suspended: impl Fn(AgentId) -> Result<bool, Failure>,
+    ) -> Result<User, Failure> {
         let mut slots = 0..ACTIVE_DEVICES_MAX;
         let mut devices = Vec::new();
         for device in self.devices {
-            let is_reachable = !device.is_suspended && now_ms < device.opened_ms + ACTIVE_MS;
+            let is_reachable = now_ms < device.opened_ms + ACTIVE_MS;
             let state = match device.retired_ms {
                 Some(_) => State::Retired,
+                None if is_suspended(device.agent)? => State::Suspended,
                 None if is_reachable && slots.next().is_some() => State::Active,
                 None => State::Idle,
             };
@@ -65,11 +73,11 @@ impl DeviceList {
                 retired_ms: device.retired_ms.unwrap_or(0),
             });
         }
-        devices.sort_by_key(|device| device.state);
-        User {
+        devices.sort_by_key(|device| (device.state() == State::Retired, device.state));
+        Ok(User {
             user_id: (!devices.is_empty()).then(|| user.to_string()),
             devices,
             has_more: self.has_more,
-        }
+        })
     }
 }

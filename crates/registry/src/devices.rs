@@ -138,7 +138,8 @@ impl<S: Sql> Registry<S> {
             )?,
             asked,
         );
-        Ok(list.into_wire(&user, reader, milliseconds(now_ns)))
+        let is_suspended = |agent| self.is_agent_suspended(agent, &device_name(agent), Some(&user));
+        Ok(list.into_wire(&user, reader, milliseconds(now_ns), is_suspended)?)
     }
 
     pub(crate) fn is_retired(&self, agent: AgentId) -> Result<bool, Failure> {
@@ -163,7 +164,7 @@ impl<S: Sql> Registry<S> {
         Ok(self.devices(condition, &[blob(user)])?.pop())
     }
 
-    fn owner_of(&self, name: &AgentName) -> Result<Option<UserId>, Failure> {
+    pub(crate) fn owner_of(&self, name: &AgentName) -> Result<Option<UserId>, Failure> {
         let statement = "SELECT user_id FROM device WHERE agent_name = ?";
         let rows = self.sql.query(statement, &[name.as_str().into()])?;
         let Some(row) = rows.first() else { return Ok(None) };
@@ -185,9 +186,8 @@ impl<S: Sql> Registry<S> {
     }
 
     fn devices(&self, condition: &str, parameters: &[Value]) -> Result<Vec<StoredDevice>, Failure> {
-        let statement = format!(
-            "SELECT agent_id, registered_ms, opened_ms, retired_ms, agent_name IN suspension FROM device WHERE {condition}"
-        );
+        let statement =
+            format!("SELECT agent_id, registered_ms, opened_ms, retired_ms FROM device WHERE {condition}");
         let rows = self.sql.query(&statement, parameters)?;
         let devices = rows.iter().map(|row| {
             Ok(StoredDevice {
@@ -195,7 +195,6 @@ impl<S: Sql> Registry<S> {
                 registered_ms: row.unsigned(1)?,
                 opened_ms: row.unsigned(2)?,
                 retired_ms: row.optional_unsigned(3)?,
-                is_suspended: row.unsigned(4)? == 1,
             })
         });
         Ok(devices.collect::<Result<_, SqlError>>()?)

@@ -16,19 +16,25 @@ pub(crate) const LISTED: &str =
     "CREATE INDEX IF NOT EXISTS agent_listed ON agent (agent_id) WHERE agent_name NOT GLOB 'u-*'";
 
 impl<S: Sql> Registry<S> {
-    pub(crate) fn lookup(&self, key: &LookupKey) -> Result<LookupResponse, Status> {
-        let cards = match key {
-            LookupKey::AgentId(id) => self.cards(
-                "SELECT card FROM agent WHERE agent_id = ? AND agent_name NOT IN suspension",
-                &[Value::from(id.as_bytes().as_slice())],
-            ),
-            LookupKey::AgentName(name) => self.cards(
-                "SELECT card FROM agent WHERE agent_name = ? AND agent_name NOT IN suspension",
-                &[Value::from(name.as_str())],
-            ),
+    pub(crate) fn lookup(&self, key: &LookupKey) -> Result<LookupResponse, Failure> {
+        let (column, value) = match key {
+            LookupKey::AgentId(id) => ("agent_id", Value::from(id.as_bytes().as_slice())),
+            LookupKey::AgentName(name) => ("agent_name", Value::from(name.as_str())),
         };
+        let statement = format!(
+            "SELECT card, agent_id, agent_name FROM agent WHERE {column} = ? AND agent_name NOT IN suspension"
+        );
+        let Some(row) = self.sql.query(&statement, &[value])?.pop() else {
+            return Ok(LookupResponse::default());
+        };
+        let agent = AgentId::from_bytes(row.array(1)?);
+        let name = row
+            .text(2)?
+            .parse()
+            .map_err(|_| Failure(Status::internal("a stored name is damaged")))?;
         Ok(LookupResponse {
-            agent_card: cards?.into_iter().next().map(Into::into),
+            agent_card: Some(row.blob(0)?),
+            is_suspended: self.is_agent_suspended(agent, &name, self.owner_of(&name)?.as_ref())?,
         })
     }
 

@@ -168,7 +168,7 @@ impl<S: Sql> Registry<S> {
             Ok(RegisterResponse { result: Some(answer) }.encode_to_vec())
         } else if path == Lookup::PATH {
             let key = request::lookup(request::decode::<Lookup>(request)?)?;
-            self.lookup(&key).map(|response| response.encode_to_vec())
+            Ok(self.lookup(&key)?.encode_to_vec())
         } else if path == List::PATH {
             let after = request::list(request::decode::<List>(request)?)?;
             self.list(after).map(|response| response.encode_to_vec())

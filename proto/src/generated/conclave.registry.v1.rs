@@ -126,6 +126,9 @@ pub struct LookupResponse {
     /// JCS of the encoded AgentCard; absent when there is none.
     #[prost(bytes = "bytes", optional, tag = "1")]
     pub agent_card: ::core::option::Option<::prost::bytes::Bytes>,
+    /// Whether the card's agent, or its user, is suspended as a caller. A suspended name has no card.
+    #[prost(bool, tag = "2")]
+    pub is_suspended: bool,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct ListRequest {
@@ -230,6 +233,8 @@ pub mod device {
         /// Not active until it is opened again.
         Idle = 2,
         Retired = 3,
+        /// The device or its user is suspended. Unlike a retirement, that can be lifted.
+        Suspended = 4,
     }
     impl State {
         /// String value of the enum field names used in the ProtoBuf definition.
@@ -242,6 +247,7 @@ pub mod device {
                 Self::Active => "STATE_ACTIVE",
                 Self::Idle => "STATE_IDLE",
                 Self::Retired => "STATE_RETIRED",
+                Self::Suspended => "STATE_SUSPENDED",
             }
         }
         /// Creates an enum from field names used in the ProtoBuf definition.
@@ -251,6 +257,7 @@ pub mod device {
                 "STATE_ACTIVE" => Some(Self::Active),
                 "STATE_IDLE" => Some(Self::Idle),
                 "STATE_RETIRED" => Some(Self::Retired),
+                "STATE_SUSPENDED" => Some(Self::Suspended),
                 _ => None,
             }
         }

@@ -3,14 +3,14 @@
 use crate::{opening::File, support::*};
 use conclave_crypto::{AgentCard, AgentId, PrincipalId, UserId, randomness::SeededRandomness};
 use conclave_grpc_web::{Code, Status};
-use conclave_limits::Rates;
+use conclave_limits::{CallerId, Rates};
 use conclave_proto::{
     Rpc,
     conclave::{
         internal::v1::{AccessList, RegisterCall, UserCall, register_call::Standing},
         registry::v1::{
             ListRequest, LookupUserRequest, ReportOpenedRequest, RetireDeviceRequest, User,
-            device::State::{self, Active, Idle, Retired},
+            device::State::{self, Active, Idle, Retired, Suspended},
             lookup_user_request::By,
             register_response::Refusal,
             registry_service::{List, LookupUser, ReportOpened, RetireDevice},
@@ -253,11 +253,18 @@ fn a_device_is_idle_after_30_days_and_returns_when_it_is_opened() {
 }
 
 #[test]
-fn a_suspended_device_is_not_active() {
+fn a_device_is_suspended_by_its_name_its_agent_or_its_user_until_that_is_lifted() {
     let registry = registry();
-    let devices = [new_device(&registry, DANA, 1), new_device(&registry, DANA, 2)];
+    let devices = [1, 2, 3].map(|number| new_device(&registry, DANA, number));
     registry.suspend(devices[1].agent_name()).unwrap();
-    assert_eq!(states(&registry, &devices, 0), [Active, Idle]);
+    registry
+        .suspend_caller(&CallerId::agent(devices[2].agent_id()))
+        .unwrap();
+    let dana = CallerId::user(&DANA.parse().unwrap());
+    registry.suspend_caller(&dana).unwrap();
+    assert_eq!(states(&registry, &devices, 0), [Suspended; 3]);
+    registry.resume_caller(&dana).unwrap();
+    assert_eq!(states(&registry, &devices, 0), [Active, Suspended, Suspended]);
 }
 
 #[test]
