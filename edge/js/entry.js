@@ -3,7 +3,7 @@
 
 /** @import { AppLogin } from "./index.js" */
 import wasmModule from "./index_bg.wasm";
-import { __wbg_reset_state, handleFetch, initSync } from "./index.js";
+import { __wbg_reset_state, handleFetch, handleSuspension, initSync } from "./index.js";
 import { lostResponse } from "./http.js";
 import { InstanceWatch, ensureInstance, replaceInstanceWith } from "./instance.js";
 import { objectClass } from "./object.js";
@@ -14,6 +14,23 @@ initSync({ module: wasmModule });
 export const ConclaveSequencer = objectClass("sequencer", "ConclaveSequencer");
 export const ConclaveShard = objectClass("shard", "ConclaveShard");
 export const ConclaveRegistry = objectClass("registry", "ConclaveRegistry");
+
+/**
+ * Only `conclave/worker` calls this. As a method of the default export, a service binding could call it too.
+ * @type {typeof handleSuspension}
+ */
+export async function setSuspended(env, ctx, userId, isSuspended) {
+  ensureInstance();
+  const watch = new InstanceWatch();
+  try {
+    await Promise.race([
+      handleSuspension(env, ctx, userId, isSuspended),
+      watch.lost.then((error) => Promise.reject(error)),
+    ]);
+  } finally {
+    watch.end();
+  }
+}
 
 export default {
   /**

@@ -8,6 +8,12 @@ export function handleFetch(
   context: ExecutionContext,
   login?: AppLogin,
 ): Promise<Response>;
+export function handleSuspension(
+  env: unknown,
+  context: ExecutionContext,
+  userId: string,
+  isSuspended: boolean,
+): Promise<void>;
 
 /** Says who makes one call. `authorization` is the call's credential, which may have come in a head frame or a subprotocol. */
 export type AppLogin = (authorization: string | undefined) => Promise<{ user: string } | { agent: string } | null>;

@@ -5,12 +5,14 @@
 use std::rc::Rc;
 
 use conclave_grpc_web::{Code, Status};
+use conclave_limits::CallerId;
 use conclave_operations::{
     configuration::{Privilege, Settings},
     registry_commands,
 };
 use conclave_topiclog::command::{Body, Command, REQUEST_BYTES_MAX};
-use worker::{Request, console_log, web_sys::Response};
+use wasm_bindgen::{JsError, prelude::wasm_bindgen};
+use worker::{Context, Env, Request, console_log, web_sys::Response, worker_sys};
 
 use crate::{
     bindings::{Upload, header},
@@ -101,4 +103,26 @@ async fn run(
         console_log!(r#"{{"message":"operator command completed","command":"{name}"}}"#);
     }
     Ok(response)
+}
+
+/// Suspends a user or lifts the suspension, for the code of an app's own Worker. No request leads here, so it needs no token.
+#[wasm_bindgen(js_name = handleSuspension)]
+#[allow(unreachable_pub, reason = "wasm-bindgen exports only what is public")]
+pub async fn handle_suspension(
+    env: Env,
+    context: worker_sys::Context,
+    user_id: String,
+    is_suspended: bool,
+) -> Result<(), JsError> {
+    let caller = CallerId::user(&user_id.parse()?);
+    let command = if is_suspended {
+        Command::SuspendCaller(caller)
+    } else {
+        Command::ResumeCaller(caller)
+    };
+    let to_error = |failure: Status| JsError::new(&failure.message);
+    let settings = environment::settings(&env).map_err(to_error)?;
+    let scope = Rc::new(Context::new(context));
+    let backend = WorkerPlatform { env, scope }.backend(&settings.backend);
+    backend.operate(&command).await.map(drop).map_err(to_error)
 }

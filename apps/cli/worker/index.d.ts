@@ -45,6 +45,23 @@ export function routeConclave(
   options?: RouteOptions,
 ): Promise<Response | null>;
 
+/**
+ * Suspends a user with all devices, until {@link resumeUser}. Safe to repeat. From now on, no open request counts an approval of
+ * this user, even an earlier one. The backend refuses the user's calls within about ten seconds.
+ *
+ * @param user `user:` and the id that your login gives. The user need not have a device yet.
+ * @throws TypeError if `user` has another form. Error if the id has more than 256 bytes, if the Registry does not answer, or if 1,000
+ * callers are suspended.
+ */
+export function suspendUser(
+  user: `user:${string}`,
+  env: object,
+  ctx: { waitUntil(promise: Promise<unknown>): void },
+): Promise<void>;
+
+/** Lifts a user's suspension, also one by the operator. Safe to repeat. It has the arguments and errors of {@link suspendUser}. */
+export const resumeUser: typeof suspendUser;
+
 /** Records names and devices. Export it from your Worker, and bind it as `ConclaveRegistry`. */
 export class ConclaveRegistry extends DurableObject {}
 

@@ -7,7 +7,7 @@
 import { WorkerEntrypoint } from "cloudflare:workers";
 import backend, * as objects from "#backend";
 import verifyPage from "#verify-page";
-import { Mount } from "./mount.js";
+import { exact, Mount } from "./mount.js";
 import { AGENT_NAME_HEADER, withOwnAgents } from "./own_agents.js";
 
 /** The page has the rest of its policy in a `<meta>`, where `frame-ancestors` is not allowed. */
@@ -34,6 +34,16 @@ export async function routeConclave(request, env, ctx, options = {}) {
     return new Response(null, { status: 405, headers: { allow: "GET, HEAD" } });
   return new Response(request.method === "GET" ? verifyPage : null, { headers: VERIFY_HEADERS });
 }
+
+/** @param {boolean} isSuspended @returns {(user: string, env: object, ctx: ExecutionContext) => Promise<void>} */
+const suspension = (isSuspended) => async (address, env, ctx) => {
+  const user = /^user:(.+)$/s.exec(address)?.[1];
+  if (user === undefined) throw new TypeError('a user\'s address is "user:" and the id that the login gives');
+  await objects.setSuspended(withOwnAgents(env), ctx, exact({ user }).user, isSuspended);
+};
+
+export const suspendUser = suspension(true);
+export const resumeUser = suspension(false);
 
 /** No HTTP request reaches a named entrypoint. So the caller is the Worker's own code, and the name in its header is believed. */
 export class ConclaveEntrypoint extends WorkerEntrypoint {

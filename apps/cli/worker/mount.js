@@ -59,7 +59,7 @@ export class Mount {
  * On its way into WebAssembly, each lone surrogate of a text becomes U+FFFD. Two users would then have one id.
  * @template {object | null} Login @param {Login} login
  */
-function exact(login) {
+export function exact(login) {
   const { user } = Object(login);
   if (typeof user === "string" && /\p{Surrogate}/u.test(user))
     throw new TypeError("the user id is not well-formed Unicode: it has a lone surrogate");
