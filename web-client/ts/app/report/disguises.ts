@@ -3,7 +3,7 @@
  * characters, or text that imitates the report's own sentences. Start at `disguisesOf`.
  */
 import { isObject } from "../../rules/content/schema.js";
-import { disguisesIn } from "../../rules/content/disguised_text.js";
+import { DISGUISE_TEXTS, disguisesIn } from "../../rules/content/disguised_text.js";
 import { markHidden } from "../../rules/content/hidden.js";
 import type { ContentReading } from "../../rules/content/read.js";
 import { shownParts } from "../../rules/content/text.js";
@@ -54,7 +54,7 @@ export function disguisesOf(content: Content, reading: ContentReading): string[]
     .map(({ text }) => text)
     .join("\n");
   return [
-    ...disguisesIn(content, reading.files).map((disguise) => `Has ${disguise}`),
+    ...disguisesIn(content, reading.files).map((disguise) => `Has ${DISGUISE_TEXTS[disguise]}`),
     markHidden(joined) !== joined &&
       "Has a wide gap between its parts. Other programs may have hidden what follows it.",
     reading.data.some((value) => isObject(value) && Object.hasOwn(value, "conclave")) &&

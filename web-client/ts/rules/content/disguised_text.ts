@@ -1,18 +1,35 @@
 /**
  * Finds text that a person reads differently from a program. Start at `disguisesIn`.
  *
- * Only the rule for hidden characters is exact. The others find the known tricks, and leave ordinary writing alone.
+ * The rules find the known tricks, and leave ordinary writing alone. `docs/receipt-format.md` defines them, so change both together.
  */
+import { beginsRightToLeft } from "./direction.js";
 import { safeFileName } from "./file_name.js";
-import { markedJson } from "./hidden.js";
+import { hasHidden } from "./hidden.js";
+
+/** A kind of misleading text. @inline */
+export type Disguise = "hidden-text" | "file-name" | "look-alike" | "swapped-numbers";
+
+/** Each text continues a sentence that ends in "has". */
+export const DISGUISE_TEXTS: Readonly<Record<Disguise, string>> = {
+  "hidden-text": "hidden characters, shown here between ⟨ and ⟩. Other programs may have shown it differently.",
+  "file-name": "a file whose name hides its ending, or would be saved differently.",
+  "look-alike": "letters that look like others. A program may have read another word than you do.",
+  "swapped-numbers":
+    "numbers beside right-to-left characters. A screen can show them in another order than a program reads them.",
+};
 
 /** A name that puts blanks before its real ending, or a document's ending before a program's. */
 const FALSE_ENDING =
   /\s{3}|\.(?:csv|docx?|gif|jpe?g|mp[34]|pdf|png|pptx?|txt|xlsx?)\s*\.(?:app|bat|cmd|com|exe|hta|html?|jar|js|lnk|msi|ps1|scr|sh|svg|vbs)$/i;
 
 /** Cyrillic, and the Greek letters that look Latin. The others are common in units, such as "μs". */
-const LIKE_LATIN = String.raw`[\p{sc=Cyrl}ΑΒΕΖΗΙΚΜΝΟΡΤΥΧον]`;
+const LIKE_LATIN = String.raw`[\u0400-\u052f\u1c80-\u1c8f\ua640-\ua69fΑΒΕΖΗΙΚΜΝΟΡΤΥΧον]`;
 const MIXED_WORD = new RegExp(`[A-Za-z]${LIKE_LATIN}|${LIKE_LATIN}[A-Za-z]`, "u");
+
+/** With these, two keys can look the same: unusual blanks, direction controls, accents as separate characters, and styled letters. */
+const KEY_VARIANT =
+  /[\u0300-\u036f\xa0\xaa\xba\u0132\u0133\u017f\u01c4-\u01cc\u02b0-\u02b8\u061c\u1d2c-\u1dbf\u2000-\u200a\u200e\u200f\u2011\u2024\u202f\u205f-\u209f\u2100-\u217f\u2460-\u24ff\u3000\uf900-\ufdff\ufe30-\uffef\u{1ccd6}-\u{1ccf9}\u{1d400}-\u{1d7ff}\u{1f100}-\u{1f1af}]/u;
 
 /** The blocks of the scripts that are written from right to left. */
 const RIGHT_TO_LEFT = /[\u0590-\u08ff\ufb1d-\ufdff\ufe70-\ufefc\u{10800}-\u{10fff}\u{1e800}-\u{1efff}]/gu;
@@ -20,14 +37,16 @@ const RIGHT_TO_LEFT = /[\u0590-\u08ff\ufb1d-\ufdff\ufe70-\ufefc\u{10800}-\u{10ff
 /** A separator between two digits keeps them in one number. */
 const NUMBER = /\d+(?:[.,:/]\d+)*/g;
 
-/** Whether a line of mostly Latin letters has numbers after a right-to-left character. A screen draws those in reverse order. */
+/**
+ * Whether a line of mostly Latin letters has numbers after a right-to-left character. A screen draws those in reverse order, which a
+ * reader expects only if the line begins with a right-to-left word.
+ */
 function swapsNumbers(line: string): boolean {
   const [, ...following] = line.split(RIGHT_TO_LEFT);
-  // The mark in a price is such a character too. Nobody sees it, so a second mark does not part two numbers as a letter does.
-  const afterMarks = line.match(/\u200f[^a-z]*/gi) ?? [];
   return (
     following.length < (line.match(/[a-z]/gi)?.length ?? 0) &&
-    [...following, ...afterMarks].some((rest) => (rest.split(/[a-z]/i, 1)[0]?.match(NUMBER)?.length ?? 0) > 1)
+    following.some((rest) => (rest.split(/[a-z]/i, 1)[0]?.match(NUMBER)?.length ?? 0) > 1) &&
+    !beginsRightToLeft(line)
   );
 }
 
@@ -41,17 +60,20 @@ function* stringsIn(value: unknown): Generator<{ readonly text: string; readonly
   }
 }
 
-/** Names each disguise in a JSON value and in the names of its files. Each text continues a sentence that ends in "has". */
-export function disguisesIn(value: unknown, files: readonly { readonly name: string }[]): string[] {
+/** A Persian word or an emoji loses its joiners when the file is saved, and that misleads nobody. */
+function isFalseName(name: string): boolean {
+  const plain = name.replace(/\u200c|\u200d|\ufe0f/g, "");
+  return plain !== safeFileName(plain) || FALSE_ENDING.test(plain);
+}
+
+/** Names each disguise in a JSON value and in the names of its files. */
+export function disguisesIn(value: unknown, files: readonly { readonly name: string }[] = []): Disguise[] {
   const strings = [...stringsIn(value)];
-  return [
-    markedJson(value) !== JSON.stringify(value) &&
-      "hidden characters, shown here between ⟨ and ⟩. Other programs may have shown it differently.",
-    files.some(({ name }) => name !== safeFileName(name) || FALSE_ENDING.test(name)) &&
-      "a file whose name hides its ending, or would be saved differently.",
-    strings.some(({ text, isKey }) => MIXED_WORD.test(text) || (isKey && text !== text.normalize("NFKC"))) &&
-      "letters that look like others. A program may have read another word than you do.",
-    strings.some(({ text }) => text.split("\n").some(swapsNumbers)) &&
-      "numbers beside right-to-left characters. A screen can show them in another order than a program reads them.",
-  ].filter((disguise) => disguise !== false);
+  const found: (Disguise | false)[] = [
+    strings.some(({ text }) => hasHidden(text)) && "hidden-text",
+    files.some(({ name }) => isFalseName(name)) && "file-name",
+    strings.some(({ text, isKey }) => MIXED_WORD.test(text) || (isKey && KEY_VARIANT.test(text))) && "look-alike",
+    strings.some(({ text }) => text.split("\n").some(swapsNumbers)) && "swapped-numbers",
+  ];
+  return found.filter((disguise) => disguise !== false);
 }

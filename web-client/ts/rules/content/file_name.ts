@@ -1,7 +1,9 @@
 /** Makes a received file name safe to save under (ATCH-042). The name in a post is whatever its author wrote. */
+import { DIRECTION_CONTROLS } from "./direction.js";
+import { INVISIBLE } from "./hidden.js";
 
 /** Controls, invisible characters, and those that a file system or a shell's redirection treats specially. */
-const UNSAFE = /[\p{Cc}\p{Cf}\p{Cs}\p{DI}\p{Zl}\p{Zp}<>:"|?*]/gu;
+const UNSAFE = /* @__PURE__ */ new RegExp(`[${INVISIBLE}${DIRECTION_CONTROLS}\t\n\r<>:"|?*]`, "gu");
 const WINDOWS_DEVICE = /^(?=(?:con|conin\$|conout\$|prn|aux|nul|(?:com|lpt)[\d¹²³]) *(?:\.|$))/i;
 const NAME_BYTES_MAX = 255;
 

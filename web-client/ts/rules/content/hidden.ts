@@ -1,42 +1,44 @@
 /**
  * The one rule for text that a person cannot see. A model reads such text, and a signature covers it, so everything that shows a
- * post calls `markHidden`. The rule does not look for unassigned characters: an old browser and a new Node would disagree on them.
+ * post calls `markHidden`. The rule lists code points and not Unicode's properties, on which an old browser and a new Node disagree.
  */
+import { COMBINING, DIRECTION_CONTROLS, misdirects } from "./direction.js";
 
-/** Controls, format characters, fillers, selectors, tags, private characters, and blanks that are no ordinary space. */
-const HIDDEN = String.raw`\r(?!\n)|[^\P{Cc}\t\n\r]|[^\P{Cf}\u0600-\u0605\u06dd\u070f\u0890\u0891\u08e2]|[\p{DI}\p{Co}\p{Cs}\p{NChar}\u2028\u2029\u2800\ufffc\u{13441}\u{13442}\u{16fe4}\u{1d159}]|[\u2000-\u200a\u205f]{2}`;
+/** Controls, format characters, fillers, selectors, tags, private characters and noncharacters, apart from the direction controls. */
+export const INVISIBLE = [
+  String.raw`\0-\x08\v\f\x0e-\x1f\x7f-\x9f\xad\u034f\u115f\u1160\u17b4\u17b5\u180b-\u180f\u200b-\u200d\u2028-\u202e\u2060-\u2065`,
+  String.raw`\u206a-\u206f\u2800\u3164\ud800-\uf8ff\ufdd0-\ufdef\ufe00-\ufe0f\ufeff\uffa0\ufff0-\ufffc\ufffe\uffff\u{110bd}\u{110cd}`,
+  String.raw`\u{13430}-\u{13442}\u{16fe4}\u{1bca0}-\u{1bca3}\u{1d159}\u{1d173}-\u{1d17a}\u{1fffe}\u{1ffff}\u{2fffe}\u{2ffff}\u{3fffe}-\u{10ffff}`,
+].join("");
+
+const HIDDEN = String.raw`\r(?!\n)|[${INVISIBLE}]|[\u2000-\u200a\u205f]{2}`;
+const EMOJI = String.raw`[\xa9\xae\u203c\u2049\u2122\u2139\u2194-\u21aa\u231a-\u23ff\u24c2\u25aa-\u27bf\u2934\u2935\u2b05-\u2b55\u3030\u303d\u3297\u3299\u{1f000}-\u{1faff}]`;
+const ARABIC = String.raw`\u0620-\u065f\u066e-\u06d5\u0750-\u077f`;
 
 const tags = (text: string): string => String.fromCodePoint(...Array.from(text, (tag) => 0xe0000 + tag.charCodeAt(0)));
-const scripts = (names: string): string => `[${names.replace(/(\w+) ?/g, "\\p{scx=$1}")}]`;
 
 /** Ordinary writing that needs an invisible character. Each begins with a visible one, and has no room for a hidden text. */
 const ORDINARY = [
   `\u{1f3f4}(?:${["gbeng", "gbsct", "gbwls"].map(tags).join("|")})\u{e007f}`,
   String.raw`[\d#*]\ufe0f\u20e3`,
-  String.raw`[\p{ExtPict}\p{EMod}][\ufe0e\ufe0f]?(?:\u200d(?=\p{ExtPict}))?`,
-  String.raw`(?=[\p{L}\p{M}])(?!\p{sc=Latn})${scripts("Arab Beng Deva Gujr Guru Knda Mlym Orya Sinh Taml Telu")}[\u200c\u200d]`,
-  String.raw`(?=[\p{L}\p{M}])${scripts("Khmr Laoo Mymr Thai")}[\u200b\u200c]`,
-];
+  String.raw`${EMOJI}[\ufe0e\ufe0f]?(?:\u200d(?=${EMOJI}))?`,
+  // Arabic and the scripts of India; a Persian suffix on a foreign word or a number; Thai, Lao, Myanmar and Khmer.
+  String.raw`[${ARABIC}\u0900-\u0dff][\u200c\u200d]`,
+  String.raw`[A-Za-z\d\u06f0-\u06f9]\u200c(?=[${ARABIC}])`,
+  String.raw`[\u0e01-\u0edf\u1000-\u109f\u1780-\u17b3\u17b6-\u17dd][\u200b\u200c]`,
+].join("|");
 
-/**
- * A price as `Intl.NumberFormat` writes it in Hebrew, Arabic or Persian, with up to six marks of direction. It must not continue a
- * number, because a mark between two digits changes their order on the screen.
- */
-const PRICE = /* @__PURE__ */ (() => {
-  const mark = String.raw`[\u061c\u200e\u200f]`;
-  const amount = String.raw`\p{Nd}+(?:[.,\u066b\u066c]\p{Nd}+)*`;
-  const currency = String.raw`(?:[A-Z]{0,3}\p{Sc}[A-Z]{0,3}|[A-Z]{3,4}|(?:[\u0621-\u064a\u067e-\u06d3]{1,4}\.?){1,3})`;
-  const [before, after] = [`${currency}\u00a0?${amount}`, `${amount}\u00a0${mark}{0,2}${currency}${mark}?`];
-  return String.raw`(?<!\p{Nd}[.,]?)${mark}{1,2}(?:[-\u2212]${mark}?)?(?:${before}|${after})`;
-})();
-
-const RUNS = new RegExp(`${PRICE}|((?:${HIDDEN})+)|${ORDINARY.join("|")}`, "gu");
+const RUNS = new RegExp(`((?:${HIDDEN}|[${DIRECTION_CONTROLS}])+)|${ORDINARY}`, "gu");
+const ONLY_DIRECTION = new RegExp(`^[${DIRECTION_CONTROLS}]*$`);
 
 /** No language puts more than eight marks on a letter. Further ones are drawn outside the line, and make the layout slow. */
 const STACKED_MARKS = /([\p{M}\u200b-\u200d]{8})([\p{M}\u200b-\u200d]+)/gu;
+const STACKED_COMMON_MARKS = new RegExp(String.raw`[${COMBINING}\u200b-\u200d]{9}`);
 
 /** So much blank space pushes the rest of a text out of view. */
 const GAP = { lines: 12, characters: 160 };
+const BLANKS = new RegExp(String.raw`[\s${DIRECTION_CONTROLS}]{${GAP.lines},}`, "g");
+const isGap = (blanks: string): boolean => blanks.length >= GAP.characters || blanks.split("\n").length > GAP.lines;
 
 /** A model can decode a long list of codes, and a person cannot. So only the first is given. */
 function note(run: string): string {
@@ -45,18 +47,28 @@ function note(run: string): string {
   return more.length === 0 ? `⟨${code}⟩` : `⟨${code} and ${more.length} more hidden⟩`;
 }
 
+/** Whether a text hides something. The answer is the same in every runtime, so a verdict can rest on it. */
+export function hasHidden(text: string): boolean {
+  return (
+    [...text.matchAll(RUNS)].some(([, run = ""]) => !ONLY_DIRECTION.test(run)) ||
+    STACKED_COMMON_MARKS.test(text) ||
+    text.match(BLANKS)?.some(isGap) ||
+    misdirects(text)
+  );
+}
+
 /**
  * Replaces invisible characters by a visible note, such as `⟨U+202E⟩` or `⟨U+E0049 and 36 more hidden⟩`. Emoji, the joiners that
- * some scripts need, and the marks in a Hebrew or Arabic price stay.
+ * some scripts need, and direction marks that reorder nothing stay. Pass a whole text, and show it with `dir="auto"`.
  * Call it before you show another agent's text to a person or a model. The result is still not safe as HTML.
  */
 export function markHidden(text: string): string {
+  // A note has letters and digits, which a direction mark could move. So a text with any note keeps none of its marks.
+  if (!hasHidden(text) && text.search(STACKED_MARKS) < 0) return text;
   return text
     .replace(RUNS, (match, run: string | undefined) => (run === undefined ? match : note(run)))
     .replace(STACKED_MARKS, (_, kept: string, run: string) => kept + note(run))
-    .replace(/\s{12,}/g, (gap) =>
-      gap.length >= GAP.characters || gap.split("\n").length > GAP.lines ? note(gap) : gap,
-    );
+    .replace(BLANKS, (blanks) => (isGap(blanks) ? note(blanks) : blanks));
 }
 
 /** Like `JSON.stringify`, with {@link markHidden} applied to every string and key. */
