@@ -9,6 +9,7 @@ import {
   requestApproval,
   retireDevice,
   submitApproval,
+  verifyApproval,
 } from "../../target/client-package/dist/app.js";
 import { signStatement } from "../../target/client-package/dist/app/receipt/statements.js";
 import { readFiles } from "../../target/client-package/dist/node.js";
@@ -144,4 +145,15 @@ test("a person is warned of tricks, and sees no request that is for another, pas
   assert.deepEqual((await approvals(laptop, { from: [third.address] }).load()).requests, []);
   await laptop.block(sly.address);
   assert.deepEqual((await approvals(laptop).load()).requests, []);
+});
+
+test("an asker whose clock steps back still makes a receipt without a warning", async (t) => {
+  const [shop, eva] = [await program(t, "stepping-shop"), await device(t, "eva")];
+  await submitApproval(shop, eva.user, ORDER);
+  const { id } = await findApproval(shop, ORDER.key);
+  t.mock.method(shop, "now", () => Date.now() - 30 * DAY_MS);
+  await post(eva, shop, await decision(eva, id));
+  const { receipt } = await requestApproval(shop, eva.user, ORDER);
+  const options = { registryKey: await shop.registryKey(), expect: { asker: shop.address, to: eva.user } };
+  assert.deepEqual((await verifyApproval(await receipt(), options)).warnings, []);
 });

@@ -61,6 +61,7 @@ test("`registryKey` takes a fingerprint in any spelling, and refuses another Reg
   const other = fingerprint.replace(/.$/, (digit) => (digit === "0" ? "1" : "0"));
   assert.equal(await outcome("misled", { registryKey: other }), "registry-untrusted");
   assert.equal((await machine.command("key-user", "status", "--registry-key", fingerprint)).exit, 0);
+  assert.equal((await machine.command("key-user", "status", "--registry-key", "")).exit, 1);
 });
 
 test("a failing credential function is reported with its own error", async () => {

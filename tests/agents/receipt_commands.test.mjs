@@ -16,6 +16,7 @@ const project = makeProject({
   "month/7/receipt.json": registry.receipt(approval),
   "month/7/quote.pdf": await QUOTE.text(),
   "month/8.json": receiptOf({ key: "refund-8" }, "rejected", [ann, { verdict: "reject" }]),
+  "edit.json": receiptOf({ editable: { euros: {} } }, "edited", [ann, { edit: { euros: 4 } }]),
   "month/notes.txt": "nothing",
 });
 after(() => project.remove());
@@ -32,6 +33,7 @@ test("both commands exit with 0 only for an approval with its own files", async 
       [["month/7/receipt.json", "month/7/quote.pdf"], 0],
       [["month/7/receipt.json", "month/notes.txt"], 1],
       [["month/8.json"], 6],
+      [["edit.json"], 7],
     ]) {
       const { exit, lines } = await verify(program, ...files, ...KEY);
       assert.equal(exit, expected, lines.join("\n"));

@@ -3,7 +3,13 @@
 import assert from "node:assert/strict";
 import fs from "node:fs";
 import { describe, test } from "node:test";
-import { checkExport, checkFile, reportText, verifyApproval } from "../../target/client-package/dist/verify.js";
+import {
+  checkExport,
+  checkFile,
+  exitStatusOf,
+  reportText,
+  verifyApproval,
+} from "../../target/client-package/dist/verify.js";
 import { changesOf } from "../support/json_changes.mjs";
 import {
   ann,
@@ -14,7 +20,6 @@ import {
   claimsOf,
   DEADLINE,
   decide,
-  EDITABLE,
   end,
   FakeRegistry,
   hashOf,
@@ -28,11 +33,12 @@ import {
 } from "../support/receipts.mjs";
 
 const vector = (file) => fs.readFileSync(new URL(`../vectors/receipts/${file}`, import.meta.url));
+const blobsOf = (texts) => texts && texts.map((text) => new Blob([text]));
 
 const HONEST = `By the server's word, ann@example.org approved “${TEXT}” for agent:shop`;
 const honest = receiptOf({}, "approved", [ann]);
 const withQuote = receiptOf({ files: [NAMED_QUOTE] }, "approved", [ann]);
-const edited = (edit, fields) => receiptOf({ editable: EDITABLE, ...fields }, "edited", [ann, { edit }]);
+const edited = (edit, fields) => receiptOf({ editable: { euros: {} }, ...fields }, "edited", [ann, { edit }]);
 
 const PARTIES = { asker: "agent:shop", to: [ann.by, ben.by, cem.by] };
 const verified = (receipt, expect) =>
@@ -51,10 +57,11 @@ describe("the format", () => {
   test("each recorded receipt has its recorded verdict, and a false one shows none of its claims", async () => {
     const cases = JSON.parse(vector("cases.json"));
     assert.ok(cases.length > 30);
-    for (const { file, fingerprint, verdict, problem } of cases) {
-      const report = await checkFile(new Blob([vector(file)]), { key: fingerprint });
+    for (const { file, fingerprint, files, verdict, problem, warnings, exit } of cases) {
+      const report = await checkFile(new Blob([vector(file)]), { key: fingerprint, files: blobsOf(files) });
       const found = [report.approval?.outcome ?? "invalid", report.technical?.split(":")[0]];
       assert.deepEqual(found, [verdict, problem], file);
+      assert.deepEqual([report.approval?.warnings, exitStatusOf(report)], [warnings, exit], file);
       if (verdict === "invalid") assert.doesNotMatch(reportText(report), /approved|ann@|Refund/, file);
     }
   });
@@ -150,6 +157,15 @@ describe("verifyApproval", () => {
     }
   });
 
+  test("gives each recorded expectation its recorded result", async () => {
+    for (const { file, fingerprint, expect, matches } of JSON.parse(vector("expectations.json"))) {
+      const files = "files" in expect && { files: blobsOf(expect.files) };
+      const result = verifyApproval(vector(file), { registryKey: fingerprint, expect: { ...expect, ...files } });
+      if (matches) await result;
+      else await assert.rejects(result, { code: /unexpected-receipt|invalid-options/ }, JSON.stringify(expect));
+    }
+  });
+
   test("does not take the asker's `{}` for an expected value that is not JSON", async () => {
     const receipt = receiptOf({ input: { due: {} } }, "approved", [ann]);
     await verified(receipt, { input: { due: {} } });
@@ -181,6 +197,7 @@ describe("verifyApproval", () => {
       [{ registryKey, expect: { to: PARTIES.to } }, /needs `asker` and `to`/],
       [{ registryKey, expect: { ...expect, to: undefined } }, /needs `asker` and `to`/],
       [{ registryKey, expect: { by: ann.by } }, /in `expect`, there is no option `by`/],
+      [{ registryKey, expect: { ...PARTIES, kye: undefined } }, /no option `kye`/],
     ])
       await assert.rejects(verifyApproval(honest, options), { code: "invalid-options", message });
   });
@@ -244,6 +261,7 @@ describe("the report", () => {
       receiptOf({}, "approved", [ann, { at: new Date(0).toISOString(), note: "N\u043e\u202e" }]),
     );
     assert.equal(report.verdict, "verified");
+    assert.match(report.remarks.join(), /^The decision of ann@example.org is dated before the request/);
     assert.match(reportText(report), /Note of ann@example.org:\n  \| N\u043e⟨U\+202E⟩/);
     assert.match(await warning(receiptOf({ at: minute(-10_000) }, "approved", [ann])), /the asker's time is wrong$/);
   });

@@ -1,4 +1,4 @@
-// Compares our checker of receipts with that of the Python package, which was written from docs/receipt-format.md alone.
+// Compares our checker of receipts with that of the Python package, which follows docs/receipt-format.md.
 // If they differ, the page or one of the checkers is wrong.
 
 import assert from "node:assert/strict";
@@ -6,7 +6,8 @@ import { spawn } from "node:child_process";
 import fs from "node:fs";
 import { createInterface } from "node:readline";
 import { after, test } from "node:test";
-import { checkFile, reportText } from "../../target/client-package/dist/verify.js";
+import { checkFile, exitStatusOf, reportText } from "../../target/client-package/dist/verify.js";
+import { ATTACKS, HONEST, randomTexts } from "../support/directed_texts.mjs";
 import { changesOf } from "../support/json_changes.mjs";
 import { PYTHON, root } from "../support/project.mjs";
 import {
@@ -35,7 +36,7 @@ const python = spawn(PYTHON, ["tests/support/callers/receipt_checker.py"], {
 const answers = createInterface({ input: python.stdout })[Symbol.asyncIterator]();
 after(() => python.stdin.end());
 
-/** Resolves with the `verdict` of the Python checker, and its `problem`. It answers in the order of the calls. */
+/** Resolves with the Python checker's result, as in `cases.json`. It answers in the order of the calls. */
 async function secondCheck(file, fingerprint) {
   python.stdin.write(`${JSON.stringify([Buffer.from(file).toString("base64"), fingerprint])}\n`);
   const { value } = await answers.next();
@@ -44,11 +45,16 @@ async function secondCheck(file, fingerprint) {
 
 const vector = (file) => fs.readFileSync(new URL(`../vectors/receipts/${file}`, import.meta.url));
 
-/** Returns the verdict of both checkers. Our report must also have a text, whatever was signed. */
+/** Returns the verdict of both checkers, whose warnings and exit status must agree too. Our report must have a text, whatever was signed. */
 async function agreed(file, fingerprint = registry.fingerprint) {
   const report = await checkFile(new Blob([file]), { key: fingerprint });
   const verdict = report.approval?.outcome ?? "invalid";
-  assert.equal((await secondCheck(file, fingerprint)).verdict, verdict, `${reportText(report)}\n${file}`);
+  const second = await secondCheck(file, fingerprint);
+  assert.deepEqual(
+    [second.verdict, second.warnings, second.exit],
+    [verdict, report.approval?.warnings, exitStatusOf(report)],
+    `${reportText(report)}\n${file}`,
+  );
   return verdict;
 }
 
@@ -173,4 +179,42 @@ test("both agree on the largest statement and file, and on what may surround a r
   ]);
   const surrounded = ["\f", "\v", "\0", "\u00a0", "\u2028"].flatMap((blank) => [blank + honest, honest + blank]);
   assert.deepEqual(await verdictsOn([withText(room + 1), honest.padEnd(131_073), ...surrounded]), ["invalid"]);
+});
+
+test("both warn of the same texts, keys and names of files", async () => {
+  const odd = [
+    ..."aA1 .:\n\r\t\xa0\x85\u0301\u0430\u017f\u05f3\u0628\u0915\u0e01\u2009\u200b\u200c\u200d\ufe0f\u{1f600}",
+    "con",
+    ".pdf",
+    ".js",
+  ];
+  const texts = [
+    ...ATTACKS,
+    ...HONEST.filter((_, index) => index % 13 === 0),
+    ...randomTexts([..."a11  .,-\n<>«@", "{1}", "]a}"], 100),
+    ...randomTexts(odd, 150).map((text, index) => [...text].slice(0, 2 + (index % 8)).join("")),
+    ...odd.flatMap((piece) => [9, 12].map((count) => piece.repeat(count))),
+  ];
+  const fieldsOf = (text) => ({ input: { [text]: 1 }, files: [{ ...NAMED_QUOTE, name: text }] });
+  assert.deepEqual(await verdictsOn(texts.map((text) => receiptOf(fieldsOf(text), "withdrawn"))), ["withdrawn"]);
+});
+
+test("both agree on which edits fit a schema", async () => {
+  const schemas = [
+    ...["integer", ["number", "null"], "boolean", "float", [[]]].map((type) => ({ type })),
+    ...["minimum", "maximum", "minLength", "maxLength", "minItems", "maxItems", "const", "title"].map((name) => ({
+      [name]: 1,
+    })),
+    ...["minimum", "enum", "anyOf", "required", "properties", "items"].flatMap((name) =>
+      [false, [1]].map((odd) => ({ [name]: odd })),
+    ),
+    { anyOf: [true, { pattern: "." }] },
+    { anyOf: [{ type: "string" }, { items: { const: 2 } }] },
+    { required: ["a"], properties: { a: { const: 1 } }, additionalProperties: false },
+  ];
+  const values = [null, true, 1, 0.5, 1e21, "", "\u{1f600}", [1, 2], {}, { a: 1 }, { a: 1, b: 1 }];
+  const receipts = schemas.flatMap((schema) =>
+    values.map((euros) => receiptOf({ editable: { euros: schema } }, "edited", [ann, { edit: { euros } }])),
+  );
+  assert.deepEqual(await verdictsOn(receipts), ["edited", "invalid"]);
 });

@@ -6,9 +6,10 @@ import { decisionProblem, outcomeOf } from "../../target/client-package/dist/rul
 import { requestWarnings } from "../../target/client-package/dist/rules/approvals/warnings.js";
 import { markHidden } from "../../target/client-package/dist/rules/content/hidden.js";
 import { invalidField, parseStatement } from "../../target/client-package/dist/rules/content/statement.js";
-import { ann, ask, ben, canonical, cem, decide, EDITABLE, hashOf, NAMED_QUOTE } from "../support/receipts.mjs";
+import { ann, ask, ben, canonical, cem, decide, EDITABLE, hashOf, minute, NAMED_QUOTE } from "../support/receipts.mjs";
 
 const checked = (statement) => ({ statement, hash: hashOf(statement) });
+const problem = (asked, fields) => decisionProblem(checked(ask(asked)), checked(decide(ann, ask(asked), fields)));
 const warningsOf = (fields) => requestWarnings(ask(fields).payload).join(" ");
 
 test("a payload's first invalid field is named", () => {
@@ -53,14 +54,23 @@ test("a rejection comes before any approval, and a user counts once", () => {
 });
 
 test("a decision counts only if its edit fits the schema, and the outcome's post can carry it", () => {
-  const problem = (asked, fields) => decisionProblem(checked(ask(asked)), checked(decide(ann, ask(asked), fields)));
-  assert.equal(problem({ editable: EDITABLE }, { edit: { euros: 400 } }), undefined);
+  assert.equal(problem({ editable: EDITABLE }, { edit: { euros: 1 } }), undefined);
   assert.equal(problem({ editable: EDITABLE }, { edit: { euros: 401 } }), "edit");
   assert.equal(problem({ editable: { euros: { pattern: "." } } }, { edit: { euros: 1 } }), "edit");
   assert.equal(problem({ editable: { euros: {} } }, { edit: { euros: 2 ** 60 } }), "uncarriable");
   const room = 24_000 / 3 - canonical(decide(ann, ask(), { note: "" })).length;
   assert.equal(problem({ need: 3 }, { note: "x".repeat(room) }), undefined);
   assert.equal(problem({ need: 3 }, { note: "x".repeat(room + 1) }), "uncarriable");
+});
+
+test("no edit counts that would spoil the receipt, and a rejection counts whatever its date", () => {
+  assert.equal(problem({ editable: EDITABLE }, { edit: { euros: 400 } }), "edit");
+  const editable = { iban: {} };
+  for (const iban of ["DE\u202e01", "D\u041501"]) {
+    assert.equal(problem({ editable }, { edit: { iban } }), "edit");
+    assert.equal(problem({ editable, input: { iban } }, { edit: { iban: `${iban}2` } }), undefined);
+  }
+  for (const at of [minute(-100_000), minute(100_000)]) assert.equal(problem({}, { verdict: "reject", at }), undefined);
 });
 
 test("a request is warned of for hidden and look-alike text", () => {

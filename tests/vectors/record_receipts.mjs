@@ -7,6 +7,7 @@ import {
   ask,
   ben,
   cem,
+  claimsOf,
   DEADLINE,
   decide,
   EDITABLE,
@@ -17,9 +18,11 @@ import {
   minute,
   NAMED_QUOTE,
   principalOf,
+  QUOTE,
   receiptOf,
   registry,
   shop,
+  TEXT,
   withMixedOrderKey,
   withMixedOrderR,
   withSmallOrderR,
@@ -28,13 +31,19 @@ import {
 const folder = new URL("receipts/", import.meta.url);
 const cases = [];
 
-function record(name, about, text, verdict, { fingerprint } = registry) {
+const EXITS = { approved: 0, invalid: 1, rejected: 6, withdrawn: 6, expired: 6, edited: 7 };
+const quote = await QUOTE.text();
+
+/** Unless `result` says otherwise, the reader trusts `registry`, and has the file that the request names. */
+function record(name, about, text, result) {
   fs.writeFileSync(new URL(`${name}.json`, folder), text);
-  cases.push({ file: `${name}.json`, about, fingerprint, ...verdict });
+  const given = { fingerprint: registry.fingerprint, files: text.includes(NAMED_QUOTE.sha256) ? [quote] : [] };
+  cases.push({ file: `${name}.json`, about, ...given, exit: EXITS[result.verdict], ...result });
 }
-const valid = (outcome, name, about, text, trusted) => record(name, about, text, { verdict: outcome }, trusted);
-const invalid = (problem, name, about, text, trusted) =>
-  record(name, about, text, { verdict: "invalid", problem }, trusted);
+const valid = (verdict, name, about, text, result) => record(name, about, text, { verdict, warnings: [], ...result });
+const invalid = (problem, name, about, text, { fingerprint } = registry) =>
+  record(name, about, text, { verdict: "invalid", problem, fingerprint, files: [] });
+const warns = (...warnings) => ({ warnings, exit: 5 });
 const ended = (...outcome) => registry.receipt(end(...outcome));
 
 const phone = registry.device("ann@example.org", "phone");
@@ -62,13 +71,20 @@ valid(
 );
 valid("expired", "expiry", "Nobody decides.", ended(one, "expired", [], { at: LATE }));
 const hard = { "\u{1F600}": 1e20, "\uFB33": 1e21, a: 1e-7, é: 0.1 + 0.2, 10: "\u2028\x7f", 9: null };
-valid("approved", "hard-json", "Numbers and keys that test RFC 8785.", receiptOf({ input: hard }, "approved", [ann]));
+valid(
+  "approved",
+  "hard-json",
+  "Numbers and keys that test RFC 8785.",
+  receiptOf({ input: hard }, "approved", [ann]),
+  warns("hidden-text", "look-alike"),
+);
 const [astral, high] = ["\u{1F600}", "\uFB33"].map((user) => registry.device(user));
 valid(
   "approved",
   "utf-16-order",
   "`to` is sorted by UTF-16, not by code points.",
   receiptOf({ to: [astral.by, high.by] }, "approved", [high]),
+  warns("names"),
 );
 const audit = registry.program("audit");
 valid("approved", "program", "A program approves.", receiptOf({ to: [audit.by] }, "approved", [audit]));
@@ -84,6 +100,7 @@ valid(
   "undated",
   "The Registry gave no timestamp.",
   registry.receipt(end(one, "approved", [yes]), { isDated: false }),
+  warns("undated"),
 );
 
 // Odd receipts, on which libraries and languages differ.
@@ -138,12 +155,110 @@ valid(
   "Cem had rejected first, and the asker left that out.",
   ended(two, "approved", both, { at: minute(4) }),
 );
+
+// Times that do not fit. Only the asker's can change a result.
+const MONTH = 30 * 24 * 60;
+valid(
+  "approved",
+  "early-decision",
+  "Ann's clock is a month slow.",
+  receiptOf({}, "approved", [ann, { at: minute(-MONTH) }]),
+);
+valid(
+  "rejected",
+  "late-rejection",
+  "Ann's clock is a month fast.",
+  receiptOf({}, "rejected", [ann, { verdict: "reject", at: minute(MONTH) }]),
+);
+invalid(
+  "outcome",
+  "early-outcome",
+  "The outcome is a month older than its request.",
+  ended(one, "approved", [yes], { at: minute(-MONTH) }),
+);
+valid(
+  "approved",
+  "early-request",
+  "The request is older than the asker's card.",
+  receiptOf({ at: minute(-6) }, "approved", [ann]),
+  warns("asker-time"),
+);
+valid(
+  "expired",
+  "future-outcome",
+  "The outcome is newer than the timestamp.",
+  ended(one, "expired", [], { at: minute(66) }),
+  { warnings: ["asker-time"] },
+);
+valid(
+  "expired",
+  "clock-skew",
+  "Both of the asker's times are five minutes off.",
+  ended(ask({ at: minute(-5) }), "expired", [], { at: minute(65) }),
+);
+const newer = registry.reissue(ann, { ...claimsOf(ann), issuedAt: "2026-11-03T09:08:01Z" });
+valid(
+  "approved",
+  "late-signer",
+  "Ann's card is newer than the outcome.",
+  receiptOf({}, "approved", [newer]),
+  warns("late-signer"),
+);
+
+// Edits that no honest asker counts.
+for (const [name, about, request, euros] of [
+  ["edit-outside-schema", "The edit is above its maximum.", one, 900],
+  ["edit-without-change", "The edit has the old value.", one, 400],
+  [
+    "edit-unknown-keyword",
+    "The edit's schema has an unknown keyword.",
+    ask({ editable: { euros: { multipleOf: 1 } } }),
+    4,
+  ],
+])
+  invalid("edit", name, about, ended(request, "edited", [decide(ann, request, { edit: { euros } })]));
+
+// Names, texts and files that can mislead.
+for (const [name, about, signer, result] of [
+  [
+    "cyrillic-id",
+    "The approver's id has a Cyrillic letter.",
+    registry.device("\u0430nn@example.org"),
+    warns("look-alike", "names"),
+  ],
+  ["similar-names", "sh0p approves for shop.", registry.program("sh0p"), warns("names")],
+])
+  valid("approved", name, about, receiptOf({ to: [signer.by] }, "approved", [signer]), result);
+for (const [name, about, fields, result] of [
+  [
+    "honest-marks",
+    "The text has an Arabic date in an isolate.",
+    { text: "\u0641\u064a \u20685\u200f/3\u200f/2026\u2069" },
+  ],
+  ["swapping-mark", "A direction mark swaps two numbers.", { text: "Pay \u200f100 500" }, warns("hidden-text")],
+  ["swapping-letter", "A Hebrew sign swaps two numbers.", { text: "Pay \u05f3 100 500" }, warns("swapped-numbers")],
+  [
+    "false-ending",
+    "A program is named like a PDF.",
+    { files: [{ ...NAMED_QUOTE, name: "quote.pdf.exe" }] },
+    warns("file-name"),
+  ],
+  ["false-size", "The request gives its file another size.", { files: [{ ...NAMED_QUOTE, size: 1 }] }, warns("files")],
+])
+  valid("approved", name, about, receiptOf(fields, "approved", [ann]), result);
 valid(
   "edited",
-  "edit-outside-schema",
-  "The edit breaks its schema, which a checker does not apply.",
-  ended(one, "edited", [decide(ann, one, { edit: { euros: 900 } })]),
+  "hidden-edit",
+  "An edit has hidden text.",
+  receiptOf({ editable: { iban: {} } }, "edited", [ann, { edit: { iban: "DE\u202e01" } }]),
+  warns("hidden-text"),
 );
+valid("approved", "one-approval", "The reader lacks the file.", honest, { files: [], ...warns("files") });
+valid("approved", "one-approval", "The reader has another file.", honest, {
+  files: ["other"],
+  warnings: ["files"],
+  exit: 1,
+});
 
 // Forgeries.
 invalid("malformed", "name-twice", "A key occurs twice.", honest.replace('"euros":400', '"euros":4,"euros":400'));
@@ -310,7 +425,28 @@ cases.push({
   file: "real-deployment.json",
   about: "A user approves on a real device.",
   fingerprint: "2043 2248 730E 077E F59C 41E6 5E45 9656",
+  files: [],
   verdict: "approved",
+  warnings: [],
+  exit: 0,
 });
 
 fs.writeFileSync(new URL("cases.json", folder), `${JSON.stringify(cases, null, 2)}\n`);
+
+const expectations = [];
+function expecting(file, matches, ...changes) {
+  const parties = { asker: shop.by, to: [cem.by, ann.by, ben.by] };
+  for (const fields of changes)
+    expectations.push({ file, fingerprint: registry.fingerprint, expect: { ...parties, ...fields }, matches });
+}
+const all = { need: 1, key: "refund-7", text: TEXT, input: one.payload.input, files: [quote], outcome: "approved" };
+const lost = ["asker", "to", ...Object.keys(all)].flatMap((name) => [null, ""].map((value) => ({ [name]: value })));
+expecting("one-approval.json", true, {}, all, { files: [quote, quote] });
+expecting("one-approval.json", false, ...lost, { kye: null }, { to: ann.by }, { need: true }, { outcome: [] });
+expecting("one-approval.json", false, { files: [] }, { files: [quote, "other"] }, { input: { euros: 400 } });
+expecting("edit.json", true, { outcome: ["approved", "edited"], input: { ...all.input, euros: 250 } });
+expecting("edit.json", false, {}, { outcome: "edited", input: all.input });
+expecting("false-size.json", false, { files: [quote] });
+expecting("undated.json", true, all);
+const lines = expectations.map((expectation) => `  ${JSON.stringify(expectation)}`);
+fs.writeFileSync(new URL("expectations.json", folder), `[\n${lines.join(",\n")}\n]\n`);

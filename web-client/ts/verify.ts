@@ -4,9 +4,9 @@
  *
  * @module verify
  */
-export { checkExport, checkFile, EXIT_BY_VERDICT, isReceipt, reportText } from "./app/evidence/check.js";
+export { checkExport, checkFile, EXIT_BY_VERDICT, exitStatusOf, isReceipt, reportText } from "./app/evidence/check.js";
 export { type ExpectedApproval, verifyApproval, type VerifyApprovalOptions } from "./app/evidence/verify_approval.js";
-export type { VerifiedApproval, VerifiedDecision } from "./app/receipt/approval.js";
+export type { ReceiptWarning, VerifiedApproval, VerifiedDecision } from "./app/receipt/approval.js";
 export type { Quotation, ReceiptReport } from "./app/receipt/report.js";
 export type { ReportedFile, SuppliedFile } from "./app/report/files.js";
 export type { Finding } from "./app/report/findings.js";

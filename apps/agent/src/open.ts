@@ -51,7 +51,8 @@ export async function openAgent(options: AgentOptions, signal: AbortSignal): Pro
     signal,
     logger,
     ...(store && { store }),
-    ...(registryKey && { registryKey }),
+    // An empty key, such as that of an unset shell variable, must fail and not accept any Registry.
+    ...(registryKey !== undefined && { registryKey }),
     ...(confirmAddress && { confirmAddress }),
     ...(known && { known }),
     ...(credential && { credential }),

@@ -6,6 +6,7 @@ import type { Ed25519Jwk } from "@conclave/client";
 import {
   checkFile,
   EXIT_BY_VERDICT,
+  exitStatusOf,
   type ExpectedApproval,
   isKeyText,
   reportText,
@@ -13,7 +14,7 @@ import {
 } from "@conclave/client/verify";
 import type { Command } from "commander";
 import { once, parseObject } from "./arguments.js";
-import { type Context, EXIT } from "./context.js";
+import type { Context } from "./context.js";
 import { AgentError } from "./errors.js";
 
 async function openFile(file: string) {
@@ -45,8 +46,7 @@ async function verifyFile(
   if ("approval" in report && report.approval !== undefined) {
     const facts = { verified: verdict === "verified", verdict, ...report.approval, fingerprint, remarks, findings };
     // An edit passes an expectation only if that names the outcome `edited`.
-    const isSurprise = facts.verified && facts.outcome === "edited" && expect === undefined;
-    return { report, facts, exit: isSurprise ? EXIT.edited : EXIT_BY_VERDICT[verdict] };
+    return { report, facts, exit: expect === undefined ? exitStatusOf(report) : EXIT_BY_VERDICT[verdict] };
   }
   if (!result?.verified)
     throw new AgentError("not-verified", `${file}: ${headline}. ${summary} ${technical}`.trimEnd());

@@ -1,7 +1,7 @@
 // `conclave verify`: checks an exported history, a receipt or a folder of receipts, and reports in the same words as the site's page.
 
 import fs from "node:fs";
-import { checkFile, EXIT_BY_VERDICT, isKeyText, markedJson, reportText, ConclaveError } from "#client/verify";
+import { checkFile, exitStatusOf, isKeyText, markedJson, reportText, ConclaveError } from "#client/verify";
 import { defineCommand } from "../shared/command_line.mjs";
 import { Failure, UsageFailure } from "../shared/failure.mjs";
 import { checkFolder, folderExit, folderText, openBlob } from "./folder.mjs";
@@ -20,7 +20,7 @@ export const main = defineCommand(
       json: { type: "boolean", usage: "--json", help: "Print the report or the error as JSON" },
     },
     details:
-      "Exits with 0 if the report has no warning, 1 if a file is not valid or is the wrong one, 4 if no --key was given,\n5 if the report warns, and 6 for the receipt of a request that was not approved.\nA folder gets one row for each receipt. It gives 1 also for two outcomes under one key, and never 6.",
+      "Exits with 0 if the report has no warning, 1 if a file is not valid or is the wrong one, 4 if no --key was given,\n5 if the report warns, 6 for a request that was not approved, and 7 for one that was approved with an edit.\nA folder gets one row for each receipt. It gives 1 also for two outcomes under one key, and never 6 or 7.",
   },
   async (options, file, attached) => {
     // A fingerprint is never a file name: a forger could send a file of that name, with another key inside.
@@ -34,7 +34,7 @@ export const main = defineCommand(
     const [evidence, ...files] = await Promise.all([file, ...attached].map(openFile));
     const report = await checkFile(evidence, { key, files }).catch(asUsage);
     console.log(options.json ? markedJson(report, 2) : reportText(report));
-    return EXIT_BY_VERDICT[report.verdict];
+    return exitStatusOf(report);
   },
 );
 

@@ -55,7 +55,7 @@ class Shop:
             self.worker.client(),
             tools=self.guarded,
             approver=lambda ctx: ctx.deps,
-            editable={name: {"total": {"type": "integer"}, "order": {}} for name in self.guarded},
+            editable={name: {"total": {}, "order": {}} for name in self.guarded},
         )
         agent = Agent(
             FunctionModel(self.answer), deps_type=str, output_type=[str, DeferredToolRequests], capabilities=[approvals]

@@ -2,6 +2,8 @@
 
 import json
 import pickle
+import re
+from contextlib import nullcontext
 from dataclasses import replace
 from pathlib import Path
 from typing import Any
@@ -22,10 +24,28 @@ EXPECTED = Expected(asker="agent:shop", to=DANA, need=1, key="order-7", text="Bu
 
 
 @pytest.mark.parametrize("case", CASES, ids=lambda case: case["file"])
-def test_the_command_gives_each_recorded_file_its_verdict(case: Any, capsys: pytest.CaptureFixture[str]) -> None:
-    status = main([str(VECTORS / case["file"]), "--key", case["fingerprint"]])
-    assert status == {"approved": 0, "invalid": 1, "edited": 7}.get(case["verdict"], 6)
-    assert (capsys.readouterr().out == "") == (case["verdict"] == "invalid")
+def test_the_command_gives_each_recorded_file_its_verdict(
+    case: Any, tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    for index, text in enumerate(case["files"]):
+        (tmp_path / str(index)).write_text(text)
+    status = main([str(VECTORS / case["file"]), *map(str, tmp_path.iterdir()), "--key", case["fingerprint"]])
+    assert status == case["exit"]
+    report = capsys.readouterr().out
+    if status == 1:
+        assert report == ""
+    else:
+        assert re.findall(r"^Warning: +([a-z-]+)", report, re.MULTILINE) == case["warnings"]
+
+
+@pytest.mark.parametrize("case", json.loads((VECTORS / "expectations.json").read_text()))
+def test_each_recorded_expectation_has_its_recorded_result(case: Any) -> None:
+    fields, receipt = case["expect"], (VECTORS / case["file"]).read_bytes()
+    if fields.get("files"):
+        fields["files"] = [File("renamed", text.encode()) for text in fields["files"]]
+    refusal = pytest.raises((ConclaveError, TypeError), match=r"unexpected-receipt|invalid-options|unexpected keyword")
+    with nullcontext() if case["matches"] else refusal:
+        verify_approval(receipt, registry_key=case["fingerprint"], expect=Expected(**fields))
 
 
 HOSTILE: dict[str, bytes | str] = {
@@ -79,6 +99,7 @@ def test_a_key_of_small_order_or_off_the_curve_has_signed_nothing(y: int) -> Non
         {"editable": {}},
         {"files": []},
         {"files": [replace(QUOTE, data=b"%PDG")]},
+        {"signed_files": [replace(QUOTE, name="other.pdf").signed()]},
         {"outcome": "rejected"},
     ],
     ids=str,
@@ -108,7 +129,7 @@ def test_the_command_compares_files_and_shows_hidden_characters(
     quote.write_bytes(b"another")
     assert main(command) == 1
     quote.write_bytes(QUOTE.data)
-    assert main(command) == 0
+    assert main(command) == 5
     lines = capsys.readouterr().out.splitlines()
     assert r'Text:      "Bü\u202e\u009b\nOutcome: x"' in lines
     assert 'File:      "quote.pdf", 4 bytes, matches your file' in lines

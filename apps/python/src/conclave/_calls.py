@@ -86,7 +86,7 @@ class Request:
             text=text,
             requested_input=value,
             editable=editable,
-            files=files,
+            signed_files=[file.signed() for file in files],
             outcome=_OUTCOMES,
         )
 
@@ -137,7 +137,7 @@ class Calls:
     def _read_for(self, request: Request, response: object, log: Log) -> Approval | None:
         approval = self._read(response, log)
         if approval is not None:
-            require_expected(approval, request.expected)
+            approval = require_expected(approval, request.expected)
             log.debug("approval ended", outcome=approval.outcome)
         return approval
 

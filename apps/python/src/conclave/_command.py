@@ -15,8 +15,10 @@ from ._errors import ConclaveError
 from ._receipt.approval import Approval
 from ._receipt.check import check_receipt, parse_fingerprint
 from ._receipt.form import MAX_RECEIPT_BYTES
+from ._receipt.warnings import WARNING_TEXTS, with_compared_files
 
-_EXIT_INVALID = 1
+EXIT_INVALID = 1
+_EXIT_WARNING = 5
 _EXIT_BY_OUTCOME = {"approved": 0, "rejected": 6, "withdrawn": 6, "expired": 6, "edited": 7}
 
 _DESCRIPTION = """Checks the receipt of an approval, and prints what it proves. It needs no network.
@@ -25,6 +27,7 @@ _EXIT_CODES = """exit status:
   0  valid, and approved as requested
   1  invalid or unreadable, or a FILE is not one of the request's
   2  wrong command line
+  5  valid, and approved or edited, but with a warning
   6  valid, but rejected, withdrawn or expired
   7  valid, and approved only with an edit"""
 
@@ -37,16 +40,24 @@ def main(arguments: Sequence[str] | None = None) -> int:
     try:
         with open(options.receipt, "rb") as file:
             approval = check_receipt(file.read(MAX_RECEIPT_BYTES + 1), options.key)
-        given = {_sha256(path): path for path in options.files}
+        given = {path: _content(path) for path in options.files}
     except (ConclaveError, OSError) as error:
         print(f"Not verified: {error}", file=sys.stderr)
-        return _EXIT_INVALID
-    if others := given.keys() - {file.sha256 for file in approval.files}:
-        print(f"Not verified: the request has no file like {_quote(given[min(others)])}.", file=sys.stderr)
-        return _EXIT_INVALID
-    for label, value in _report(approval, set(given)):
+        return EXIT_INVALID
+    if others := [path for path, (sha256, _) in given.items() if all(sha256 != file.sha256 for file in approval.files)]:
+        print(f"Not verified: the request has no file like {_quote(others[0])}.", file=sys.stderr)
+        return EXIT_INVALID
+    if all((file.sha256, file.size) in given.values() for file in approval.files):
+        approval = with_compared_files(approval)
+    for label, value in _report(approval, set(given.values())):
         print(f"{label + ':':<11}{value}")
-    return _EXIT_BY_OUTCOME[approval.outcome]
+    return exit_status(approval)
+
+
+def exit_status(approval: Approval) -> int:
+    """Returns the exit status for a valid receipt."""
+    is_approved = approval.outcome in ("approved", "edited")
+    return _EXIT_WARNING if is_approved and approval.warnings else _EXIT_BY_OUTCOME[approval.outcome]
 
 
 def _parser() -> argparse.ArgumentParser:
@@ -75,16 +86,19 @@ def _fingerprint(text: str) -> bytes:
         raise argparse.ArgumentTypeError(error.message) from None
 
 
-def _sha256(path: str) -> str:
-    digest = hashlib.sha256()
+def _content(path: str) -> tuple[str, int]:
+    digest, size = hashlib.sha256(), 0
     with open(path, "rb") as file:
         while chunk := file.read(2**20):
             digest.update(chunk)
-    return digest.hexdigest()
+            size += len(chunk)
+    return digest.hexdigest(), size
 
 
-def _report(approval: Approval, given_hashes: set[str]) -> Iterator[tuple[str, str]]:
+def _report(approval: Approval, given: set[tuple[str, int]]) -> Iterator[tuple[str, str]]:
     yield "Outcome", f"{approval.outcome} at {approval.decided_at}, by the asker's clock"
+    for name in approval.warnings:
+        yield "Warning", f"{name}: {WARNING_TEXTS[name]}"
     yield "Asker", _quote(approval.asker)
     yield "To", f"{_quote(approval.to)}, of whom {approval.need} must approve"
     yield "Key", _quote(approval.key)
@@ -93,7 +107,7 @@ def _report(approval: Approval, given_hashes: set[str]) -> Iterator[tuple[str, s
         yield "Requested", _quote(approval.requested_input)
     yield "Input", _quote(approval.input)
     for file in approval.files:
-        state = "matches your file" if file.sha256 in given_hashes else "not compared"
+        state = "matches your file" if (file.sha256, file.size) in given else "not compared"
         yield "File", f"{_quote(file.name)}, {file.size} bytes, {state}"
     for decision in approval.decisions:
         note = "" if decision.note is None else f", with the note {_quote(decision.note)}"

@@ -81,7 +81,7 @@ export interface Approval extends ApprovalTerms {
    * A device decides once, and cannot take its decision back. If the tab closes while the status is `sending`, the decision is sent
    * when the app is next opened. The signed decision, with its note and edit, may have 24,000 bytes divided by `need`.
    *
-   * @throws {@link client!ConclaveError ConclaveError} `content-invalid` if the edit does not fit, or the note is too long.
+   * @throws {@link client!ConclaveError ConclaveError} `content-invalid` if the edit does not fit or can mislead, or the note is too long.
    * `idempotency-conflict` if this device has decided otherwise, or the request has ended. A retryable `resource-exhausted` if the request has
    * only just appeared or moved.
    */

@@ -16,6 +16,7 @@ import {
   withPass,
 } from "../../rules/approvals/asked.js";
 import { approvalContent } from "../../rules/approvals/format.js";
+import { outcomeTime } from "../../rules/approvals/outcome.js";
 import { type Conclusion, Planner, type Step, type Stored } from "../../rules/approvals/planner.js";
 import { isoTime, type Party } from "../../rules/content/statement.js";
 import { ConclaveError, hasCode } from "../../rules/errors.js";
@@ -71,7 +72,7 @@ export async function storeOutcome(
 ): Promise<Asked> {
   const outcome = await signStatement(endpoint, {
     kind: "outcome",
-    at: isoTime(at),
+    at: isoTime(outcomeTime(request, decisions, at)),
     request: request.hash,
     outcome: word,
     decisions: decisions.map(({ hash }) => hash),

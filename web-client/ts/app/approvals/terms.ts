@@ -142,9 +142,11 @@ export class Terms {
     const files = await subject.attach(endpoint, signal);
     const at = endpoint.now();
     const offsetMs = at - Date.now();
+    const expiresAt = this.#expiresAt + (Math.abs(offsetMs) < SAME_CLOCK_MS ? 0 : offsetMs);
     const request = await signStatement(endpoint, {
       kind: "request",
-      at: isoTime(at),
+      // The deadline can pass during an upload. No outcome may then be older than the request.
+      at: isoTime(Math.min(at, expiresAt)),
       key: this.key,
       to: this.to,
       need: this.#need,
@@ -152,7 +154,7 @@ export class Terms {
       input: subject.input ?? null,
       editable: this.#editable ?? null,
       files: files.map(({ name, type, size, sha256 }) => ({ name, type, size, sha256 })),
-      expiresAt: isoTime(this.#expiresAt + (Math.abs(offsetMs) < SAME_CLOCK_MS ? 0 : offsetMs)),
+      expiresAt: isoTime(expiresAt),
       salt: toBase64url(crypto.getRandomValues(new Uint8Array(SALT_BYTES))),
     });
     requireFits(approvalContent([request.statement], files, { at, after: null }));

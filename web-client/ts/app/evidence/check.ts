@@ -29,7 +29,7 @@ function checkOptions(options: CheckOptions): void {
   if (!Array.isArray(files) || !files.every(isBlob)) throw invalidOptions("`files` is not an array of blobs");
 }
 
-/** The exit status of a command for each verdict. */
+/** The exit status of a command for each verdict. For one file, use {@link exitStatusOf}. */
 export const EXIT_BY_VERDICT: Readonly<Record<Report["verdict"], number>> = {
   verified: 0,
   failed: 1,
@@ -38,6 +38,14 @@ export const EXIT_BY_VERDICT: Readonly<Record<Report["verdict"], number>> = {
   partial: 5,
   unapproved: 6,
 };
+
+const EXIT_EDITED = 7;
+
+/** The exit status for a report. A green receipt with an edit gives 7, so that a script does not act on the input that was asked for. */
+export function exitStatusOf(report: Report | ReceiptReport): number {
+  const isEdited = "approval" in report && report.approval?.outcome === "edited";
+  return isEdited && report.verdict === "verified" ? EXIT_EDITED : EXIT_BY_VERDICT[report.verdict];
+}
 
 /** How many marked messages {@link reportText} shows. */
 const MESSAGES_SHOWN_MAX = 10;

@@ -101,6 +101,8 @@ export async function verifyApproval(
   if (expect === undefined)
     throw invalidOptions("`expect` is missing: without it, anybody's receipt for anything would pass");
   checkExpected(expect);
+  // Here a field counts even if it is `undefined`, so its name must be right too.
+  checkExpected(Object.fromEntries(Object.keys(expect).map((name) => [name, true])));
   if (expect.asker === undefined || expect.to === undefined)
     throw invalidOptions("`expect` needs `asker` and `to`: without them, anybody's approval would pass");
   const { files = [] } = expect;

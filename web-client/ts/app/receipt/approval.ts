@@ -3,7 +3,21 @@ import { inputAfter } from "../../rules/approvals/outcome.js";
 import type { VerifiedReceipt } from "../../rules/approvals/receipt.js";
 import type { ApprovalOutcome, Edit, NamedFile, Party, Verdict } from "../../rules/content/statement.js";
 import type { AgentAddress, JsonValue } from "../../rules/types.js";
-import type { Finding } from "../report/findings.js";
+
+/**
+ * A reason to read a valid receipt with care. `docs/receipt-format.md` defines each. Only a check without a key has `no-fingerprint`.
+ */
+export type ReceiptWarning =
+  | "asker-time"
+  | "file-name"
+  | "files"
+  | "hidden-text"
+  | "late-signer"
+  | "look-alike"
+  | "names"
+  | "no-fingerprint"
+  | "swapped-numbers"
+  | "undated";
 
 /** A decision that counted. */
 export interface VerifiedDecision {
@@ -49,12 +63,12 @@ export interface VerifiedApproval {
   readonly decidedAt: string;
   /** The receipt existed before this time, by the Registry's clock. `undefined` if the Registry did not date it. */
   readonly existedBefore: string | undefined;
-  /** One text for each warning of the verify page. */
-  readonly warnings: readonly string[];
+  /** The name of each warning, sorted. The report of `checkFile` explains them. */
+  readonly warnings: readonly ReceiptWarning[];
 }
 
 /** @internal */
-export function approvalOf(receipt: VerifiedReceipt, findings: readonly Finding[]): VerifiedApproval {
+export function approvalOf(receipt: VerifiedReceipt, warnings: readonly ReceiptWarning[]): VerifiedApproval {
   const [request, outcome] = [receipt.request.statement.payload, receipt.outcome.statement.payload];
   const { key, to, need, text, files, expiresAt } = request;
   const decisions = receipt.decisions.map(({ statement, agent, registered }): VerifiedDecision => {
@@ -85,8 +99,6 @@ export function approvalOf(receipt: VerifiedReceipt, findings: readonly Finding[
     expiresAt,
     decidedAt: outcome.at,
     existedBefore: receipt.existedBefore,
-    warnings: findings
-      .filter(({ support }) => support !== "full")
-      .map(({ question, answer, details }) => [`${question} ${answer}.`, ...details].join(" ")),
+    warnings: [...new Set(warnings)].sort(),
   };
 }

@@ -5,7 +5,9 @@
  * A decision's time and note never weaken a finding. Otherwise an approver could spoil the asker's receipt.
  */
 import type { VerifiedReceipt } from "../../rules/approvals/receipt.js";
-import { editWarnings, requestWarnings } from "../../rules/approvals/warnings.js";
+import { timeOf } from "../../rules/approvals/times.js";
+import { requestDisguises, requestWarnings } from "../../rules/approvals/warnings.js";
+import { DISGUISE_TEXTS, disguisesIn } from "../../rules/content/disguised_text.js";
 import type { Party } from "../../rules/content/statement.js";
 import { timeText } from "../../rules/content/text.js";
 import { idOf, isUser } from "../../rules/addresses.js";
@@ -14,11 +16,14 @@ import { type Finding, serverFinding, timeFinding } from "../report/findings.js"
 import { TIME_GAP_MS_MAX } from "../report/messages.js";
 import { isUnusual, shapeOf } from "../report/names.js";
 import { WRONG_FILE } from "../report/wording.js";
+import type { ReceiptWarning } from "./approval.js";
 import { partiesText, partyText } from "./names.js";
 
 /** A finding, and the words that follow "but" in the headline unless it has full support. */
 export interface Doubted extends Finding {
   readonly doubt: string;
+  /** Why it lacks full support, if it does. */
+  readonly warnings: readonly ReceiptWarning[];
 }
 
 const OPERATOR =
@@ -28,12 +33,17 @@ const OPERATOR =
 export function findingsOf(receipt: VerifiedReceipt, matching: FileMatching, isKeyTrusted: boolean): Doubted[] {
   const server = serverFinding(isKeyTrusted);
   return [
-    { ...server, details: [OPERATOR, ...server.details], doubt: "that server is not checked yet" },
+    {
+      ...server,
+      details: [OPERATOR, ...server.details],
+      doubt: "that server is not checked yet",
+      warnings: ["no-fingerprint"],
+    },
     deciders(receipt),
     outcome(receipt),
     ...wording(receipt),
     ...files(matching),
-    { ...timeFinding(receipt), doubt: "the receipt has no date" },
+    { ...timeFinding(receipt), doubt: "the receipt has no date", warnings: ["undated"] },
   ];
 }
 
@@ -73,7 +83,8 @@ function deciders(receipt: VerifiedReceipt): Doubted {
     return `${signer} signed a decision on exactly this request, and gives its time as ${timeText(payload.at)}. It was registered on ${timeText(registered)}.`;
   });
   const late = lateSigners(receipt);
-  const warnings = [...late, ...confusions([asker, ...deciders])];
+  const confusing = confusions([asker, ...deciders]);
+  const warnings = [...late.map(() => "late-signer" as const), ...confusing.map(() => "names" as const)];
   return {
     topic: "decider",
     question: "Who decided?",
@@ -85,8 +96,10 @@ function deciders(receipt: VerifiedReceipt): Doubted {
       ...(silent.length > 0
         ? [`The receipt has no decision of ${partiesText(silent)}, and does not show that the request reached them.`]
         : []),
-      ...warnings,
+      ...late,
+      ...confusing,
     ],
+    warnings,
     doubt: late.length > 0 ? "a signature is newer than the outcome" : "check who that is",
   };
 }
@@ -101,6 +114,16 @@ function impossibleTimes({ request, outcome, existedBefore }: VerifiedReceipt): 
       Math.max(...times) - Date.parse(existedBefore) > TIME_GAP_MS_MAX &&
       "The asker's time is wrong: the server dated this receipt earlier.",
   ].filter((sentence) => sentence !== false);
+}
+
+/** Remarks on decisions whose times do not fit. Hashes prove the real order, and nothing proves whose clock was wrong. */
+export function clockRemarks({ request, decisions, outcome }: VerifiedReceipt): string[] {
+  return decisions.flatMap((decision) => {
+    const isEarly = timeOf(request) - timeOf(decision) > TIME_GAP_MS_MAX;
+    if (!isEarly && timeOf(decision) - timeOf(outcome) <= TIME_GAP_MS_MAX) return [];
+    const when = isEarly ? "before the request" : "after the outcome";
+    return `The decision of ${partyText(decision.statement.payload.by)} is dated ${when}, so its time or the asker's is wrong.`;
+  });
 }
 
 function outcome(receipt: VerifiedReceipt): Doubted {
@@ -119,16 +142,19 @@ function outcome(receipt: VerifiedReceipt): Doubted {
       ...warnings,
     ],
     doubt: "the asker's time is wrong",
+    warnings: ["asker-time"],
   };
 }
 
 function wording({ request, decisions }: VerifiedReceipt): Doubted[] {
+  const inEdit = decisions.flatMap(({ statement }) => disguisesIn(statement.payload.edit));
+  const warnings = [...requestDisguises(request.statement.payload), ...inEdit];
   const details = [
     ...requestWarnings(request.statement.payload),
-    ...decisions.flatMap(({ statement }) => editWarnings(statement.payload.edit)),
+    ...inEdit.map((disguise) => `The edit has ${DISGUISE_TEXTS[disguise]}`),
   ];
   const asked = { topic: "wording", question: "Can it be read as it looks?", doubt: "the text may mislead" } as const;
-  return details.length === 0 ? [] : [{ ...asked, support: "partial", answer: "Take care", details }];
+  return details.length === 0 ? [] : [{ ...asked, support: "partial", answer: "Take care", details, warnings }];
 }
 
 /** Warns of each file that was not compared, so that a reader does not take it as verified. */
@@ -141,6 +167,7 @@ function files({ files, strays }: FileMatching): Doubted[] {
       support,
       answer,
       doubt,
+      warnings: ["files"],
       details: [
         ...strays.map((label) => `The request does not name ${label}. It is another file, or it was changed.`),
         "A match proves which file the request named. It does not prove that anybody opened it, or that its name and type are true.",

@@ -10,7 +10,7 @@ import { type FileMatching, matchFiles, type ReportedFile } from "../report/file
 import { type CheckOptions, type Report, verdictOf } from "../report/report.js";
 import { explainProblem, type Explanation, WRONG_FILE } from "../report/wording.js";
 import { approvalOf, type VerifiedApproval } from "./approval.js";
-import { type Doubted, findingsOf } from "./findings.js";
+import { clockRemarks, type Doubted, findingsOf } from "./findings.js";
 import { changesText, partiesText, partyText, quoted } from "./names.js";
 import { readReceipt, type Refusal } from "./read.js";
 
@@ -50,9 +50,9 @@ const REASONS: Record<Refusal["problem"], string> = {
   "other-asker": "the outcome is not signed with the request's card",
   "other-decisions": "the outcome names other decisions",
   addressee: "somebody decided who was not asked",
-  late: "a decision is dated after the deadline",
-  edit: "an edit changes what was not editable",
-  outcome: "the outcome does not follow from the decisions and the deadline",
+  late: "an approval is dated after the deadline",
+  edit: "an edit is not a change that the request allows",
+  outcome: "the outcome does not follow from the decisions and the request's times",
   timestamp: "the server did not date these contents",
 };
 
@@ -160,8 +160,9 @@ export async function checkReceipt(file: Blob, options: CheckOptions): Promise<R
   const { receipt } = reading;
   const matching = await matchFiles([receipt.request.statement.payload.files], files, signal);
   const doubted = findingsOf(receipt, matching, expected !== undefined);
-  const findings = doubted.map(({ doubt: _, ...finding }) => finding);
-  const approval = approvalOf(receipt, findings);
+  const findings = doubted.map(({ doubt: _, warnings: __, ...finding }) => finding);
+  const warnings = doubted.flatMap(({ support, warnings }) => (support === "full" ? [] : warnings));
+  const approval = approvalOf(receipt, warnings);
   const verdict = verdictOf({ findings }, matching, expected !== undefined);
   const isApproved = approval.outcome === "approved" || approval.outcome === "edited";
   const trust =
@@ -173,7 +174,7 @@ export async function checkReceipt(file: Blob, options: CheckOptions): Promise<R
     headline: headlineOf(receipt, doubted),
     summary: `The request ended on ${timeText(approval.decidedAt)}, by the asker's clock. ${trust}`,
     ...common,
-    remarks: [],
+    remarks: clockRemarks(receipt),
     approval,
     quotations: quotationsOf(receipt, matching),
     messages: [],

@@ -3,11 +3,14 @@
  * checker of a receipt use `outcomeProblem` to test the asker's word.
  */
 import { canonicalBytes, canonicalJson } from "../content/canonical.js";
+import { disguisesIn } from "../content/disguised_text.js";
 import { encodeContent } from "../content/encode.js";
-import { compile } from "../content/schema.js";
+import { compile, isEqual } from "../content/schema.js";
 import type { DecisionPayload, Edit, OutcomePayload, RequestPayload } from "../content/statement.js";
 import type { JsonValue } from "../types.js";
 import type { Checked } from "./check.js";
+import { deadlineOf, timeOf } from "./times.js";
+import { requestDisguises } from "./warnings.js";
 
 type Request = Checked<RequestPayload>;
 type Decision = Checked<DecisionPayload>;
@@ -23,8 +26,8 @@ export interface Ended {
 /**
  * - `other-request`: the decision names another request.
  * - `addressee`: its signer was not asked.
- * - `late`: its own time is after the deadline.
- * - `edit`: it changes what is not editable.
+ * - `late`: it approves, and its own time is after the deadline. A rejection counts whatever its time.
+ * - `edit`: the request does not allow its edit.
  */
 export type DecisionProblem = "other-request" | "addressee" | "late" | "edit";
 
@@ -47,11 +50,12 @@ export const decisionBytesMax = ({ need }: RequestPayload): number => Math.floor
 export const inputAfter = ({ input }: RequestPayload, edit: Edit | null | undefined): JsonValue =>
   edit ? { ...(input as Edit), ...edit } : input;
 
-/** Says what is wrong with an edit; `undefined` if it fits the request's schemas. */
-export function editProblem({ editable }: RequestPayload, edit: Edit): string | undefined {
+/** Says why an edit makes a receipt invalid; `undefined` if each value is new, and fits its schema. */
+function editMismatch({ editable, input }: RequestPayload, edit: Edit): string | undefined {
   for (const [key, value] of Object.entries(edit)) {
     const path = `edit/${key}`;
     if (!Object.hasOwn(editable ?? {}, key)) return `${path} is not editable`;
+    if (isEqual((input as Edit)[key], value)) return `${path} is not changed`;
     try {
       const problem = compile(editable?.[key])(value, path);
       if (problem !== undefined) return problem;
@@ -63,14 +67,20 @@ export function editProblem({ editable }: RequestPayload, edit: Edit): string | 
   return undefined;
 }
 
-/** What the reader of a receipt can test. It compares only the keys of an edit, so that a checker needs no JSON Schema. */
+/** Says why the asker must not count an edit: it would make the receipt invalid, or add a warning to it. */
+export function editProblem(request: RequestPayload, edit: Edit): string | undefined {
+  const added = disguisesIn(edit).find((disguise) => !requestDisguises(request).includes(disguise));
+  return editMismatch(request, edit) ?? (added && `the edit has text that can mislead (${added})`);
+}
+
+/** Says why a decision makes a receipt invalid. */
 function mismatch({ hash, statement }: Request, decision: Decision): DecisionProblem | undefined {
-  const { to, expiresAt, editable } = statement.payload;
-  const { request, by, at, edit } = decision.statement.payload;
+  const { to, expiresAt } = statement.payload;
+  const { request, by, at, verdict, edit } = decision.statement.payload;
   if (request !== hash) return "other-request";
   if (!to.includes(by)) return "addressee";
-  if (at > expiresAt) return "late";
-  return Object.keys(edit ?? {}).every((key) => Object.hasOwn(editable ?? {}, key)) ? undefined : "edit";
+  if (verdict === "approve" && at > expiresAt) return "late";
+  return editMismatch(statement.payload, edit ?? {}) === undefined ? undefined : "edit";
 }
 
 /** A peer can sign values that `send` refuses, such as 2^60. The asker could then never post an outcome that names the decision. */
@@ -112,6 +122,15 @@ export function outcomeOf(
   return { outcome: counted[0]?.statement.payload.edit ? "edited" : "approved", decisions: counted.slice(0, need) };
 }
 
+/**
+ * Returns the time to sign in an outcome. The asker's clock can step back, but an outcome must not be older than its request, or than
+ * the card of a decision. The result is after the deadline only if `now` is.
+ */
+export function outcomeTime(request: Request, decisions: readonly Decision[], now: number): number {
+  const earliest = Math.max(timeOf(request), ...decisions.map(({ registered }) => Date.parse(registered)));
+  return Math.max(now, Math.min(earliest, deadlineOf(request)));
+}
+
 /** Says why an outcome is false; `undefined` if it follows from its decisions. */
 export function outcomeProblem({ request, decisions, outcome }: Ended): OutcomeProblem | undefined {
   const said = outcome.statement.payload;
@@ -120,6 +139,7 @@ export function outcomeProblem({ request, decisions, outcome }: Ended): OutcomeP
   if (said.decisions.join() !== decisions.map(({ hash }) => hash).join()) return "other-decisions";
   const problem = decisions.map((decision) => mismatch(request, decision)).find(Boolean);
   if (problem !== undefined) return problem;
+  if (said.at < request.statement.payload.at) return "outcome";
   const due =
     said.at > request.statement.payload.expiresAt
       ? { outcome: "expired", decisions: [] }

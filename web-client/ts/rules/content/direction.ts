@@ -82,7 +82,7 @@ function reorders(shape: string): boolean {
     .replaceAll("9~9", "9");
   const line = numbers.replace(/[LlRr]/g, (sign) => (isReversed ? "OoSs" : "SsOo").charAt("LlRr".indexOf(sign)));
   // An opposite mark at the start turns the whole line. Only a number with its unit survives that.
-  if (/^[^SOso]*o/.test(line) && /[OIn]|_$|9.*9|S[^Sso]*[so].*[S9]/.test(line)) return true;
+  if (/^[^SOso]*o/.test(line) && /[OIn]|_$|9.*9|^[^S]*S[^so]*[so].*[S9]/.test(line)) return true;
   const placed = `S${line.replaceAll("n", "S").replaceAll("I", "s9")}`;
   return REORDERS.some((pattern) => pattern.test(placed));
 }
@@ -98,7 +98,7 @@ function isMisplaced(shape: string): boolean {
 export function misdirects(text: string): boolean {
   if (!HAS_CONTROL.test(text)) return false;
   // The Arabic mark makes "12-34" two numbers. A reader of Hebrew does not expect that.
-  if (text.includes("\u061c") && /[\u05d0-\u05f4]/.test(text)) return true;
+  if (text.includes("\u061c") && /[\u05d0-\u05f4]/.test(text) && /\d[^\d .,]+\d/.test(text)) return true;
   const whole = shapeOfText(text).replace(DATE, "D");
   const isolated: string[] = [];
   let outer = whole;

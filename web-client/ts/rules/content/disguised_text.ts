@@ -7,7 +7,7 @@ import { beginsRightToLeft } from "./direction.js";
 import { safeFileName } from "./file_name.js";
 import { hasHidden } from "./hidden.js";
 
-/** A kind of misleading text. @inline */
+/** A kind of misleading text. */
 export type Disguise = "hidden-text" | "file-name" | "look-alike" | "swapped-numbers";
 
 /** Each text continues a sentence that ends in "has". */

@@ -74,12 +74,13 @@ class Approval:
 
     Attributes:
         outcome: Only `approved` and `edited` are approvals.
-        input: The data to act on. After an edit it has the new values.
+        input: The data to act on. After an edit it has the new values, which fit their schemas.
         requested_input: The data as the asker sent it.
         editable: A JSON Schema for each key of the input that the approver could change.
         note: The asker's reason for a withdrawal.
         decided_at: When the request ended, by the asker's clock.
         dated_at: The Registry's word that the receipt existed by then, or `None`.
+        warnings: The sorted names of the reasons to take care, such as `hidden-text`. See `docs/receipt-format.md`.
         receipt: The file to keep as evidence.
     """
 
@@ -99,6 +100,7 @@ class Approval:
     expires_at: datetime
     decided_at: datetime
     dated_at: datetime | None
+    warnings: tuple[str, ...]
     receipt: bytes = field(repr=False)
 
     def __bool__(self) -> NoReturn:

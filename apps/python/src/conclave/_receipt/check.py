@@ -9,6 +9,8 @@ from .._errors import ConclaveError, InvalidReceiptError
 from .approval import Approval, Decision, SignedFile
 from .form import ROTATION_BYTES, JsonObject, parse_claims, parse_receipt, parse_time
 from .key import Key
+from .schema import allows
+from .warnings import warnings_of
 
 _CARD_TYPE = "application/vnd.sharness.agent-card+jws"
 _STATEMENT_TYPE = "application/conclave-approval+jws"
@@ -44,6 +46,7 @@ def check_receipt(file: bytes | str, fingerprint: bytes) -> Approval:
     for decision in decisions:
         _check_decision(decision, request)
     _require(_follows(outcome, request, decisions), "outcome", "The outcome does not follow from the decisions.")
+    _require(outcome["at"] >= request["at"], "outcome", "The outcome is dated before its request.")
     _check_timestamp(receipt, registry_keys)
     return _approval_of(receipt, data)
 
@@ -69,6 +72,7 @@ def _approval_of(receipt: JsonObject, data: bytes) -> Approval:
         expires_at=parse_time(request["expiresAt"]),
         decided_at=parse_time(outcome["at"]),
         dated_at=parse_time(receipt["timestamp"]["time"]) if receipt["timestamp"] else None,
+        warnings=warnings_of(receipt),
         receipt=data,
     )
 
@@ -134,9 +138,12 @@ def _check_links(receipt: JsonObject) -> None:
 def _check_decision(decision: JsonObject, request: JsonObject) -> None:
     _require(decision["request"] == _hash(request), "other-request", "A decision is for another request.")
     _require(decision["by"] in request["to"], "addressee", "Somebody who was not asked has decided.")
-    _require(decision["at"] <= request["expiresAt"], "late", "A decision was made after the deadline.")
-    may_change = set(decision["edit"] or ()) <= set(request["editable"] or ())
-    _require(may_change, "edit", "A decision changes what is not editable.")
+    is_in_time = decision["verdict"] == "reject" or decision["at"] <= request["expiresAt"]
+    _require(is_in_time, "late", "An approval was made after the deadline.")
+    for key, value in (decision["edit"] or {}).items():
+        _require(key in (request["editable"] or ()), "edit", "A decision changes what is not editable.")
+        _require(canonical(value) != canonical(request["input"][key]), "edit", "An edit has the old value.")
+        _require(allows(request["editable"][key], value), "edit", "An edit does not fit its schema.")
 
 
 def _follows(outcome: JsonObject, request: JsonObject, decisions: list[JsonObject]) -> bool:
