@@ -5,6 +5,7 @@ info:
   license: { name: Apache-2.0, identifier: Apache-2.0 }
   description: |
     The calls that `routeApprovals` serves for one agent. The secret decides which agent; a call cannot name one.
+    A call reaches only the requests that came over HTTP, and none of the agent's own code.
 
     **Believe only the receipt.** Check it as `receipt-format.md` says, and compare its request with your own call.
 
@@ -47,7 +48,7 @@ paths:
         default: { $ref: "#/components/responses/Error" }
     get:
       operationId: listApprovals
-      summary: Lists the agent's approvals, oldest first
+      summary: Lists the caller's approvals, oldest first
       parameters:
         - { name: status, in: query, schema: { $ref: "#/components/schemas/Status" } }
         - { name: since, in: query, description: Asked at or after this time., schema: { $ref: "#/components/schemas/Time" } }
@@ -149,9 +150,9 @@ components:
         | 400 | `invalid-options`, `invalid-address`, `content-invalid`, `unknown-agent`, `blocked` |
         | 401 | `unauthenticated`: the secret is wrong or missing |
         | 403 | `permission-denied`: a browser or a user has called |
-        | 404 | `not-found`: no approval has this key |
+        | 404 | `not-found`: the caller has no approval with this key |
         | 405 | `unimplemented` |
-        | 409 | `idempotency-conflict`: the key was used for another request |
+        | 409 | `idempotency-conflict`: the key was used for another request, or by the agent's own code |
         | 413 | `too-large` |
         | 429 | `resource-exhausted`, which is retryable |
         | 503 | any other retryable code |

@@ -76,6 +76,11 @@ async function assertRefused(answered, status, code) {
 }
 
 const logOf = (agent) => stage.worker.call(agent, "log");
+const own = (agent, ...args) => stage.worker.call(agent, "own", ...args);
+const askOwn = (agent, key) => own(agent, "requestApproval", "user:nobody", { key, text: "Buy?" });
+const keysOf = ({ approvals }) => approvals.map(({ key }) => key);
+const handled = (agent, key) =>
+  eventually(`onApproval of ${key}`, async () => (await logOf(agent)).results.includes(key));
 
 describe("approvals over HTTP", { concurrency: true, timeout: 8 * SOON_MS }, () => {
   test("a request with a file is edited, and its receipt has what was sent", async () => {
@@ -112,7 +117,6 @@ describe("approvals over HTTP", { concurrency: true, timeout: 8 * SOON_MS }, () 
         registryKey,
         expect: { asker: "agent:desk", to: "user:nobody", key, outcome: key },
       });
-    const keysOf = ({ approvals }) => approvals.map(({ key }) => key);
     const first = await call("desk", "?limit=2");
     const second = await call("desk", `?${new URLSearchParams({ limit: 2, after: first.next })}`);
     assert.deepEqual([keysOf(first), keysOf(second), second.next], [["withdrawn", "open"], ["expired"], null]);
@@ -146,8 +150,43 @@ describe("approvals over HTTP", { concurrency: true, timeout: 8 * SOON_MS }, () 
     await assertRefused(call("shop", "/withdraw", { key: "refused" }), 404, "not-found");
   });
 
+  test("a caller cannot reach the object's own approval, even with an equal request", async () => {
+    await askOwn("mill", "own");
+    await call("mill", "", requestOf("caller's"));
+    await assertRefused(call("mill", "", requestOf("own", { state: "run" })), 409, "idempotency-conflict");
+    await assertRefused(call("mill", "/find?key=own&wait=50"), 404, "not-found");
+    await assertRefused(call("mill", "/withdraw", { key: "own" }), 404, "not-found");
+    for (const query of ["", "?status=open"]) assert.deepEqual(keysOf(await call("mill", query)), ["caller's"]);
+    assert.deepEqual(keysOf(await call("mill", "?limit=1")), [], "a page reads no more than its limit");
+    assert.equal(await own("mill", "findApproval", "own"), "open");
+  });
+
+  test("the object cannot reach a caller's approval, but can list its receipt for an auditor", async () => {
+    await call("farm", "", requestOf("caller's"));
+    await askOwn("farm", "own");
+    assert.equal(await askOwn("farm", "caller's"), "idempotency-conflict");
+    assert.equal(await own("farm", "withdrawApproval", "caller's"), "not-found");
+    for (const find of ["findApproval", "findOnEndpoint"]) assert.equal(await own("farm", find, "caller's"), undefined);
+    await call("farm", "/withdraw", { key: "caller's" });
+    assert.deepEqual(await stage.worker.call("farm", "receipts"), { own: null });
+    const all = await stage.worker.call("farm", "receipts", { includeHttp: true });
+    assert.deepEqual(Object.keys(all), ["caller's", "own"]);
+    assert.equal(JSON.parse(all["caller's"]).outcome.payload.outcome, "withdrawn");
+  });
+
+  test("a request that was stored without an owner still reaches both sides", async (t) => {
+    const { got, callback } = await receiver(t, (response) => response.end());
+    await stage.worker.call("attic", "callBack", callback);
+    await call("attic", "", requestOf("old", { state: "run" }));
+    await stage.worker.call("attic", "removeOwner", "old");
+    assert.equal(await own("attic", "withdrawApproval", "old"), "withdrawn");
+    await Promise.all([handled("attic", "old"), eventually("the callback", () => got.length > 0)]);
+    assert.equal((await call("attic", "", requestOf("old"))).status, "withdrawn");
+  });
+
   test("256 calls wait at most, while the agent sleeps and while the app's handler hangs", async () => {
-    for (const key of ["never handled", "awaited"]) await call("hall", "", requestOf(key));
+    await askOwn("hall", "never handled");
+    await call("hall", "", requestOf("awaited"));
     const wait = async () => {
       const answer = await call("hall", "/find?key=awaited&wait=50");
       return answer.status === "open" ? wait() : answer;
@@ -155,13 +194,13 @@ describe("approvals over HTTP", { concurrency: true, timeout: 8 * SOON_MS }, () 
     const waits = Array.from({ length: 257 }, wait);
     await assertRefused(Promise.race(waits), 429, "resource-exhausted");
     await eventually("its sleep", async () => (await logOf("hall")).isAsleep);
-    await call("hall", "/withdraw", { key: "never handled" });
-    await eventually("the handler", async () => (await logOf("hall")).results.length === 1);
+    await own("hall", "withdrawApproval", "never handled");
+    await handled("hall", "never handled");
     await call("hall", "/withdraw", { key: "awaited" });
     assert.equal((await Promise.all(waits)).filter(({ status }) => status === "withdrawn").length, 256);
   });
 
-  test("a callback that hangs delays no other, and its retry does not repeat onApproval", async (t) => {
+  test("a callback that hangs delays no other, and onApproval gets no result of a caller", async (t) => {
     const { got, callback } = await receiver(t, (response, _, count) => count > 1 && response.end());
     await stage.worker.call("bell", "callBack", callback);
     const one = await call("bell", "", requestOf("one", { state: "run 1" }));
@@ -179,7 +218,7 @@ describe("approvals over HTTP", { concurrency: true, timeout: 8 * SOON_MS }, () 
     const [hung, other] = got[0].key === "one" ? expected : expected.toReversed();
     assert.deepEqual(got, [hung, other, hung]);
     const { results, errors } = await logOf("bell");
-    assert.deepEqual(results.toSorted(), ["one", "silent", "two"]);
+    assert.deepEqual(results, []);
     assert.match(errors.join(), new RegExp(`callback for ${hung.key} will be tried again`));
   });
 
@@ -235,6 +274,7 @@ describe("approvals over HTTP, one test at a time", { timeout: 8 * SOON_MS }, ()
     await stage.worker.restart();
     await lost;
     await eventually("the second attempt", () => got.length === 2);
+    assert.equal(await askOwn("phoenix", "waited for"), "idempotency-conflict");
     assert.deepEqual(await call("phoenix", "", requestOf("waited for")), { id, key: "waited for", status: "open" });
   });
 });

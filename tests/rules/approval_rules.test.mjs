@@ -43,7 +43,7 @@ function storeOf(request, ...devices) {
     const recipient = recipientOf(request, by, device);
     return verdict ? withDecision(recipient, decisionOn(request, by, device, { verdict }), "") : recipient;
   });
-  return { asked: newAsked(request, []), recipients };
+  return { asked: newAsked(request, [], "app"), recipients };
 }
 
 const brief = ({ kind, recipients, conclusion, addressee, recipient, device, posts }) =>

@@ -55,7 +55,7 @@ class World {
     const need = 1 + this.draw(this.to.length);
     const editable = need === 1 ? { euros: { maximum: 9 } } : null;
     this.request = requestTo(this.to, { need, editable, expiresAt: 20_000 + this.draw(200_000) });
-    this.asked = asked.newAsked(this.request, []);
+    this.asked = asked.newAsked(this.request, [], "app");
   }
 
   pick(list) {

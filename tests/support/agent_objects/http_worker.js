@@ -1,6 +1,7 @@
 // @ts-nocheck
 // A Worker with `routeApprovals`. `tests/support/http_approvals.mjs` calls it. `POST /NAME/METHOD` calls a method of the object NAME.
 
+import { findApproval } from "@conclave/client/app";
 import { AgentObject, agentWithSecret, routeApprovals } from "@conclave/client/cloudflare";
 
 export class Agent extends AgentObject {
@@ -26,6 +27,31 @@ export class Agent extends AgentObject {
 
   callBack(callback) {
     this.ctx.storage.kv.put("callback", callback);
+  }
+
+  /** Calls a method as the object's own code does. Returns an error's code, or the status of the approval. */
+  own(method, ...args) {
+    return this[method](...args).then(
+      (found) => found?.outcome ?? found?.status,
+      (error) => error.code,
+    );
+  }
+
+  findOnEndpoint(key) {
+    return this.use((endpoint) => findApproval(endpoint, key));
+  }
+
+  /** Returns the listed keys, each with its receipt. */
+  async receipts(options) {
+    const receipts = {};
+    for await (const { key, result } of this.listApprovals(options))
+      receipts[key] = result ? await (await result.receipt()).text() : null;
+    return receipts;
+  }
+
+  /** Leaves a request as it was stored before requests had owners. */
+  async removeOwner(key) {
+    await this.use(({ values }) => values.update(`approvals/asked/${key}`, ({ owner, ...asked }) => asked));
   }
 
   log() {

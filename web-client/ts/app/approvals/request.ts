@@ -3,9 +3,11 @@
  *
  * They validate their arguments, and read or write `SentRequests`. The `Asker` does the rest in the background.
  * `endpoint.part(Asker)` creates it on first use, so each of these functions also resumes the open approvals after a restart.
+ *
+ * They act for the owner `app`, and so cannot reach a request that came over HTTP. The HTTP API calls their internal forms, such as `submitAs`.
  */
 import { type Endpoint, withDeadline } from "../../endpoint/index.js";
-import { type Asked, idsOf, INDEX } from "../../rules/approvals/asked.js";
+import { type Asked, idsOf, INDEX, type Owner } from "../../rules/approvals/asked.js";
 import { withdrawal } from "../../rules/approvals/planner.js";
 import { deadlineOf, END_OF_TIME, sortable } from "../../rules/approvals/times.js";
 import { OUTCOMES, type Party } from "../../rules/content/statement.js";
@@ -86,12 +88,22 @@ export async function requestApproval(
  *
  * @throws the errors of {@link requestApproval}.
  */
-export async function submitApproval(
+export function submitApproval(
   endpoint: Endpoint,
   to: Party | readonly Party[],
   options: ApprovalOptions,
 ): Promise<ApprovalResult | undefined> {
-  const [terms, sentRequests] = [new Terms(endpoint, to, options), endpoint.part(SentRequests)];
+  return submitAs(endpoint, "app", to, options);
+}
+
+/** @internal */
+export async function submitAs(
+  endpoint: Endpoint,
+  owner: Owner,
+  to: unknown,
+  options: ApprovalOptions,
+): Promise<ApprovalResult | undefined> {
+  const [terms, sentRequests] = [new Terms(endpoint, owner, to, options), endpoint.part(SentRequests)];
   const { signal } = options;
   signal?.throwIfAborted();
   endpoint.log.debug("approval requested", { key: terms.key, to: terms.to.join() });
@@ -120,16 +132,26 @@ export async function submitApproval(
  *
  * @throws {@link client!ConclaveError ConclaveError} `not-found` if no approval has this key.
  */
-export async function withdrawApproval(
+export function withdrawApproval(
   endpoint: Endpoint,
   key: string,
   options: WithdrawOptions = {},
+): Promise<ApprovalResult> {
+  return withdrawAs(endpoint, "app", key, options);
+}
+
+/** @internal */
+export async function withdrawAs(
+  endpoint: Endpoint,
+  owner: Owner,
+  key: string,
+  options: WithdrawOptions,
 ): Promise<ApprovalResult> {
   checkWithdraw(options);
   const { note = "" } = options;
   if (typeof note !== "string" || note.length > NOTE_LENGTH_MAX)
     throw invalidOptions(`\`note\` is a text of at most ${NOTE_LENGTH_MAX} characters`);
-  const found = await endpoint.part(SentRequests).getWhenCreated(parseKey(key));
+  const found = await endpoint.part(SentRequests).getWhenCreated(owner, parseKey(key));
   if (found.ending === undefined) {
     const conclusion = withdrawal(found.request, endpoint.now());
     await storeOutcome(endpoint, found, conclusion, (conclusion.outcome === "withdrawn" && note) || null);
@@ -143,9 +165,18 @@ export async function withdrawApproval(
  *
  * @throws {@link client!ConclaveError ConclaveError} for an invalid key, or if the endpoint is closed.
  */
-export async function findApproval(endpoint: Endpoint, key: string): Promise<AskedApproval | undefined> {
+export function findApproval(endpoint: Endpoint, key: string): Promise<AskedApproval | undefined> {
+  return findAs(endpoint, ["app"], key);
+}
+
+/** @internal */
+export async function findAs(
+  endpoint: Endpoint,
+  owners: readonly Owner[],
+  key: string,
+): Promise<AskedApproval | undefined> {
   endpoint.part(Asker);
-  const asked = await endpoint.part(SentRequests).find(parseKey(key));
+  const asked = await endpoint.part(SentRequests).findOwned(owners, parseKey(key));
   return asked && askedApprovalOf(endpoint, await expiredIfDue(endpoint, asked));
 }
 
@@ -164,19 +195,21 @@ export async function* listApprovals(
   endpoint: Endpoint,
   options: ListApprovalsOptions = {},
 ): AsyncIterableIterator<AskedApproval> {
-  for await (const [, approval] of listFrom(endpoint, options)) yield approval;
+  for await (const [, approval] of listAs(endpoint, ["app"], options)) if (approval) yield approval;
 }
 
 /**
  * Like {@link listApprovals}, with each approval's pagination cursor. Pass one as `after` to continue there.
+ * An approval of another owner or status comes as `undefined`, so that the caller can limit how many are read.
  *
  * @internal
  */
-export async function* listFrom(
+export async function* listAs(
   endpoint: Endpoint,
+  owners: readonly Owner[],
   options: ListApprovalsOptions,
   after?: string,
-): AsyncIterableIterator<[cursor: string, approval: AskedApproval]> {
+): AsyncIterableIterator<[cursor: string, approval: AskedApproval | undefined]> {
   checkList(options);
   const since = parseTime("since", options.since ?? 0);
   const until = options.until === undefined ? END_OF_TIME : parseTime("until", options.until);
@@ -187,8 +220,8 @@ export async function* listFrom(
   const index = status === "open" ? INDEX.open : INDEX.all;
   for await (const entry of endpoint.part(SentRequests).scan(index, after ?? sortable(since))) {
     if (timeIn(entry) >= until) return;
-    const approval = await findApproval(endpoint, entry.target);
-    if (approval !== undefined && approval.status === (status ?? approval.status)) yield [entry.sortKey, approval];
+    const approval = await findAs(endpoint, owners, entry.target);
+    yield [entry.sortKey, status === undefined || approval?.status === status ? approval : undefined];
   }
 }
 

@@ -7,12 +7,14 @@
 import type { Endpoint } from "../../endpoint/index.js";
 import {
   type Asked,
+  belongsTo,
   INDEX,
   indexesOfAsked,
   indexesOfRecipient,
   isOpenAt,
   type Recipient,
   OPEN_MAX,
+  type Owner,
 } from "../../rules/approvals/asked.js";
 import type { Stored } from "../../rules/approvals/planner.js";
 import { sortable } from "../../rules/approvals/times.js";
@@ -63,6 +65,12 @@ export class SentRequests {
     return this.#asked.find(key);
   }
 
+  /** Like `find`, but only for an approval that belongs to one of `owners`. */
+  async findOwned(owners: readonly Owner[], key: string): Promise<Asked | undefined> {
+    const asked = await this.find(key);
+    return asked && owners.some((owner) => belongsTo(asked, owner)) ? asked : undefined;
+  }
+
   /** @throws `not-found` */
   async get(key: string): Promise<Asked> {
     return present(await this.find(key));
@@ -110,10 +118,10 @@ export class SentRequests {
     throw new ConclaveError("resource-exhausted", message, { retryable: true });
   }
 
-  /** Like `get`, but first waits for the calls of `findOrCreate` that have begun with this key. */
-  async getWhenCreated(key: string): Promise<Asked> {
+  /** Like `get` for an approval of `owner`, but first waits for the calls of `findOrCreate` that have begun with this key. */
+  async getWhenCreated(owner: Owner, key: string): Promise<Asked> {
     await this.#creations.drained([key]);
-    return this.get(key);
+    return present(await this.findOwned([owner], key));
   }
 
   /** @throws `not-found` */
@@ -164,6 +172,6 @@ export class SentRequests {
 }
 
 function present(asked: Asked | undefined): Asked {
-  if (asked === undefined) throw new ConclaveError("not-found", "this agent has asked for no approval with this key");
+  if (asked === undefined) throw new ConclaveError("not-found", "you have asked for no approval with this key");
   return asked;
 }

@@ -3,7 +3,7 @@
  * them with the request that is already stored under the same idempotency key.
  */
 import type { Endpoint } from "../../endpoint/index.js";
-import { type Asked, newAsked } from "../../rules/approvals/asked.js";
+import { type Asked, belongsTo, newAsked, type Owner } from "../../rules/approvals/asked.js";
 import { approvalContent, partOf } from "../../rules/approvals/format.js";
 import { isTime } from "../../rules/content/read.js";
 import { type AnswerSchema, compile, isEqual, isObject } from "../../rules/content/schema.js";
@@ -99,6 +99,7 @@ export class Terms {
   readonly key: string;
   readonly to: readonly Party[];
   readonly #endpoint: Endpoint;
+  readonly #owner: Owner;
   readonly #need: number;
   readonly #editable: ApprovalOptions["editable"] | null;
   readonly #subject: Subject;
@@ -106,9 +107,10 @@ export class Terms {
   readonly #expiresAt: number;
 
   /** @throws `invalid-address`, `invalid-options` or `content-invalid`. */
-  constructor(endpoint: Endpoint, to: unknown, options: ApprovalOptions) {
+  constructor(endpoint: Endpoint, owner: Owner, to: unknown, options: ApprovalOptions) {
     checkOptions(options);
     this.#endpoint = endpoint;
+    this.#owner = owner;
     this.key = parseKey(options?.key);
     this.to = parseAddressees(to, endpoint.user ?? endpoint.address);
     const { need = 1, expiresAt = Date.now() + OPEN_MS_DEFAULT } = options;
@@ -158,11 +160,15 @@ export class Terms {
       salt: toBase64url(crypto.getRandomValues(new Uint8Array(SALT_BYTES))),
     });
     requireFits(approvalContent([request.statement], files, { at, after: null }));
-    return newAsked(request, files);
+    return newAsked(request, files, this.#owner);
   }
 
   /** @throws `idempotency-conflict` if a stored request differs in anything but its deadline. */
-  async requireSame({ request, files }: Asked): Promise<void> {
+  async requireSame(asked: Asked): Promise<void> {
+    // First, because the other errors would let a caller guess the terms of a request that it may not read.
+    if (!belongsTo(asked, this.#owner))
+      throw conflict(asked.owner === "http" ? "a request that came over HTTP" : "a request of the agent's own code");
+    const { request, files } = asked;
     const { to, need, editable, text, input } = request.statement.payload;
     if (!isEqual(to, this.to)) throw conflict("other addressees");
     if (need !== this.#need) throw conflict("another `need`");

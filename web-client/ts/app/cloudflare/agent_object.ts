@@ -10,14 +10,16 @@ import { DurableObject } from "cloudflare:workers";
 import { errorFields, type Fields } from "../../rules/log/line.js";
 import {
   findApproval,
+  findAs,
   type ListApprovalsOptions,
-  listFrom,
+  listAs,
   submitApproval,
   withdrawApproval,
   type WithdrawOptions,
 } from "../approvals/request.js";
 import type { ApprovalResult, AskedApproval } from "../approvals/result.js";
 import type { ApprovalOptions } from "../approvals/terms.js";
+import type { Owner } from "../../rules/approvals/asked.js";
 import type { Party } from "../../rules/content/statement.js";
 import wasm from "../../conclave_web_client_bg.wasm";
 import {
@@ -54,6 +56,8 @@ const POLL_MS = 10_000;
 
 /** The page size of `listApprovals`. The agent may close between two pages. */
 const LIST_PAGE = 32;
+
+const ALL_OWNERS: readonly Owner[] = ["app", "http"];
 
 /** Stored at the first opening. */
 interface Identity {
@@ -137,8 +141,8 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
   protected onMessage?(message: Message, context: MessageContext): Reply | Promise<Reply>;
 
   /**
-   * Handles the result of every approval, also of one that was withdrawn or has expired. Returns a reply for the devices that were
-   * asked, if there is one.
+   * Handles the result of every approval that this object's code has asked for, also of one that was withdrawn or has expired. It gets
+   * none of {@link routeApprovals}. Returns a reply for the devices that were asked, if there is one.
    *
    * A result comes again, with `wasStored`, if this method throws or the object is reset in it. So act only once for each `key`.
    */
@@ -205,14 +209,22 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
     return found && { ...found, result: found.result && this.#withReopeningReceipt(found.result) };
   }
 
-  /** Like `listApprovals` of `@conclave/client/app`. The agent may sleep while your loop does other work. */
-  protected async *listApprovals(options: ListApprovalsOptions = {}): AsyncIterableIterator<AskedApproval> {
+  /**
+   * Like `listApprovals` of `@conclave/client/app`. The agent may sleep while your loop does other work.
+   *
+   * `includeHttp` adds the requests of {@link routeApprovals}, for an auditor. Do not act on those: their caller has chosen the input
+   * and the approvers.
+   */
+  protected async *listApprovals(
+    options: ListApprovalsOptions & { readonly includeHttp?: boolean | undefined } = {},
+  ): AsyncIterableIterator<AskedApproval> {
+    const { includeHttp, ...filter } = options;
     for (let after: string | undefined; ; ) {
       const page: AskedApproval[] = [];
       await this.use(async (endpoint) => {
-        for await (const [cursor, approval] of listFrom(endpoint, options, after)) {
+        for await (const [cursor, approval] of listAs(endpoint, includeHttp ? ALL_OWNERS : ["app"], filter, after)) {
           after = cursor;
-          if (page.push(approval) === LIST_PAGE) break;
+          if (approval && page.push(approval) === LIST_PAGE) break;
         }
       });
       for (const found of page) yield { ...found, result: found.result && this.#withReopeningReceipt(found.result) };
@@ -222,7 +234,7 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
 
   /** Makes `receipt` open the agent again, because the result's endpoint may have closed by then. */
   #withReopeningReceipt(result: ApprovalResult): ApprovalResult {
-    const again = (endpoint: Endpoint) => findApproval(endpoint, result.key);
+    const again = (endpoint: Endpoint) => findAs(endpoint, ALL_OWNERS, result.key);
     return {
       ...result,
       receipt: () => this.use(async (endpoint) => ((await again(endpoint))?.result ?? result).receipt()),
@@ -283,10 +295,8 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
   #wake(): AwakeAgent {
     const agent = new AwakeAgent(() => this.#open(), this.#schedule, this.ctx.storage, {
       onMessage: (message, context) => this.onMessage?.(message, context),
-      onApproval: (result) => {
-        this.#http.ended(result.key);
-        return this.onApproval?.(result);
-      },
+      onApproval: (result) => this.onApproval?.(result),
+      onHttpResult: (key) => this.#http.ended(key),
       onError: this.#report,
     });
     // This runs before anybody who waits for `closed`, and frees the wasm instance.

@@ -2,7 +2,7 @@
  * A durable retry queue for outgoing webhooks. Each tells a caller of the HTTP API that its approval has ended. Start at `sendDue`.
  *
  * Delivery is at least once, with exponential backoff. The queue has its own table in the Durable Object's storage, so a failing
- * callback delays no result and does not repeat the app's `onApproval`.
+ * callback delays no result.
  */
 import type { ObjectStorage } from "../../endpoint/index.js";
 import { describeError } from "../../rules/util/foreign_error.js";

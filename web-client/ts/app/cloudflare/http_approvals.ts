@@ -6,14 +6,13 @@
  * the bytes of bodies in memory. Decision 0075 gives the reasons.
  */
 import type { Endpoint, ObjectStorage } from "../../endpoint/index.js";
-import type { Party } from "../../rules/content/statement.js";
 import { ConclaveError, invalidOptions } from "../../rules/errors.js";
 import { Bulkhead } from "../../rules/http/bulkhead.js";
 import { type Answer, failure } from "../../rules/http/answer.js";
 import { parseAsking, type Parts, partsOf, parseWithdrawal } from "../../rules/http/body.js";
 import { type BodyLabel, type Call, type ListCall, tooLarge } from "../../rules/http/call.js";
 import { SentRequests } from "../approvals/sent_requests.js";
-import { findApproval, listFrom, submitApproval, withdrawApproval } from "../approvals/request.js";
+import { findAs, listAs, submitAs, withdrawAs } from "../approvals/request.js";
 import type { ApprovalResult } from "../approvals/result.js";
 import type { ApprovalOptions } from "../approvals/terms.js";
 import { type CallbackHandlers, Callbacks } from "./callbacks.js";
@@ -68,7 +67,7 @@ export class HttpApprovals {
     );
   }
 
-  /** Call it when a result is dispatched to the app. That happens at least once, also across resets. */
+  /** Call it when the result of a caller's request is dispatched. That happens at least once, also across resets. */
   ended(key: string): void {
     this.#longPolls.ended(key);
     this.callbacks.ended(key);
@@ -109,7 +108,7 @@ export class HttpApprovals {
     const options = given as unknown as ApprovalOptions;
     const { key } = options;
     return this.#host.use(async (endpoint) => {
-      const result = await submitApproval(endpoint, to as Party, options);
+      const result = await submitAs(endpoint, "http", to, options);
       // Only now, so that a refused call cannot replace the `state` of the request that has its key.
       if (result === undefined && state !== undefined) {
         const sentRequests = endpoint.part(SentRequests);
@@ -123,13 +122,13 @@ export class HttpApprovals {
 
   #withdraw(parts: Parts): Promise<View> {
     const { key, ...options } = parseWithdrawal(parts);
-    return this.#host.use(async (endpoint) => endedView(await withdrawApproval(endpoint, key as string, options)));
+    return this.#host.use(async (endpoint) => endedView(await withdrawAs(endpoint, "http", key as string, options)));
   }
 
   #view(key: string): Promise<View> {
     return this.#host.use(async (endpoint) => {
-      const found = await findApproval(endpoint, key);
-      if (found === undefined) throw new ConclaveError("not-found", "no approval has this key");
+      const found = await findAs(endpoint, ["http"], key);
+      if (found === undefined) throw new ConclaveError("not-found", "you have asked for no approval with this key");
       return found.result ? endedView(found.result) : { id: found.id, key, status: "open" };
     });
   }
@@ -140,13 +139,15 @@ async function endedView(result: ApprovalResult): Promise<View> {
   return { id, key, status: outcome, receipt: await (await result.receipt()).text() };
 }
 
-/** Reads at most `limit` approvals, also if few of them have the status. Only `open` has an index. */
+/** Reads at most `limit` approvals, also if few of them are the caller's and have the status. Only `open` has an index. */
 async function pageOf(endpoint: Endpoint, { status: wanted, since, until, limit, after }: ListCall): Promise<object> {
   const approvals = [];
   let left = limit;
-  const options = { since, until, status: wanted === "open" ? wanted : undefined };
-  for await (const [cursor, { id, key, status, to, text, askedAt, expiresAt }] of listFrom(endpoint, options, after)) {
-    if (status === (wanted ?? status)) approvals.push({ id, key, status, to, text, askedAt, expiresAt });
+  for await (const [cursor, found] of listAs(endpoint, ["http"], { since, until, status: wanted }, after)) {
+    if (found !== undefined) {
+      const { id, key, status, to, text, askedAt, expiresAt } = found;
+      approvals.push({ id, key, status, to, text, askedAt, expiresAt });
+    }
     if ((left -= 1) === 0) return { approvals, next: cursor };
   }
   return { approvals, next: null };

@@ -1,12 +1,12 @@
 /**
- * Delivers the results of ended approvals to an `AgentObject`'s `onApproval`, at least once, and posts the handler's reply. Start at
- * `handleAll`.
+ * Delivers the results of ended approvals to their owners, at least once: to the HTTP API, or to an `AgentObject`'s `onApproval`,
+ * whose reply it posts. Start at `handleAll`.
  *
  * The index `handOver` is a durable queue of the undelivered results, sorted by due time. Addressees are served round robin. The
  * retry is scheduled before the handler runs and removed after it has succeeded, so a crash loses no result.
  */
 import type { Endpoint } from "../../endpoint/index.js";
-import { type Asked, idsOf, handingOver, INDEX, OPEN_MAX, partyAt } from "../../rules/approvals/asked.js";
+import { type Asked, belongsTo, idsOf, handingOver, INDEX, OPEN_MAX, partyAt } from "../../rules/approvals/asked.js";
 import { withContext } from "../../rules/content/context.js";
 import type { Fields } from "../../rules/log/line.js";
 import { RoundRobin } from "../../rules/object/round_robin.js";
@@ -30,6 +30,8 @@ const DUE_MAX = 2 * OPEN_MAX;
 
 export interface ApprovalHandlers {
   onApproval(result: ApprovalResult): Reply | Promise<Reply>;
+  /** Called in place of `onApproval` for a request that came over HTTP. */
+  onHttpResult(key: string): void;
   /** `ids` say in the log what has failed. */
   onError(error: unknown, ids?: Fields): void;
 }
@@ -52,7 +54,7 @@ export class ResultDispatcher {
     endpoint.part(Asker).onFailure = (error) => handlers.onError(error);
   }
 
-  /** Hands the results that are due to the app, one at a time. */
+  /** Hands the results that are due to their owners, one at a time. */
   async handleAll(): Promise<void> {
     // If the store fails, a result stays due. Skipping it prevents a busy loop.
     const failed = new Set<string>();
@@ -90,9 +92,15 @@ export class ResultDispatcher {
   }
 
   async #handle(key: string): Promise<void> {
-    const endpoint = this.#endpoint;
     // Tells the approvers' devices how the approval has ended, so that they learn it before the handler's reply.
-    const { asked } = await endpoint.part(Asker).reconcile(key);
+    const { asked } = await this.#endpoint.part(Asker).reconcile(key);
+    if (belongsTo(asked, "http")) this.#handlers.onHttpResult(key);
+    if (belongsTo(asked, "app")) await this.#callApp(key, asked);
+    await this.#sentRequests.change(key, (stored) => ({ ...stored, handOver: undefined }));
+  }
+
+  async #callApp(key: string, asked: Asked): Promise<void> {
+    const endpoint = this.#endpoint;
     const result = resultOf(endpoint, asked, asked.handOver?.attempts !== 0) as ApprovalResult;
     const reply = await this.#runExclusive(async () => {
       await this.#sentRequests.change(key, (stored) => handingOver(stored, endpoint.now()));
@@ -100,7 +108,6 @@ export class ResultDispatcher {
       return withTimeout("onApproval", () => this.#handlers.onApproval(result));
     });
     if (reply !== undefined) await this.#reply(asked, reply);
-    await this.#sentRequests.change(key, (stored) => ({ ...stored, handOver: undefined }));
     endpoint.log.debug("onApproval finished", idsOf(asked));
   }
 

@@ -33,7 +33,8 @@ interface Agents {
  * Lets programs in any language ask for approvals through an {@link AgentObject}, under `/conclave/approvals`. `agents` is the
  * binding of its class. Resolves with `null` for every other request, and has then not read its body.
  *
- * A caller can ask, withdraw and read as its agent, but cannot approve. {@link AgentObject.onApproval} gets these results too.
+ * A caller asks as its agent, and cannot approve. It can read and withdraw only the requests that came over HTTP, and
+ * {@link AgentObject.onApproval} does not get their results. All callers of one agent count as one: to keep two programs apart, give each an agent.
  *
  * @example
  * ```ts

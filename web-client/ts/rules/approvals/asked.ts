@@ -32,15 +32,20 @@ export interface Due {
   readonly attempts: number;
 }
 
+/** Who has made a request: the agent's own code, or a caller of `routeApprovals` (decision 0075). */
+export type Owner = "app" | "http";
+
 /** One approval. It is never deleted, because its key must stay used. */
 export interface Asked {
   readonly request: Checked<RequestPayload>;
   /** The request's files, with their addresses and keys. */
   readonly files: readonly FilePart[];
+  /** Absent if an earlier release has stored the request. */
+  readonly owner?: Owner;
   readonly ending?: Ending;
   /** The next scheduled pass. Absent once every device has the outcome. */
   readonly pass?: Due | undefined;
-  /** Present from the end until an `AgentObject` has handed the result to its app. */
+  /** Present from the end until an `AgentObject` has handed the result to its owner. */
   readonly handOver?: Due | undefined;
 }
 
@@ -62,11 +67,15 @@ export interface Recipient {
 /** The fields by which the log names an approval. Its devices know it only as `approval`. */
 export const idsOf = ({ request }: Asked) => ({ key: request.statement.payload.key, approval: request.hash });
 
-export const newAsked = (request: Checked<RequestPayload>, files: readonly FilePart[]): Asked => ({
+export const newAsked = (request: Checked<RequestPayload>, files: readonly FilePart[], owner: Owner): Asked => ({
   request,
   files,
+  owner,
   pass: { at: 0, attempts: 0 },
 });
+
+/** Whether `owner` may repeat, read and withdraw a request, and gets its result. Either side may be waiting for one without an owner. */
+export const belongsTo = (asked: Asked, owner: Owner): boolean => asked.owner === undefined || asked.owner === owner;
 
 /** The first ending stays for ever. */
 export function withEnding(asked: Asked, ending: Ending): Asked {
