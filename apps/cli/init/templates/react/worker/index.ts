@@ -39,6 +39,5 @@ async function routeOrders(request: Request, env: Env): Promise<Response> {
   if (request.method === "DELETE") return answer((await shop.cancel(login.user, id)) ? 204 : 404);
   if (request.method !== "POST") return answer(405);
   if (!(await env.OrderRate.limit({ key: login.user })).success) return answer(429);
-  await shop.order(login.user, id);
-  return answer(202);
+  return answer((await shop.order(login.user, id)) ? 202 : 409);
 }

@@ -1,12 +1,32 @@
 // The agent. It lives in a Durable Object, and sleeps while it waits for a decision.
 
+import { ConclaveError } from "@conclave/client";
 import type { ApprovalResult } from "@conclave/client/app";
 import { AgentObject } from "@conclave/client/cloudflare";
 import { makePdf } from "./pdf.ts";
 
 export class Shop extends AgentObject<Env> {
-  /** Asks a user to approve a purchase. A second call with the same `orderId` asks nothing new. */
-  async order(user: string, orderId: string): Promise<void> {
+  /** Starts a user's purchase. A second call with the same `orderId` asks nothing new. Returns false if that id is taken. */
+  async order(user: string, orderId: string): Promise<boolean> {
+    const isNew = !(await this.findApproval(orderId)) && this.#buyerOf(orderId) === undefined;
+    // Before the request, so that a crash cannot leave an order without its buyer.
+    if (isNew) this.ctx.storage.kv.put(`buyer/${orderId}`, user);
+    if (this.#buyerOf(orderId) !== user) return false;
+    try {
+      await this.#ask(user, orderId);
+      return true;
+    } catch (error) {
+      // For example, a program has used this key over HTTP.
+      if (!(error instanceof ConclaveError) || error.code !== "idempotency-conflict") throw error;
+      return false;
+    }
+  }
+
+  #buyerOf(orderId: string): string | undefined {
+    return this.ctx.storage.kv.get(`buyer/${orderId}`);
+  }
+
+  async #ask(user: string, orderId: string): Promise<void> {
     const quote = makePdf(["Quote from Oak & Iron", "Office chairs: 410 EUR each", `Order ${orderId}`]);
     // To ask a team, pass a list such as ["user:ann@example.org", "user:ben@example.org"]. With `need: 2` in place
     // of `editable`, two of them must approve. If you change `input`, change `onApproval` too.
@@ -19,26 +39,23 @@ export class Shop extends AgentObject<Env> {
     });
   }
 
-  /** Withdraws the request, unless it has already ended. Returns false if this user has no such order. */
+  /** Withdraws the request if it is still open. Returns false unless this user has started the order. */
   async cancel(user: string, orderId: string): Promise<boolean> {
-    if (!(await this.findApproval(orderId))?.to.includes(`user:${user}`)) return false;
+    if (this.#buyerOf(orderId) !== user || !(await this.findApproval(orderId))) return false;
     await this.withdrawApproval(orderId, { note: "The order was cancelled." });
     return true;
   }
 
-  /** Runs when the request has ended, even days later. `input` has the person's edit. */
+  /** Runs when an order's request has ended, even days later. `input` has the person's edit. */
   protected onApproval({ key, outcome, input }: ApprovalResult) {
-    const { supplier, quantity } = (input ?? {}) as { supplier?: string; quantity: number };
-    // Requests that programs make over HTTP end here too, and those programs act by themselves. So this line must
-    // recognise the `input` of `order`. Otherwise an approved order does nothing.
-    if (supplier !== "Oak & Iron") return undefined;
+    const { quantity } = input as { quantity: number };
     if (outcome !== "approved" && outcome !== "edited") return "I have ordered nothing.";
     // After a crash this runs again. Give your supplier `key` as its idempotency key, so that it delivers once.
     this.ctx.storage.kv.put(`order/${key}`, { quantity });
     return `Thank you. I have ordered the chairs: ${quantity} for ${quantity * 410} EUR.`;
   }
 
-  /** Where a program that has asked over HTTP hears that its request has ended. */
+  /** Where a program that has asked over HTTP hears that its request has ended. `onApproval` does not run for it. */
   protected approvalCallback() {
     return { url: this.env.APPROVALS_CALLBACK, secret: this.env.APPROVALS_SECRET };
   }
