@@ -98,13 +98,16 @@ const SCRIPTS = {
     },
     "class Desk": async (code) => {
       const call = await stage.startObject("till", `${code}; const [Sample, pay] = [Desk, note];`);
-      await call("refund", "7", 80);
+      await call("refund", "user:kim", "7", 80);
       await approve("user:ann", "agent:till", { edit: { euros: 50 } });
       await hasText(await stage.partner("user:ann"), "agent:till", "I have refunded 50 EUR.");
-      assert.deepEqual(await call("notes"), [[50, { idempotencyKey: "7" }]]);
-      await call("refund", "8", 400);
-      assert.equal(await call("cancel", "8"), "withdrawn");
-      assert.deepEqual(Object.keys(await call("receipts", 0, Date.now() + 60_000)), ["7", "8"]);
+      assert.deepEqual(await call("notes"), [[50, { idempotencyKey: "user:kim/7" }]]);
+      await call("refund", "user:ann", "8", 400);
+      await assert.rejects(call("cancel", "user:ben", "8"));
+      assert.equal(await call("cancel", "user:ann", "8"), "withdrawn");
+      const receipts = await call("receipts", 0, Date.now() + 60_000);
+      assert.deepEqual(Object.keys(receipts), ["user:kim/7", "user:ann/8"]);
+      assert.deepEqual(JSON.parse(receipts["user:ann/8"]).request.payload.to, ["user:ben", "user:cem"]);
     },
     "function Approvals": ["browser/shown_code", "the README's and the guide's lists show a request, and approve it"],
     "list.next()": async (code, { endpoint: desk }) => {

@@ -156,6 +156,16 @@ describe("the refund desk within its hour", () => {
       assert.deepEqual(await desk.call("aud", "GET", `receipts/${other}`), {});
     assert.equal(await desk.call("kim", "GET", `receipts/${month}`), 400);
   });
+
+  test("Ann is not asked about her own refund, however she spells her address", async () => {
+    for (const [order, name] of ["ann", "ANN", "ann+shop"].entries()) {
+      await desk.call(name, "PUT", `refunds/${order}?euros=80`);
+      const { to } = await desk.shown("ben", `${mailOf("ann")}/${order}`);
+      assert.deepEqual(to, ["user:ben@example.org", "user:cem@example.org"]);
+    }
+    for (const name of ["%61nn", '"ann"', "ann "])
+      assert.equal(await desk.call(name, "PUT", "refunds/9?euros=80"), 401);
+  });
 });
 
 describe("the refund desk after its hour", () => {
@@ -168,6 +178,13 @@ describe("the refund desk after its hour", () => {
     await (await desk.shown("mia", key)).approve();
     await assertPaid(desk, key, 400);
     assert.equal(await desk.refund(5, 400), "expired");
+  });
+
+  test("the manager's own refund goes to her deputy, and she can cancel it", async () => {
+    const key = `${mailOf("mia")}/7/manager`;
+    await desk.call("mia", "PUT", "refunds/7?euros=80");
+    assert.deepEqual((await desk.shown("max", key)).to, ["user:max@example.org"]);
+    assert.equal(await desk.call("mia", "DELETE", "refunds/7"), "withdrawn");
   });
 
   test("a customer can cancel a refund that the manager has", async () => {

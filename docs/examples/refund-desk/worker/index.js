@@ -5,13 +5,24 @@ import { routeConclave } from "conclave/worker";
 export { ConclaveEntrypoint, ConclaveRegistry, ConclaveSequencer, ConclaveShard } from "conclave/worker";
 
 const TEAM = ["user:ann@example.org", "user:ben@example.org", "user:cem@example.org"];
-const [MANAGER, AUDITOR] = ["user:mia@example.org", "user:aud@example.org"];
+const [MANAGER, DEPUTY, AUDITOR] = ["user:mia@example.org", "user:max@example.org", "user:aud@example.org"];
 const STATUS_OF_ERROR = { "not-found": 404, "idempotency-conflict": 409 };
 const forManager = ({ key, text, input }) => ({ key: `${key}/manager`, text, input });
 
+// Nobody is asked about their own refund.
+const customerOf = (key) => `user:${key.split("/")[0]}`;
+const teamFor = (key) => TEAM.filter((user) => user !== customerOf(key));
+const managerFor = (key) => (customerOf(key) === MANAGER ? DEPUTY : MANAGER);
+
+/** A person must have one id, or Ann could ask as `Ann+shop@…` and approve as `ann@…`. An id has no slash. */
+function idOf(address = "") {
+  const [, name, domain] = /^([\w.-]+)(?:\+[\w.+-]*)?(@[\w.-]*\w)$/.exec(address) ?? [];
+  return name && `${name}${domain}`.toLowerCase();
+}
+
 // STAND-INS: the login believes any address, and mails and payments go to the log. No deploy uploads .dev.vars.
 if (env.STAND_IN_LOGIN !== "local") throw new Error("Replace the login, or put STAND_IN_LOGIN=local into .dev.vars.");
-const userOf = (request) => request.headers.get("cookie")?.match(/(?:^|; )user=([^;]+)/)?.[1];
+const userOf = (request) => idOf(request.headers.get("cookie")?.match(/(?:^|; )user=([^;]+)/)?.[1]);
 const sendMail = async (to, text, link) => console.log(`Mail to ${to}: ${text} ${link}`);
 const pay = async (euros, idempotencyKey) => console.log(`Paid ${euros} EUR for ${idempotencyKey}`);
 
@@ -19,14 +30,14 @@ export class Desk extends AgentObject {
   refund(key, euros) {
     const rule = euros < 100 ? { editable: { euros: { type: "number", minimum: 0.01, maximum: euros } } } : { need: 2 };
     const expiresAt = Date.now() + env.TEAM_SECONDS * 1000;
-    return this.#ask(TEAM, { key, text: `Refund the order ${key}?`, input: { euros }, expiresAt, ...rule });
+    return this.#ask(teamFor(key), { key, text: `Refund the order ${key}?`, input: { euros }, expiresAt, ...rule });
   }
 
   async cancel(key) {
     const result = await this.withdrawApproval(key, { note: "The customer has cancelled." });
     if (result.outcome !== "expired" || key.endsWith("/manager")) return result.outcome;
     // `onApproval` may not have asked the manager yet. It then finds that request withdrawn.
-    await this.requestApproval([MANAGER], forManager(result));
+    await this.requestApproval(managerFor(key), forManager(result));
     return this.cancel(`${key}/manager`);
   }
 
@@ -42,7 +53,7 @@ export class Desk extends AgentObject {
   async onApproval(result) {
     const { key, outcome, input } = result;
     if (outcome === "approved" || outcome === "edited") await pay(input.euros, key);
-    if (outcome === "expired" && !key.endsWith("/manager")) await this.#ask([MANAGER], forManager(result));
+    if (outcome === "expired" && !key.endsWith("/manager")) await this.#ask([managerFor(key)], forManager(result));
   }
 
   async #ask(users, request) {
