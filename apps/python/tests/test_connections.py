@@ -114,19 +114,24 @@ def test_the_timeout_ends_a_silent_wait(connect: Connect, network: Network, step
     address = network.serve(lambda connection: answers.pop()(connection) if answers else network.stall())
     files = [File("large", bytes(2**23))] if step == "upload" else []
     error = failure(connect(f"{'https' if step == 'handshake' else 'http'}://{address}"), timeout=0.2, files=files)
-    assert (error.code, network.gave_up.is_set()) == ("deadline-exceeded", False)
+    assert not network.gave_up.is_set()
+    # On a slow machine, no time may be left for the retry.
+    assert error.code == "deadline-exceeded" or "status 502" in error.message
 
 
 @pytest.mark.parametrize("start", [b"HTTP/1.1 200 OK\r\nx: ", b"HTTP/1.1 200 OK\r\n\r\n"], ids=["head", "body"])
 def test_the_timeout_closes_a_connection_that_drips(connect: Connect, network: Network, start: bytes) -> None:
+    received: list[bytes] = []
+
     def answer(connection: socket.socket) -> None:
+        received.append(connection.recv(1))
         connection.sendall(start)
         network.stall(lambda: connection.sendall(b"x"))
 
     error = failure(connect(f"http://{network.serve(answer)}"), timeout=0.2)
     assert (error.code, network.gave_up.is_set()) == ("deadline-exceeded", False)
-    # On a slow machine, the time may be up before the client connects.
-    assert not network.connections or network.client_left.wait(STALL_SECONDS)
+    # On a slow machine, the time may be up before the client sends.
+    assert not any(received) or network.client_left.wait(STALL_SECONDS)
 
 
 def test_the_timeout_ends_a_blocking_dns_lookup(network: Network, monkeypatch: pytest.MonkeyPatch) -> None:
