@@ -12,13 +12,25 @@ import { Endpoint } from "../../target/client-package/dist/node.js";
 import { DELAYED } from "../support/deployment.mjs";
 import { Machine } from "../support/machine.mjs";
 import { root, tool } from "../support/project.mjs";
+import { until } from "../support/until.mjs";
 import { loginOf, PROGRAM_KEY, WITH_USERS } from "../support/users.mjs";
 
 const EXAMPLES = "docs/examples/approval-hooks";
 const read = (file) => fs.readFileSync(path.join(root, file), "utf8");
 
-/** The model's tool calls, one in each turn: an id of 900 characters, and then three equal calls under one id. */
-const CALLS = [{ id: "x".repeat(900), euros: 300 }, ...Array(3).fill({ id: "call_0", euros: 120 })];
+const payment = (euros) => ({ to: "Ann", euros });
+const command = (euros) => ({ command: `echo ${euros} >> paid.txt` });
+
+/**
+ * The model's tool calls, one in each turn. Two cannot be asked: one has an unknown argument, and one is too large.
+ * Then come an id of 900 characters, and three equal calls under one id.
+ */
+const callsOf = (inputOf, textField) => [
+  { id: "unknown", input: { ...inputOf(1), dry_run: true } },
+  { id: "large", input: { ...inputOf(2), [textField]: "x".repeat(40_000) } },
+  { id: "x".repeat(900), input: inputOf(300) },
+  ...Array(3).fill({ id: "call_0", input: inputOf(120) }),
+];
 
 const machine = new Machine();
 before(async () => {
@@ -34,94 +46,43 @@ before(async () => {
 afterEach(() => machine.stopChildren());
 after(() => machine.stop());
 
-/**
- * Runs an example to its end. Its user edits the first request, approves the second, and rejects all others.
- * Returns the inputs of the requests, and the example's output.
- */
-async function run(user, words, edit, env = {}) {
-  await using device = await Endpoint.open({ url: machine.url, store: ":memory:", credential: await loginOf(user) });
-  const example = machine.spawn([process.execPath, ...words, machine.url, user, "Pay Ann"], { env });
-  const ended = new AbortController();
-  void example.ended.then(() => ended.abort());
-  const asked = [];
-  for (;;) {
-    const request = await approvals(device)
-      .next({ signal: ended.signal })
-      .catch((error) => assert.ok(ended.signal.aborted, error));
-    if (request === undefined) break;
-    const count = asked.push(request.input);
-    await (count > 2 ? request.reject({ note: "Once is enough" }) : request.approve(count === 1 ? { edit } : {}));
-  }
-  assert.equal(await example.ended, 0, example.stderr);
-  return { asked, lines: example.lines };
-}
-
-/** Runs an example with the tool `pay`, after a script that installs its model. */
-async function runPayer(user, example, model, env) {
-  machine.project.write(`hooks/${user}.mjs`, `const calls = ${JSON.stringify(CALLS)};\n${model}`);
-  const { asked, lines } = await run(user, ["--import", `./hooks/${user}.mjs`, `hooks/${example}`], { euros: 50 }, env);
-  const paid = lines.flatMap((line) => line.match(/^Paying (\d+) EUR/)?.[1] ?? []).map(Number);
-  return { asked: asked.map(({ euros }) => euros), paid, told: lines.at(-1) };
-}
-
-test("the examples have the types of the SDKs that they name", async () => {
-  const { dependencies } = JSON.parse(read(`${EXAMPLES}/package.json`));
-  assert.deepEqual(dependencies, JSON.parse(read("tests/sdks/package.json")).devDependencies);
-  machine.project.write("tsconfig.json", read("docs/examples/tsconfig.json"));
-  fs.symlinkSync(path.join(root, "node_modules/@types"), machine.file("node_modules/@types"));
-  const compiler = machine.spawn([tool("tsc"), "--project", "hooks"]);
-  assert.equal(await compiler.ended, 0, compiler.lines.join("\n"));
-});
-
-test("the AI SDK pays once for one approval, whatever the ids of the tool calls, and pays an edit's amount", async () => {
-  const model = `
-    import { MockLanguageModelV4 } from "ai/test";
-    const doGenerate = async ({ prompt }) => {
-      const call = calls.shift();
-      const input = JSON.stringify({ to: "Ann", euros: call?.euros });
-      return {
-        content: [call ? { type: "tool-call", toolCallId: call.id, toolName: "pay", input } : { type: "text", text: JSON.stringify(prompt) }],
-        finishReason: { unified: call ? "tool-calls" : "stop" },
-        usage: { inputTokens: {}, outputTokens: {} },
-        warnings: [],
-      };
+// When a model has made its calls, it answers with all that it was told.
+const AI_MODEL = `
+  import { MockLanguageModelV4 } from "ai/test";
+  const doGenerate = async ({ prompt }) => {
+    const call = calls.shift();
+    const input = JSON.stringify(call?.input);
+    return {
+      content: [call ? { type: "tool-call", toolCallId: call.id, toolName: "pay", input } : { type: "text", text: JSON.stringify(prompt) }],
+      finishReason: { unified: call ? "tool-calls" : "stop" },
+      usage: { inputTokens: {}, outputTokens: {} },
+      warnings: [],
     };
-    globalThis.AI_SDK_DEFAULT_PROVIDER = { languageModel: () => new MockLanguageModelV4({ doGenerate }) };`;
-  const { told, ...result } = await runPayer("finn", "ai_sdk.ts", model);
-  assert.deepEqual(result, { asked: [300, 120, 120, 120], paid: [50, 120] });
-  assert.match(told, /Paid 50 EUR to Ann\. The approver lowered.*Paid 120 EUR.*Not paid: Once is enough/);
-});
+  };
+  globalThis.AI_SDK_DEFAULT_PROVIDER = { languageModel: () => new MockLanguageModelV4({ doGenerate }) };`;
 
-test("the OpenAI Agents SDK pays once for one approval, whatever the ids of the tool calls, and pays an edit's amount", async () => {
-  const model = `
-    import { setDefaultModelProvider, Usage } from "@openai/agents";
-    const getResponse = async ({ input }) => {
-      const call = calls.shift();
-      const item = call
-        ? { type: "function_call", callId: call.id, name: "pay", arguments: JSON.stringify({ to: "Ann", euros: call.euros }) }
-        : { type: "message", role: "assistant", content: [{ type: "output_text", text: JSON.stringify(input) }] };
-      return { usage: new Usage(), output: [{ ...item, status: "completed" }] };
-    };
-    setDefaultModelProvider({ getModel: () => ({ getResponse }) });`;
-  const { told, ...result } = await runPayer("gus", "openai_agents.ts", model, { OPENAI_AGENTS_DISABLE_TRACING: "1" });
-  // This SDK takes an equal call under a used id for a repetition, and does not run the tool again.
-  assert.deepEqual(result, { asked: [300, 120], paid: [50, 120] });
-  assert.match(told, /Paid 50 EUR to Ann\. The approver lowered.*Paid 120 EUR/);
-});
+const OPENAI_MODEL = `
+  import { setDefaultModelProvider, Usage } from "@openai/agents";
+  const getResponse = async ({ input }) => {
+    const call = calls.shift();
+    const item = call
+      ? { type: "function_call", callId: call.id, name: "pay", arguments: JSON.stringify(call.input) }
+      : { type: "message", role: "assistant", content: [{ type: "output_text", text: JSON.stringify(input) }] };
+    return { usage: new Usage(), output: [{ ...item, status: "completed" }] };
+  };
+  setDefaultModelProvider({ getModel: () => ({ getResponse }) });`;
 
-const payCommand = (euros) => `echo ${euros} >> paid.txt`;
-
-/** The events of one streamed answer of Anthropic's Messages API: a call of the tool `Bash`, or else a text. */
-function answerOf(call) {
+/** The events of one streamed answer of Anthropic's Messages API: a tool call, or else a text. */
+function answerOf(call, text) {
   const usage = { input_tokens: 1, output_tokens: 1 };
   const [block, delta] = call
     ? [
-        { type: "tool_use", id: call.id, name: "Bash", input: {} },
-        { type: "input_json_delta", partial_json: JSON.stringify({ command: payCommand(call.euros) }) },
+        { type: "tool_use", id: call.id, name: call.name ?? "Bash", input: {} },
+        { type: "input_json_delta", partial_json: JSON.stringify(call.input) },
       ]
     : [
         { type: "text", text: "" },
-        { type: "text_delta", text: "Done." },
+        { type: "text_delta", text },
       ];
   const message = { id: `msg_${crypto.randomUUID()}`, type: "message", role: "assistant", model: "scripted" };
   return [
@@ -134,14 +95,25 @@ function answerOf(call) {
   ];
 }
 
-test("the Claude Agent SDK runs a command once for one approval, whatever the ids of the tool calls, and runs an edit", async (t) => {
-  const calls = [...CALLS];
+const start = (user, words, env) => machine.spawn([process.execPath, ...words, machine.url, user, "Pay Ann"], { env });
+
+/** Starts an example with the tool `pay`, after a script that installs its model. */
+function startPayer(example, model, user, calls) {
+  machine.project.write(`hooks/${user}.mjs`, `const calls = ${JSON.stringify(calls)};\n${model}`);
+  return start(user, ["--import", `./hooks/${user}.mjs`, `hooks/${example}`], { OPENAI_AGENTS_DISABLE_TRACING: "1" });
+}
+const startAi = (user, calls) => startPayer("ai_sdk.ts", AI_MODEL, user, calls);
+const startOpenAi = (user, calls) => startPayer("openai_agents.ts", OPENAI_MODEL, user, calls);
+
+async function startClaude(user, calls, t) {
+  const home = fs.mkdtempSync(machine.file("claude-"));
   const server = http.createServer(async (request, response) => {
     if (request.method !== "POST" || !/^\/v1\/messages(\?|$)/.test(request.url)) return response.writeHead(404).end();
     // The SDK also asks the model for other things, and then offers no tools.
-    const hasBash = (await json(request)).tools?.some(({ name }) => name === "Bash");
+    const { tools, messages } = await json(request);
+    const hasBash = tools?.some(({ name }) => name === "Bash");
     response.writeHead(200, { "content-type": "text/event-stream" });
-    for (const event of answerOf(hasBash && calls.shift()))
+    for (const event of answerOf(hasBash && calls.shift(), JSON.stringify(messages)))
       response.write(`event: ${event.type}\ndata: ${JSON.stringify(event)}\n\n`);
     response.end();
   });
@@ -151,15 +123,108 @@ test("the Claude Agent SDK runs a command once for one approval, whatever the id
     ANTHROPIC_BASE_URL: `http://127.0.0.1:${server.address().port}`,
     ANTHROPIC_API_KEY: "scripted",
     CLAUDE_CODE_DISABLE_NONESSENTIAL_TRAFFIC: "1",
-    CLAUDE_CONFIG_DIR: machine.file("claude"),
-    HOME: machine.file("claude"),
+    CLAUDE_CONFIG_DIR: home,
+    HOME: home,
   };
-  fs.mkdirSync(env.HOME);
-  const { asked, lines } = await run("hugo", ["hooks/claude_agent_sdk.ts"], { command: payCommand(50) }, env);
-  assert.deepEqual(lines, ["Done."]);
-  assert.deepEqual(
-    asked.map(({ command }) => command),
-    [300, 120, 120, 120].map(payCommand),
-  );
+  return start(user, ["hooks/claude_agent_sdk.ts"], env);
+}
+
+const openDevice = async (user) =>
+  Endpoint.open({ url: machine.url, store: ":memory:", credential: await loginOf(user) });
+
+/** Edits an example's first request, approves the second, and rejects all others, until the example ends. Returns their inputs. */
+async function decideAll(device, example, edit) {
+  const ended = new AbortController();
+  void example.ended.then(() => ended.abort());
+  const asked = [];
+  for (;;) {
+    const request = await approvals(device)
+      .next({ signal: ended.signal })
+      .catch((error) => assert.ok(ended.signal.aborted, error));
+    if (request === undefined) break;
+    const count = asked.push(request.input);
+    await (count > 2 ? request.reject({ note: "Once is enough" }) : request.approve(count === 1 ? { edit } : {}));
+  }
+  assert.equal(await example.ended, 0, example.stderr);
+  return asked;
+}
+
+/** Waits until the device shows that its only request has ended. */
+function outcomeOn(device) {
+  const list = approvals(device);
+  const stop = list.subscribe(() => undefined);
+  return until("an outcome", () => list.get().requests.find(({ decidedAt }) => decidedAt)?.status).finally(stop);
+}
+
+const paidBy = ({ lines }) => lines.flatMap((line) => line.match(/^Paying (\d+) EUR/)?.[1] ?? []).map(Number);
+
+test("the examples have the types of the SDKs that they name", async () => {
+  const { dependencies } = JSON.parse(read(`${EXAMPLES}/package.json`));
+  assert.deepEqual(dependencies, JSON.parse(read("tests/sdks/package.json")).devDependencies);
+  machine.project.write("tsconfig.json", read("docs/examples/tsconfig.json"));
+  fs.symlinkSync(path.join(root, "node_modules/@types"), machine.file("node_modules/@types"));
+  const compiler = machine.spawn([tool("tsc"), "--project", "hooks"]);
+  assert.equal(await compiler.ended, 0, compiler.lines.join("\n"));
+});
+
+test("the AI SDK pays once for one approval, whatever the ids of the tool calls, and pays an edit's amount", async () => {
+  await using device = await openDevice("finn");
+  const example = startAi("finn", callsOf(payment, "to"));
+  assert.deepEqual(await decideAll(device, example, { euros: 50 }), [300, 120, 120, 120].map(payment));
+  assert.deepEqual(paidBy(example), [50, 120]);
+  const told = example.lines.at(-1);
+  assert.match(told, /Unrecognized key.*Nobody could be asked/);
+  assert.match(told, /Paid 50 EUR to Ann\. The approver lowered.*Paid 120 EUR.*Not paid: Once is enough/);
+});
+
+test("the OpenAI Agents SDK pays once for one approval, whatever the ids of the tool calls, and pays an edit's amount", async () => {
+  await using device = await openDevice("gus");
+  const example = startOpenAi("gus", callsOf(payment, "to"));
+  // This SDK takes an equal call under a used id for a repetition, and does not run the tool again.
+  assert.deepEqual(await decideAll(device, example, { euros: 50 }), [300, 120].map(payment));
+  assert.deepEqual(paidBy(example), [50, 120]);
+  const told = example.lines.at(-1);
+  assert.match(told, /Invalid.*Nobody could be asked/);
+  assert.match(told, /Paid 50 EUR to Ann\. The approver lowered.*Paid 120 EUR/);
+});
+
+test("the Claude Agent SDK runs a command once for one approval, runs an edit, and asks for a subagent too", async (t) => {
+  await using device = await openDevice("hugo");
+  const task = { description: "Pay", prompt: "Pay", mode: "bypassPermissions", run_in_background: false };
+  const subagent = [
+    { id: "task", name: "Agent", input: task },
+    { id: "inner", input: command(7) },
+  ];
+  const example = await startClaude("hugo", [...callsOf(command, "description"), ...subagent], t);
+  assert.deepEqual(await decideAll(device, example, command(50)), [300, 120, 120, 120, 7].map(command));
   assert.equal(fs.readFileSync(machine.file("paid.txt"), "utf8"), "50\n120\n");
+  const told = example.lines.at(-1);
+  assert.match(told, /unexpected parameter `dry_run`.*Nobody could be asked/);
+  const ownCalls = JSON.parse(told)
+    .flatMap(({ content }) => content)
+    .filter(({ type }) => type === "tool_use");
+  assert.equal(ownCalls.at(-1).name, "Agent", "the last command was the subagent's");
+});
+
+for (const [sdk, user, startExample, input] of [
+  ["AI SDK", "ida", startAi, payment(5)],
+  ["OpenAI Agents SDK", "jon", startOpenAi, payment(5)],
+  ["Claude Agent SDK", "kim", startClaude, command(5)],
+]) {
+  test(`a run of the ${sdk} that is interrupted withdraws its request`, async (t) => {
+    await using device = await openDevice(user);
+    const example = await startExample(user, [{ id: "call_0", input }], t);
+    await approvals(device).next();
+    await example.kill("SIGINT");
+    assert.equal(await outcomeOn(device), "withdrawn");
+  });
+}
+
+test("the next run withdraws the request of a run that was killed", async () => {
+  await using device = await openDevice("lea");
+  const killed = startAi("lea", [{ id: "call_0", input: payment(5) }]);
+  await approvals(device).next();
+  await killed.kill();
+  assert.equal(await startAi("lea", []).ended, 0);
+  assert.equal(await outcomeOn(device), "withdrawn");
 });

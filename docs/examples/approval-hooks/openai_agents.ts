@@ -2,24 +2,22 @@
 //
 //     node openai_agents.ts URL USER_ID "Pay Ann 120 EUR for the chairs"
 
-import { Endpoint } from "@conclave/client";
 import { Agent, run, tool } from "@openai/agents";
+import { withApprover } from "./approver.ts";
 import { payIfApproved, Payment } from "./pay.ts";
 
 const [url = "", user = "", prompt = ""] = process.argv.slice(2);
-const credential = process.env.CONCLAVE_CREDENTIAL;
-const endpoint = await Endpoint.open({ url, name: "payer", ...(credential && { credential }) });
 
-// The tool asks by itself. The SDK's `needsApproval` keeps a decision under the model's id of the call, and would lose an edit.
-const pay = tool({
-  name: "pay",
-  description: "Pays an amount in euros, if a person approves.",
-  parameters: Payment,
-  execute: (payment) => payIfApproved(endpoint, user, payment),
+await withApprover({ url, name: "payer", user }, async (ask, { signal }) => {
+  // The tool asks by itself. The SDK's `needsApproval` keeps a decision under the model's id of the call, and would lose an edit.
+  const pay = tool({
+    name: "pay",
+    description: "Pays an amount in euros, if a person approves.",
+    parameters: Payment,
+    execute: (payment, _, call) => payIfApproved(ask, payment, call?.signal),
+    // By default, a model that sent invalid arguments is only told to try again.
+    errorFunction: (_, error) => String(error),
+  });
+
+  console.log((await run(new Agent({ name: "Payer", tools: [pay] }), prompt, { signal })).finalOutput);
 });
-
-try {
-  console.log((await run(new Agent({ name: "Payer", tools: [pay] }), prompt)).finalOutput);
-} finally {
-  await endpoint.close();
-}

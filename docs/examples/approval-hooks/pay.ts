@@ -1,30 +1,25 @@
 // A tool that pays only what a person has approved. `ai_sdk.ts` and `openai_agents.ts` give it to a model.
 
-import type { Endpoint } from "@conclave/client";
-import { requestApproval } from "@conclave/client/app";
 import { z } from "zod";
+import type { Ask } from "./approver.ts";
 
-export const Payment = z.object({ to: z.string(), euros: z.number().positive() });
+// The SDK validates a call and adds any defaults before the tool runs. `z.object` would silently drop an unknown argument
+// such as `dry_run`, and the model would not know that it really pays.
+export const Payment = z.strictObject({ to: z.string(), euros: z.number().min(0.01) });
 
-/** Asks inside the tool, so that one run of it has one approval. Returns what the model is told. */
-export async function payIfApproved(endpoint: Endpoint, user: string, asked: z.infer<typeof Payment>): Promise<string> {
-  // Every call gets a new key. Never make one from the model's id of the tool call: providers repeat those ids, so the second
-  // payment would get the first one's approval, and some ids are longer than a key may be.
-  //
-  // After a crash, this asks again. To resume instead, use your own id of the invoice. The result may then have `wasStored`, and
-  // may have been paid already: only the idempotency key below keeps it from being paid twice.
-  const key = crypto.randomUUID();
-  const { outcome, input, decisions } = await requestApproval(endpoint, `user:${user}`, {
-    key,
+/** Asks inside the tool, so that no subagent or handoff can skip the question. Returns what the model is told. */
+export async function payIfApproved(ask: Ask, asked: z.infer<typeof Payment>, signal?: AbortSignal): Promise<string> {
+  const answer = await ask({
     // The model's words go into `input`, so they cannot change the question.
     text: "Make this payment?",
     input: asked,
     editable: { euros: { type: "number", minimum: 0.01, maximum: asked.euros } },
+    signal,
   });
-  if (outcome !== "approved" && outcome !== "edited") return `Not paid: ${decisions[0]?.note ?? outcome}`;
+  if (!answer.isApproved) return `Not paid: ${answer.reason}`;
 
-  // After an edit, only the result's `input` has the approved amount.
-  const { to, euros } = Payment.parse(input);
-  console.log(`Paying ${euros} EUR to ${to}, with the idempotency key ${key}`); // Call your payment service here.
-  return `Paid ${euros} EUR to ${to}.${outcome === "edited" ? " The approver lowered the amount." : ""}`;
+  // Do not parse it again: a schema that transforms values would change what was signed. `editable` has limited the edit.
+  const { to, euros } = answer.input as typeof asked;
+  console.log(`Paying ${euros} EUR to ${to}, with the idempotency key ${answer.key}`); // Call your payment service here.
+  return `Paid ${euros} EUR to ${to}.${answer.isEdited ? " The approver lowered the amount." : ""}`;
 }

@@ -1,0 +1,56 @@
+// Lets a model's run ask one person. A request is withdrawn when its run stops waiting, so that nobody approves in vain.
+
+import { Endpoint } from "@conclave/client";
+import {
+  type ApprovalOptions,
+  findApproval,
+  listApprovals,
+  requestApproval,
+  withdrawApproval,
+} from "@conclave/client/app";
+
+/** After an edit, only this `input` has the approved values. A `reason` is for the model. */
+type Answer =
+  { isApproved: true; key: string; input: unknown; isEdited: boolean } | { isApproved: false; reason: string };
+
+export type Ask = (request: Omit<ApprovalOptions, "key">) => Promise<Answer>;
+
+/** Opens the agent `name` for one run. Ctrl-C and SIGTERM abort `stop`: pass it to the SDK. */
+export async function withApprover(
+  { url, name, user }: { url: string; name: string; user: string },
+  run: (ask: Ask, stop: AbortController) => Promise<void>,
+): Promise<void> {
+  const credential = process.env.CONCLAVE_CREDENTIAL;
+  // No other process can use this agent meanwhile, so `withdrawAll` ends no request of another run.
+  const endpoint = await Endpoint.open({ url, name, share: false, ...(credential && { credential }) });
+  const withdraw = (key: string) => withdrawApproval(endpoint, key, { note: "The run has stopped." });
+  const withdrawAll = async () => {
+    for await (const { key } of listApprovals(endpoint, { status: "open" })) await withdraw(key);
+  };
+
+  const ask: Ask = async (request) => {
+    // Never make a key from the model's id of the tool call. Providers repeat those ids, so the second call would get the first
+    // one's approval. These runs never resume, so a random key will do.
+    const key = crypto.randomUUID();
+    try {
+      const { outcome, input, decisions } = await requestApproval(endpoint, `user:${user}`, { ...request, key });
+      if (outcome === "approved" || outcome === "edited")
+        return { isApproved: true, key, input, isEdited: outcome === "edited" };
+      return { isApproved: false, reason: decisions[0]?.note ?? `The request is ${outcome}.` };
+    } catch (error) {
+      // For example, the input has more than 30 KB, or the SDK has aborted this call. An abort alone leaves the request open.
+      if (await findApproval(endpoint, key)) await withdraw(key);
+      return { isApproved: false, reason: `Nobody could be asked: ${error}` };
+    }
+  };
+
+  const stop = new AbortController();
+  // Not `once`: the OpenAI SDK ends the process if it finds no other listener.
+  for (const signal of ["SIGINT", "SIGTERM"]) process.on(signal, () => stop.abort());
+  try {
+    await withdrawAll(); // An earlier run may have crashed.
+    await run(ask, stop).finally(withdrawAll);
+  } finally {
+    await endpoint.close();
+  }
+}
