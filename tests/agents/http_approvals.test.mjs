@@ -227,7 +227,10 @@ describe("approvals over HTTP", { concurrency: true, timeout: 8 * SOON_MS }, () 
     t.after(folder.remove);
     const [, script] = /^```sh curl\n([^]*?)^```$/m.exec(read("docs/python.md"));
     const { endpoint, next } = await stage.device("dana@example.org", "shell");
-    const env = { ...process.env, CONCLAVE_URL: stage.url, CONCLAVE_CREDENTIAL: secretOf("shell") };
+    // The script must neither use this proxy, where nothing listens, nor import this file.
+    const proxy = { http_proxy: "http://127.0.0.1:2", no_proxy: "", NO_PROXY: "" };
+    fs.writeFileSync(path.join(folder.path, "json.py"), "raise SystemExit(1)");
+    const env = { ...process.env, ...proxy, CONCLAVE_URL: stage.url, CONCLAVE_CREDENTIAL: secretOf("shell") };
     const ran = promisify(execFile)("sh", ["-ec", script], { cwd: folder.path, env });
     await Promise.all([ran, next().then((request) => request.approve())]);
     await verifyApproval(fs.readFileSync(path.join(folder.path, "receipt.json"), "utf8"), {

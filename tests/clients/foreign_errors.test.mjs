@@ -8,10 +8,10 @@ import https from "node:https";
 import { test } from "node:test";
 import { inspect } from "node:util";
 import { Backend } from "../../target/client-package/dist/backend.js";
-import { describeError } from "../../target/client-package/dist/index.js";
+import { describeError, Endpoint } from "../../target/client-package/dist/node.js";
 import { failure } from "../support/backend_client.mjs";
 import { listen } from "../support/listen.mjs";
-import { root } from "../support/project.mjs";
+import { root, tool } from "../support/project.mjs";
 
 async function start(t, server) {
   t.after(() => server.close().closeAllConnections());
@@ -23,11 +23,12 @@ async function untrusted(t) {
   return (await start(t, https.createServer({ key: pem, cert: pem }))).replace("http:", "https:");
 }
 
-/** Runs Node, and returns all that it printed. */
-const node = (args, env) =>
+/** Runs a program, and returns all that it printed. */
+const run = ([program, ...args], env) =>
   new Promise((resolve) =>
-    execFile(process.execPath, args, { cwd: root, env }, (_, stdout, stderr) => resolve(stdout + stderr)),
+    execFile(program, args, { cwd: root, env }, (_, stdout, stderr) => resolve(stdout + stderr)),
   );
+const node = (args, env) => run([process.execPath, ...args], env);
 
 /** No test listens on a port below 1024, and `fetch` does not forbid this one. */
 const CLOSED = "http://127.0.0.1:2";
@@ -70,6 +71,46 @@ test("the command gives the same advice, and prints no password of an address", 
     node(["apps/cli/conclave.mjs", "operate", "status", "--url", url], { CONCLAVE_OPERATOR_TOKEN: "a-token" });
   assert.match(await status(await untrusted(t)), /self-signed certificate.*NODE_EXTRA_CA_CERTS/);
   assert.match(await status("http://user:hunter2@conclave.example/?key=hunter2"), /"http:\/\/conclave\.example\/"/);
+});
+
+test("no secret is sent to another machine over plain HTTP", async () => {
+  const fetch = async () => new Response(null, { status: 404 });
+  const open = (url, secret) => Endpoint.open({ url, name: "ann", store: ":memory:", fetch, ...secret });
+  for (const url of ["http://10.0.0.1", "http://127.0.0.1.example", "http://localhost.example"]) {
+    for (const secret of [{ credential: "key" }, { headers: { cookie: "login" } }, { admissionToken: "token" }])
+      await assert.rejects(open(url, secret), { code: "invalid-options", message: /must start with https/ });
+    assert.match(await messageAt(url, { fetch, credential: () => "key" }), /must start with https/);
+  }
+  const safe = ["https://10.0.0.1", "http://127.1", "http://[::1]", "http://app.localhost"];
+  const sent = [
+    messageAt("http://10.0.0.1", { fetch }),
+    ...safe.map((url) => messageAt(url, { fetch, credential: "key" })),
+  ];
+  for (const message of await Promise.all(sent)) assert.match(message, /404/);
+});
+
+test("no runtime gives a proxy the secret of a call to this machine", async (t) => {
+  const refuse = (status) => http.createServer((_, response) => response.writeHead(status).end());
+  const proxy = refuse(403).on("connect", (_, socket) => socket.end("HTTP/1.1 403 Forbidden\r\n\r\n"));
+  let proxied = 0;
+  proxy.on("connection", () => (proxied += 1));
+  const [url, http_proxy] = [await start(t, refuse(404)), await start(t, proxy)];
+  const script = `const { Backend } = await import("./target/client-package/dist/backend.js");
+    await Backend.connect({ url: "${url}", credential: "key" }).catch((error) => console.log(error.message));`;
+  for (const [words, own] of [
+    [[process.execPath, "--input-type=module", "-e", script], { NODE_USE_ENV_PROXY: "1" }],
+    [[tool("bun"), "-e", script], {}],
+    [[tool("deno"), "eval", "--no-config", script], { DENO_NO_UPDATE_CHECK: "1" }],
+    [
+      [process.execPath, "--use-env-proxy", "apps/cli/conclave.mjs", "operate", "status", "--url", url],
+      { CONCLAVE_OPERATOR_TOKEN: "a-token" },
+    ],
+  ]) {
+    const env = { PATH: process.env.PATH, http_proxy, ...own };
+    assert.match(await run(words, env), /the proxy in http_proxy.*add 127\.0\.0\.1 to NO_PROXY/);
+    assert.doesNotMatch(await run(words, { ...env, NO_PROXY: "example.org,127.0.0.1" }), /NO_PROXY/);
+  }
+  assert.equal(proxied, 0);
 });
 
 test("any thrown value gets a short description without secrets", () => {

@@ -1,6 +1,7 @@
 // Errors that are shown without a stack trace, and the retries of those that may pass.
 
 import { setTimeout } from "node:timers/promises";
+import { cleartextProblem } from "./cleartext.mjs";
 import { describeError, printableAddress } from "./foreign_error.mjs";
 import { logger } from "./log.mjs";
 
@@ -60,10 +61,7 @@ export function httpFailure(/** @type {number} */ status, /** @type {string} */ 
 
 /** Parses the address of a server that will receive secrets. `source` names where the address came from. */
 export function secureUrl(/** @type {string} */ text, /** @type {string} */ source) {
-  const url = URL.canParse(text) ? new URL(text) : undefined;
-  const isLocal = url?.protocol === "http:" && /^(localhost|127(\.\d+){3}|\[::1\])$/.test(url.hostname);
-  if (url && (url.protocol === "https:" || isLocal)) return url;
-  throw new UsageFailure(
-    `${source} must start with https://, or with http:// for this machine; it is "${printableAddress(text)}"`,
-  );
+  const problem = URL.canParse(text) ? cleartextProblem(new URL(text)) : "must start with https://";
+  if (problem !== undefined) throw new UsageFailure(`${source} ${problem}; it is "${printableAddress(text)}"`);
+  return new URL(text);
 }

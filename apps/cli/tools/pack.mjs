@@ -84,6 +84,7 @@ function packCommand(/** @type {string[]} */ gateways) {
   // `check` and `verify` import this as `#client/…`. As a bundled dependency, it would make Bun ask the registry for that name.
   copy("target/client-package", path.join(folder, "dist/client"));
   copy("web-client/ts/rules/util/foreign_error.js", path.join(folder, "shared/foreign_error.mjs"));
+  copy("web-client/ts/endpoint/transport/cleartext.js", path.join(folder, "shared/cleartext.mjs"));
   copy("target/site", path.join(folder, "dist/site"));
   copy("apps/gateway/systemd", path.join(folder, "dist/systemd"));
 

@@ -17,7 +17,7 @@ def parse_address(text: str) -> httpx.URL:
     if url.scheme not in ("http", "https") or not url.host or re.search("[?#@]", text):
         raise ConclaveError("invalid-options", "`url` must be an address such as https://shop.example/conclave.")
     if url.scheme == "http" and not is_loopback(url):
-        message = "`url` must begin with https://, unless it is this machine. Plain HTTP would expose the secret."
+        message = "`url` must start with https://, unless it is this machine. Plain HTTP would expose the secret."
         raise ConclaveError("invalid-options", message)
     return url
 

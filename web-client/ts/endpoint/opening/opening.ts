@@ -11,6 +11,7 @@ import { tabOptions } from "../tabs/tab_options.js";
 import { parseExpectedKey } from "../../rules/evidence/fingerprint.js";
 import type { EndpointClient } from "../tabs/endpoint_client.js";
 import { TabClient } from "../tabs/tab_client.js";
+import { cleartextProblem } from "../transport/cleartext.js";
 import { Connection, CONNECTION } from "../transport/connection.js";
 import type { OpenOptions } from "../deployment/open_options.js";
 import type { OpeningProgress } from "../../rules/types.js";
@@ -76,6 +77,8 @@ async function join<T extends object>(
       throw invalidOptions(`\`${option}\` is not a string`);
     }
   }
+  const problem = admissionToken !== undefined && cleartextProblem(new URL(url));
+  if (problem) throw invalidOptions(`\`url\` ${problem}`);
   if (name !== undefined && user !== undefined) throw invalidOptions("pass either `name` or `user`");
   if (newDevices !== "accept" && newDevices !== "ask") throw invalidOptions('`newDevices` is not "accept" or "ask"');
   signal?.throwIfAborted();

@@ -6,6 +6,7 @@ import { Log } from "../../rules/log/log.js";
 import { abortable, linkedController } from "../../rules/util/abort.js";
 import { settlementOf } from "../../rules/util/settlement.js";
 import { sleep, startTimer } from "../time/timer.js";
+import { cleartextProblem } from "./cleartext.js";
 import type { ProofSource } from "./agent_proof.js";
 import { type Caller, type Credential, CredentialSource } from "./credential.js";
 import { isDeviceRetired, isProofRefused, limitCategoryOf, limitDelayOf } from "./details.js";
@@ -99,6 +100,8 @@ export class Connection {
     if (credential !== undefined && this.#http.headers?.["authorization"] !== undefined) {
       throw new TypeError("`credential` is sent as the authorization header: leave that header out of `headers`");
     }
+    const problem = (credential ?? this.#http.headers) !== undefined && cleartextProblem(new URL(url));
+    if (problem) throw new TypeError(`\`url\` ${problem}`);
     this.url = url;
     this.#shared = new Shared(new CredentialSource(credential), new HttpSender(url, this.#http));
   }
