@@ -129,6 +129,9 @@ test("a decision that was read stays, also when a block hides its notice", async
   shop = await program(t, "blocking");
   assert.ok(!uncertified(shop).includes("decision"));
   await requests[1].approve();
+  await until("both decisions", async () => (await findApproval(shop, order.key)).decisions.length === 2);
+  assert.equal(await submitApproval(shop, team, order), undefined, "a blocked signer has counted");
+  await shop.unblock(ida.address);
   assert.equal((await requestApproval(shop, team, order)).outcome, "approved");
 });
 

@@ -123,6 +123,25 @@ describe("a wake", { concurrency: true, timeout: 12 * SOON_MS }, () => {
     );
     await talk(dana, "worn", "third");
   });
+
+  test("approves nothing while a damaged conversation may have a rejection, and does not ask that device again", async (t) => {
+    const team = [await device(t, "olga"), await device(t, "paul")];
+    const order = (key) => objects.call("torn", "order", ["user:olga", "user:paul"], key);
+    const log = () => objects.call("torn", "log");
+    await order("first");
+    const [hers, his] = await Promise.all(team.map((one) => approvals(one).next()));
+    await talk(team[0], "torn", "certified");
+    await eventually("its sleep", async () => (await objects.call("torn", "stored")).unclosed === 0);
+    await objects.call("torn", "damage", team[0].address);
+    await hers.reject();
+    await his.approve();
+    const isReport = (error) => error.includes('"first" is not approved') && error.includes(team[0].address);
+    await eventually("the report", () => log().then(({ errors, results }) => errors.some(isReport) || results[0]));
+    await order("second");
+    await (await approvals(team[1]).next()).approve();
+    await eventually("the result", async () => (await log()).results.includes("second approved"));
+    assert.deepEqual((await log()).results, ["second approved"]);
+  });
 });
 
 // CONV-J01

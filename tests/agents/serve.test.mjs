@@ -141,6 +141,20 @@ test("the tool and the command `history` mark a retired device's later post, whi
   assert.deepEqual(command.lines, [`0 ${stolen.address}: mine`, `1 ${stolen.address} (retired device): pay the thief`]);
 });
 
+test("`serve` drops the message of a suspended user", async (t) => {
+  const [desk, sam, seen] = [await program(t, "strict"), await device(t, "sam", "laptop"), []];
+  await sam.send(desk.address, "pay me");
+  await operate(machine.url, "suspend-caller", sam.user);
+  const stop = new AbortController();
+  const serving = serve(desk, () => void seen.push("handled"), {
+    signal: stop.signal,
+    onEvent: ({ kind, error }) => kind === "dropped" && seen.push(error.message),
+  });
+  await until("the message", () => seen.length > 0);
+  await (stop.abort(), serving);
+  assert.deepEqual(seen, [`${sam.address} is a suspended device`]);
+});
+
 test("`ask` does not pass on the answer of a device that is retired by the time it is read", async (t) => {
   const [asker, stolen, phone] = [
     await program(t, "asker"),

@@ -35,6 +35,7 @@ export async function userOf(request: Request) {
 /** The guide's Worker, with routes that let a test look inside. */
 const PROBED = `
 import app, { Shouter as Plain } from "./index";
+import { resumeUser, suspendUser } from "conclave/worker";
 import { loggedOut } from "./session";
 export * from "./index";
 export class Shouter extends Plain {
@@ -43,12 +44,14 @@ export class Shouter extends Plain {
 const PROBES = {
   "/alarm": (env) => env.Shouter.getByName("shouter").alarmAt(),
   "/logout": (env, user) => loggedOut.add(user).size,
+  "/suspend": (env, user, ctx) => suspendUser(user, env, ctx).then(() => "done", String),
+  "/resume": (env, user, ctx) => resumeUser(user, env, ctx).then(() => "done", String),
   "/microtask": () => String(queueMicrotask),
 };
 export default {
   async fetch(request, env, ctx) {
     const { pathname, search } = new URL(request.url);
-    return pathname in PROBES ? Response.json(await PROBES[pathname](env, search.slice(1))) : app.fetch(request, env, ctx);
+    return pathname in PROBES ? Response.json(await PROBES[pathname](env, search.slice(1), ctx)) : app.fetch(request, env, ctx);
   },
 };`;
 
@@ -184,6 +187,15 @@ describe("the backend in an app's own Worker", () => {
     assert.equal(await codeWith({ cookie: "session=throws" }), Code.Unavailable);
     assert.equal(await codeWith({ cookie: `session=${"x".repeat(257)}` }), Code.Internal);
     await until("the log line", () => app.logs().some((line) => line.includes("`authenticate` has failed")));
+  });
+
+  test("the Worker suspends a user, and lifts that", async () => {
+    assert.match(await probe("/suspend?ida"), /TypeError: a user's address/);
+    assert.match(await probe(`/suspend?user:${"x".repeat(257)}`), /256/);
+    assert.equal(await probe("/suspend?user:ida"), "done");
+    assert.equal(await codeWith({ cookie: "session=ida" }), Code.PermissionDenied);
+    assert.equal(await probe("/resume?user:ida"), "done");
+    assert.equal(await codeWith({ cookie: "session=ida" }), "served");
   });
 
   test("the operator's commands keep the path of their address, and refuse a user", async () => {

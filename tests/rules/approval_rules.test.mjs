@@ -7,10 +7,10 @@ import {
   indexesOfAsked,
   GRACE_PERIOD_MS,
   newAsked,
-  retired,
   markProcessed,
   withDecision,
   withEnding,
+  withoutApproval,
   withPass,
 } from "../../target/client-package/dist/rules/approvals/asked.js";
 import { ClickGuard, STEADY_MS } from "../../target/client-package/dist/rules/approvals/click_guard.js";
@@ -52,8 +52,8 @@ const brief = ({ kind, recipients, conclusion, addressee, recipient, device, pos
     .join(" ");
 
 /** Takes the next steps with one result, and returns them in words. */
-function take(planner, stored, { now = 1, isCaughtUp = true, result = "done" } = {}) {
-  const steps = planner.steps(stored, isCaughtUp, now);
+function take(planner, stored, { now = 1, result = "done" } = {}) {
+  const steps = planner.steps(stored, now);
   for (const step of steps) planner.record(step, result);
   return steps.map(brief);
 }
@@ -66,22 +66,28 @@ test("a user counts once, and the devices of all who count are looked up togethe
   ];
   assert.ok(take(new Planner(), storeOf(request, ...twice)).every((step) => /^(find-devices|post)/.test(step)));
   const [planner, stored] = [new Planner(), storeOf(request, ...twice, [BEN, "tablet", "approve"])];
-  assert.deepEqual(take(planner, stored), ["check laptop,tablet"]);
-  stored.recipients[0] = retired(stored.recipients[0]);
-  assert.deepEqual([take(planner, stored), take(planner, stored)], [["check phone,tablet"], ["end approved"]]);
+  const next = () => take(planner, stored).join();
+  assert.deepEqual([next(), next()], ["catch-up laptop,phone,tablet", "check laptop,tablet"]);
+  stored.recipients[0] = withoutApproval(stored.recipients[0]);
+  assert.deepEqual([next(), next(), next()], ["catch-up laptop,phone,tablet", "check phone,tablet", "end approved"]);
 });
 
-test("an asker that was away rejects at once, and approves only when it has caught up", () => {
+test("a rejection ends a request at once, before or after its device's approval is discarded", () => {
   const request = requestTo([ANN], WEEK);
-  const firstStep = (verdict) => take(new Planner(), storeOf(request, [ANN, "phone", verdict]), { isCaughtUp: false });
-  assert.deepEqual([firstStep("approve"), firstStep("reject")], [["catch-up"], ["check phone"]]);
+  const {
+    asked,
+    recipients: [phone],
+  } = storeOf(request, [ANN, "phone", "approve"]);
+  const rejects = (recipient) => withDecision(recipient, decisionOn(request, ANN, "phone", { verdict: "reject" }), "");
+  for (const recipient of [rejects(withoutApproval(phone)), withoutApproval(rejects(phone))])
+    assert.deepEqual(take(new Planner(), { asked, recipients: [recipient] }), ["end rejected"]);
 });
 
-test("a rejection whose device cannot be looked up keeps an approval from counting, and is tried again with exponential backoff", () => {
-  const stored = storeOf(requestTo([ANN], WEEK), [ANN, "laptop", "approve"], [ANN, "phone", "reject"]);
+test("a conversation that cannot be read keeps an approval from counting, and is tried again with exponential backoff", () => {
+  const stored = storeOf(requestTo([ANN], WEEK), [ANN, "laptop", "approve"], [ANN, "phone"]);
   const waits = Array.from({ length: 20 }, () => {
     const planner = new Planner();
-    assert.deepEqual(take(planner, stored, { result: "failed" }), ["check phone"]);
+    assert.deepEqual(take(planner, stored, { result: "failed" }), ["catch-up laptop,phone"]);
     assert.ok(take(planner, stored).every((step) => /^(find-devices|post)/.test(step)));
     stored.asked = withPass(stored.asked, stored.asked, planner.nextPass(stored, 0));
     stored.recipients = stored.recipients.map((recipient) => markProcessed(recipient, recipient));
@@ -94,6 +100,7 @@ test("a new decision whose lookup fails is tried again soon, however often anoth
   const stored = storeOf(requestTo([ANN, BEN], WEEK), [ANN, "full"], [BEN, "tablet", "approve"]);
   stored.asked = { ...stored.asked, pass: { at: DAY_MS, attempts: 20 } };
   const planner = new Planner();
+  take(planner, stored);
   assert.deepEqual(take(planner, stored, { result: "failed" }), ["check tablet"]);
   assert.deepEqual(planner.nextPass(stored, 0), { at: 2_000, attempts: 1 });
 });
@@ -102,7 +109,7 @@ test("nothing is approved or withdrawn after the deadline, even if the decision 
   const request = requestTo([ANN], { expiresAt: 100 });
   const endAt = (now) => {
     const [planner, stored] = [new Planner(), storeOf(request, [ANN, "phone", "approve"])];
-    take(planner, stored);
+    assert.deepEqual([take(planner, stored), take(planner, stored)], [["catch-up phone"], ["check phone"]]);
     return [...take(planner, stored, { now }), withdrawal(request, now).outcome];
   };
   assert.deepEqual(endAt(100), ["end approved", "withdrawn"]);
@@ -214,8 +221,11 @@ for (const [mistake, finding] of [
   ["the asker does not copy a decision", /a rejection that was read/],
   ["a device does not copy a request", /a listed request has changed/],
   ["the outcome is not stored atomically", /a second outcome/],
-  ["the asker does not catch up", /a rejection that waited/],
-  ["the lookup is not fresh", /a retired device/],
+  ["a failed catch-up counts as done", /a rejection that waited/],
+  ["an unreadable conversation is skipped", /a rejection that waited/],
+  ["a barred device is not read", /a rejection that waited/],
+  ["a failed check counts as done", /a barred device/],
+  ["the lookup is not fresh", /a barred device/],
 ]) {
   test(`the simulation finds that ${mistake}`, () => {
     assert.throws(() => SEEDS.forEach((seed) => simulate(seed, mistake)), finding);

@@ -7,6 +7,7 @@ import { approvals } from "../../target/client-package/dist/app.js";
 import { Endpoint } from "../../target/client-package/dist/node.js";
 import { DELAYED } from "./deployment.mjs";
 import { Machine } from "./machine.mjs";
+import { OPERATOR } from "./operator.mjs";
 import { Relay } from "./relay.mjs";
 import { until } from "./until.mjs";
 import { loginOf, PROGRAM_KEY, WITH_USERS } from "./users.mjs";
@@ -16,7 +17,9 @@ export const ORDER = { key: "order 7", text: "Buy 3 chairs?", input: { total: 12
 /** Starts a deployment for the calling file. Each endpoint has a store of its name, and is closed after its test. */
 export function parties() {
   const machine = new Machine();
-  before(() => machine.start({ ...WITH_USERS, CONCLAVE_FILES_ENABLED: "true", CONCLAVE_LIMITS_FACTOR: 100 }, DELAYED));
+  before(() =>
+    machine.start({ ...WITH_USERS, ...OPERATOR, CONCLAVE_FILES_ENABLED: "true", CONCLAVE_LIMITS_FACTOR: 100 }, DELAYED),
+  );
   afterEach(() => machine.stopChildren());
   after(() => machine.stop());
 

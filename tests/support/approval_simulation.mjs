@@ -44,13 +44,13 @@ class World {
   devices = [];
   /** The users whose hello no pass has finished with. */
   hellos = [];
-  /** The devices whose notice was there when the asker returned, and is still unread. */
-  backlog = new Set();
   processes = [];
 
   constructor(seed, mistake) {
     this.draw = seededRandom(Math.imul(seed, 2_654_435_761));
     this.mistake = mistake;
+    // With many rejections, a team would hardly ever approve.
+    this.decisionsPerRejection = this.pick([2, 20]);
     this.to = ["user:ann", "user:ben", "user:cem"].slice(0, 1 + this.draw(3));
     const need = 1 + this.draw(this.to.length);
     const editable = need === 1 ? { euros: { maximum: 9 } } : null;
@@ -80,14 +80,12 @@ class World {
       const [seen, readAt] = [this.asked, this.tick];
       yield;
       const stored = { asked: seen, recipients: [...this.recipients.values()] };
-      const isCaughtUp = this.backlog.size === 0 || this.mistake === "the asker does not catch up";
-      const [steps, now] = [planner.steps(stored, isCaughtUp, this.now), this.now];
+      const [steps, now] = [planner.steps(stored, this.now), this.now];
       if (steps.length === 0) return yield* this.finishPass(stored, planner.nextPass(stored, now));
       for (const step of steps) {
         yield;
-        const fails = !this.isFair && step.kind !== "catch-up" && this.draw(12) === 0;
-        if (!fails) yield* this.take(step, planner, seen, readAt);
-        planner.record(step, fails ? "failed" : "done");
+        const isDone = (this.isFair || this.draw(12) > 0) && (yield* this.take(step, planner, seen, readAt));
+        planner.record(step, isDone || this.mistake === `a failed ${step.kind} counts as done` ? "done" : "failed");
       }
     }
   }
@@ -101,22 +99,27 @@ class World {
     }
   }
 
+  /** Returns whether the step has succeeded. */
   *take(step, planner, seen, readAt) {
     const deviceOf = (agent) => this.devices.find((device) => device.agent === agent);
-    if (step.kind === "catch-up") while (this.backlog.size > 0) yield;
+    for (const { device } of step.kind === "catch-up" ? step.recipients : []) {
+      const { isUnreadable, barredAt } = deviceOf(device);
+      if (isUnreadable && this.mistake !== "an unreadable conversation is skipped") return false;
+      if (barredAt === Infinity || this.mistake !== "a barred device is not read") this.read(deviceOf(device));
+    }
     if (step.kind === "end") this.end(seen, step.conclusion, readAt);
     if (step.kind === "add-recipient") this.changeRecipient(step.recipient, (recipient) => recipient);
     if (step.kind === "find-devices") {
-      const own = this.devices.filter(({ user, retiredAt }) => user === step.addressee && retiredAt === Infinity);
+      const own = this.devices.filter(({ user, barredAt }) => user === step.addressee && barredAt === Infinity);
       planner.found(
         step.addressee,
         own.map(({ agent }) => agent),
       );
     }
     for (const recipient of step.kind === "check" ? step.recipients : []) {
-      const { retiredAt, readAt } = deviceOf(recipient.device);
-      if (retiredAt <= (this.mistake === "the lookup is not fresh" ? readAt : this.tick))
-        this.changeRecipient(recipient, asked.retired);
+      const { barredAt, readAt } = deviceOf(recipient.device);
+      if (barredAt <= (this.mistake === "the lookup is not fresh" ? readAt : this.tick))
+        this.changeRecipient(recipient, asked.withoutApproval);
     }
     for (const kind of step.kind === "post" ? step.posts : []) {
       const device = deviceOf(step.device);
@@ -124,6 +127,7 @@ class World {
       device.told.add(kind);
       yield;
     }
+    return true;
   }
 
   changeRecipient(recipient, change) {
@@ -145,22 +149,21 @@ class World {
     assert.equal(outcomeProblem({ request: this.request, ...ending }), undefined);
     const named = this.devices.filter(({ agent }) => ending.decisions.some((decision) => decision.agent === agent));
     const completeAt = Math.max(...named.map((device) => device.readAt));
-    assert.ok(!named.some(({ retiredAt }) => retiredAt < completeAt), "a retired device has counted");
     if (conclusion.outcome !== "approved" && conclusion.outcome !== "edited") return;
-    for (const device of this.devices.filter(({ retiredAt }) => retiredAt === Infinity)) {
+    assert.ok(!named.some(({ barredAt }) => barredAt < completeAt), "a barred device has approved");
+    for (const device of this.devices) {
       assert.ok(!(device.rejectionReadAt < readAt), "a rejection that was read has lost");
-      assert.ok(!(this.backlog.has(device) && isRejection(device.notice)), "a rejection that waited has lost");
+      assert.ok(!(device.rejectedAt < completeAt), "a rejection that waited has lost");
     }
   }
 
   /** The asker reads a device's conversation. */
   read(device) {
     const [{ notice }, recipient] = [device, this.recipients.get(device.agent)];
-    this.backlog.delete(device);
-    if (notice === undefined || decisionProblem(this.request, notice) !== undefined) return;
+    if (device.isUnreadable || notice === undefined || decisionProblem(this.request, notice) !== undefined) return;
     device.readAt ??= this.tick;
     if (isRejection(notice)) device.rejectionReadAt ??= this.tick;
-    const forgets = this.mistake === "the asker does not copy a decision" && recipient.state.kind !== "retired";
+    const forgets = this.mistake === "the asker does not copy a decision" && recipient.state.kind !== "discarded";
     this.changeRecipient(recipient, () =>
       asked.withDecision(forgets ? { ...recipient, state: { kind: "asked" } } : recipient, notice),
     );
@@ -171,7 +174,6 @@ class World {
     this.processes = [];
     for (let clicks = this.draw(4); clicks > 0 && this.devices.length > 0; clicks--)
       this.decide(this.pick(this.devices));
-    this.backlog = new Set(this.devices.filter(({ notice }) => notice !== undefined));
   }
 
   /** Lets one process take one operation. An idle one begins only what a hello or an index asks for. */
@@ -191,7 +193,7 @@ class World {
   addDevice() {
     const [user, agent] = [this.pick(this.to), `agent:d${this.devices.length}`];
     const record = received.newReceived(SHOP, this.request.hash);
-    this.devices.push({ user, agent, retiredAt: Infinity, posts: [], told: new Set(), record });
+    this.devices.push({ user, agent, barredAt: Infinity, posts: [], told: new Set(), record });
     this.hellos.push({ user });
   }
 
@@ -213,10 +215,18 @@ class World {
   decide(device) {
     while (device.posts.length > 0) this.receive(device);
     if (this.statusOn(device) !== "open") return;
-    const verdict = this.draw(4) === 0 ? "reject" : "approve";
+    const verdict = this.draw(this.decisionsPerRejection) === 0 ? "reject" : "approve";
     const edit = verdict === "approve" && this.draw(4) === 0 ? { euros: 7 + this.draw(4) } : null;
     device.notice = decisionOn(this.request, device.user, device.agent, { verdict, edit, at: this.now });
+    if (verdict === "reject") device.rejectedAt = this.tick;
+    // Its user signs out at once.
+    if (this.draw(verdict === "reject" ? 2 : 10) === 0) this.bar(device);
     device.record = received.withOwnPost(received.withOwnDecision(device.record, device.notice), "");
+  }
+
+  /** A barred device is retired or suspended. It can still sign, and publish under another login. */
+  bar(device) {
+    device.barredAt = Math.min(device.barredAt, this.tick);
   }
 
   /** A thief replaces a notice of a rejection, and a lying asker that of its request. */
@@ -237,14 +247,16 @@ class World {
     else if (kind < 145) this.goAway();
     else if (kind < 146) this.processes[0] ??= this.draw(3) === 0 ? this.withdraw() : undefined;
     else if (kind < 153 || device === undefined) this.devices.length < 6 && this.addDevice();
-    else if (kind < 163) this.receive(device);
+    else if (kind < 159) this.receive(device);
     else if (kind < 171) this.decide(device);
-    else if (kind < 188) this.read(device);
-    else if (kind < 198) this.replaceNotices(device);
-    else device.retiredAt = Math.min(device.retiredAt, this.tick);
+    else if (kind < 184) this.read(device);
+    else if (kind < 189) device.isUnreadable = !device.isUnreadable;
+    else if (kind < 196) this.replaceNotices(device);
+    else if (kind < 199) device.readAt !== undefined && this.bar(device);
+    else for (const own of this.devices.filter(({ user }) => user === device.user)) this.bar(own);
   }
 
-  /** Nothing fails any more. Time passes only while nothing is due. */
+  /** Only the unreadable conversations still fail. Time passes only while nothing is due. */
   finish() {
     this.isFair = true;
     for (const device of this.devices) this.read(device);
@@ -264,7 +276,7 @@ export function simulate(seed, mistake) {
     for (let events = 0; events < 600; events++) world.event();
     world.finish();
     const { outcome } = world.asked.ending.outcome.statement.payload;
-    for (const device of world.devices.filter(({ told, retiredAt }) => told.has("request") && retiredAt === Infinity)) {
+    for (const device of world.devices.filter(({ told }) => told.has("request"))) {
       while (device.posts.length > 0) world.receive(device);
       assert.equal(world.statusOn(device), outcome, `${device.agent} shows another end`);
     }

@@ -43,10 +43,10 @@ export {
   listDevices,
   type LookupOptions,
   recipientsOf,
-  retireDevice,
   userOf,
   watchDevices,
 } from "./app/users/devices.js";
+export { retireDevice } from "./app/retirement/retire_device.js";
 export type * from "./rules/threads/types.js";
 export type { Device } from "./rules/users/device_list.js";
 export type { DeviceCheck, JudgedPost, Judgement, PostKind } from "./rules/users/judgement.js";

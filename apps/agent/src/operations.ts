@@ -57,7 +57,7 @@ export async function invitations(endpoint: Endpoint) {
     if (!isWaiting) continue;
     const content = (await preview().catch((error) => logFailure("debug", "previewing an invitation", error))) ?? [];
     const { device } = await judgePost(endpoint, address, { author: from, content });
-    listed.push({ address, from, ...(device === "retired" && { retired: true }), preview: contentView(content) });
+    listed.push({ address, from, ...(device !== "ok" && { retired: true }), preview: contentView(content) });
   }
   return listed;
 }
@@ -157,7 +157,7 @@ function isWanted({ standing, message }: Delivery, { from, knownOnly }: Filter):
   return isFrom && isMessage(message) && (knownOnly ? standing === "known" : standing !== "blocked");
 }
 
-/** Yields the wanted messages whose device counts. Those of a retired device are acknowledged, so that no reader meets them again. */
+/** Yields the wanted messages whose device counts. The others are acknowledged, so that no reader meets them again. */
 export async function* counted(
   endpoint: Endpoint,
   deliveries: Iterable<Delivery> | AsyncIterable<Delivery>,
@@ -166,10 +166,11 @@ export async function* counted(
   for await (const delivery of deliveries) {
     const { message, acknowledge } = delivery;
     if (!isWanted(delivery, filter)) continue;
-    if ((await judgePost(endpoint, message.address, message)).device !== "retired") yield delivery;
+    const { device } = await judgePost(endpoint, message.address, message);
+    if (device === "ok") yield delivery;
     else {
       await acknowledge();
-      console.error(`conclave-agent: dropped a message of ${message.author}, because that device is retired`);
+      console.error(`conclave-agent: dropped a message of ${message.author}, because that device is ${device}`);
     }
   }
 }
@@ -264,7 +265,7 @@ export async function historyPage(endpoint: Endpoint, address: Address, limit: n
   };
 }
 
-/** A {@link historyPage} to show. A retired device's post is marked, and is not `known`. */
+/** A {@link historyPage} to show. A retired or suspended device's post is marked, and is not `known`. */
 export async function history(
   endpoint: Endpoint,
   allowlist: Allowlist,
@@ -280,7 +281,7 @@ export async function history(
   // If one post of a device counts, then so do its earlier ones.
   for (const entry of entries.toReversed()) {
     if (cleared.has(entry.author)) continue;
-    if ((await judgePost(endpoint, conversation, entry)).device === "retired") retired.add(entry.hash);
+    if ((await judgePost(endpoint, conversation, entry)).device !== "ok") retired.add(entry.hash);
     else cleared.add(entry.author);
   }
   const known = new Set([

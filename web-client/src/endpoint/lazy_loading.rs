@@ -6,11 +6,9 @@
 //!
 //! Any other endpoint has all conversations in memory, and nothing is loaded or unloaded.
 
-use conclave_conversation::engine::timing::doubled;
-use conclave_conversation::engine::{CacheEvent, CacheInput, Effect, Feed, Input, RequestId, ShellState};
+use conclave_conversation::engine::{CacheEvent, CacheInput, Effect, Input, RequestId, ShellState};
 use conclave_conversation::values::ConversationId;
 use futures_channel::oneshot;
-use gloo_timers::future::TimeoutFuture;
 use wasm_bindgen::prelude::*;
 
 use super::driver::{Driver, context};
@@ -20,9 +18,6 @@ use super::pending::{Pending, fatal};
 use crate::failure::Failure;
 use crate::platform::BrowserRandomness;
 use crate::transport::Feeds;
-
-/// The first and the longest wait of the exponential backoff with which `read` polls a conversation.
-const POLL_MS: (u64, u64) = (5, 250);
 
 /// What the driver knows about the loaded conversations.
 struct DriverState<'a>(&'a Feeds, &'a Pending);
@@ -50,28 +45,6 @@ impl Handle {
     pub async fn subscribed(&self, topics: Vec<String>) -> Result<(), Failure> {
         self.with_driver(|driver| driver.handle(Input::Cache(CacheInput::Subscribed(topics))))
             .await
-    }
-
-    /// Loads the conversation at a canonical address, and returns when it is read to its end, or is not read at all.
-    pub async fn read(&self, address: String) -> Result<(), Failure> {
-        let is_read = |driver: &mut Driver, address: &str| {
-            let id = driver
-                .loaded_membership(address)
-                .map(|loaded| *loaded.conversation_id());
-            let is_done = |feed| {
-                driver
-                    .engine
-                    .reading(feed)
-                    .is_none_or(|reading| driver.feeds.is_read_to_head(reading))
-            };
-            driver.engine.router_instance().is_some() && id.map(Feed::Conversation).is_none_or(is_done)
-        };
-        let mut polls = 0;
-        while !self.at_address(address.clone(), is_read).await? {
-            TimeoutFuture::new(doubled(POLL_MS.0, polls).min(POLL_MS.1) as u32).await;
-            polls += 1;
-        }
-        self.committed(|_| ()).await
     }
 
     /// Verifies a small part of the store, after the cursor that the last call returned, or from its start if `after` is empty.

@@ -4,7 +4,6 @@
  * Such an endpoint loads lazily: a conversation is in memory only while it has work. The others wait in the store, in a queue by due
  * time. `src/endpoint/lazy_loading.rs` is the other side.
  */
-import type { Address } from "../rules/types.js";
 import type { EndpointClient } from "./tabs/endpoint_client.js";
 
 /** @internal */
@@ -18,11 +17,6 @@ export class ConversationCache {
   /** Durably queues the conversation of a topic, in base64url, for loading, unless it has read the envelope with this id. */
   markDue(topic: string, sequenceId: string): Promise<void> {
     return this.#client.call("markDue", [topic, sequenceId]);
-  }
-
-  /** Loads a conversation, and resolves when it is read to its end. */
-  read(address: Address, signal?: AbortSignal): Promise<void> {
-    return this.#client.call("read", [address], signal);
   }
 
   /** A number that changes when all push subscriptions must be made again. Only a sweep does that. */

@@ -18,7 +18,17 @@ import type { EndpointEvent, EndpointState } from "../rules/events.js";
 import { openEndpoint } from "./opening/opening.js";
 import { checkOptions } from "./options.js";
 import { type BrowserTarget, enablePush, type PushOptions, type WebhookTarget } from "./push.js";
-import type { Address, AsJson, Content, ContentPart, Delivery, SendOptions, SentPost } from "../rules/types.js";
+import type {
+  Address,
+  AgentAddress,
+  AsJson,
+  Content,
+  ContentPart,
+  Delivery,
+  ReadState,
+  SendOptions,
+  SentPost,
+} from "../rules/types.js";
 import { findSent, type KeyedPost, send, sendOnce } from "./posts/sending.js";
 import { settled, type SettledOptions } from "./posts/settled.js";
 import { SelectedStore, type StoreInspection, type StoreOptions } from "./opening/store.js";
@@ -350,6 +360,16 @@ export class Endpoint extends EndpointBase {
    */
   part<T extends object>(Part: new (endpoint: Endpoint) => T): T {
     return this.#parts.get(Part);
+  }
+
+  /**
+   * Says how far the direct conversation with an agent is read, after the events of all that was read. A Durable Object loads it.
+   *
+   * @throws `corrupt` if the conversation is damaged.
+   * @internal
+   */
+  readState(agent: AgentAddress, signal?: AbortSignal): Promise<ReadState> {
+    return this.#client.call("readState", [agent], signal) as Promise<ReadState>;
   }
 
   /** The current state: the events that {@link Endpoint.events} starts with, as one object. */

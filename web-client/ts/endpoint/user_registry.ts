@@ -13,7 +13,7 @@ import type { Listed } from "../rules/users/device_list.js";
 const DEVICE = {
   fields: {
     name: [1, "string"],
-    state: [3, { names: [undefined, "active", "idle", "retired"] }],
+    state: [3, { names: [undefined, "active", "idle", "retired", "suspended"] }],
     registeredMs: [4, "safe"],
     openedMs: [5, "safe"],
     retiredMs: [6, "safe"],
@@ -24,6 +24,12 @@ const LOOKUP_USER: Rpc = {
   path: "/conclave.registry.v1.RegistryService/LookupUser",
   request: { fields: { userId: [1, "string", "optional"], agentName: [3, "string", "optional"] } },
   response: { fields: { userId: [1, "string", "optional"], devices: [2, DEVICE, "repeated"] } },
+};
+
+const LOOKUP: Rpc = {
+  path: "/conclave.registry.v1.RegistryService/Lookup",
+  request: { fields: { agentName: [2, "string"] } },
+  response: { fields: { card: [1, "string", "optional"], isSuspended: [2, "bool"] } },
 };
 
 const RETIRE_DEVICE: Rpc = {
@@ -106,6 +112,19 @@ export class UserRegistry {
       // Expected: that refusal.
       await this.#client.call("userId", [this.#own]).catch(() => undefined);
     return { userId, devices: listed };
+  }
+
+  /** Asks now whether an agent is suspended. The Registry answers for a suspended name as for an unknown one, so both count. */
+  async isSuspended(agent: AgentAddress, signal: AbortSignal): Promise<boolean> {
+    const { card, isSuspended } = (await callOnce(
+      this.#connection,
+      LOOKUP,
+      { agentName: nameOf(agent) },
+      { signal },
+    ).catch((thrown: unknown) => {
+      throw failureOf(`${agent} cannot be looked up`, thrown);
+    })) as { card?: string; isSuspended: boolean };
+    return card === undefined || isSuspended;
   }
 
   /** Ends a device of this endpoint's user. It can also throw the signal's reason. */

@@ -216,3 +216,9 @@ export interface Contact {
   /** The bytes that its posts may take before they wait for `accept`. */
   readonly quotaBytes: number;
 }
+
+/**
+ * Whether an endpoint has all that the other side of a direct conversation has published. The engine's `ReadState` explains each.
+ * @internal
+ */
+export type ReadState = "complete" | "behind" | "blocked" | "over-quota" | "notices-full";

@@ -26,8 +26,7 @@ export function messageEvents(session: Session, allowlist: Allowlist): EventsExt
         from = sequence + 1;
         if (cursor === null || standing === "blocked" || !isMessage(message)) continue;
         // A stranger's device is judged by `receive`, so that its lookup delays no event.
-        if (standing === "known" && (await judgePost(endpoint, message.address, message)).device === "retired")
-          continue;
+        if (standing === "known" && (await judgePost(endpoint, message.address, message)).device !== "ok") continue;
         events.push({
           eventId: id,
           data: { id, address: message.address, sender: message.sender, known: standing === "known" },

@@ -8,7 +8,7 @@
  * - A device posts its decision.
  * - A new device posts `hello`, to ask for its user's open requests.
  * - A stored time is due: a retry, the deadline, or the daily lookup of new devices.
- * - The endpoint reconnects after a failed pass.
+ * - The endpoint reconnects after a failed pass, or the app unblocks or accepts an agent.
  */
 import { closingOf, type Endpoint, startTimer } from "../../endpoint/index.js";
 import { type Asked, INDEX, withDecision } from "../../rules/approvals/asked.js";
@@ -22,7 +22,7 @@ import { KeyedQueue } from "../../rules/util/keyed_queue.js";
 import { CoalescingTask } from "../../rules/util/coalescing_task.js";
 import { checkAuthored } from "../receipt/statements.js";
 import { deviceOf, userOf } from "../users/devices.js";
-import { type CatchingUp, catchingUpOf } from "./catching_up.js";
+import { catchUp } from "./catching_up.js";
 import { SentRequests } from "./sent_requests.js";
 import { type Trigger, isPostedTo, Reconciler, type PassResult, type DecisionSource } from "./reconciler.js";
 import { idsOfPost, PostReader, type ReadPost } from "./post_reader.js";
@@ -44,14 +44,13 @@ const PROBLEM_TEXTS = {
 };
 
 export class Asker {
-  /** Receives the errors of background passes, and the limits that block a post. The failed work is retried automatically. */
+  /** Receives the errors of background passes, and what blocks a post or an approval. The failed work is retried automatically. */
   onFailure: ((error: unknown) => void) | undefined;
 
   readonly #endpoint: Endpoint;
   readonly #sentRequests: SentRequests;
   readonly #closed = new AbortController();
   readonly #reader: PostReader;
-  readonly #catchingUp: CatchingUp;
   readonly #decisions: DecisionSource;
   /** Serializes the passes of each approval, by its key. Different approvals run concurrently. */
   readonly #passes = new KeyedQueue<string>();
@@ -60,6 +59,9 @@ export class Asker {
   readonly #hellos = new KeyedQueue<AgentAddress>();
   /** The keys whose last pass has failed. */
   readonly #failed = new Set<string>();
+  readonly #retries = new CoalescingTask(async () => {
+    await Promise.all([...this.#failed].map((key) => this.#reconcileInBackground(key, { since: Date.now() })));
+  });
   readonly #dueWork = new CoalescingTask(() => this.#reconcileDue());
   readonly #timerUpdate = new CoalescingTask(() => this.#setTimer());
   readonly #logScheduleFailure = (error: unknown): void => this.#endpoint.log.failed("scheduling approvals", error);
@@ -76,13 +78,12 @@ export class Asker {
       wants: ({ signal, approval }) => signal?.kind === "hello" || approval?.statement.payload.kind === "decision",
       take: (post) => (post.reading.approval ? this.#takeDecision(post) : this.#handleHello(post.author)),
     });
-    this.#catchingUp = catchingUpOf(endpoint, this.#reader, this.#closed.signal);
     this.#decisions = {
-      progress: () => this.#catchingUp.forPass(),
+      catchUp: (devices, signal) => catchUp(endpoint, this.#reader, devices, signal),
       stored: (devices) => this.#decisionWrites.drained(devices),
       include: (device) => this.#reader.include(device),
     };
-    this.#catchingUp.begin();
+    this.#readMissed();
     this.#sentRequests.watch(() => void this.#timerUpdate.run().catch(this.#logScheduleFailure));
     this.#reader.acknowledge(this.#closed.signal).catch(endpoint.log.onFailure("acknowledging posts"));
     this.#dueWork.run().catch(this.#logScheduleFailure);
@@ -102,7 +103,7 @@ export class Asker {
   reconcile(key: string, trigger: Trigger = { since: Date.now() }): Promise<PassResult> {
     return this.#passes.run(key, async () => {
       const result = await new Reconciler(this.#endpoint, this.#decisions, trigger).run(key, this.#closed.signal);
-      if (result.limitError !== undefined) this.onFailure?.(result.limitError);
+      if (result.obstacle !== undefined) this.onFailure?.(result.obstacle);
       if (result.hasFailed) this.#failed.add(key);
       else this.#failed.delete(key);
       return result;
@@ -134,13 +135,16 @@ export class Asker {
         this.#handleHello(event.from).catch(
           this.#endpoint.log.onFailure("handling a hello", { conversation: event.from }),
         );
-      if (event.kind === "missed" || (event.kind === "connection" && event.state === "online")) {
-        this.#catchingUp.begin();
-        for (const key of this.#failed) void this.#reconcileInBackground(key, { since: Date.now() });
-      }
+      const isBack = event.kind === "missed" || (event.kind === "connection" && event.state === "online");
+      if (isBack) this.#readMissed();
+      if (isBack || event.kind === "contacts") this.#retries.run().catch(this.#logScheduleFailure);
     }
     this.#closed.abort(await closingOf(this.#endpoint));
     this.#timer?.cancel();
+  }
+
+  #readMissed(): void {
+    this.#reader.catchUp().catch(this.#endpoint.log.onFailure("reading missed decisions"));
   }
 
   /** A pass that no caller waits for. It never rejects. */
@@ -177,8 +181,7 @@ export class Asker {
       const problem = decisionProblem(request, decision);
       if (problem !== undefined) return ignore(PROBLEM_TEXTS[problem]);
       // A device that repeats itself must not queue one pass after another.
-      if (withDecision(recipient, decision, hash) === recipient)
-        return ignore("the device has decided before, or is retired");
+      if (withDecision(recipient, decision, hash) === recipient) return ignore("the device has decided before");
       const { state } = await this.#sentRequests.changeRecipient(recipient, (stored) =>
         withDecision(stored, decision, hash),
       );

@@ -6,7 +6,7 @@
  */
 import { closingOf, type Endpoint, startTimer } from "../../endpoint/index.js";
 import { ClickGuard } from "../../rules/approvals/click_guard.js";
-import { type Circumstances, type Listed, RECEIVED_INDEX, statusOf } from "../../rules/approvals/received.js";
+import { type Listed, RECEIVED_INDEX, statusOf } from "../../rules/approvals/received.js";
 import { END_OF_TIME } from "../../rules/approvals/times.js";
 import { ConclaveError } from "../../rules/errors.js";
 import type { AgentAddress } from "../../rules/types.js";
@@ -153,7 +153,7 @@ export class ApprovalList {
     const hasOlder = await this.#readItems(
       (asker) => this.#receiver.includes(asker) && standings.get(asker) !== "blocked",
     );
-    const circumstances = this.#circumstances();
+    const circumstances = this.#receivedRequests.circumstances();
     // A time in the future must not keep a request at the top.
     const timeOf = ({ askedAt }: Shown): number => (askedAt > circumstances.now + CLOCKS_DIFFER_MS_MAX ? 0 : askedAt);
     const rows = [...this.#items.values()]
@@ -194,12 +194,6 @@ export class ApprovalList {
     const received = (await this.#receivedRequests.table.find(name)) as Listed;
     const functions = this.#items.get(name)?.functions ?? this.#functionsOf(received, true);
     return { received, shown: shownOf(this.#endpoint, received), functions };
-  }
-
-  #circumstances(): Circumstances {
-    const { connection, posts } = this.#endpoint.state;
-    const unsent = new Set(posts.flatMap(({ stage, postId }) => (stage === "recorded" ? [postId] : [])));
-    return { now: this.#endpoint.now(), isRetired: connection.isRetired === true, unsent };
   }
 
   #readyAt(id: string): number {
@@ -249,7 +243,8 @@ export class ApprovalList {
 
   async #receiptOf(shown: Listed): Promise<Blob> {
     const read = async () => ((await this.#receivedRequests.table.find(nameOf(shown))) ?? shown) as Listed;
-    const isAwaited = (received: Listed) => ["sending", "sent"].includes(statusOf(received, this.#circumstances()));
+    const isAwaited = (received: Listed) =>
+      ["sending", "sent"].includes(statusOf(received, this.#receivedRequests.circumstances()));
     await this.#receiver.catchUp();
     if (isAwaited(await read())) {
       const late = AbortSignal.timeout(RECEIPT_WAIT_MS);
@@ -260,7 +255,7 @@ export class ApprovalList {
     const [ending] = (await read()).endings;
     if (ending !== undefined) return receiptOf(this.#endpoint, shown.delivered.request, ending);
     throw new ConclaveError("not-found", `${shown.asker} has not told this device the outcome`, {
-      retryable: !this.#circumstances().isRetired,
+      retryable: !this.#receivedRequests.circumstances().isRetired,
     });
   }
 

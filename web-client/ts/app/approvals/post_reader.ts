@@ -91,22 +91,35 @@ export class PostReader {
     }
   }
 
-  /** In a Durable Object: takes the posts of the loaded conversations that are `wanted`. */
-  async takeLoaded(wanted: (conversation: Address) => boolean): Promise<void> {
-    await this.#takeUncertified(wanted);
-    for await (const { message } of this.#endpoint.inbox())
-      if (wanted(message.address)) await this.#takeStatement(message, true);
+  /**
+   * Takes the uncertified posts that the store has now, and resolves with whether none has failed. Call it before `takeCertified`: a
+   * post that is certified meanwhile is then found twice, and not lost.
+   */
+  async takeUncertified(wanted: (conversation: Address) => boolean): Promise<boolean> {
+    const posts = this.#endpoint.state.posts.filter(({ address }) => wanted(address));
+    return (await Promise.all(posts.map((post) => this.#takeStatement(post, false)))).every(Boolean);
   }
 
-  /** Call it first: a post that is certified meanwhile is then found twice, and not lost. */
-  async #takeUncertified(wanted: (conversation: Address) => boolean): Promise<void> {
-    const posts = this.#endpoint.state.posts.filter(({ address }) => wanted(address));
-    await Promise.all(posts.map((post) => this.#takeStatement(post, false)));
+  /** The same for the certified posts of some agents. */
+  async takeCertified(agents: readonly AgentAddress[]): Promise<boolean> {
+    const { conversationCache, values } = this.#endpoint;
+    if (conversationCache) return this.#readInbox((address) => agents.includes(address as AgentAddress));
+    let isDone = true;
+    for (const agent of agents)
+      isDone &&= await this.#readHistory(agent, (await values.get<number>(this.#consumer.cursors + agent)) ?? 0);
+    return isDone;
+  }
+
+  async #readInbox(wanted: (conversation: Address) => boolean): Promise<boolean> {
+    let isDone = true;
+    for await (const { message } of this.#endpoint.inbox())
+      if (wanted(message.address) && !(await this.#takeStatement(message, true))) isDone = false;
+    return isDone;
   }
 
   async #readStore(): Promise<void> {
-    if (this.#endpoint.conversationCache) return this.takeLoaded(() => true);
-    await this.#takeUncertified(() => true);
+    await this.takeUncertified(() => true);
+    if (this.#endpoint.conversationCache) return void (await this.#readInbox(() => true));
     const [endpoint, { cursors, readsNewHistories }] = [this.#endpoint, this.#consumer];
     const [conversations, stored] = await Promise.all([
       endpoint.conversations(),
@@ -120,13 +133,14 @@ export class PostReader {
   }
 
   /** The cursor stays before a post that could not be taken. The posts after it are taken all the same. */
-  async #readHistory(address: AgentAddress, from: number): Promise<void> {
-    let read = from;
+  async #readHistory(address: AgentAddress, from: number): Promise<boolean> {
+    let [read, isDone] = [from, true];
     for await (const post of this.#endpoint.history(address, { after: from })) {
-      const isDone = await this.#takeStatement({ ...post, address }, true);
-      if (isDone && post.position === read) read += 1;
+      if (!(await this.#takeStatement({ ...post, address }, true))) isDone = false;
+      if (isDone) read += 1;
     }
     await this.#endpoint.values.update<number>(this.#consumer.cursors + address, (other = 0) => Math.max(other, read));
+    return isDone;
   }
 
   /** Skips a hello: handling one waits until this reader has caught up, which would deadlock. Resolves with `false` after a failure. */

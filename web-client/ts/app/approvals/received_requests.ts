@@ -4,22 +4,24 @@
  * It also signs the device's decisions, and sends them through a transactional outbox: `decide` stores a decision before its post,
  * and `postAll` sends those that a crash has left without one.
  */
-import type { Endpoint } from "../../endpoint/index.js";
+import { type Endpoint, sleepOrThrow, withDeadline } from "../../endpoint/index.js";
 import type { Checked } from "../../rules/approvals/check.js";
 import { approvalContent } from "../../rules/approvals/format.js";
 import { decisionBytesMax, decisionProblem, editProblem } from "../../rules/approvals/outcome.js";
 import {
+  type Circumstances,
   indexesOfReceived,
   type Listed,
   newReceived,
   type Received,
   RECEIVED_INDEX,
+  statusOf,
   withOutcome,
   withOwnDecision,
   withOwnPost,
   withRequest,
 } from "../../rules/approvals/received.js";
-import { deadlineOf } from "../../rules/approvals/times.js";
+import { deadlineOf, END_OF_TIME } from "../../rules/approvals/times.js";
 import { isEqual } from "../../rules/content/schema.js";
 import {
   type DecisionPayload,
@@ -35,7 +37,14 @@ import { CoalescingTask } from "../../rules/util/coalescing_task.js";
 import { checkAuthored, checkStatement, signStatement } from "../receipt/statements.js";
 import { storeOnce } from "../posts/store_once.js";
 import { idsOfPost, type ReadPost } from "./post_reader.js";
-import { scan, Table } from "./table.js";
+import { scan, Table, timeIn } from "./table.js";
+
+/** How long `untilSent` waits, and how often it looks. */
+const SENDING_LIMIT = {
+  ms: 10_000,
+  late: () => new ConclaveError("delivery-pending", "a decision has not left this device yet", { retryable: true }),
+};
+const SENDING_POLL_MS = 50;
 
 /** What a person has chosen. */
 export interface Choice {
@@ -100,6 +109,28 @@ export class ReceivedRequests {
   /** Posts the decisions that a crash or a failure has left without a post. */
   postAll(): Promise<void> {
     return this.#posting.run();
+  }
+
+  /**
+   * Resolves when the deployment has this device's decisions on all open requests.
+   *
+   * @throws `delivery-pending`, or the signal's reason.
+   */
+  untilSent(outer: AbortSignal | undefined): Promise<void> {
+    void this.postAll().catch(this.#endpoint.log.onFailure("posting a decision"));
+    return withDeadline(SENDING_LIMIT, outer, async (signal) => {
+      for await (const entry of scan(this.#endpoint, RECEIVED_INDEX.byEnd)) {
+        if (END_OF_TIME - timeIn(entry) < this.#endpoint.now()) return;
+        while (statusOf((await this.table.find(entry.target)) as Listed, this.circumstances()) === "sending")
+          await sleepOrThrow(SENDING_POLL_MS, signal);
+      }
+    });
+  }
+
+  circumstances(): Circumstances {
+    const { connection, posts } = this.#endpoint.state;
+    const unsent = new Set(posts.flatMap(({ stage, postId }) => (stage === "recorded" ? [postId] : [])));
+    return { now: this.#endpoint.now(), isRetired: connection.isRetired === true, unsent };
   }
 
   async #postAll(): Promise<void> {

@@ -10,9 +10,9 @@ import {
   type Asked,
   idsOf,
   type Recipient,
-  retired,
   markProcessed,
   withEnding,
+  withoutApproval,
   withPass,
 } from "../../rules/approvals/asked.js";
 import { approvalContent } from "../../rules/approvals/format.js";
@@ -21,11 +21,10 @@ import { type Conclusion, Planner, type Step, type Stored } from "../../rules/ap
 import { isoTime, type Party } from "../../rules/content/statement.js";
 import { ConclaveError, hasCode } from "../../rules/errors.js";
 import type { AgentAddress } from "../../rules/types.js";
-import { checkDevice } from "../../rules/users/judgement.js";
+import { checkDevice, type DeviceCheck } from "../../rules/users/judgement.js";
 import { isUser } from "../../rules/addresses.js";
 import { signStatement } from "../receipt/statements.js";
 import { deviceOf, recipientsOf } from "../users/devices.js";
-import type { Progress } from "./catching_up.js";
 import { SentRequests } from "./sent_requests.js";
 import { storeOnce } from "../posts/store_once.js";
 
@@ -37,7 +36,8 @@ const STEP_LIMIT = {
 
 /** Lets a pass wait for the decisions that are still being read or stored. */
 export interface DecisionSource {
-  progress(): Progress;
+  /** Reads these devices' conversations to their end, or throws. */
+  catchUp(devices: readonly AgentAddress[], signal: AbortSignal): Promise<void>;
   /** Resolves when the decisions that have arrived from these devices are stored. */
   stored(devices: readonly AgentAddress[]): Promise<void>;
   /** Adds a device's conversation to those that are scanned for decisions after a restart. */
@@ -59,8 +59,8 @@ export interface PassResult {
   readonly hasFailed: boolean;
   /** A failure that no retry will mend, if it has kept an open request from every device. */
   readonly permanentError: unknown;
-  /** A limit that a step has met, such as that on the unfinished posts for a device that stays away. */
-  readonly limitError: unknown;
+  /** A failure that the app should know: a device has too many unfinished posts, or a request with enough approvals must stay open. */
+  readonly obstacle: unknown;
 }
 
 /** Signs an outcome and stores it, unless one is stored. Returns the approval with the stored outcome. */
@@ -84,6 +84,11 @@ export async function storeOutcome(
   return ended;
 }
 
+function notApproved(asked: Asked, cause: unknown): ConclaveError {
+  const message = `the request "${idsOf(asked).key}" is not approved yet, because ${(cause as Error).message}`;
+  return new ConclaveError("certification-unavailable", message, { cause, retryable: true });
+}
+
 const postKey = (kind: "request" | "outcome", { request }: Asked): string => `${kind}-${request.hash}`;
 
 /** Whether the request is stored for a device, and also the outcome if there is one. */
@@ -97,7 +102,6 @@ export class Reconciler {
   readonly #endpoint: Endpoint;
   readonly #sentRequests: SentRequests;
   readonly #decisions: DecisionSource;
-  readonly #progress: Progress;
   readonly #since: number;
   readonly #planner: Planner;
   readonly #failures: unknown[] = [];
@@ -107,7 +111,6 @@ export class Reconciler {
     this.#endpoint = endpoint;
     this.#sentRequests = endpoint.part(SentRequests);
     this.#decisions = decisions;
-    this.#progress = decisions.progress();
     this.#since = since;
     this.#planner = new Planner(helloFrom);
   }
@@ -118,7 +121,7 @@ export class Reconciler {
       await this.#decisions.stored(devices);
       const stored = await this.#sentRequests.read(key);
       const now = this.#endpoint.now();
-      const steps = this.#planner.steps(stored, this.#progress.isDone, now);
+      const steps = this.#planner.steps(stored, now);
       if (steps.length === 0) return this.#finishPass(key, stored, now);
       await Promise.all(steps.map((step) => this.#attempt(step, stored, closed)));
       devices = stored.recipients.map(({ device }) => device);
@@ -134,18 +137,19 @@ export class Reconciler {
         await this.#sentRequests.changeRecipient(seen, (recipient) => markProcessed(recipient, seen));
     const isFinal = (thrown: unknown): boolean => !(thrown instanceof ConclaveError && thrown.retryable);
     const permanentError = this.#hasPosted || asked.ending ? undefined : this.#failures.find(isFinal);
-    const limitError = this.#failures.find(
-      (thrown) => !isFinal(thrown) && hasCode(thrown, "certification-unavailable"),
-    );
-    return { asked, hasFailed: this.#failures.length > 0, permanentError, limitError };
+    const obstacle = this.#failures.find((thrown) => !isFinal(thrown) && hasCode(thrown, "certification-unavailable"));
+    return { asked, hasFailed: this.#failures.length > 0, permanentError, obstacle };
   }
 
   async #attempt(step: Step, stored: Stored, closed: AbortSignal): Promise<void> {
     try {
       await withDeadline(STEP_LIMIT, closed, (signal) => this.#execute(step, stored, signal));
       this.#planner.record(step, "done");
-    } catch (thrown) {
-      const conversation = step.kind === "post" ? step.device : undefined;
+    } catch (cause) {
+      const keepsOpen = (step.kind === "catch-up" || step.kind === "check") && !closed.aborted;
+      const thrown = keepsOpen ? notApproved(stored.asked, cause) : cause;
+      const conversation =
+        step.kind === "post" ? step.device : step.kind === "add-recipient" ? step.recipient.device : undefined;
       this.#endpoint.log.failed("approval step", thrown, { ...idsOf(stored.asked), step: step.kind, conversation });
       this.#failures.push(thrown);
       this.#planner.record(step, "failed");
@@ -155,7 +159,10 @@ export class Reconciler {
   async #execute(step: Step, { asked, recipients }: Stored, signal: AbortSignal): Promise<void> {
     switch (step.kind) {
       case "catch-up":
-        return this.#progress.wait(recipients.flatMap(({ device, state }) => (state.kind === "retired" ? [] : device)));
+        return this.#decisions.catchUp(
+          step.recipients.map(({ device }) => device),
+          signal,
+        );
       case "check":
         return void (await Promise.all(step.recipients.map((recipient) => this.#check(recipient, signal))));
       case "end":
@@ -163,8 +170,7 @@ export class Reconciler {
       case "find-devices":
         return this.#findDevices(asked, step.addressee, signal);
       case "add-recipient":
-        await this.#decisions.include(step.recipient.device);
-        return void (await this.#sentRequests.changeRecipient(step.recipient, (recipient) => recipient));
+        return this.#addRecipient(step.recipient, signal);
       case "post":
         return this.#post(step, { asked, recipients }, signal);
     }
@@ -179,19 +185,31 @@ export class Reconciler {
     this.#planner.found(addressee, devices);
   }
 
-  /** Asks the Registry whether a device is still valid. If not, its decision is discarded. */
+  /** A device whose conversation is blocked or damaged cannot be asked. As a recipient, it would keep every new request open. */
+  async #addRecipient(recipient: Recipient, signal: AbortSignal): Promise<void> {
+    const { device } = recipient;
+    if ((await this.#endpoint.readState(device, signal)) === "blocked")
+      throw new ConclaveError("blocked", `${device} is blocked`);
+    await this.#decisions.include(device);
+    await this.#sentRequests.changeRecipient(recipient, (stored) => stored);
+  }
+
+  async #lookUpSigner({ addressee, device }: Recipient, signal: AbortSignal): Promise<DeviceCheck> {
+    if (isUser(addressee)) return checkDevice(await deviceOf(this.#endpoint, device, { maxAgeMs: 0, signal }));
+    return (await this.#endpoint.userRegistry.isSuspended(device, signal)) ? "suspended" : "ok";
+  }
+
+  /** Asks the Registry whether a signer may still decide. If not, its approval is discarded. */
   async #check(recipient: Recipient, signal: AbortSignal): Promise<void> {
-    if (!isUser(recipient.addressee)) return;
-    const device = await deviceOf(this.#endpoint, recipient.device, { maxAgeMs: 0, signal });
-    const state = checkDevice(device);
+    const state = await this.#lookUpSigner(recipient, signal);
     if (state === "ok") return;
-    this.#endpoint.log.debug("decision ignored", {
+    this.#endpoint.log.warn("decision ignored", {
       key: recipient.key,
       approval: recipient.id,
       conversation: recipient.device,
-      reason: `the device is ${state}`,
+      reason: `its signer is ${state}`,
     });
-    await this.#sentRequests.changeRecipient(recipient, retired);
+    await this.#sentRequests.changeRecipient(recipient, withoutApproval);
   }
 
   async #post(

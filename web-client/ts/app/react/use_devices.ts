@@ -5,7 +5,8 @@ import type { Endpoint } from "../../endpoint/index.js";
 import { type Live, LiveValue } from "../threads/live.js";
 import type { AgentAddress } from "../../rules/types.js";
 import type { Device } from "../../rules/users/device_list.js";
-import { listDevices, retireDevice, watchDevices } from "../users/devices.js";
+import { retireDevice } from "../retirement/retire_device.js";
+import { listDevices, watchDevices } from "../users/devices.js";
 import { useEndpoint } from "./provider.js";
 import { useLive } from "./use_live.js";
 

@@ -193,7 +193,7 @@ export class Server {
       const refusal = this.#options.replies?.refusal(from);
       return refusal === undefined ? "handle" : this.#hold(work, refusal);
     }
-    this.#emit(work, { kind: "dropped", id, sender, error: new Error(`${sender} is a retired device`) });
+    this.#emit(work, { kind: "dropped", id, sender, error: new Error(`${sender} is a ${device} device`) });
     return end(work, { acknowledge });
   }
 
@@ -202,14 +202,14 @@ export class Server {
     const { runExclusive = (run) => run(), timeoutMs = HANDLING_MS_MAX } = this.#options;
     const [endpoint, { id, from }] = [this.#endpoint, work];
     return runExclusive(async (): Promise<Next> => {
-      // While the message waited for its turn, it may have been acknowledged, or its sender blocked or retired.
+      // While the message waited for its turn, it may have been acknowledged, or its sender blocked, retired or suspended.
       const delivery = await this.#reread(work);
       if (delivery === undefined || delivery.standing === "blocked") return "check";
       const { standing, message, acknowledge } = delivery;
       const stored = isUser(from)
         ? await judgePost(endpoint, message.address, message, { maxAgeMs: Infinity })
         : undefined;
-      if (stored?.device === "retired") return "check";
+      if (stored !== undefined && stored.device !== "ok") return "check";
 
       endpoint.part(HandedOut).add(message.address, message.hash);
       endpoint.log.debug("handler called", { conversation: message.address, post: work.post });

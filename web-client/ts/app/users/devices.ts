@@ -1,11 +1,10 @@
 /**
- * The public functions that list, accept, retire and watch a user's devices. A user has one agent, a *device*, for each browser.
+ * The public functions that list, accept and watch a user's devices. A user has one agent, a *device*, for each browser.
  * `directory.ts` does the lookups, and `docs/login.md` is the guide.
  *
  * Every function throws {@link ConclaveError}, the signal's reason, or the errors of `Endpoint.values`.
  */
 import { isAgent, userIdOf } from "../../rules/addresses.js";
-import { looksLikeDevice } from "../../rules/users/principal.js";
 import type { Endpoint } from "../../endpoint/index.js";
 import { ConclaveError, invalidOptions } from "../../rules/errors.js";
 import type { AgentAddress, UserAddress } from "../../rules/types.js";
@@ -31,7 +30,8 @@ export interface LookupOptions extends CancelOptions {
 
 const MAX_AGE_MS_DEFAULT = 60_000;
 
-const checkCancel = optionCheck<CancelOptions>({ signal: true });
+/** @internal */
+export const checkCancel = optionCheck<CancelOptions>({ signal: true });
 const checkLookup = optionCheck<LookupOptions>({ maxAgeMs: true, signal: true });
 
 /** @internal */
@@ -44,7 +44,8 @@ export function maxAgeOf(options: LookupOptions): number {
   return maxAgeMs;
 }
 
-function checkUser(user: UserAddress | undefined): asserts user is UserAddress {
+/** @internal */
+export function checkUser(user: UserAddress | undefined): asserts user is UserAddress {
   if (user === undefined) throw new ConclaveError("no-user", "this endpoint was opened with a `name`, and has no user");
   if (userIdOf(user) === undefined)
     throw new ConclaveError("invalid-address", "a user's address is `user:` and an id of 1 to 256 bytes");
@@ -119,43 +120,14 @@ export async function deviceOf(
   return devices.find((device) => device.agent === agent);
 }
 
-/**
- * Ends a device of the endpoint's own user for good; by default this one. Safe to repeat. The device keeps its history until
- * `Endpoint.reset` is called there.
- *
- * - A retired device still opens. Its `state.connection.isRetired` is set, and a send fails with `device-retired`.
- * - A group keeps the device as a member. A group of three then certifies no more posts. A larger one continues, and a modified
- *   client on the retired device can read it.
- * - Retiring another device does not delete its push subscription at the deployment. That device ends it at its next push, but a
- *   modified client can still learn when its conversations get a post.
- * - `serve` may drop the device's messages that it has not handled yet, so wait for the replies first.
- */
-export async function retireDevice(
-  endpoint: Endpoint,
-  agent?: AgentAddress,
-  options: CancelOptions = {},
-): Promise<void> {
-  checkCancel(options);
-  if (agent === undefined) agent = endpoint.address;
-  checkAgent(agent);
-  const { user } = endpoint;
-  checkUser(user);
-  if (!looksLikeDevice(agent)) throw new ConclaveError("not-found", `${agent} is no device`);
-  // The deployment serves no call of a retired device, so it could not end its pushes afterwards.
-  const { push, connection } = endpoint.state;
-  if (agent === endpoint.address && push !== undefined && !connection.isRetired) await endpoint.disablePush();
-  await Directory.of(endpoint).retire(user, agent, options.signal);
-}
-
 /** Lets a new device get posts, and its posts count, in an endpoint with `newDevices: "ask"`. The choice is stored. */
 export async function acceptDevice(endpoint: Endpoint, agent: AgentAddress): Promise<void> {
   const user = await userOf(endpoint, agent);
   if (user === undefined) throw new ConclaveError("unknown-agent", `${agent} is no device`);
   await Directory.of(endpoint).accept(user, agent);
   // An object has the device's held messages only while their conversation is loaded.
-  endpoint.conversationCache
-    ?.read(agent)
-    .catch(endpoint.log.onFailure("loading a conversation", { conversation: agent }));
+  if (endpoint.conversationCache)
+    endpoint.readState(agent).catch(endpoint.log.onFailure("loading a conversation", { conversation: agent }));
 }
 
 /**

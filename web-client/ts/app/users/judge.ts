@@ -1,6 +1,6 @@
 /**
  * The public function `judgePost`: the authorization check for a received post. It finds the author's user, and whether that device
- * is retired or not accepted yet. `rules/users/judgement.ts` decides from these facts.
+ * is retired, suspended or not accepted yet. `rules/users/judgement.ts` decides from these facts.
  *
  * A stored high-water mark for each author and conversation keeps posts valid that were checked before their device was retired.
  */

@@ -173,7 +173,7 @@ const OPERATIONS = {
   clearStatistics: operation([], ({ connection }) => connection.counters.clear()),
   wake: operation([], ({ handle }) => handle.wake()),
   markDue: operation([String, String], ({ handle }, topic, sequenceId) => handle.mark_due(topic, BigInt(sequenceId))),
-  read: operation([String], ({ handle }, address) => handle.read(address)),
+  readState: operation([String], ({ handle }, address) => handle.read_state(address)),
   pushRound: operation([], ({ push }) => push.round()),
   sweep: operation([String], sweep),
   scrub: operation([String], ({ handle }, after) => handle.scrub(after)),

@@ -58,8 +58,8 @@ export interface Recipient {
   readonly device: AgentAddress;
   /** The `hash` of the post with its decision, for the context of a reply. */
   readonly heard?: string;
-  readonly state:
-    | { readonly kind: "asked" | "retired" }
+  readonly state: /** `discarded`: the device has approved, and was then found to be retired or suspended. It can still reject. */
+    | { readonly kind: "asked" | "discarded" }
     /** A `new` decision makes a pass due, also after a crash. `weighed` is the stored name for one that a pass has processed. */
     | { readonly kind: "new" | "weighed"; readonly decision: Checked<DecisionPayload> };
 }
@@ -98,10 +98,12 @@ export function handingOver(asked: Asked, now: number): Asked {
 export const decisionIn = ({ state }: Recipient): Checked<DecisionPayload> | undefined =>
   "decision" in state ? state.decision : undefined;
 
+const isRejection = (decision: Checked<DecisionPayload> | undefined): boolean =>
+  decision?.statement.payload.verdict === "reject";
+
 /** A device's first decision stays. Only a modified device signs a second, and then a rejection comes before its approval. */
 export function withDecision(recipient: Recipient, decision: Checked<DecisionPayload>, heard: string): Recipient {
-  const [earlier, later] = [decisionIn(recipient), decision].map((one) => one?.statement.payload.verdict);
-  const counts = recipient.state.kind === "asked" || (earlier === "approve" && later === "reject");
+  const counts = recipient.state.kind === "asked" || (isRejection(decision) && !isRejection(decisionIn(recipient)));
   return counts ? { ...recipient, heard, state: { kind: "new", decision } } : recipient;
 }
 
@@ -113,7 +115,9 @@ export function markProcessed(recipient: Recipient, seen: Recipient): Recipient 
     : recipient;
 }
 
-export const retired = (recipient: Recipient): Recipient => ({ ...recipient, state: { kind: "retired" } });
+/** Discards a device's approval for good. A rejection that has replaced it meanwhile stays. */
+export const withoutApproval = (recipient: Recipient): Recipient =>
+  isRejection(decisionIn(recipient)) ? recipient : { ...recipient, state: { kind: "discarded" } };
 
 /** The key prefixes of the indexes. A {@link sortable} time follows each. */
 export const INDEX = {

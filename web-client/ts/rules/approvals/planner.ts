@@ -27,15 +27,15 @@ export interface Conclusion {
 }
 
 export type Step =
-  /** Wait until the conversations are read to their end. */
-  | { readonly kind: "catch-up" }
-  /** Ask the Registry now about these devices, and store those that are retired as such. */
+  /** Read the conversations of these devices to their end, and store their decisions. It fails unless all of them are read. */
+  | { readonly kind: "catch-up"; readonly recipients: readonly Recipient[] }
+  /** Ask the Registry now about these devices, and discard the approvals of those that may no longer decide. */
   | { readonly kind: "check"; readonly recipients: readonly Recipient[] }
   /** Sign the outcome and store it, unless one is stored. */
   | { readonly kind: "end"; readonly conclusion: Conclusion }
   /** Find the addressee's devices, and pass them to {@link Planner.found}. */
   | { readonly kind: "find-devices"; readonly addressee: Party }
-  /** Store a newly found device, before anything is posted to it. */
+  /** Store a newly found device, before anything is posted to it. It fails if the asker could not read the answer. */
   | { readonly kind: "add-recipient"; readonly recipient: Recipient }
   /** Post what the device lacks. The outcome goes first, so that a new device never shows a button that does nothing. */
   | { readonly kind: "post"; readonly device: AgentAddress; readonly posts: readonly ("outcome" | "request")[] };
@@ -54,7 +54,9 @@ export const withdrawal = (request: Checked<RequestPayload>, at: number): Conclu
 });
 
 function nameOf(step: Step): string {
-  if (step.kind === "check") return `check ${step.recipients.map((recipient) => decisionIn(recipient)?.hash).join()}`;
+  // After a further decision or device, these are new steps.
+  if (step.kind === "catch-up" || step.kind === "check")
+    return `${step.kind} ${step.recipients.map((recipient) => decisionIn(recipient)?.hash).join()}`;
   if (step.kind === "find-devices") return `find-devices ${step.addressee}`;
   if (step.kind === "add-recipient") return `add-recipient ${step.recipient.device}`;
   return step.kind === "post" ? `post ${step.device} ${step.posts.join()}` : step.kind;
@@ -85,8 +87,8 @@ export class Planner {
   }
 
   /** Returns the next steps, which can run side by side. An end comes before everything else, so that a click waits for nothing. */
-  steps(stored: Stored, isCaughtUp: boolean, now: number): Step[] {
-    const ending = stored.asked.ending ? undefined : this.#nextEndingStep(stored, isCaughtUp, now);
+  steps(stored: Stored, now: number): Step[] {
+    const ending = stored.asked.ending ? undefined : this.#nextEndingStep(stored, now);
     if (ending !== undefined) return [ending];
     return this.#deliverySteps(stored, now).filter((step) => !this.#tried.has(nameOf(step)));
   }
@@ -107,7 +109,7 @@ export class Planner {
     return this.#helloFrom === undefined ? { at: latest, attempts: 0 } : pass;
   }
 
-  #nextEndingStep({ asked: { request }, recipients }: Stored, isCaughtUp: boolean, now: number): Step | undefined {
+  #nextEndingStep({ asked: { request }, recipients }: Stored, now: number): Step | undefined {
     const unlessFailed = (step: Step) => (this.#tried.get(nameOf(step)) === "failed" ? undefined : step);
     if (now > deadlineOf(request)) return unlessFailed({ kind: "end", conclusion: withdrawal(request, now) });
     const decisions = recipients
@@ -115,14 +117,16 @@ export class Planner {
       .sort((one, other) => timeOf(one) - timeOf(other));
     const due = outcomeOf(request, decisions);
     if (due === undefined || this.#tried.get("end") === "failed") return undefined;
-    // A rejection may still wait in a conversation that has not been read.
-    if (due.outcome !== "rejected" && !isCaughtUp) return unlessFailed({ kind: "catch-up" });
+    const end = { kind: "end", conclusion: { ...due, at: now } } as const;
+    // Doubt about a no never becomes a yes. So any device that was asked can reject, whatever has become of it since.
+    if (due.outcome === "rejected") return end;
+    const catchUp = { kind: "catch-up", recipients } as const;
+    if (this.#tried.get(nameOf(catchUp)) !== "done") return unlessFailed(catchUp);
     const named = recipients.filter((recipient) =>
       due.decisions.some((decision) => decision === decisionIn(recipient)),
     );
     const check = { kind: "check", recipients: named } as const;
-    if (this.#justChecked !== nameOf(check)) return unlessFailed(check);
-    return { kind: "end", conclusion: { ...due, at: now } };
+    return this.#justChecked === nameOf(check) ? end : unlessFailed(check);
   }
 
   #deliverySteps({ asked: { request, ending, pass }, recipients }: Stored, now: number): Step[] {
@@ -142,9 +146,7 @@ export class Planner {
       return [
         ...(needsLookup ? [{ kind: "find-devices", addressee } as const] : []),
         ...newRecipients.map((recipient) => ({ kind: "add-recipient", recipient }) as const),
-        ...own.flatMap(({ device, state }) =>
-          state.kind === "retired" ? [] : { kind: "post" as const, device, posts },
-        ),
+        ...own.map(({ device }) => ({ kind: "post", device, posts }) as const),
       ];
     });
   }

@@ -130,7 +130,7 @@ function postRow(post: HistoryEntry | PostEvent, conversation: Address, isCopy: 
     ...row,
     status: progress?.stage === "recorded" ? "waiting" : progress || isCopy ? "sent" : "certified",
     isUnread: !row.mine && facts.isUnread(hash),
-    isRetired: facts.verdictOf(post) === "retired",
+    isRetired: facts.verdictOf(post) === "retired" || facts.verdictOf(post) === "suspended",
     conversation,
     hash,
     postId,

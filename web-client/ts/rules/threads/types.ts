@@ -47,7 +47,7 @@ export interface Row {
   /** Why a `failed` row was refused. */
   readonly error: string | undefined;
   readonly isUnread: boolean;
-  /** The author is a retired device, and the post arrived after the device was last seen in use. Warn the reader. */
+  /** The author is a retired or suspended device, and the post arrived after the device was last seen in use. Warn the reader. */
   readonly isRetired: boolean;
   /** A step of an approval or of another question: its request, decision or outcome. A page that shows approvals can leave it out. */
   readonly isApproval: boolean;

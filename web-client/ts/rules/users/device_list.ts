@@ -8,9 +8,10 @@ export interface Device {
   /**
    * - `active`: one of the five that were opened last, within 30 days. New posts go to these.
    * - `idle`: it becomes active when it is opened again.
+   * - `suspended`: the app or the operator has suspended it or its user, and can lift that.
    * - `retired`: ended for good by its user or by the operator.
    */
-  readonly state: "active" | "idle" | "retired";
+  readonly state: "active" | "idle" | "suspended" | "retired";
   readonly registeredAt: number;
   /** When it last reported that it is open. The Registry tells this only to the device's own user. */
   readonly openedAt?: number;

@@ -2,7 +2,7 @@
  * Decides what a post is, and whether its device counts. Does no I/O. Start at `judge`.
  *
  * The deployment refuses a retired device's proof, but a modified client can leave its proof out. So every reader of posts must enforce
- * retirement itself (decision 0073).
+ * retirements and suspensions itself (decision 0073).
  */
 import { type ContentReading, readContent } from "../content/read.js";
 import type { Address, AgentAddress, Content, UserAddress } from "../types.js";
@@ -21,9 +21,10 @@ export type PostKind = "message" | "question" | "response" | "copy" | "approval"
 /**
  * - `ok`: the post counts. So does every post of an agent that is no device.
  * - `retired`: its device was retired before this store first judged the post. Whoever holds it no longer speaks for its user.
+ * - `suspended`: the same for a suspension of the device or its user, until that is lifted.
  * - `unaccepted`: its device is new, and waits for {@link app!acceptDevice acceptDevice}.
  */
-export type DeviceCheck = "ok" | "retired" | "unaccepted";
+export type DeviceCheck = "ok" | "retired" | "suspended" | "unaccepted";
 
 /** What a post is, and whether it counts. */
 export interface Judgement {
@@ -66,7 +67,7 @@ export function kindOf(
 
 /** Whether a device's word counts now. `undefined` stands for a device that its user's list lacks. */
 export function checkDevice(device: Device | undefined): DeviceCheck {
-  if (device?.state === "retired") return "retired";
+  if (device?.state === "retired" || device?.state === "suspended") return device.state;
   return device?.isAccepted ? "ok" : "unaccepted";
 }
 

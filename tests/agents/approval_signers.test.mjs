@@ -1,0 +1,115 @@
+// Before an asker approves, it asks whether each signer may still decide, and whether it can have missed a rejection.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { findApproval, requestApproval, retireDevice, submitApproval } from "../../target/client-package/dist/app.js";
+import { leave, ORDER, parties, requestOn, shows } from "../support/approval_parties.mjs";
+import { operate } from "../support/operator.mjs";
+import { until } from "../support/until.mjs";
+
+const { program, device, placeOf } = parties();
+
+const operator = (...command) => operate(placeOf("operator").url, ...command);
+const addressOf = ({ user, address }) => user ?? address;
+const decidedBy = (shop, signer) =>
+  until(`a decision of ${addressOf(signer)} alone`, async () => {
+    const { decisions } = await findApproval(shop, ORDER.key);
+    return decisions.map(({ by }) => by).join() === addressOf(signer);
+  });
+
+async function sendLongPosts(author, { address }, count) {
+  await Promise.all(Array.from({ length: count }, () => author.send(address, "x".repeat(20_000), { until: "stored" })));
+}
+
+/** Asks two members, and returns the team's addresses and the request that each one sees. */
+async function askBoth(shop, members, order = ORDER) {
+  const team = members.map(addressOf);
+  await submitApproval(shop, team, order);
+  return [team, ...(await Promise.all(members.map((one) => requestOn(one, shop))))];
+}
+
+/** A logger, and a function that waits for its warning that a request is not approved. */
+function warnings() {
+  const lines = [];
+  const warned = (reason) =>
+    until(reason, () => lines.some((line) => line.includes("approval step failed") && line.includes(reason)));
+  return { logger: { warn: (line) => lines.push(line) }, warned };
+}
+
+for (const [name, open, ...command] of [
+  ["ann", device, "suspend-caller", "user:ann"],
+  ["auditor", program, "suspend-name", "auditor"],
+  ["clerk", program, "suspend-caller", "program:clerk"],
+]) {
+  test(`the earlier half of a team's approval does not count after ${command.join(" ")}`, async (t) => {
+    const [shop, first, second] = [
+      await program(t, `shop-of-${name}`),
+      await open(t, name),
+      await device(t, `mate-of-${name}`),
+    ];
+    const order = { ...ORDER, need: 2 };
+    const [team, earlier, later] = await askBoth(shop, [first, second], order);
+    await earlier.approve();
+    await decidedBy(shop, first);
+    await first.close();
+    await operator(...command);
+    await later.approve();
+    await decidedBy(shop, second);
+    assert.equal(await submitApproval(shop, team, order), undefined);
+  });
+}
+
+test("a rejection counts although its user signs out at once, while the asker is away", async (t) => {
+  const [shop, cem, dana] = [await program(t, "away"), await device(t, "cem"), await device(t, "dana")];
+  const [team, his, hers] = await askBoth(shop, [cem, dana]);
+  await leave(shop);
+  // The rejection must wait behind these.
+  await sendLongPosts(cem, shop, 20);
+  await his.reject();
+  await retireDevice(cem);
+  await cem.close();
+  await hers.approve();
+  await leave(dana);
+  assert.equal((await requestApproval(await program(t, "away"), team, ORDER)).outcome, "rejected");
+});
+
+test("a blocked conversation keeps its request open until it is read, and no later request", async (t) => {
+  const { logger, warned } = warnings();
+  const [shop, erin, finn] = [
+    await program(t, "blocking", { logger }),
+    await device(t, "erin"),
+    await device(t, "finn"),
+  ];
+  const [team, hers, his] = await askBoth(shop, [erin, finn]);
+  await shop.block(erin.address);
+  await hers.reject();
+  await shows(erin, { status: "sent" });
+  await his.approve();
+  await warned("blocked");
+
+  const later = requestApproval(shop, team, { ...ORDER, key: "later" });
+  await (await requestOn(finn, shop)).approve();
+  assert.equal((await later).outcome, "approved");
+  await shop.unblock(erin.address);
+  assert.equal((await requestApproval(shop, team, ORDER)).outcome, "rejected");
+});
+
+test("a device whose notices or posts fill its quota keeps the request open", async (t) => {
+  const { logger, warned } = warnings();
+  const open = () => program(t, "small", { logger, quotaBytes: { known: 200_000 } });
+  let [shop, gita, hugo] = [await open(), await device(t, "gita"), await device(t, "hugo")];
+  const [team, hers, his] = await askBoth(shop, [gita, hugo]);
+  await leave(shop);
+  await sendLongPosts(gita, shop, 8);
+  await hers.reject({ note: "x".repeat(20_000) });
+  await his.approve();
+  await Promise.all([gita, hugo].map(leave));
+  shop = await open();
+  assert.equal(await submitApproval(shop, team, ORDER), undefined);
+  await warned("uncertified posts");
+
+  await device(t, "gita");
+  await until("a full quota", () => shop.state.quotas.length > 0);
+  assert.equal(await submitApproval(shop, team, ORDER), undefined);
+  await warned("quota");
+});

@@ -1,0 +1,41 @@
+/** The public function `retireDevice`. It is not in `users/`, because it waits for `approvals/`, which builds on that folder. */
+import type { Endpoint } from "../../endpoint/index.js";
+import { ConclaveError } from "../../rules/errors.js";
+import type { AgentAddress } from "../../rules/types.js";
+import { looksLikeDevice } from "../../rules/users/principal.js";
+import { ReceivedRequests } from "../approvals/received_requests.js";
+import { type CancelOptions, checkAgent, checkCancel, checkUser } from "../users/devices.js";
+import { Directory } from "../users/directory.js";
+
+/**
+ * Ends a device of the endpoint's own user for good; by default this one. Safe to repeat. The device keeps its history until
+ * `Endpoint.reset` is called there.
+ *
+ * - This device first sends its decisions on open requests. If one has not left after 10 seconds, the call fails with
+ *   `delivery-pending`, and the device is not retired.
+ * - A retired device still opens. Its `state.connection.isRetired` is set, and a send fails with `device-retired`.
+ * - A group keeps the device as a member. A group of three then certifies no more posts. A larger one continues, and a modified
+ *   client on the retired device can read it.
+ * - Retiring another device does not delete its push subscription at the deployment. That device ends it at its next push, but a
+ *   modified client can still learn when its conversations get a post.
+ * - `serve` may drop the device's messages that it has not handled yet, so wait for the replies first.
+ */
+export async function retireDevice(
+  endpoint: Endpoint,
+  agent?: AgentAddress,
+  options: CancelOptions = {},
+): Promise<void> {
+  checkCancel(options);
+  if (agent === undefined) agent = endpoint.address;
+  checkAgent(agent);
+  const { user } = endpoint;
+  checkUser(user);
+  if (!looksLikeDevice(agent)) throw new ConclaveError("not-found", `${agent} is no device`);
+  // The deployment serves no call of a retired device, so it could not send its decisions or end its pushes afterwards.
+  const { push, connection } = endpoint.state;
+  if (agent === endpoint.address && !connection.isRetired) {
+    await endpoint.part(ReceivedRequests).untilSent(options.signal);
+    if (push !== undefined) await endpoint.disablePush();
+  }
+  await Directory.of(endpoint).retire(user, agent, options.signal);
+}
