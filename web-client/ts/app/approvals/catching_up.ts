@@ -3,6 +3,7 @@
  * a rejection, which overrides every approval. So it fails unless it has read them all.
  */
 import { type Endpoint, sleepOrThrow } from "../../endpoint/index.js";
+import { ConclaveError, hasCode } from "../../rules/errors.js";
 import { errorFields } from "../../rules/log/line.js";
 import type { AgentAddress } from "../../rules/types.js";
 import { backoffMs } from "../../rules/util/time.js";
@@ -26,7 +27,9 @@ export async function catchUp(
 ): Promise<void> {
   const read = async (device: AgentAddress): Promise<boolean> => {
     await untilRead(endpoint, device, signal).catch((cause: unknown) => {
-      throw new Error(`${device} cannot be read: ${errorFields(cause)["reason"]}`, { cause });
+      if (hasCode(cause, "closed")) throw cause;
+      const message = `${device} cannot be read: ${errorFields(cause)["reason"]}`;
+      throw new ConclaveError("certification-unavailable", message, { cause, retryable: true });
     });
     // At once, because a Durable Object may unload this conversation while it waits for another.
     return reader.takeUncertified((address) => address === device);

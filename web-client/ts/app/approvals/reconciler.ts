@@ -20,6 +20,7 @@ import { outcomeTime } from "../../rules/approvals/outcome.js";
 import { type Conclusion, Planner, type Step, type Stored } from "../../rules/approvals/planner.js";
 import { isoTime, type Party } from "../../rules/content/statement.js";
 import { ConclaveError, hasCode } from "../../rules/errors.js";
+import { errorFields } from "../../rules/log/line.js";
 import type { AgentAddress } from "../../rules/types.js";
 import { checkDevice, type DeviceCheck } from "../../rules/users/judgement.js";
 import { isUser } from "../../rules/addresses.js";
@@ -85,7 +86,7 @@ export async function storeOutcome(
 }
 
 function notApproved(asked: Asked, cause: unknown): ConclaveError {
-  const message = `the request "${idsOf(asked).key}" is not approved yet, because ${(cause as Error).message}`;
+  const message = `the request "${idsOf(asked).key}" is not approved yet, because ${errorFields(cause)["reason"]}`;
   return new ConclaveError("certification-unavailable", message, { cause, retryable: true });
 }
 
@@ -146,7 +147,8 @@ export class Reconciler {
       await withDeadline(STEP_LIMIT, closed, (signal) => this.#execute(step, stored, signal));
       this.#planner.record(step, "done");
     } catch (cause) {
-      const keepsOpen = (step.kind === "catch-up" || step.kind === "check") && !closed.aborted;
+      const keepsOpen =
+        (step.kind === "catch-up" || step.kind === "check") && !hasCode(cause, "closed") && !closed.aborted;
       const thrown = keepsOpen ? notApproved(stored.asked, cause) : cause;
       const conversation =
         step.kind === "post" ? step.device : step.kind === "add-recipient" ? step.recipient.device : undefined;
