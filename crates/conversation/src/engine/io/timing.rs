@@ -107,8 +107,7 @@ pub const DELIVERY_BACKOFF_MS: (u64, u64) = (10_000, DAY_MS);
 /// The same for a conversation that waits for room, or for a program whose webhook may have been lost.
 pub const WAIT_BACKOFF_MS: (u64, u64) = (DAY_MS, 30 * DAY_MS);
 
-/// Exponential backoff without jitter: `base_ms` doubled `doublings` times, and at most 20 times.
-pub fn doubled(base_ms: u64, doublings: u32) -> u64 {
+fn doubled(base_ms: u64, doublings: u32) -> u64 {
     base_ms.saturating_mul(1 << doublings.min(20))
 }
 
