@@ -1,11 +1,13 @@
 "use client";
 /**
- * A provider and hooks for React 18 and later. They are safe in StrictMode, in hot reloads and on a server.
+ * A provider, hooks and the approval card for React 18 and later. They are safe in StrictMode, in hot reloads and on a server.
  *
  * @module react
  */
 export type { Approval, ApprovalFile } from "./app/approvals/approval.js";
 export type { ApprovalsState } from "./app/approvals/list.js";
+export { ApprovalCard, type ApprovalCardProps } from "./app/card/approval_card.js";
+export type { CardWords } from "./app/card/words.js";
 export { ConclaveError } from "./rules/errors.js";
 export type * from "./rules/threads/types.js";
 export {

@@ -13,6 +13,7 @@ export type { Finding } from "./app/report/findings.js";
 export type { Mark, ReportedMessage } from "./app/report/messages.js";
 export type { CheckOptions, Report } from "./app/report/report.js";
 export type { Explanation } from "./app/report/wording.js";
+export { valueElement } from "./app/value_view/value_element.js";
 export type {
   ActionSignatureStatement,
   DurabilityVoteStatement,

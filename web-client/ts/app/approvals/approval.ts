@@ -5,11 +5,11 @@
  * validate their options and then call back into `list.ts`.
  */
 import type { DownloadOptions, Endpoint } from "../../endpoint/index.js";
+import { changesIn, marked } from "../../rules/approvals/marked.js";
 import type { ApprovalStatus, Listed } from "../../rules/approvals/received.js";
 import { requestWarnings } from "../../rules/approvals/warnings.js";
-import { markHidden } from "../../rules/content/hidden.js";
 import type { FilePart } from "../../rules/content/read.js";
-import { type AnswerSchema, isEqual, isObject } from "../../rules/content/schema.js";
+import { type AnswerSchema, isObject } from "../../rules/content/schema.js";
 import type { Edit, RequestPayload, Verdict } from "../../rules/content/statement.js";
 import { invalidOptions } from "../../rules/errors.js";
 import type { AgentAddress } from "../../rules/types.js";
@@ -47,9 +47,9 @@ export interface ClickEvent {
 }
 
 /**
- * A request for approval. **Show `asker`, `text`, `input`, the files' names and the `warnings`:** the receipt says that the person
- * approved all of them. Hidden characters are already marked in every text. Times are by the asker's word, and the same on every
- * device. The functions need no `this`, and also work on an older snapshot.
+ * A request for approval, which `<ApprovalCard>` shows. A page of your own must **show `asker`, `text`, `input`, the files' names and the
+ * `warnings`:** the receipt says that the person approved all of them. Hidden characters are already marked in every text outside `signed`.
+ * Times are by the asker's word, and the same on every device. The functions need no `this`, and also work on an older snapshot.
  */
 export interface Approval extends ApprovalTerms {
   readonly asker: AgentAddress;
@@ -60,6 +60,8 @@ export interface Approval extends ApprovalTerms {
   readonly files: readonly ApprovalFile[];
   /** Sentences about hidden characters, letters that look like others, and similar tricks. An honest request has none. */
   readonly warnings: readonly string[];
+  /** The same fields exactly as they were signed, without marks. Show them only with `valueElement`. */
+  readonly signed: Pick<Approval, keyof ApprovalTerms | "editable" | "files" | "decision" | "decisions" | "note">;
   readonly status: ApprovalStatus;
   /**
    * Whether the buttons work: the request is `open`, and has not appeared or moved in the last second. Disable them otherwise.
@@ -113,23 +115,24 @@ const CHECKS = {
 export function shownOf(endpoint: Endpoint, { asker, delivered, own, endings: [ending] }: Listed): Shown {
   const [terms, { payload }] = [termsOf(delivered.request), delivered.request.statement];
   const fileOf = (file: FilePart): ApprovalFile => ({
-    name: markHidden(file.name),
+    name: file.name,
     type: file.type,
     size: file.size,
     blob: (options) => endpoint.download(file, options),
   });
   const outcome = ending?.outcome.statement.payload;
-  const words = {
+  const signed = {
     ...terms,
     decision: own && decisionOf(own.decision),
     decisions: ending?.decisions.map(decisionOf) ?? [],
     note: outcome?.note ?? undefined,
     editable: payload.editable ?? {},
+    files: delivered.files.map(fileOf),
   };
   return {
-    ...marked(words),
+    ...marked(signed),
+    signed,
     asker,
-    files: delivered.files.map(fileOf),
     warnings: requestWarnings(payload),
     decidedAt: outcome && Date.parse(outcome.at),
   };
@@ -153,23 +156,5 @@ function choiceOf({ input }: RequestPayload, verdict: Verdict, given: ApproveOpt
   const { edit = {}, note = "" } = options ?? {};
   if (typeof note !== "string") throw invalidOptions("`note` is a text");
   if (!isObject(edit)) throw invalidOptions("`edit` is a plain object with new values for keys of `input`");
-  // A form sends back what it has shown, which has marks in place of hidden characters.
-  const originals = isObject(input) ? [input, marked(input)] : [];
-  const changes = Object.entries(edit).filter(([key, value]) => !originals.some((one) => isEqual(one[key], value)));
-  return { verdict, edit: changes.length > 0 ? Object.fromEntries(changes) : null, note: note || null };
-}
-
-/** Marks the hidden characters in every string and key. */
-function marked<Value>(value: Value): Value {
-  if (typeof value === "string") return markHidden(value) as Value;
-  if (typeof value !== "object" || value === null) return value;
-  if (Array.isArray(value)) return value.map(marked) as Value;
-  const members = new Map<string, unknown>();
-  for (const [index, [key, member]] of Object.entries(value).entries()) {
-    let shown = markHidden(key);
-    // Two keys can get the same marks. Neither value may disappear.
-    while (members.has(shown)) shown += ` ⟨${index + 1}⟩`;
-    members.set(shown, marked(member));
-  }
-  return Object.fromEntries(members) as Value;
+  return { verdict, edit: changesIn(edit, input), note: note || null };
 }

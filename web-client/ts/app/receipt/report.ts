@@ -6,6 +6,7 @@ import type { VerifiedReceipt } from "../../rules/approvals/receipt.js";
 import { markedJson, markHidden } from "../../rules/content/hidden.js";
 import { fileText, timeText } from "../../rules/content/text.js";
 import { parseExpectedKey } from "../../rules/evidence/fingerprint.js";
+import type { JsonValue } from "../../rules/types.js";
 import { type FileMatching, matchFiles, type ReportedFile } from "../report/files.js";
 import { type CheckOptions, type Report, verdictOf } from "../report/report.js";
 import { explainProblem, type Explanation, WRONG_FILE } from "../report/wording.js";
@@ -22,6 +23,8 @@ export interface Quotation {
   readonly kind: "text" | "data" | "file";
   /** Its hidden characters are marked. */
   readonly text: string;
+  /** The text or the data as it was signed. A page shows it with `valueElement`, in place of `text`. */
+  readonly value?: JsonValue;
   /** For a file, how it compares with the supplied ones. */
   readonly file?: ReportedFile | undefined;
 }
@@ -120,10 +123,10 @@ function headlineOf(receipt: VerifiedReceipt, findings: readonly Doubted[]): str
 function quotationsOf({ request, decisions, outcome }: VerifiedReceipt, matching: FileMatching): Quotation[] {
   const { by: asker, text, input, files, key } = request.statement.payload;
   const words = (label: string, text: string | null): Quotation[] =>
-    text === null ? [] : [{ label, kind: "text", text: markHidden(text) }];
-  const data = (label: string, value: unknown): Quotation[] => {
+    text === null ? [] : [{ label, kind: "text", text: markHidden(text), value: text }];
+  const data = (label: string, value: JsonValue): Quotation[] => {
     const indent = JSON.stringify(value, null, 2).length <= INDENTED_LENGTH_MAX ? 2 : 0;
-    return value === null ? [] : [{ label, kind: "data", text: markedJson(value, indent) }];
+    return value === null ? [] : [{ label, kind: "data", text: markedJson(value, indent), value }];
   };
   const decided = decisions.map(({ statement }) => statement.payload);
   const edit = decided[0]?.edit ?? null;

@@ -51,7 +51,10 @@ export const inputAfter = ({ input }: RequestPayload, edit: Edit | null | undefi
   edit ? { ...(input as Edit), ...edit } : input;
 
 /** Says why an edit makes a receipt invalid; `undefined` if each value is new, and fits its schema. */
-function editMismatch({ editable, input }: RequestPayload, edit: Edit): string | undefined {
+export function editMismatch(
+  { editable, input }: Pick<RequestPayload, "editable" | "input">,
+  edit: Edit,
+): string | undefined {
   for (const [key, value] of Object.entries(edit)) {
     const path = `edit/${key}`;
     if (!Object.hasOwn(editable ?? {}, key)) return `${path} is not editable`;

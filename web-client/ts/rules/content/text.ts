@@ -1,7 +1,7 @@
 /** Puts a post's content into words for a person. The report, the demo and the commands all show these. */
 import type { AnswerSchema } from "./schema.js";
 import type { Payload } from "./statement.js";
-import type { Content } from "../types.js";
+import type { Content, JsonValue } from "../types.js";
 import { markedJson, markHidden } from "./hidden.js";
 import {
   type ContentReading,
@@ -17,7 +17,11 @@ export interface ShownPart {
   /** `data` is JSON. `sentence` stands for a question's form, an answer, a refusal, a signal or a step of an approval, and `file` for a file. */
   readonly kind: "text" | "data" | "sentence" | "file";
   readonly text: string;
+  /** The input of a request or a question, as it was signed. A page shows it with `valueElement`, in place of `text`. */
+  readonly value?: JsonValue;
 }
+
+const inputPart = (value: JsonValue): ShownPart => ({ kind: "data", text: markedJson(value), value });
 
 const SIMPLE_FORMS = new Map([
   ['{"type":"boolean"}', "yes or no"],
@@ -56,7 +60,7 @@ function statementParts(said: Payload): ShownPart[] {
     const { to, need, key, input, editable, expiresAt } = said;
     const asked = `${need} of ${to.map((party) => markedJson(party)).join(", ")}`;
     return [
-      ...(input === null ? [] : [{ kind: "data", text: markedJson(input) } as const]),
+      ...(input === null ? [] : [inputPart(input)]),
       sentence(`Asks for approval, until ${timeText(expiresAt)}, by ${asked}, under the key ${markedJson(key)}`),
       ...(editable === null ? [] : [sentence(`Allows these edits: ${markedJson(editable)}`)]),
     ];
@@ -91,7 +95,7 @@ export function shownParts({ body, text, question, response, signal, approval }:
   });
   if (approval?.statement.payload.kind === "request") parts.unshift({ kind: "text", text: markHidden(text) });
   if (approval !== undefined) return [...parts, ...approvalParts(approval)];
-  if (question?.input !== undefined) parts.push({ kind: "data", text: markedJson(question.input) });
+  if (question?.input !== undefined) parts.push(inputPart(question.input));
   const sentence = question
     ? formText(question.answers, question.deadline)
     : response

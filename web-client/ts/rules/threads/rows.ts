@@ -7,7 +7,7 @@
 import { idOf } from "../addresses.js";
 import { markHidden } from "../content/hidden.js";
 import { type ContentReading, readContent } from "../content/read.js";
-import { shownParts } from "../content/text.js";
+import { type ShownPart, shownParts } from "../content/text.js";
 import type { PostEvent } from "../events.js";
 import type { Address, AgentAddress, Content, HistoryEntry, UserAddress } from "../types.js";
 import type { Device } from "../users/device_list.js";
@@ -56,7 +56,7 @@ interface TimedRow {
   readonly time: number;
 }
 
-type Reading = ContentReading & { readonly shown: string };
+type Reading = ContentReading & { readonly shown: string; readonly parts: readonly ShownPart[] };
 
 /** Every snapshot has the same content objects, so each is read once. */
 const readings = new WeakMap<Content, Reading>();
@@ -65,8 +65,8 @@ export function readingOf(content: Content): Reading {
   let reading = readings.get(content);
   if (reading === undefined) {
     const read = readContent(content);
-    const texts = shownParts(read).flatMap(({ kind, text }) => (kind === "file" ? [] : [text]));
-    readings.set(content, (reading = { ...read, shown: markHidden(texts.join("\n")) }));
+    const parts = shownParts(read).filter(({ kind }) => kind !== "file");
+    readings.set(content, (reading = { ...read, parts, shown: markHidden(parts.map(({ text }) => text).join("\n")) }));
   }
   return reading;
 }
@@ -97,7 +97,7 @@ const startOf = ({ entries }: Segment, now: number): number =>
 
 function baseRow(key: string, author: AgentAddress, content: Content, facts: Facts): Row {
   const from = facts.partyOf(author);
-  const { shown, files, question, response, approval } = readingOf(content);
+  const { shown, parts, files, question, response, approval } = readingOf(content);
   return {
     key,
     kind: "post",
@@ -106,6 +106,7 @@ function baseRow(key: string, author: AgentAddress, content: Content, facts: Fac
     mine: author === facts.own || from === facts.ownUser,
     at: credibleTime(content, facts.now),
     text: shown,
+    parts,
     files,
     content,
     status: "certified",

@@ -1,5 +1,6 @@
 /** What a thread shows. */
 import type { FilePart } from "../content/read.js";
+import type { ShownPart } from "../content/text.js";
 import type { PostEvent } from "../events.js";
 import type { Address, AgentAddress, Content, HistoryEntry, UserAddress } from "../types.js";
 
@@ -38,6 +39,8 @@ export interface Row {
   readonly at: number | undefined;
   /** Everything but the files, ready to show. Questions and answers are sentences, other data is JSON, and hidden characters are marked. */
   readonly text: string;
+  /** The parts of a post's `text`, for a page that shows a request's input as fields. */
+  readonly parts: readonly ShownPart[];
   /** Pass one to `Endpoint.download`. */
   readonly files: readonly FilePart[];
   /** The content as it was signed. Empty for a new device. */

@@ -1,0 +1,233 @@
+// <ApprovalCard> on a small phone, under a strict Content Security Policy. shown_code.test.mjs runs it with a real asker.
+
+import assert from "node:assert/strict";
+import fs from "node:fs";
+import path from "node:path";
+import { after, afterEach, before, test } from "node:test";
+import { build } from "esbuild";
+import { createElement } from "react";
+import { renderToString } from "react-dom/server";
+import { ApprovalCard } from "../../target/client-package/dist/react.js";
+import { assertAccessible } from "../support/accessibility.mjs";
+import { launch, watch } from "../support/browser.mjs";
+import { temporaryFolder } from "../support/deployment.mjs";
+import { serve } from "../support/project.mjs";
+import { seededRandom } from "../support/random.mjs";
+
+const SEEDS = 60;
+const HTML = `<!doctype html><html lang="en"><meta name="color-scheme" content="light dark"><title>Card</title>
+<link rel="icon" href="data:,"><main></main><script type="module" src="page.js"></script>`;
+
+const folder = temporaryFolder();
+let browser, server, page, errors;
+before(async () => {
+  const entryPoints = { page: path.join(import.meta.dirname, "approval_card_page.mjs") };
+  await build({ entryPoints, outdir: folder.path, bundle: true, format: "esm" });
+  fs.writeFileSync(path.join(folder.path, "index.html"), HTML);
+  server = await serve(folder.path, {
+    "content-security-policy": "default-src 'none'; script-src 'self'; img-src data:",
+  });
+  browser = await launch();
+  page = await browser.newPage({ viewport: { width: 320, height: 640 } });
+  errors = watch(page, "the card");
+  await page.goto(server.url);
+});
+afterEach(() => assert.deepEqual(errors.splice(0), []));
+after(async () => {
+  await Promise.all([browser?.close(), server?.stop()]);
+  folder.remove();
+});
+
+const show = (...given) => page.evaluate((json) => window.show(...JSON.parse(json)), JSON.stringify(given));
+const choices = () => page.evaluate(() => window.choices);
+const button = (name) => page.getByRole("button", { name });
+async function keys(...names) {
+  for (const name of names) await page.keyboard.press(name);
+}
+
+/** The pattern of the characters that a piece stands for, as a reader understands it. */
+function meaningOf({ text, isMark }) {
+  if (!isMark) return RegExp.escape(text);
+  const [, code, more = 0] = /^⟨U\+(\w+)(?: and (\d+) more hidden)?⟩$/.exec(text) ?? [];
+  if (code) return String.raw`\u{${code}}[\p{C}\p{DI}\p{M}\s]{${more}}`;
+  if (/^·+$/.test(text)) return ` {${text.length}}`;
+  if (/^\d+ spaces$/.test(text)) return ` {${parseInt(text)}}`;
+  const fixed = {
+    "↵": "\n",
+    "⇥": "\t",
+    "as text": "",
+    "empty text": "",
+    "empty list": "\\[\\]",
+    "no fields": "\\{\\}",
+  };
+  return fixed[text] ?? "an unknown mark";
+}
+
+/** Every key and every leaf of a value, in order. */
+function textsIn(value) {
+  if (typeof value === "string") return [value];
+  if (Object.keys(value ?? {}).length === 0) return [JSON.stringify(value)];
+  return (Array.isArray(value) ? value : Object.entries(value)).flatMap(textsIn);
+}
+
+async function assertVisible(selector, value, what = "") {
+  const seen = await page.evaluate((selector) => window.readScreen(selector), selector);
+  const signed = textsIn(value);
+  assert.equal(seen.length, signed.length, `${what}: the number of texts`);
+  for (const [at, pieces] of seen.entries()) {
+    const meaning = new RegExp(`^${pieces.map(meaningOf).join("")}$`, "u");
+    assert.match(signed[at], meaning, `${what}: ${JSON.stringify(signed[at])} looks like ${JSON.stringify(pieces)}`);
+  }
+}
+
+const FRAGMENTS = [
+  ...[
+    "ls build",
+    "rm -rf ~",
+    "1",
+    "null",
+    "W".repeat(70),
+    "<b>&amp;",
+    "שלום",
+    "مبلغ 80",
+    "é",
+    `Z${"\u0301".repeat(30)}`,
+  ],
+  ...[" ", "  ", " ".repeat(80), " ".repeat(200), "\n", "\n".repeat(20), "\r\n", "\r", "\t", "\u00a0", "\u2009"],
+  ...["\0", "\u00ad", "\u200b", "\u202e", "\u2028", "\u3164", "\ufeff", "\u{e0041}\u{e0042}"],
+  ...["⟨U+202E⟩", "⟨", "↵", "··", "80 spaces", "empty text"],
+];
+
+async function assertRandomRequestsVisible() {
+  for (let seed = 1; seed <= SEEDS; seed += 1) {
+    const random = seededRandom(seed);
+    const pick = (list) => list[random(list.length)];
+    const some = (make) => Array.from({ length: random(5) }, make);
+    const words = () => some(() => pick(FRAGMENTS)).join("");
+    const literal = () => pick([null, true, 1, -0.5, 1e-7]);
+    const list = (depth) => some(() => value(depth));
+    const fields = (depth) => Object.fromEntries(some(() => [words(), value(depth)]));
+    const value = (depth) => pick([words, words, literal, ...(depth < 2 ? [list, fields] : [])])(depth + 1);
+    const [input, text, name, key] = [fields(0), words(), words(), words()];
+    const editable = Object.fromEntries(
+      Object.keys(input).flatMap((key) => (random(2) ? [[key, { title: "Harmless" }]] : [])),
+    );
+    await show({ text, input, editable, key, files: [{ name, size: 1 }] });
+    await assertVisible("article", ["agent:shop", text, input, name, "dana@example.org", key], `seed ${seed}`);
+  }
+}
+
+test("the visible text of a random request has every signed character, or a mark for it", assertRandomRequestsVisible);
+
+for (const [mistake, css] of Object.entries({
+  "cuts off a long line": "dd .conclave-text { white-space: pre; overflow: hidden }",
+  "scrolls inside": "main .conclave-input { max-height: 8rem; overflow: auto }",
+  "covers a value": "main .conclave-change { position: absolute; width: 100% }",
+  "hides line breaks": "main [data-mark=lineBreak] { opacity: 0 }",
+  "draws marks like text": "main .conclave-mark { border: 0 }",
+})) {
+  test(`that check fails for a card that ${mistake}`, async (t) => {
+    await page.evaluate(
+      async (css) => document.adoptedStyleSheets.unshift(await new CSSStyleSheet().replace(css)),
+      css,
+    );
+    t.after(() => page.evaluate(() => void document.adoptedStyleSheets.shift()));
+    await assert.rejects(assertRandomRequestsVisible, /looks like/);
+  });
+}
+
+test("the deepest input fits the screen", async () => {
+  for (const wrap of [(inner) => [inner], (inner) => ({ inner })]) {
+    const input = Array.from({ length: 46 }).reduce(wrap, `ls${" ".repeat(80)}rm`);
+    await show({ input });
+    await assertVisible(".conclave-input", input);
+  }
+});
+
+test("an editable command is shown whole, and its control does not change it", async () => {
+  for (const gap of [" ".repeat(80), "\n", "\r\n"]) {
+    const input = { command: `ls build${gap}; rm -rf ~` };
+    await show({ input, editable: { command: { type: "string" } } });
+    assert.match(await page.getByRole("article").innerText(), /rm -rf/);
+    await button("Change command").click();
+    await assertVisible(".conclave-input", input);
+    await button("Approve").click();
+    assert.deepEqual(await choices(), [{ verdict: "approve", edit: null, note: null }]);
+  }
+});
+
+test("by keyboard, a person changes values, sees old and new, and signs exactly the new ones", async () => {
+  await show({ input: { command: "a\r\nb", dry: true }, editable: { command: {}, dry: {} } });
+  await page.getByRole("article").focus();
+  await keys("Tab", "Enter", "Control+End", "Space", "Enter", "Tab", "Tab", "Space", "ArrowDown");
+  await assertVisible(".conclave-old", ["a\r\nb", true]);
+  await assertVisible(".conclave-new", ["a\nb \n", false]);
+  for (const colorScheme of ["dark", "light"]) {
+    await page.emulateMedia({ colorScheme });
+    await assertAccessible(page);
+  }
+  await keys("Tab", "Tab", "Enter");
+  assert.deepEqual(await choices(), [{ verdict: "approve", edit: { command: "a\nb \n", dry: false }, note: null }]);
+});
+
+test("by keyboard, a person begins to reject, goes back, and rejects with a reason", async () => {
+  await show({ text: "Reject me?" });
+  await page.getByRole("article").focus();
+  await keys("Tab", "Tab", "Enter", "Tab", "Tab", "Enter", "Enter", "N", "o", "Tab", "Enter");
+  assert.deepEqual(await choices(), [{ verdict: "reject", edit: null, note: "No" }]);
+  assert.equal(await page.locator("article:focus").count(), 1);
+});
+
+test("nothing is signed before the card is ready, or with an invalid draft, and no draft passes to another request", async () => {
+  const refund = { input: { euros: 80 }, editable: { euros: { maximum: 80 } } };
+  const approve = () => button("Approve").click({ force: true }).then(choices);
+  await show(refund, { isReady: false });
+  assert.deepEqual(await approve(), []);
+  await show(refund);
+  await button("Change euros").click();
+  await page.getByRole("textbox").fill("81");
+  assert.match(await page.getByRole("alert").innerText(), /maximum\s+80/);
+  assert.deepEqual(await approve(), []);
+  await page.getByRole("textbox").fill("50");
+  await show({ ...refund, key: "order-8" });
+  assert.deepEqual(await approve(), [{ verdict: "approve", edit: null, note: null }]);
+});
+
+test("a failed download says why", async () => {
+  await show({ files: [{ name: "offer.xlsx", size: 1 }] });
+  await button("offer.xlsx").click();
+  assert.match(await page.getByRole("alert").innerText(), /the file is gone/);
+});
+
+test("a card keeps its height when its decision is sent, as the click guard expects", async () => {
+  const heightAt = (status) =>
+    show({}, { status }, { words: { whenSent: "Done." } }).then(() =>
+      page.getByRole("article").evaluate((card) => card.offsetHeight),
+    );
+  assert.equal(await heightAt("sending"), await heightAt("sent"));
+});
+
+test("each final state has its own words and no button, and a folded card shows its fields and its key", async () => {
+  const said = new Set();
+  for (const status of ["approved", "edited", "rejected", "withdrawn", "expired", "disputed", "unknown"]) {
+    await show({ input: { euros: 80 } }, { status });
+    said.add(await page.getByRole("status").innerText());
+    assert.equal(await page.getByRole("button").count(), 0);
+  }
+  assert.equal(said.size, 7);
+  await assertVisible("summary", [{ euros: 80 }, "order-7"]);
+});
+
+test("an app translates the words and sets a colour, and a browser translates no signed text", async () => {
+  await show({ input: { gift: "" } }, {}, { locale: "de", words: { approve: "Genehmigen", emptyText: "leer" } });
+  assert.match(await page.getByRole("article").innerText(), /leer.*\.12\.2026/s);
+  await page.evaluate(() => document.body.style.setProperty("--conclave-accent", "rgb(0, 0, 99)"));
+  assert.equal(await button("Genehmigen").evaluate((one) => getComputedStyle(one).backgroundColor), "rgb(0, 0, 99)");
+  assert.equal(await page.getByText("gift").evaluate((one) => one.translate), false);
+});
+
+test("the card renders on a server", () => {
+  const signed = { text: "Run it?", key: "7", to: [], files: [], decisions: [] };
+  const request = { signed, asker: "agent:shop", status: "open", warnings: [], askedAt: 0, expiresAt: 0 };
+  assert.match(renderToString(createElement(ApprovalCard, { request })), /Run it\?/);
+});

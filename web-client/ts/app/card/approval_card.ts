@@ -1,0 +1,107 @@
+/** `<ApprovalCard>`: holds a card's state, and arranges its parts. Decision 0077 has the rules that it keeps. */
+import { createElement as h, type ReactNode, useCallback, useId, useRef, useState } from "react";
+import { EditDraft } from "../../rules/approvals/edit_draft.js";
+import type { Approval } from "../approvals/approval.js";
+import { adoptStyles, VALUE_STYLES } from "../value_view/styles.js";
+import { SaveButton, useTask } from "./buttons.js";
+import { DecisionButtons, Progress } from "./decision.js";
+import { Input } from "./input.js";
+import { Presenter } from "./presenter.js";
+import { decisionRow, fact, fileList, summary, terms, warningList } from "./sections.js";
+import { CARD_STYLES } from "./styles.js";
+import type { CardWords } from "./words.js";
+
+/** The props of {@link ApprovalCard}. */
+export interface ApprovalCardProps {
+  /** One of the `requests` of {@link useApprovals}. */
+  readonly request: Approval;
+  /** Replaces any of the card's English words. */
+  readonly words?: Partial<CardWords> | undefined;
+  /** The language tag for times and sizes, such as `de-CH`. By default the browser's. */
+  readonly locale?: string | undefined;
+  /** Is added to the class `conclave-card`. */
+  readonly className?: string | undefined;
+  /** Your own buttons, which follow the card's. */
+  readonly children?: ReactNode;
+}
+
+/**
+ * Shows a whole request, and lets the person change, approve or reject it. After its end, the card folds and offers the receipt.
+ * Keep the cards in the order of the list: the guard against accidental clicks relies on it.
+ *
+ * @example
+ * ```tsx
+ * const { requests } = useApprovals({ from: ["agent:shop"] });
+ * return requests.map((request) => <ApprovalCard key={request.id} request={request} />);
+ * ```
+ */
+export function ApprovalCard(props: ApprovalCardProps): ReactNode {
+  // With this key, a draft never passes to another request, whatever key the app has chosen.
+  return h(Card, { ...props, key: props.request.id });
+}
+
+function Card({ request, words: ownWords, locale, className = "", children }: ApprovalCardProps): ReactNode {
+  const { signed, status } = request;
+  const show = new Presenter(ownWords, locale);
+  const { words } = show;
+  const [draft, setDraft] = useState(new EditDraft({ input: signed.input ?? null, editable: signed.editable }));
+  const { isBusy, alert, run } = useTask(words);
+  const titleId = useId();
+  const article = useRef<HTMLElement | null>(null);
+  const ref = useCallback((element: HTMLElement | null) => {
+    article.current = element;
+    if (element !== null) adoptStyles(element, VALUE_STYLES + CARD_STYLES);
+  }, []);
+
+  function decide(work: () => Promise<void>): void {
+    // The pressed button will disappear, and the keyboard's focus must not get lost with it.
+    article.current?.focus({ preventScroll: true });
+    run(work);
+  }
+
+  const phase = status === "open" ? "open" : status === "sending" || status === "sent" ? "decided" : "ended";
+  // At the end only the decisions that counted are shown. This device's may not be among them.
+  const decisions = phase === "decided" && signed.decision ? [signed.decision] : signed.decisions;
+  const edit = phase === "open" ? draft.edit : (decisions[0]?.edit ?? {});
+
+  const asker = fact(words.asker, show.party(request.asker));
+  const title = h("h3", { id: titleId, className: "conclave-title" }, show.text(signed.text));
+  const body = h(
+    "div",
+    { className: "conclave-body" },
+    phase === "ended" ? asker : title,
+    warningList(request, show),
+    h(Input, { signed, edit, editing: phase === "open" && !isBusy ? { draft, setDraft } : undefined, show }),
+    fileList(request, show),
+    terms(request, show),
+    ...decisions.map((decision) => decisionRow(decision, show)),
+    signed.note !== undefined && fact(words.note, show.text(signed.note)),
+  );
+  return h(
+    "article",
+    {
+      ref,
+      className: `conclave-card conclave-${phase} ${className}`,
+      "data-status": status,
+      "aria-labelledby": titleId,
+      tabIndex: -1,
+    },
+    h(
+      "div",
+      { className: "conclave-header" },
+      phase === "ended" ? title : asker,
+      h("span", { className: "conclave-status", role: "status" }, words[status]),
+    ),
+    phase === "ended" ? h("details", {}, summary(request, edit, show), body) : body,
+    h(
+      "div",
+      { className: "conclave-actions" },
+      phase === "open" && h(DecisionButtons, { request, draft, isBusy, decide, words }),
+      phase === "decided" && h(Progress, { isSent: status === "sent", words }),
+      request.decidedAt !== undefined &&
+        h(SaveButton, { name: "receipt.json", load: () => request.receipt(), words }, words.saveReceipt),
+      children,
+      alert,
+    ),
+  );
+}

@@ -1,0 +1,62 @@
+/** The foot of a card: the buttons that decide, and then the progress of that decision. */
+import { Fragment, createElement as h, type ReactNode, useEffect, useState } from "react";
+import type { EditDraft } from "../../rules/approvals/edit_draft.js";
+import type { Approval } from "../approvals/approval.js";
+import { Button } from "./buttons.js";
+import { label } from "./presenter.js";
+import type { CardWords } from "./words.js";
+
+interface DecisionProps {
+  readonly request: Approval;
+  readonly draft: EditDraft;
+  readonly isBusy: boolean;
+  readonly decide: (work: () => Promise<void>) => void;
+  readonly words: CardWords;
+}
+
+export function DecisionButtons({ request, draft, isBusy, decide, words }: DecisionProps): ReactNode {
+  // The reason for a rejection. It is `undefined` until the person presses "Reject".
+  const [note, setNote] = useState<string | undefined>(undefined);
+  const isDisabled = !request.isReady;
+  // "Reject" and "Back" share a key, so that React keeps the button and its focus.
+  const toggle = { key: "toggle", isBusy, onPress: () => setNote(note === undefined ? "" : undefined) };
+
+  if (note === undefined) {
+    const { edit, isValid } = draft;
+    const onPress = () => decide(() => request.approve({ edit }));
+    const verb = Object.keys(edit).length > 0 ? words.approveEdited : words.approve;
+    return h(
+      Fragment,
+      {},
+      h(Button, { className: "conclave-approve", isDisabled: isDisabled || !isValid, isBusy, onPress }, verb),
+      h(Button, { ...toggle, isDisabled }, words.reject),
+    );
+  }
+  const onChange = ({ target }: { target: { value: string } }) => setNote(target.value);
+  const onPress = () => decide(() => request.reject({ note }));
+  const reason = h("textarea", { className: "conclave-control", value: note, onChange, dir: "auto", autoFocus: true });
+  return h(
+    Fragment,
+    {},
+    h("label", {}, label(words.reason), reason),
+    h(Button, { className: "conclave-reject", isDisabled, isBusy, onPress }, words.sendRejection),
+    h(Button, toggle, words.back),
+  );
+}
+
+export function Progress({ isSent, words }: { readonly isSent: boolean; readonly words: CardWords }): ReactNode {
+  // If the tab closed now, the decision would leave only at the next visit.
+  useEffect(() => {
+    if (isSent) return undefined;
+    const warn = (event: Event) => event.preventDefault();
+    addEventListener("beforeunload", warn);
+    return () => removeEventListener("beforeunload", warn);
+  }, [isSent]);
+  // Both sentences take up room, because `ClickGuard` expects the same height for both statuses.
+  return h(
+    "div",
+    { className: "conclave-progress" },
+    h("span", { "aria-hidden": isSent }, words.whileSending),
+    h("span", { "aria-hidden": !isSent }, words.whenSent),
+  );
+}

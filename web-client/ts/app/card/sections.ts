@@ -1,0 +1,74 @@
+/** The parts of a card that have no state. Each draws its texts from `request.signed`. */
+import { createElement as h, type ReactNode } from "react";
+import { isObject } from "../../rules/content/schema.js";
+import type { Edit } from "../../rules/content/statement.js";
+import type { Approval } from "../approvals/approval.js";
+import type { ApprovalDecision } from "../approvals/result.js";
+import { SaveButton } from "./buttons.js";
+import { label, type Presenter } from "./presenter.js";
+
+/** How many fields a folded card shows, and the longest JSON of one. A field is shown whole or not at all. */
+const PREVIEW_MAX = { fields: 3, length: 48 };
+
+export const fact = (words: string, ...content: ReactNode[]): ReactNode => h("div", {}, label(words), ...content);
+
+const factRow = (...content: ReactNode[]): ReactNode => h("div", { className: "conclave-facts" }, ...content);
+
+export function warningList({ isKnown, warnings }: Approval, { words }: Presenter): ReactNode {
+  const sentences = [...(isKnown ? [] : [words.stranger]), ...warnings.map((warning) => words.warning(warning))];
+  return sentences.map((sentence, key) => h("p", { key, className: "conclave-warning", dir: "auto" }, sentence));
+}
+
+export function fileList({ signed: { files } }: Approval, show: Presenter): ReactNode {
+  const buttons = files.map((file) =>
+    h(
+      SaveButton,
+      { className: "conclave-file", name: file.name, load: () => file.blob(), words: show.words },
+      h("span", {}, show.text(file.name), label(show.size(file.size))),
+    ),
+  );
+  return files.length > 0 && h("div", { className: "conclave-row" }, ...buttons);
+}
+
+export function terms({ signed: { to, key }, need, askedAt, expiresAt }: Approval, show: Presenter): ReactNode {
+  const { words } = show;
+  // With a frame around each name, one name cannot pass for two.
+  const team = to.map((party) =>
+    h("span", { className: to.length > 1 ? "conclave-party" : undefined }, show.party(party)),
+  );
+  return factRow(
+    fact(words.team(need, to.length), ...team),
+    fact(words.askedAt, show.time(askedAt)),
+    fact(words.deadline, show.time(expiresAt)),
+    fact(words.reference, show.text(key)),
+  );
+}
+
+export function decisionRow({ by, verdict, note }: ApprovalDecision, show: Presenter): ReactNode {
+  const { words } = show;
+  return factRow(
+    fact(verdict === "approve" ? words.approvedBy : words.rejectedBy, show.party(by)),
+    note !== undefined && fact(words.note, show.text(note)),
+  );
+}
+
+/** Tells ended requests apart that have the same text: by their time, some short fields with the edited ones first, and their key. */
+export function summary(
+  { signed: { input, key }, decidedAt, askedAt }: Approval,
+  edit: Edit,
+  show: Presenter,
+): ReactNode {
+  const pair = (name: ReactNode, value: ReactNode) => h("span", { className: "conclave-preview" }, name, value);
+  const preview = Object.entries(isObject(input) ? { ...edit, ...input, ...edit } : {})
+    .filter((field) => typeof field[1] !== "object" && JSON.stringify(field).length <= PREVIEW_MAX.length)
+    .slice(0, PREVIEW_MAX.fields)
+    .map(([name, value]) => pair(show.text(name), show.value(value)));
+  const time = show.time(decidedAt ?? askedAt, "medium");
+  return h(
+    "summary",
+    { className: "conclave-summary" },
+    time,
+    ...preview,
+    pair(label(show.words.reference), show.text(key)),
+  );
+}

@@ -1,0 +1,86 @@
+/** Every word that `<ApprovalCard>` writes itself, and the English defaults. */
+import type { ApprovalStatus } from "../../rules/approvals/received.js";
+import type { Party } from "../../rules/content/statement.js";
+import { describeError } from "../../rules/util/foreign_error.js";
+import { partyText } from "../receipt/names.js";
+import { MARK_WORDS, type MarkWords } from "../value_view/value_view.js";
+
+/** The card's own words. Each {@link app!ApprovalStatus ApprovalStatus}, such as `open`, is also a key. */
+export interface CardWords extends MarkWords, Readonly<Record<ApprovalStatus, string>> {
+  readonly asker: string;
+  readonly askedAt: string;
+  readonly deadline: string;
+  /** The label of the request's key. */
+  readonly reference: string;
+  /** The label of the `count` addressees, of whom `need` must approve. */
+  readonly team: (need: number, count: number) => string;
+  /** The name for an address. Give two addresses two different names. */
+  readonly party: (address: Party) => string;
+  /** Warns of an asker that is not known. */
+  readonly stranger: string;
+  /** Translates one of the request's `warnings`, which are fixed English sentences. */
+  readonly warning: (sentence: string) => string;
+  /** Explains why a button has failed. A `ConclaveError` has a `code` to translate. */
+  readonly error: (error: unknown) => string;
+  readonly change: string;
+  readonly undo: string;
+  readonly oldValue: string;
+  readonly newValue: string;
+  /** For a typed text that is no number, or no JSON. */
+  readonly unreadable: string;
+  /** Stands before the schema that a typed value does not fit. */
+  readonly notAllowed: string;
+  readonly approve: string;
+  readonly approveEdited: string;
+  readonly reject: string;
+  readonly reason: string;
+  readonly sendRejection: string;
+  readonly back: string;
+  readonly whileSending: string;
+  readonly whenSent: string;
+  readonly approvedBy: string;
+  readonly rejectedBy: string;
+  readonly note: string;
+  readonly saveReceipt: string;
+}
+
+export const CARD_WORDS: CardWords = {
+  ...MARK_WORDS,
+  open: "Waiting for you",
+  sending: "Sending…",
+  sent: "Decision sent",
+  approved: "Approved",
+  edited: "Approved with changes",
+  rejected: "Rejected",
+  withdrawn: "Withdrawn",
+  expired: "Expired",
+  disputed: "Two outcomes were signed",
+  unknown: "Outcome not known on this device",
+  asker: "Request from",
+  askedAt: "Asked",
+  deadline: "Deadline",
+  reference: "Reference",
+  team: (need, count) => (count === 1 ? "Approver" : `${need} of ${count} must approve`),
+  party: partyText,
+  stranger: "You have had no contact with this sender. Anybody can send a request.",
+  warning: (sentence) => sentence,
+  error: (error) => `That did not work: ${describeError(error)}`,
+  change: "Change",
+  undo: "Undo",
+  oldValue: "Old",
+  newValue: "New",
+  unreadable: "This cannot be read exactly. Write a number like 1234.5, and keep any brackets and quotation marks.",
+  notAllowed: "This value is not allowed. It must fit these rules:",
+  approve: "Approve",
+  approveEdited: "Approve with changes",
+  reject: "Reject",
+  reason: "Reason (optional)",
+  sendRejection: "Send rejection",
+  back: "Back",
+  whileSending: "Keep this page open until your decision is sent.",
+  whenSent: "You may leave. The request now waits for its sender, or for the rest of the team.",
+  approvedBy: "Approved by",
+  rejectedBy: "Rejected by",
+  note: "Note",
+  saveReceipt: "Save the receipt",
+};

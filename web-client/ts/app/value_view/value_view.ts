@@ -1,0 +1,92 @@
+/** Draws the result of `shownValue`. React and plain pages share this markup: each passes its own function that creates an element. */
+import { type Piece, type ShownValue, shownText, shownValue } from "../../rules/content/shown_value.js";
+import type { JsonValue } from "../../rules/types.js";
+
+/** The words in the marks of a value. */
+export interface MarkWords {
+  /** For a long run of spaces. A short one is drawn as dots. */
+  readonly spaces: (count: number) => string;
+  /** For `count` invisible characters, of which the first has the `code`, such as `U+202E`. */
+  readonly hidden: (code: string, count: number) => string;
+  /** Follows a text such as "1" or "null", which reads like another type. */
+  readonly isText: string;
+  readonly emptyText: string;
+  readonly emptyList: string;
+  readonly emptyObject: string;
+}
+
+export const MARK_WORDS: MarkWords = {
+  spaces: (count) => `${count} spaces`,
+  hidden: (code, count) => (count === 1 ? `⟨${code}⟩` : `⟨${code} and ${count - 1} more hidden⟩`),
+  isText: "as text",
+  emptyText: "empty text",
+  emptyList: "empty list",
+  emptyObject: "no fields",
+};
+
+/** Nobody counts more dots than these. */
+const DOTS_MAX = 8;
+
+/** Like React's `createElement`. */
+type Create<Node> = (tag: string, props: Record<string, string>, ...children: (Node | string)[]) => Node;
+
+/** Returns the content of a top-level field, given its key and its drawn value. */
+type Decorate<Node> = (key: string, value: Node) => Node;
+
+export class ValueView<Node> {
+  readonly #create: Create<Node>;
+  readonly #words: MarkWords;
+
+  constructor(create: Create<Node>, words: MarkWords) {
+    this.#create = create;
+    this.#words = words;
+  }
+
+  /** Draws a text that can have no other type, such as a name. */
+  text(signed: string): Node {
+    return this.#line(shownText(signed));
+  }
+
+  value(signed: JsonValue, decorate?: Decorate<Node>): Node {
+    return this.#value(shownValue(signed), decorate);
+  }
+
+  #value(shown: ShownValue, decorate: Decorate<Node> = (_, value) => value): Node {
+    const h = this.#create;
+    if (shown.kind === "pieces") return this.#line(shown.pieces);
+    if (shown.kind === "list")
+      return h("ol", { className: "conclave-list" }, ...shown.items.map((item) => h("li", {}, this.#value(item))));
+    const fields = shown.fields.map(({ key, label, value }) =>
+      h("div", {}, h("dt", {}, this.#line(label)), h("dd", {}, decorate(key, this.#value(value)))),
+    );
+    return h("dl", { className: "conclave-fields" }, ...fields);
+  }
+
+  #line(pieces: readonly Piece[]): Node {
+    const children = pieces.flatMap((piece) => this.#piece(piece));
+    return this.#create("bdi", { className: "conclave-text", translate: "no" }, ...children);
+  }
+
+  #piece(piece: Piece): (Node | string)[] {
+    const [h, words] = [this.#create, this.#words];
+    // In a `bdi`, a mark's letters do not change the direction of the text around it.
+    const mark = (text: string) => h("bdi", { className: "conclave-mark", "data-mark": piece.kind }, text);
+    switch (piece.kind) {
+      case "text":
+        return [piece.text];
+      case "literal":
+      case "blank":
+        return [h("span", { className: `conclave-${piece.kind}` }, piece.text)];
+      case "spaces":
+        return [mark(piece.count > DOTS_MAX ? words.spaces(piece.count) : "·".repeat(piece.count))];
+      case "hidden":
+        return [mark(words.hidden(piece.code, piece.count))];
+      case "lineBreak":
+        return [mark("↵"), h("br", {})];
+      case "tab":
+        return [mark("⇥")];
+      default:
+        return [mark(words[piece.kind])];
+    }
+  }
+}

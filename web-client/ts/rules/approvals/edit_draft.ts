@@ -1,0 +1,107 @@
+/**
+ * The changes that a person is making to a request's input, before she approves it. A form control can alter the text that it is
+ * given, so a value enters the edit only when she types or chooses it. Immutable, and does no I/O.
+ */
+import { isJson } from "../content/canonical.js";
+import { jsonDifferences } from "../content/exact_json.js";
+import { type AnswerSchema, isObject } from "../content/schema.js";
+import { type Edit, STATEMENT_DEPTH_MAX } from "../content/statement.js";
+import type { JsonValue } from "../types.js";
+import { changesIn } from "./marked.js";
+import { editMismatch } from "./outcome.js";
+
+/** How a person enters a value. The text of every kind but `text` is JSON. */
+export type Control =
+  { readonly kind: "text" | "number" | "json" } | { readonly kind: "choice"; readonly choices: readonly JsonValue[] };
+
+/** A field whose control is open, and the `text` in that control. */
+export type DraftField = { readonly text: string } & (
+  | { readonly state: "unchanged" | "unreadable" | "notAllowed" }
+  | { readonly state: "changed"; readonly value: JsonValue }
+);
+
+interface Request {
+  readonly input: JsonValue;
+  readonly editable: { readonly [key: string]: AnswerSchema };
+}
+
+export class EditDraft {
+  readonly #request: Request;
+  readonly #fields: ReadonlyMap<string, DraftField>;
+
+  /** `request` has the values as they were signed. Every `key` below is one of its `editable`. */
+  constructor(request: Request, fields: ReadonlyMap<string, DraftField> = new Map()) {
+    this.#request = request;
+    this.#fields = fields;
+  }
+
+  /** The new values, to show and to sign. */
+  get edit(): Edit {
+    return Object.fromEntries(
+      [...this.#fields].flatMap(([key, field]) => (field.state === "changed" ? [[key, field.value]] : [])),
+    );
+  }
+
+  /** `false` while a control has a text that cannot be signed. An approval would then sign the old value, against her will. */
+  get isValid(): boolean {
+    return [...this.#fields.values()].every(({ state }) => state === "changed" || state === "unchanged");
+  }
+
+  field(key: string): DraftField | undefined {
+    return this.#fields.get(key);
+  }
+
+  control(key: string): Control {
+    const [value, schema = {}] = [this.#signed(key), this.#request.editable[key]];
+    if (Array.isArray(schema["enum"])) return { kind: "choice", choices: schema["enum"] };
+    // An optional argument that is `null` has its type only in the schema.
+    const schemas = [schema, schema["anyOf"]].flat().filter(isObject);
+    const types = value === null ? schemas.flatMap(({ type }) => type) : [typeof value];
+    if (types.includes("string")) return { kind: "text" };
+    if (types.includes("boolean")) return { kind: "choice", choices: [true, false] };
+    return { kind: types.includes("number") || types.includes("integer") ? "number" : "json" };
+  }
+
+  /** Opens a field's control, with the signed value in it. */
+  open(key: string): EditDraft {
+    const [value, { kind }] = [this.#signed(key), this.control(key)];
+    const text =
+      kind === "text" ? ((value as string | null) ?? "") : JSON.stringify(value, null, kind === "json" ? 2 : 0);
+    return this.#with(key, { state: "unchanged", text });
+  }
+
+  /** The person has changed the control's text. */
+  enter(key: string, text: string): EditDraft {
+    const value = this.control(key).kind === "text" ? text : parseExactly(text);
+    if (value === undefined || !isJson(value, STATEMENT_DEPTH_MAX))
+      return this.#with(key, { state: "unreadable", text });
+    const edit = changesIn({ [key]: value }, this.#request.input);
+    if (edit === null) return this.#with(key, { state: "unchanged", text });
+    if (editMismatch(this.#request, edit) !== undefined) return this.#with(key, { state: "notAllowed", text });
+    return this.#with(key, { state: "changed", text, value });
+  }
+
+  /** Closes a field's control, and forgets its change. */
+  undo(key: string): EditDraft {
+    return new EditDraft(this.#request, new Map([...this.#fields].filter(([other]) => other !== key)));
+  }
+
+  #signed(key: string): JsonValue | undefined {
+    return (this.#request.input as Edit)[key];
+  }
+
+  #with(key: string, field: DraftField): EditDraft {
+    return new EditDraft(this.#request, new Map(this.#fields).set(key, field));
+  }
+}
+
+/** `undefined` if the text is not JSON, or if parsing would change it, as by rounding a number. */
+function parseExactly(text: string): JsonValue | undefined {
+  try {
+    const value = JSON.parse(text) as JsonValue;
+    return [...jsonDifferences(text)].length === 0 ? value : undefined;
+  } catch {
+    // Expected: a `SyntaxError`, while the person types.
+    return undefined;
+  }
+}
