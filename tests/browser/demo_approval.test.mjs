@@ -19,10 +19,11 @@ describe("the demo's approval", () => {
     await page.goto(`${link.url}/demo/`);
     await page.getByRole("link", { name: /try an approval/ }).click();
     await page.getByTestId("try-approval").click();
-    await page.getByLabel("Amount in EUR").fill("50");
+    assert.equal(await page.getByRole("definition").innerText(), "80");
+    await page.getByTestId("approve").click({ trial: true });
     await assertAccessible(page);
-    await page.getByTestId("approve").click();
-    await status("You have approved a lower amount.");
+    await page.getByTestId("approve-less").click();
+    await status("You have approved only 50 euros.");
 
     const [check] = await Promise.all([
       profile.waitForEvent("page"),

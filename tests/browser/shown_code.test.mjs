@@ -16,7 +16,7 @@ const loopsIn = (file) => read(file).match(/^( \* )?for await .*\.messages\(.*\{
 const html = (script) => `<!doctype html><div id="root"></div><script type="module" src="${script}"></script>`;
 
 describe("the code that we show", () => {
-  const suite = inBrowser({ shards: 1, variables: { CONCLAVE_ALLOWED_ORIGINS: "*" } });
+  const suite = inBrowser({ shards: 1, variables: { CONCLAVE_ALLOWED_ORIGINS: "*", CONCLAVE_FILES_ENABLED: "true" } });
   const project = makeProject();
   let vite, bob;
 
@@ -60,7 +60,7 @@ describe("the code that we show", () => {
       import { createRoot } from "react-dom/client";
       import { Approvals } from "./Approvals.jsx";
       import { Requests } from "./Requests.jsx";
-      const Lists = () => <><h1>{useConnection().status}</h1><main><Requests /></main><Approvals /></>;
+      const Lists = () => <><h1>{useConnection().status}</h1><main><Requests /></main><aside><Approvals /></aside></>;
       const page = <ConclaveProvider url="${suite.deployment.url}" name="approver"><Lists /></ConclaveProvider>;
       createRoot(document.getElementById("root")).render(page);`,
     );
@@ -208,10 +208,15 @@ describe("the code that we show", () => {
     const [{ outcome }] = await Promise.all([ask("shop"), approveIn("main")]);
     assert.equal(outcome, "approved");
     const refund = { input: { euros: 80 }, editable: { euros: { type: "number", maximum: 80 } } };
-    const lower = () => page.getByRole("spinbutton").fill("50");
-    const [{ input }] = await Promise.all([ask("desk", refund), lower().then(() => approveIn("article"))]);
-    assert.deepEqual(input, { euros: 50 });
-    await page.getByRole("article").getByText("edited").waitFor();
+    const asked = ask("desk", { ...refund, files: [new File(["cells"], "offer.xlsx")] });
+    const press = (name) => page.getByRole("button", { name }).click();
+    const [download] = await Promise.all([page.waitForEvent("download"), press("offer.xlsx")]);
+    assert.equal(download.suggestedFilename(), "offer.xlsx");
+    await press("Change euros");
+    await page.getByRole("textbox").fill("50");
+    await approveIn("complementary");
+    assert.deepEqual((await asked).input, { euros: 50 });
+    await page.getByRole("status").getByText("Approved with changes").waitFor();
     assert.deepEqual(page.said, []);
   });
 
@@ -273,5 +278,9 @@ describe("the code that we show", () => {
     await first.close();
     await send("starter", "to the last");
     await shows(second, "to the last");
+
+    const { submitApproval } = await import(path.join(project.path, "node_modules/@conclave/client/dist/app.js"));
+    await submitApproval(bob, "agent:starter", { key: "7", text: "Run?", input: { command: `ls${" ".repeat(80)}rm` } });
+    assert.equal(await second.getByRole("definition").textContent(), "ls80 spacesrm");
   });
 });

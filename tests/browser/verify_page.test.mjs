@@ -143,7 +143,7 @@ describe("the page that checks a history", () => {
     await verdict(page, "verified");
     const headline = `By the server's word, ann@example.org approved “${TEXT}” for agent:shop`;
     assert.equal(await page.locator("#headline").textContent(), headline);
-    assert.match(await page.getByTestId("request").textContent(), /Refund 400.*"euros": 400.*exactly the supplied/s);
+    assert.match(await page.getByTestId("request").textContent(), /Refund 400.*euros400.*exactly the supplied/s);
     await assertAccessible(page);
 
     await page.getByTestId("attached-files").setInputFiles(upload(QUOTE.name, "%PDF one yacht"));

@@ -30,6 +30,7 @@ const WRANGLER_DEV = "npx wrangler dev --ip 127.0.0.1 --port 0 --inspector-port 
 const COOKIE = { cookie: `stand-in-user=${USER}` };
 
 const press = (page, name) => page.getByRole("button", { name }).click();
+const reject = (page) => press(page, "Reject").then(() => press(page, "Send rejection"));
 const shows = (page, status) => page.getByRole("status").filter({ hasText: status }).first().waitFor();
 const newest = (page) => page.getByRole("region", { name: "History" }).getByRole("article").first();
 
@@ -142,21 +143,21 @@ describe("the quick start", () => {
     await devices.first().getByText("Retired").waitFor();
 
     await press(laptop, "Start a purchase");
-    await press(phone, "Reject");
+    await reject(phone);
     await shows(laptop, "Rejected");
   });
 
   test("the person lowers the quantity, and the shop orders only that", async () => {
     const { phone } = story;
     await press(phone, "Start a purchase");
-    await phone.getByRole("spinbutton", { name: "quantity" }).fill("4");
-    await press(phone, "Approve");
-    await phone.getByRole("alert").filter({ hasText: "quantity" }).waitFor();
-    await phone.getByRole("spinbutton", { name: "quantity" }).fill("2");
+    await press(phone, "Change quantity");
+    await phone.getByRole("textbox", { name: "quantity" }).fill("4");
+    await phone.getByRole("alert").filter({ hasText: "maximum" }).waitFor();
+    await phone.getByRole("textbox", { name: "quantity" }).fill("2");
     await press(phone, "Approve");
     await shows(phone, "Approved with changes");
     await newest(phone).locator("summary").click();
-    await newest(phone).getByText("3 → 2").waitFor();
+    assert.match(await newest(phone).innerText(), /Old\s+3\s+New\s+2/);
     await phone.getByRole("log").getByText("2 for 820 EUR").waitFor();
   });
 
@@ -199,8 +200,8 @@ describe("the quick start", () => {
     await laptop.getByRole("button", { name: "Reject" }).click({ trial: true });
     const release = app.link.hold();
     try {
-      await press(laptop, "Reject");
-      await shows(laptop, "Sending your decision");
+      await reject(laptop);
+      await shows(laptop, "Sending");
       const [dialog] = await Promise.all([laptop.waitForEvent("dialog"), laptop.close({ runBeforeUnload: true })]);
       assert.equal(dialog.type(), "beforeunload");
       await dialog.dismiss();
@@ -263,7 +264,7 @@ describe("the quick start", () => {
     await page.getByRole("button", { name: "Stop notifying me" }).waitFor();
     // A device is notified only in a conversation that it knows.
     await person.ask(device);
-    await press(page, "Reject");
+    await reject(page);
     await page.getByText("I have ordered nothing").waitFor();
     await page.close();
 

@@ -25,7 +25,7 @@ const eventually = (what, probe) => until(what, probe, 2 * SOON_MS, 100);
 
 const machine = new UserMachine();
 before(async () => {
-  machine.unpack("conclave").unpack("@conclave/client").link("wrangler");
+  machine.unpack("conclave").unpack("@conclave/client").link("wrangler").link("react").link("react-dom");
   fs.cpSync(EXAMPLE, machine.folder, { recursive: true });
   machine.write(".dev.vars", "STAND_IN_LOGIN=local");
   await finished(machine.spawn([tool("vite"), "build"]));
@@ -96,20 +96,19 @@ describe("the refund desk within its hour", () => {
     const page = await browser.newPage();
     page.setDefaultTimeout(2 * SOON_MS);
     const errors = watch(page, "the desk");
-    const answers = [mailOf("cem"), "81", "50"];
-    page.on("dialog", (dialog) => dialog.accept(answers.shift()));
+    page.on("dialog", (dialog) => dialog.accept(mailOf("cem")));
     const press = (name) => page.getByRole("button", { name }).click();
 
     await page.goto(links[2]);
     await press("Sign in");
-    await press("Approve less");
+    await press("Change euros");
+    await page.getByRole("textbox").fill("81");
     await page.getByRole("alert").filter({ hasText: /\w/ }).waitFor();
-    await press("Approve less");
-    await page.getByRole("status").filter({ hasText: "edited" }).waitFor();
+    await page.getByRole("textbox").fill("50");
+    await press("Approve");
+    await page.getByRole("status").filter({ hasText: "Approved with changes" }).waitFor();
     await assertPaid(desk, keyOf(1), 50);
-    assert.deepEqual(await page.getByRole("heading").allInnerTexts(), [
-      `agent:desk asks: Refund the order ${keyOf(1)}?`,
-    ]);
+    assert.deepEqual(await page.getByRole("heading").allInnerTexts(), [`Refund the order ${keyOf(1)}?`]);
     assert.deepEqual(errors, []);
   });
 

@@ -3,7 +3,7 @@
  * they talk only through the server. Start at `approvalPage`.
  */
 import { Endpoint } from "@conclave/client";
-import { type Approval, approvals, submitApproval, withdrawApproval } from "@conclave/client/app";
+import { type Approval, approvals, submitApproval, valueElement, withdrawApproval } from "@conclave/client/app";
 import { fingerprintOf } from "@conclave/client/verify";
 
 import { element } from "../shared/dom.js";
@@ -13,12 +13,13 @@ import { action, hint } from "./controls.js";
 import { DrawnNames, isNameLost } from "./drawn_names.js";
 
 const EUROS = 80;
+const LOWER_EUROS = 50;
 
 const STATUS_TEXTS: Record<Exclude<Approval["status"], "open">, string> = {
   sending: "Sending your decision…",
   sent: "Your decision is sent.",
   approved: "You have approved it.",
-  edited: "You have approved a lower amount.",
+  edited: `You have approved only ${LOWER_EUROS} euros.`,
   rejected: "You have rejected it.",
   withdrawn: "The shop has withdrawn it.",
   expired: "It has expired.",
@@ -94,20 +95,18 @@ class RequestCard {
   readonly #status = element("p", { role: "status", "data-testid": "approval-status" });
   readonly #afterwards: HTMLElement;
 
-  constructor({ id, text, approve, reject }: Approval, withdraw: () => unknown, askAgain: () => unknown) {
+  constructor({ id, signed, approve, reject }: Approval, withdraw: () => unknown, askAgain: () => unknown) {
     this.id = id;
-    const euros = element("input", { id: "euros", type: "number", min: "1", max: `${EUROS}`, value: `${EUROS}` });
-    const yes = action("Approve", "approve", () => approve({ edit: { euros: euros.valueAsNumber } }));
+    const yes = action("Approve", "approve", () => approve());
     yes.className = "primary";
     this.#choices = element(
       "fieldset",
       {},
-      element("label", { for: "euros" }, "Amount in EUR, which you may lower"),
-      euros,
       element(
         "div",
         { class: "row" },
         yes,
+        action(`Approve only ${LOWER_EUROS} euros`, "approve-less", () => approve({ edit: { euros: LOWER_EUROS } })),
         action("Reject", "reject", () => reject()),
         action("Let the shop withdraw it", "withdraw", withdraw),
       ),
@@ -116,7 +115,8 @@ class RequestCard {
     this.element = element(
       "article",
       { class: "card" },
-      element("h2", {}, text),
+      element("h2", {}, valueElement(signed.text)),
+      valueElement(signed.input ?? {}),
       this.#choices,
       this.#status,
       this.#afterwards,

@@ -1,10 +1,10 @@
 /** Shows the request of a receipt. Everything that the asker or the decider wrote stands inside a frame, and nothing else does. */
-import type { ReceiptReport } from "@conclave/client/verify";
+import { type ReceiptReport, valueElement } from "@conclave/client/verify";
 import { element } from "../shared/dom.js";
 
 export function quotationsView({ quotations }: ReceiptReport): HTMLElement[] {
   if (quotations.length === 0) return [];
-  const rows = quotations.flatMap(({ label, kind, text, file }) => [
+  const rows = quotations.flatMap(({ label, kind, text, value, file }) => [
     element("dt", {}, label),
     element(
       "dd",
@@ -12,7 +12,7 @@ export function quotationsView({ quotations }: ReceiptReport): HTMLElement[] {
       element(
         "blockquote",
         {},
-        kind === "data" ? element("pre", {}, text) : element("p", { class: kind, dir: "auto" }, text),
+        value === undefined ? element("p", { class: kind, dir: "auto" }, text) : valueElement(value),
       ),
       file &&
         element("p", { class: file.status === "matches" ? "quiet" : "warning", "data-file": file.status }, file.text),

@@ -1,7 +1,7 @@
 // A chat between two agents. The address names them: /?name=alice&to=bob
 
 import { Endpoint } from "@conclave/client";
-import { thread } from "@conclave/client/app";
+import { thread, valueElement } from "@conclave/client/app";
 
 const { name, to } = Object.fromEntries(new URLSearchParams(location.search));
 const other = `agent:${to}`;
@@ -68,19 +68,22 @@ function chat(endpoint) {
 
 /** Until a post is certified, a dishonest author can still change it. Show it, but never act on it. */
 function show(rows) {
-  const items = rows.map(({ text, mine, at, status }) => {
+  const items = rows.map(({ text, parts, isApproval, mine, at, status }) => {
     const [item, note] = [document.createElement("li"), document.createElement("small")];
     const time = at && new Date(at).toLocaleString([], { dateStyle: "short", timeStyle: "short" });
     const state = status === "certified" ? status : `${status}, not final`;
     note.textContent = [mine ? name : to, time, state].filter(Boolean).join(" · ");
     item.className = `${mine ? "mine" : "theirs"} ${status}`;
-    item.append(text, note);
+    item.append(...(isApproval ? parts.map(showPart) : [text]), note);
     return item;
   });
   element("posts").replaceChildren(...items);
   const newest = rows.findLast(({ mine }) => !mine)?.text ?? "";
   if (element("newest").textContent !== newest) element("newest").textContent = newest;
 }
+
+/** The input of a request has a `value`, which is shown as labelled fields. */
+const showPart = ({ text, value }) => (value === undefined ? `${text}\n` : valueElement(value));
 
 async function save(endpoint) {
   const file = await endpoint.export(other, { confirm: true });

@@ -1,8 +1,10 @@
-import { type Approval, useApprovals } from "@conclave/client/react";
-import { useEffect } from "react";
-import { EndedCard, OpenCard } from "./ApprovalCard.tsx";
+import { type Approval, ApprovalCard, useApprovals } from "@conclave/client/react";
+import { nameOf } from "./names.ts";
 import { Action } from "./parts.tsx";
-import { SHOP, startOrder } from "./shop.ts";
+import { cancelOrder, SHOP, startOrder } from "./shop.ts";
+
+/** Replaces some of the card's words. Its colours are in style.css. */
+const WORDS = { party: nameOf };
 
 const hasEnded = ({ status }: Approval) => !["open", "sending", "sent"].includes(status);
 
@@ -11,15 +13,6 @@ export function Approvals() {
   const { isLoading, requests, hasOlder, loadOlder } = useApprovals({ from: [SHOP] });
   const open = requests.filter((request) => !hasEnded(request));
   const ended = requests.filter(hasEnded);
-
-  // A decision that is still being sent would leave only at the next visit.
-  const isSending = open.some(({ status }) => status === "sending");
-  useEffect(() => {
-    if (!isSending) return;
-    const warn = (event: Event) => event.preventDefault();
-    addEventListener("beforeunload", warn);
-    return () => removeEventListener("beforeunload", warn);
-  }, [isSending]);
 
   return (
     <>
@@ -34,7 +27,15 @@ export function Approvals() {
           </p>
         )}
         {open.map((request) => (
-          <OpenCard key={request.id} request={request} />
+          <ApprovalCard key={request.id} request={request} words={WORDS}>
+            <Action
+              className="link"
+              disabled={request.status === "open" && !request.isReady}
+              run={() => cancelOrder(request.key)}
+            >
+              Cancel the order
+            </Action>
+          </ApprovalCard>
         ))}
       </section>
 
@@ -46,7 +47,7 @@ export function Approvals() {
           </a>
         </div>
         {ended.map((request) => (
-          <EndedCard key={request.id} request={request} />
+          <ApprovalCard key={request.id} request={request} words={WORDS} />
         ))}
         {hasOlder && <Action run={loadOlder}>Show older requests</Action>}
       </section>

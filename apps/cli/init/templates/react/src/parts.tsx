@@ -1,6 +1,5 @@
 // Small parts that all components use.
 
-import { safeFileName } from "@conclave/client";
 import { type ComponentProps, useState } from "react";
 
 /** Runs `run` once at a time. `problem` shows its last error. */
@@ -35,13 +34,4 @@ const TIME = new Intl.DateTimeFormat(undefined, { month: "short", day: "numeric"
 
 export function Time({ at }: { at: number | undefined }) {
   return at !== undefined && <time dateTime={new Date(at).toISOString()}>{TIME.format(at)}</time>;
-}
-
-/** Downloads a file. Never open another's file at your own origin: an HTML file could then use this device's key. */
-export function save(file: Blob, name: string) {
-  const link = document.createElement("a");
-  link.href = URL.createObjectURL(file);
-  link.download = safeFileName(name);
-  link.click();
-  setTimeout(() => URL.revokeObjectURL(link.href), 60_000);
 }
