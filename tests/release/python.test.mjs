@@ -45,6 +45,11 @@ function installWheel() {
   return finished(new Child([PYTHON, ...pip, path.join(RELEASE, WHEEL)], {}));
 }
 
+/** The frameworks come from the tests' environment, because installing them takes longer than this file. It has no `conclave`. */
+function addFrameworks() {
+  fs.writeFileSync(path.join(sitePackages(venv), "frameworks.pth"), sitePackages(path.join(root, "target/python")));
+}
+
 /** Makes the starter without its page, and returns the secret that `init` has made. */
 async function createWorker() {
   Object.assign(user.env, { WRANGLER_SEND_METRICS: "false", CLOUDFLARE_CF_FETCH_ENABLED: "false" });
@@ -202,8 +207,7 @@ except ConclaveError as error: print(error.code)`;
 });
 
 test("a killed LangGraph run is resumed by callbacks in new processes, and pays once for each approval", async () => {
-  // The frameworks come from the tests' environment, because installing them takes longer than this file. It has no `conclave`.
-  fs.writeFileSync(path.join(sitePackages(venv), "frameworks.pth"), sitePackages(path.join(root, "target/python")));
+  addFrameworks();
   const script = path.join(root, "tests/support/callers/langgraph_buyer.py");
   const buyer = (...words) => python([script, user.file("checkpoints.db"), ...words]);
   async function resume(key) {
@@ -230,6 +234,20 @@ test("a killed LangGraph run is resumed by callbacks in new processes, and pays 
   const [last] = await resume(keyIn(next));
   await decide(keyIn(last), "approve", { edit: { quantity: 1 } });
   assert.deepEqual(await resume(keyIn(last)), ["bought 1", "done"]);
+});
+
+test("in each framework, a guarded tool gets the signed values, and an abandoned call is withdrawn", async () => {
+  addFrameworks();
+  const hosts = ["create_agent-async", "tool_node", "deep_agent", "pydantic_ai"];
+  const script = path.join(root, "tests/support/callers/guarded_buyers.py");
+  const child = python(["-B", script, ...hosts], { PYTHONPATH: path.join(root, "apps/python/tests") });
+  // On a loaded machine, importing the frameworks can take minutes.
+  await until("all to ask", () => child.lines.length === hosts.length || child.process.exitCode !== null, 10 * SOON_MS);
+  for (const key of [...child.lines]) await decide(key, "approve", { edit: { euros: 50 } });
+  assert.deepEqual(
+    (await linesOf(child)).slice(hosts.length),
+    hosts.map((host) => `${host} [(50, 'company')] withdrawn`),
+  );
 });
 
 test("two processes wait for one key while the Worker is killed, and get one approval", async () => {

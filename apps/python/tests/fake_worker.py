@@ -66,14 +66,17 @@ def statement(by: str, **fields: Any) -> dict[str, Any]:
 
 
 def receipt_of(fields: dict[str, Any], outcome: str, edit: Any = None, note: str | None = None) -> str:
-    """Signs a request with these fields, the decision of its first addressee, and the outcome."""
+    """Signs a request with these fields, the decisions of its first addressees, and the outcome."""
     defaults = {"by": "agent:shop", "to": [DANA], "key": "order-7", "text": "Buy?", "input": None, "need": 1}
     asked: dict[str, Any] = defaults | {"editable": None, "files": []} | fields
     request = statement(kind="request", expiresAt=DEADLINE, salt="A" * 22, **asked)
     request_hash = b64(sha256(request["payload"]))
     verdict = {"approved": "approve", "edited": "approve", "rejected": "reject"}.get(outcome)
-    decision = statement(asked["to"][0], kind="decision", request=request_hash, verdict=verdict, edit=edit, note=note)
-    decisions = [decision] if verdict else []
+    decisions = [
+        statement(by, kind="decision", request=request_hash, verdict=verdict, edit=edit, note=note)
+        for by in asked["to"][: asked["need"] if verdict == "approve" else 1]
+        if verdict
+    ]
     end = statement(
         asked["by"],
         kind="outcome",
@@ -117,7 +120,7 @@ class FakeWorker:
         return Conclave(**SETTINGS, http_client=httpx.Client(transport=self.transport))
 
     def open_keys(self) -> list[str]:
-        return [key for key in self.requests if key not in self._ends]
+        return [key for key in list(self.requests) if key not in self._ends]
 
     def end(self, key: str, outcome: str = "approved", edit: Any = None, note: str | None = None) -> None:
         self._ends[key] = {"status": outcome, "receipt": receipt_of(self.requests[key], outcome, edit, note)}
@@ -132,7 +135,8 @@ class FakeWorker:
             self.on_wait(key := request.url.params["key"])
         elif request.url.path.endswith("/withdraw"):
             body, _ = read_request(request)
-            self.end(key := body["key"], "withdrawn", note=body["note"])
+            if (key := body["key"]) in self.open_keys():
+                self.end(key, "withdrawn", note=body["note"])
         else:
             body, contents = read_request(request)
             files = [
@@ -144,4 +148,6 @@ class FakeWorker:
             self.states[key := body["key"]] = body["state"]
             if self.requests.setdefault(key, fields) != fields:
                 return httpx.Response(409, json={"code": "idempotency-conflict", "message": "No.", "retryable": False})
+        if key not in self.requests:
+            return httpx.Response(404, json={"code": "not-found", "message": "No.", "retryable": False})
         return httpx.Response(200, json={"id": id_of(key), "key": key, "status": "open"} | self._ends.get(key, {}))

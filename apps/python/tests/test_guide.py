@@ -8,30 +8,26 @@ from typing import Any
 
 import pytest
 from fake_worker import DANA, FakeWorker
+from hosts import PydanticShop, ScriptedModel, Shop
 from langgraph.checkpoint.memory import InMemorySaver
-from pydantic_ai.models.test import TestModel
+from pydantic_ai.models.function import FunctionModel
 from test_callback import signed
-from test_langchain import ScriptedModel
 
 GUIDE = (Path(__file__).parents[3] / "docs/python.md").read_text(encoding="utf-8")
 
 
 class Sample:
-    """A block that has run, with the names that the guide leaves to its reader."""
+    """Blocks that have run, with the names that the guide leaves to its reader."""
 
-    def __init__(self, label: str, worker: FakeWorker, **names: Any) -> None:
-        def buy(total: int) -> str:
-            """Buys."""
-            self.paid.append(total)
-            return "Bought"
-
-        def pay(order: str, idempotency_key: str) -> None:
+    def __init__(self, labels: str, worker: FakeWorker, **names: Any) -> None:
+        def pay(*order: object, idempotency_key: str) -> None:
             self.paid.append(idempotency_key)
 
         self.paid: list[object] = []
-        self.names: dict[str, Any] = names | {"conclave": worker.client(), "buy": buy, "pay": pay}
-        [code] = re.findall(f"^```python {label}\n(.*?)^```", GUIDE, re.DOTALL | re.MULTILINE)
-        exec(code, self.names)
+        self.names: dict[str, Any] = names | {"conclave": worker.client(), "pay": pay}
+        for label in labels.split():
+            [code] = re.findall(f"^```python {label}\n(.*?)^```", GUIDE, re.DOTALL | re.MULTILINE)
+            exec(code, self.names)
 
 
 def test_the_callback_pays_only_after_the_approval(worker: FakeWorker) -> None:
@@ -46,20 +42,24 @@ def test_the_callback_pays_only_after_the_approval(worker: FakeWorker) -> None:
 
 
 def test_the_langchain_agent_resumes(worker: FakeWorker) -> None:
-    sample = Sample("langchain", worker, model=ScriptedModel(turns=[["buy"]]), saver=InMemorySaver())
-    sample.names["start"]("thread-1", "Buy chairs")
+    script = Shop(worker.client())
+    script.turns = [[{"euros": 100}], [{"euros": 101}]]
+    sample = Sample("policy langchain", worker, model=ScriptedModel(shop=script), saver=InMemorySaver())
+    sample.names["start"]("thread-1", "Buy")
     [(key, state)] = worker.states.items()
     worker.end(key)
     sample.names["resume"](state)
-    assert sample.paid == [80]
+    assert sample.paid == [None, key]
 
 
 def test_the_pydantic_agent_resumes(worker: FakeWorker) -> None:
-    sample = Sample("pydantic", worker, model=TestModel())
-    stopped = sample.names["agent"].run_sync("Buy chairs")
-    worker.end(worker.open_keys()[0])
-    sample.names["resume"](stopped.all_messages(), stopped.output)
-    assert len(sample.paid) == 1
+    script = PydanticShop(worker.client())
+    script.turns = [[{"euros": 101}]]
+    sample = Sample("policy pydantic", worker, model=FunctionModel(script.answer))
+    stopped = sample.names["agent"].run_sync("Buy")
+    worker.end(key := stopped.output.metadata["call_0"]["conclave_key"])
+    sample.names["resume"](stopped.all_messages())
+    assert sample.paid == [key]
 
 
 def test_the_logging_block_turns_on_the_debug_lines(worker: FakeWorker, caplog: pytest.LogCaptureFixture) -> None:

@@ -1,160 +1,173 @@
-"""Runs the middleware in `create_agent`, with a scripted model that repeats its ids of tool calls in every turn."""
+"""What is special about a guarded tool in LangChain and LangGraph."""
 
 import asyncio
-from typing import Any
+from typing import Annotated, Any
 
 import pytest
-from fake_worker import DANA, FINGERPRINT, FakeWorker
-from langchain.agents import create_agent
-from langchain.tools import ToolRuntime, tool
-from langchain_core.language_models import BaseChatModel
-from langchain_core.messages import AIMessage, BaseMessage, ToolMessage
-from langchain_core.outputs import ChatGeneration, ChatResult
+from fake_worker import DANA, FakeWorker
+from hosts import GraphShop
+from langchain.agents.middleware import wrap_tool_call
+from langchain.tools import InjectedState, InjectedToolCallId, ToolRuntime
+from langchain_core.messages import ToolMessage
+from langchain_core.tools import BaseTool, StructuredTool, ToolException
 from langgraph.checkpoint.memory import InMemorySaver
-from langgraph.types import Command
+from langgraph.checkpoint.sqlite.aio import AsyncSqliteSaver
+from langgraph.graph import START, MessagesState, StateGraph
+from langgraph.types import Command, RetryPolicy
 
-from conclave import ConclaveError, Expected, verify_approval
-from conclave.langchain import ApprovalMiddleware
-
-
-class ScriptedModel(BaseChatModel):
-    """Calls the tools that `turns` names, and then stops."""
-
-    turns: list[list[str]]
-
-    @property
-    def _llm_type(self) -> str:
-        return "scripted"
-
-    def bind_tools(self, *args: Any, **kwargs: Any) -> Any:
-        return self
-
-    def _generate(self, messages: list[BaseMessage], *args: Any, **kwargs: Any) -> ChatResult:
-        names = [*self.turns, []][sum(isinstance(message, AIMessage) for message in messages)]
-        calls = [{"name": name, "args": {"total": 80}, "id": f"call_{index}"} for index, name in enumerate(names)]
-        return ChatResult(generations=[ChatGeneration(message=AIMessage("", tool_calls=calls))])
+from conclave import Ask, ConclaveError
+from conclave.langchain import ApprovalSaver, guard
 
 
-class Shop:
-    """Makes a new agent for each run, as a new process would. Only the checkpoints stay."""
-
-    def __init__(self, worker: FakeWorker, is_async: bool) -> None:
-        self.worker, self.is_async = worker, is_async
-        self.saver: InMemorySaver | None = InMemorySaver()
-        self.thread_id: str | None = "thread-1"
-        self.guarded = {"buy": "Buy?"}
-        self.turns = [["buy"]]
-        self.paid: list[tuple[str, int]] = []
-
-    def start(self) -> Any:
-        return self.run({"messages": ["Buy chairs"]})
-
-    def run(self, given: Any = None) -> Any:
-        @tool(description="Buys.")
-        def buy(total: int, runtime: ToolRuntime[Any]) -> str:
-            assert runtime.execution_info
-            self.paid.append((runtime.execution_info.task_id, total))
-            return "Bought"
-
-        @tool(description="Needs no approval.")
-        def look(total: int) -> str:
-            return "Looked"
-
-        middleware = ApprovalMiddleware(
-            self.worker.client(),
-            tools=self.guarded,
-            approver=lambda runtime: runtime.context["user"],
-            editable={name: {"total": {"type": "integer"}, "absent": {}} for name in self.guarded},
-        )
-        model = ScriptedModel(turns=self.turns)
-        agent: Any = create_agent(model, [buy, look], middleware=[middleware], checkpointer=self.saver)
-        config = {"configurable": {"thread_id": self.thread_id}} if self.thread_id else {}
-        if self.is_async:
-            return asyncio.run(agent.ainvoke(given, config, context={"user": DANA}))
-        return agent.invoke(given, config, context={"user": DANA})
+@pytest.fixture
+def shop(worker: FakeWorker) -> GraphShop:
+    return GraphShop(worker.client())
 
 
-@pytest.fixture(params=["sync", "async"])
-def shop(request: pytest.FixtureRequest, worker: FakeWorker) -> Shop:
-    return Shop(worker, request.param == "async")
+@pytest.mark.parametrize("kind", ["function", "class", "json-schema"])
+def test_an_argument_that_the_tool_lacks_is_not_signed(shop: GraphShop, worker: FakeWorker, kind: str) -> None:
+    class Buy(BaseTool):
+        def _run(self, euros: int, account: str = "company") -> str:
+            return shop.pay(euros, account)
 
-
-def results(state: Any) -> list[ToolMessage]:
-    return [message for message in state["messages"] if isinstance(message, ToolMessage)]
-
-
-def test_an_approved_tool_runs_once_and_keeps_the_receipt(shop: Shop, worker: FakeWorker) -> None:
-    [stop] = shop.start()["__interrupt__"]
-    key = stop.value["conclave_key"]
-    assert (worker.states, shop.paid) == ({key: "thread-1"}, [])
-    worker.end(key)
-    shop.run()
-    [message] = results(shop.run())
-    assert (message.content, shop.paid) == ("Bought", [(key, 80)])
-    expect = Expected(asker="agent:shop", to=DANA, key=key, text="Buy?", input={"total": 80})
-    verify_approval(message.response_metadata["conclave_receipt"], registry_key=FINGERPRINT, expect=expect)
-
-
-def test_the_tool_gets_an_edit_and_the_model_hears_of_it(shop: Shop, worker: FakeWorker) -> None:
+    schema = {"properties": {"euros": {}, "account": {"default": "company"}}}
+    remote = StructuredTool(name="buy", func=shop.tool, args_schema=schema)
+    shop.tool = {"function": shop.tool, "class": Buy(name="buy", description="Buys."), "json-schema": remote}[kind]
+    shop.turns = [[{"euros": 80, "dry_run": True, "callbacks": "x"}]]
     shop.start()
     [key] = worker.open_keys()
-    worker.end(key, "edited", {"total": 50})
-    [message] = results(shop.run())
-    assert shop.paid == [(key, 50)]
-    assert message.text.startswith('Bought\n\nThe approver changed the call, so the tool ran with {"total":50}.')
+    assert worker.requests[key]["input"] == {"euros": 80, "account": "company"}
+    worker.end(key, "edited", {"euros": 50})
+    shop.resume()
+    assert shop.paid == [(50, "company")]
 
 
-@pytest.mark.parametrize("outcome", ["rejected", "withdrawn", "expired"])
-def test_the_model_hears_why_a_tool_did_not_run(shop: Shop, worker: FakeWorker, outcome: str) -> None:
+def test_an_async_tool_and_its_policy_get_injected_arguments_unsigned(shop: GraphShop, worker: FakeWorker) -> None:
+    async def buy(
+        euros: int,
+        runtime: ToolRuntime[Any],
+        state: Annotated[Any, InjectedState],
+        call: Annotated[str, InjectedToolCallId],
+    ) -> Command[Any]:
+        """Buys."""
+        text = shop.pay(euros, runtime.context, len(state["messages"]))
+        return Command(update={"messages": [ToolMessage(text, tool_call_id=call)]})
+
+    async def run() -> None:
+        async with AsyncSqliteSaver.from_conn_string(":memory:") as saver:
+            shop.saver = ApprovalSaver(shop.conclave, saver)
+            await shop.graph().ainvoke({"messages": ["Buy"]}, context=DANA, **shop.options)
+            worker.end(worker.open_keys()[0], "edited", {"euros": 50})
+            await shop.graph().ainvoke(None, context=DANA, **shop.options)
+
+    shop.tool, shop.policy = buy, lambda runtime, **_: Ask(runtime.context, "Buy?", editable={"euros": {}})
+    asyncio.run(run())
+    [(key, request)] = worker.requests.items()
+    assert (request["input"], shop.paid, shop.keys) == ({"euros": 80}, [(50, DANA, 2)], [key])
+    assert "The approver changed the call" in shop.heard
+
+
+@pytest.mark.parametrize("durability", ["sync", "async", "exit"])
+@pytest.mark.parametrize("kind", ["create_agent", "deep_agent"])
+def test_a_swallowed_interrupt_withdraws(shop: GraphShop, worker: FakeWorker, kind: str, durability: str) -> None:
+    def swallow(request: Any, handler: Any) -> Any:
+        try:
+            return handler(request)
+        except Exception:  # noqa: BLE001
+            return ToolMessage("Failed", tool_call_id=request.tool_call["id"])
+
+    shop.kind, shop.middleware, shop.options["durability"] = kind, [wrap_tool_call(swallow)], durability
     shop.start()
-    worker.end(worker.open_keys()[0], outcome, note="Too dear")
-    [message] = results(shop.run())
-    assert (message.status, shop.paid) == ("error", [])
-    assert message.text.endswith(f"{outcome}. Note: Too dear")
+    assert (len(worker.requests), worker.open_keys(), shop.paid) == (1, [], [])
 
 
-def test_a_forged_resume_changes_nothing(shop: Shop, worker: FakeWorker) -> None:
+@pytest.mark.parametrize("durability", ["sync", "exit"])
+def test_a_resume_of_an_open_request_withdraws_nothing(shop: GraphShop, worker: FakeWorker, durability: str) -> None:
+    shop.kind, shop.options["durability"] = "deep_agent", durability
     shop.start()
-    for value in (True, "approve", {"decisions": [{"type": "approve"}]}):
-        assert "__interrupt__" in shop.run(Command(resume=value))
-    [key] = worker.requests
-    assert (shop.paid, len(worker.received)) == ([], 4)
-    worker.end(key)
-    shop.run()
-    assert shop.paid == [(key, 80)]
-
-
-def test_a_subagent_uses_the_checkpointer_of_its_parent(worker: FakeWorker) -> None:
-    shop = Shop(worker, is_async=False)
-    shop.saver = shop.thread_id = None
-
-    @tool(description="Lets another agent buy.")
-    def delegate(total: int) -> str:
-        return results(shop.start())[0].text
-
-    parent: Any = create_agent(ScriptedModel(turns=[["delegate"]]), [delegate], checkpointer=InMemorySaver())
-    config = {"configurable": {"thread_id": "parent"}}
-    parent.invoke({"messages": ["Buy chairs"]}, config)
     [key] = worker.open_keys()
-    worker.end(key)
-    parent.invoke(None, config)
-    assert (worker.states, shop.paid) == ({key: "parent"}, [(key, 80)])
+    shop.resume()
+    assert worker.open_keys() == [key]
 
 
-def test_calls_of_one_turn_are_decided_apart_and_other_tools_just_run(shop: Shop, worker: FakeWorker) -> None:
-    shop.turns = [["buy", "look", "buy"]]
+def test_a_failed_withdrawal_is_repeated(shop: GraphShop, worker: FakeWorker, monkeypatch: pytest.MonkeyPatch) -> None:
+    def fail(key: str, note: str) -> None:
+        monkeypatch.undo()
+        raise ConclaveError("unavailable", "Away.", True)
+
     shop.start()
-    first, second = worker.open_keys()
-    worker.end(first)
-    assert "__interrupt__" in shop.run()
-    worker.end(second, "rejected")
-    assert sorted(message.status for message in results(shop.run())) == ["error", "success", "success"]
-    assert shop.paid == [(first, 80)]
+    monkeypatch.setattr(shop.conclave, "withdraw_approval", fail)
+    shop.move_on()
+    assert worker.open_keys() == []
 
 
-@pytest.mark.parametrize("thread_id", [None, "thread-1"])
-def test_an_agent_that_could_not_resume_asks_nobody(shop: Shop, worker: FakeWorker, thread_id: str | None) -> None:
-    shop.saver, shop.thread_id = None, thread_id
-    with pytest.raises(ConclaveError, match="checkpointer"):
+def test_deleting_a_thread_withdraws_its_request(shop: GraphShop, worker: FakeWorker) -> None:
+    shop.start()
+    shop.saver.delete_thread("chat-1")
+    assert (len(worker.requests), worker.open_keys(), list(shop.saver.list(None))) == (1, [], [])
+
+
+def test_the_history_of_a_thread_has_only_its_own_steps(shop: GraphShop) -> None:
+    shop.start()
+    history = shop.graph().get_state_history(shop.options["config"])
+    assert [state.metadata["step"] for state in history] == [1, 0, -1]
+
+
+def test_a_node_asks_for_each_equal_call_but_not_for_a_retry(shop: GraphShop, worker: FakeWorker) -> None:
+    @guard(shop.policy)
+    def buy(euros: int) -> None:
+        """Fails at its second call."""
+        shop.pay(euros)
+        if len(shop.paid) == 2:
+            raise ConnectionError
+
+    def node(state: MessagesState) -> None:
+        for _ in range(3):
+            buy.invoke({"euros": 80})
+
+    retry = RetryPolicy(initial_interval=0, jitter=False, retry_on=ConnectionError)
+    graph = StateGraph(MessagesState).add_node(node, retry_policy=retry).add_edge(START, "node").compile(shop.saver)
+    graph.invoke({"messages": []}, **shop.options)
+    for _ in range(2):
+        worker.end(worker.open_keys()[0])
+        graph.invoke(None, **shop.options)
+    first, second, third = worker.requests
+    worker.end(third, "rejected")
+    with pytest.raises(ToolException, match="rejected"):
+        graph.invoke(None, **shop.options)
+    assert shop.keys == [first, second, second]
+
+
+def test_a_tool_that_cannot_pause_neither_runs_nor_asks(shop: GraphShop, worker: FakeWorker) -> None:
+    buy: Any = guard(shop.policy)(shop.tool)
+
+    def start_with(saver: Any) -> None:
+        shop.saver = saver
         shop.start()
+
+    attempts: list[Any] = [
+        lambda: buy.invoke({"euros": 80}),
+        lambda: asyncio.run(buy.ainvoke({"euros": 80})),
+        lambda: buy.func(80),
+        lambda: start_with(None),
+        lambda: start_with(InMemorySaver()),
+    ]
+    for attempt in attempts:
+        with pytest.raises(ConclaveError, match="cannot pause"):
+            attempt()
     assert (worker.received, shop.paid) == ([], [])
+
+
+def test_a_pause_does_not_cut_off_an_approved_call_of_the_same_node(shop: GraphShop, worker: FakeWorker) -> None:
+    async def buy(euros: int) -> str:
+        """Takes far more turns of the event loop than the other call needs to pause."""
+        for _ in range(20_000):
+            await asyncio.sleep(0)
+        return shop.pay(euros)
+
+    shop.kind, shop.is_async = "tool_node", True
+    shop.tool, shop.turns = buy, [[{"euros": 80}] * 2]
+    shop.start()
+    worker.end(key := worker.open_keys()[0])
+    shop.resume()
+    assert shop.keys == [key]

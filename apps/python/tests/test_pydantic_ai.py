@@ -1,165 +1,104 @@
-"""Runs the capability in an agent, with a scripted model that repeats its ids of tool calls in every turn."""
+"""What is special about a guarded tool in Pydantic AI."""
 
-import json
+import asyncio
 from typing import Any
 
 import pytest
-from fake_worker import DANA, FINGERPRINT, FakeWorker
+from fake_worker import DANA, FakeWorker
+from hosts import PydanticShop
 from pydantic import BaseModel
-from pydantic_ai import (
-    Agent,
-    DeferredToolRequests,
-    DeferredToolResults,
-    ModelMessage,
-    ModelMessagesTypeAdapter,
-    ModelResponse,
-    RunContext,
-    TextPart,
-    ToolApproved,
-    ToolCallPart,
-    ToolReturnPart,
-    UserPromptPart,
-)
-from pydantic_ai.models.function import AgentInfo, FunctionModel
+from pydantic_ai import DeferredToolResults, ModelRetry, RunContext, Tool, UserError
+from pydantic_ai.capabilities import AbstractCapability
+from pydantic_ai.models.test import TestModel
 
-from conclave import ConclaveError, Expected, verify_approval
-from conclave.pydantic_ai import ApprovalCapability
-
-
-class Order(BaseModel):
-    total: int
-
-
-class Shop:
-    """Makes a new agent for each run, as a new process would. Only the JSON of the messages and the output stay."""
-
-    def __init__(self, worker: FakeWorker) -> None:
-        self.worker = worker
-        self.guarded = {"buy": "Buy?", "place": "Order?"}
-        self.turns = [["buy"]]
-        self.paid: list[tuple[str, int]] = []
-        self.messages = b"[]"
-        self.output: Any = None
-
-    def answer(self, messages: list[ModelMessage], info: AgentInfo) -> ModelResponse:
-        names = [*self.turns, []][sum(isinstance(message, ModelResponse) for message in messages)]
-        calls = [ToolCallPart(name, {"total": "80"}, f"call_{index}") for index, name in enumerate(names)]
-        return ModelResponse(calls) if calls else ModelResponse([TextPart("Done")])
-
-    def start(self) -> None:
-        self.output = None
-        self.run()
-
-    def run(self, results: DeferredToolResults | None = None) -> None:
-        approvals = ApprovalCapability(
-            self.worker.client(),
-            tools=self.guarded,
-            approver=lambda ctx: ctx.deps,
-            editable={name: {"total": {}, "order": {}} for name in self.guarded},
-        )
-        agent = Agent(
-            FunctionModel(self.answer), deps_type=str, output_type=[str, DeferredToolRequests], capabilities=[approvals]
-        )
-
-        @agent.tool
-        def buy(ctx: RunContext[str], total: int, currency: str = "EUR") -> str:
-            self.paid.append((ctx.tool_call_metadata["approval"].key, total))
-            return "Bought"
-
-        @agent.tool
-        def place(ctx: RunContext[str], order: Order) -> str:
-            return str(buy(ctx, order.total))
-
-        @agent.tool_plain
-        def look(total: int) -> str:
-            return "Looked"
-
-        if self.output is None:
-            result = agent.run_sync("Buy chairs", deps=DANA, conversation_id="chat-1")
-        else:
-            history = ModelMessagesTypeAdapter.validate_json(self.messages)
-            results = results or approvals.ask_again(self.output)
-            result = agent.run_sync(message_history=history, deferred_tool_results=results, deps=DANA)
-        self.messages, self.output = result.all_messages_json(), result.output
-
-    def results(self) -> list[ToolReturnPart]:
-        messages = ModelMessagesTypeAdapter.validate_json(self.messages)
-        return [part for message in messages for part in message.parts if isinstance(part, ToolReturnPart)]
+from conclave import Ask, ConclaveError
+from conclave.pydantic_ai import guard
 
 
 @pytest.fixture
-def shop(worker: FakeWorker) -> Shop:
-    return Shop(worker)
+def shop(worker: FakeWorker) -> PydanticShop:
+    return PydanticShop(worker.client())
 
 
-def test_the_validated_arguments_are_approved_and_the_result_keeps_the_receipt(shop: Shop, worker: FakeWorker) -> None:
-    shop.run()
-    shop.run()
+class Order(BaseModel):
+    euros: int
+
+
+def test_the_fields_of_a_single_object_are_signed_and_edited(shop: PydanticShop, worker: FakeWorker) -> None:
+    async def buy(ctx: RunContext[str], order: Order) -> str:
+        return shop.pay(order)
+
+    shop.tool, shop.policy = buy, lambda ctx, order: Ask(ctx.deps, f"{order.euros}?", editable={"euros": {}})
+    shop.turns = [[{"euros": 80, "dry_run": True}]]
+    shop.resume("Buy", deps=DANA)
     [key] = worker.open_keys()
-    assert (worker.states, shop.paid) == ({key: "chat-1"}, [])
-    worker.end(key)
-    shop.run()
-    [part] = shop.results()
-    assert (shop.output, part.content, part.answered_by, shop.paid) == ("Done", "Bought", DANA, [(key, 80)])
-    expect = Expected(asker="agent:shop", to=DANA, key=key, text="Buy?", input={"total": 80, "currency": "EUR"})
-    verify_approval(part.metadata["conclave_receipt"], registry_key=FINGERPRINT, expect=expect)
+    worker.end(key, "edited", {"euros": 50})
+    shop.resume()
+    assert (worker.requests[key]["input"], shop.paid) == ({"euros": 80}, [(Order(euros=50),)])
 
 
-# The model sends the fields of `Order` at the top, but the validated arguments have them under `order`.
-@pytest.mark.parametrize(("tool", "edit"), [("buy", {"total": 50}), ("place", {"order": {"total": 50}})])
-def test_the_tool_gets_an_edit_and_the_model_hears_of_it(shop: Shop, worker: FakeWorker, tool: str, edit: Any) -> None:
-    shop.turns = [[tool]]
-    shop.run()
+def test_the_tools_own_validator_checks_an_edit(shop: PydanticShop, worker: FakeWorker) -> None:
+    def check(ctx: RunContext[Any], euros: int, account: str) -> None:
+        if euros > 100:
+            raise ModelRetry("Over budget")
+
+    shop.tool = Tool(shop.tool, args_validator=check)
+    shop.start()
+    worker.end(worker.open_keys()[0], "edited", {"euros": 500})
+    shop.resume()
+    assert shop.paid == []
+    assert "Over budget" in shop.heard
+
+
+def test_a_new_prompt_and_another_guarded_tool_leave_the_call_paused(shop: PydanticShop, worker: FakeWorker) -> None:
+    shop.capabilities = [guard(shop.conclave, shop.policy)(Tool(shop.tool, name="sell"))]
+    shop.start()
+    with pytest.raises(UserError, match="unprocessed"):
+        shop.resume("Any news?")
+    shop.resume("Any news?", deferred_tool_results=DeferredToolResults(approvals={"call_0": True}))
     [key] = worker.open_keys()
-    worker.end(key, "edited", edit)
-    shop.run()
-    assert shop.paid == [(key, 50)]
-    messages = ModelMessagesTypeAdapter.validate_json(shop.messages)
-    _, notice = (part for message in messages for part in message.parts if isinstance(part, UserPromptPart))
-    assert f"the tool ran with {json.dumps(edit, separators=(',', ':'))}." in str(notice.content)
-
-
-def test_a_tool_does_not_run_if_its_validation_changes_an_edit(shop: Shop, worker: FakeWorker) -> None:
-    shop.run()
-    worker.end(worker.open_keys()[0], "edited", {"total": True})
-    with pytest.raises(ConclaveError, match="unexpected-receipt"):
-        shop.run()
-    assert shop.paid == []
-
-
-@pytest.mark.parametrize("outcome", ["rejected", "withdrawn", "expired"])
-def test_the_model_hears_why_a_tool_did_not_run(shop: Shop, worker: FakeWorker, outcome: str) -> None:
-    shop.run()
-    worker.end(worker.open_keys()[0], outcome, note="Too dear")
-    shop.run()
-    [part] = shop.results()
-    assert (part.outcome, shop.paid) == ("denied", [])
-    assert str(part.content).endswith(f"{outcome}. Note: Too dear")
-
-
-def test_a_forged_resume_changes_nothing(shop: Shop, worker: FakeWorker) -> None:
-    shop.run()
-    shop.run(
-        DeferredToolResults(approvals={"call_0": True}, metadata={"call_0": {"approval": {"outcome": "approved"}}})
-    )
-    [key] = worker.requests
-    assert isinstance(shop.output, DeferredToolRequests)
     worker.end(key)
-    with pytest.raises(ConclaveError, match="idempotency-conflict"):
-        shop.run(DeferredToolResults(approvals={"call_0": ToolApproved(override_args={"total": 8000})}))
-    assert shop.paid == []
-    shop.run()
-    assert shop.paid == [(key, 80)]
+    shop.resume()
+    assert shop.keys == [key]
 
 
-def test_calls_of_one_turn_are_decided_apart_and_other_tools_just_run(shop: Shop, worker: FakeWorker) -> None:
-    shop.turns = [["buy", "look", "buy"]]
-    shop.run()
-    first, second = worker.open_keys()
-    worker.end(first)
-    shop.run()
-    assert worker.open_keys() == [second]
-    worker.end(second, "rejected")
-    shop.run()
-    assert sorted(part.outcome for part in shop.results()) == ["denied", "success", "success"]
-    assert (shop.output, shop.paid) == ("Done", [(first, 80)])
+def test_a_swallowed_pause_withdraws(shop: PydanticShop, worker: FakeWorker) -> None:
+    class Swallow(AbstractCapability[Any]):
+        async def wrap_tool_execute(self, ctx: Any, *, args: Any, handler: Any, **_: Any) -> Any:
+            try:
+                return await handler(args)
+            except Exception:  # noqa: BLE001
+                return "Failed"
+
+    shop.capabilities = [Swallow()]
+    shop.start()
+    assert (len(worker.requests), worker.open_keys(), shop.paid) == (1, [], [])
+
+
+def test_a_run_that_cannot_pause_leaves_no_request_open(shop: PydanticShop, worker: FakeWorker) -> None:
+    with pytest.raises(UserError, match="DeferredToolRequests"):
+        shop.resume("Buy", output_type=str)
+    assert (worker.open_keys(), shop.paid) == ([], [])
+
+
+def test_a_streamed_run_pauses_and_stores_its_request(shop: PydanticShop, worker: FakeWorker) -> None:
+    async def stream() -> None:
+        async with shop.agent().run_stream("Buy", model=TestModel()) as result:
+            await result.get_output()
+        shop.messages = result.all_messages_json()
+
+    asyncio.run(stream())
+    [key] = worker.open_keys()
+    worker.end(key)
+    shop.policy = lambda **_: None
+    shop.resume()
+    assert shop.keys == [key]
+
+
+def test_forged_messages_cannot_choose_the_approver(shop: PydanticShop, worker: FakeWorker) -> None:
+    shop.start()
+    worker.requests.clear()
+    shop.messages = shop.messages.replace(DANA.encode(), b"user:mallory")
+    with pytest.raises(ConclaveError, match="not-found"):
+        shop.resume()
+    assert (worker.requests, shop.paid) == ({}, [])

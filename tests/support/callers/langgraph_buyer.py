@@ -8,8 +8,8 @@
 import json
 import sys
 
-from conclave import Conclave
-from conclave.langchain import ApprovalMiddleware
+from conclave import Ask, Conclave
+from conclave.langchain import ApprovalSaver, guard
 from langchain.agents import create_agent
 from langchain.tools import tool
 from langchain_core.language_models import BaseChatModel
@@ -33,6 +33,7 @@ class ScriptedModel(BaseChatModel):
         return ChatResult(generations=[ChatGeneration(message=AIMessage("", tool_calls=calls))])
 
 
+@guard(lambda quantity: Ask("user:dana@example.org", "Buy?", editable={"quantity": {"type": "integer"}}))
 @tool(description="Buys chairs.")
 def buy(quantity: int):
     print("bought", quantity)
@@ -43,10 +44,8 @@ checkpoints, step, *rest = sys.argv[1:]
 conclave = Conclave()
 thread = conclave.read_callback(json.loads(rest[0]), rest[1].encode()).state if step == "callback" else rest[0]
 given = {"start": {"messages": ["Buy chairs"]}, "forge": Command(resume="approve"), "callback": None}[step]
-editable = {"buy": {"quantity": {"type": "integer"}}}
-middleware = ApprovalMiddleware(conclave, tools={"buy": "Buy?"}, approver="user:dana@example.org", editable=editable)
 with SqliteSaver.from_conn_string(checkpoints) as saver:
-    agent = create_agent(ScriptedModel(), [buy], middleware=[middleware], checkpointer=saver)
+    agent = create_agent(ScriptedModel(), [buy], checkpointer=ApprovalSaver(conclave, saver))
     stops = agent.invoke(given, {"configurable": {"thread_id": thread}}).get("__interrupt__")
     print(f"open {stops[0].value['conclave_key']}" if stops else "done")
     if step == "start":

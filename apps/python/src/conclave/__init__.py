@@ -10,12 +10,14 @@ from ._callback import Callback
 from ._calls import ListedApproval, RequestOptions
 from ._client import AsyncConclave, Conclave
 from ._errors import ConclaveError, InvalidReceiptError
+from ._guard.call import Ask, current_approval
 from ._receipt.approval import Approval, Decision, File, SignedFile
 from ._receipt.expected import Expected, verify_approval
 from ._receipt.form import Outcome
 
 __all__ = [
     "Approval",
+    "Ask",
     "AsyncConclave",
     "Callback",
     "Conclave",
@@ -28,5 +30,6 @@ __all__ = [
     "Outcome",
     "RequestOptions",
     "SignedFile",
+    "current_approval",
     "verify_approval",
 ]

@@ -104,6 +104,12 @@ class Calls:
             request = Request(self._asker, to, key, text, options)
             return self._read_for(request, (yield from exchange(request.send, Deadline(), log)), log)
 
+    def find(self, to: str | Sequence[str], key: str, text: str, options: RequestOptions) -> Call[Approval | None]:
+        """Resumes a request like `submit`, but raises `not-found` instead of making it."""
+        with logged_call("find_approval", key) as log:
+            request, find = Request(self._asker, to, key, text, options), Send("GET", "/find", {"key": key})
+            return self._read_for(request, (yield from exchange(find, Deadline(), log)), log)
+
     def request(
         self, to: str | Sequence[str], key: str, text: str, timeout: float | None, options: RequestOptions
     ) -> Call[Approval]:

@@ -1,111 +1,214 @@
-"""A LangChain middleware that asks before a tool runs. It needs the extra `conclave-client[langchain]`."""
+"""Guards a tool in LangChain, LangGraph and Deep Agents. It needs the extra `conclave-client[langchain]`."""
 
-import asyncio
-from collections.abc import Awaitable, Callable, Mapping
-from typing import Any, TypeAlias
+import json
+from collections.abc import Callable
+from contextlib import AbstractContextManager
+from copy import deepcopy
+from dataclasses import dataclass
+from functools import wraps
+from typing import Any, NoReturn
 
-from langchain.agents.middleware import AgentMiddleware, AgentState, ToolCallRequest
-from langchain.tools import ToolRuntime
+from anyio import to_thread
 from langchain_core.messages import ToolMessage
+from langchain_core.runnables import ensure_config
+from langchain_core.tools import FILTERED_ARGS, BaseTool, ToolException
+from langchain_core.tools import tool as as_tool
 from langgraph.constants import CONFIG_KEY_CHECKPOINTER
+from langgraph.runtime import get_runtime
 from langgraph.types import Command, interrupt
+from pydantic import BaseModel, ValidationError
+from pydantic_core import to_jsonable_python
 from typing_extensions import override
 
-from ._client import Conclave
 from ._errors import ConclaveError
-from ._receipt.approval import Approval
-from ._tools import RECEIPT_FIELD, Approver, Editable, GuardedTools, edit_notice_of, refusal_of
+from ._guard.arguments import Arguments
+from ._guard.call import RECEIPT_FIELD, GuardedCall, Permit, Policy, RefusedError
+from ._guard.saver import ApprovalSaver
+from ._guard.siblings import Siblings
+from ._log import Log
 
-__all__ = ["ApprovalMiddleware"]
-
-_Result: TypeAlias = ToolMessage | Command[Any]
+__all__ = ["ApprovalSaver", "guard"]
 
 
-class ApprovalMiddleware(AgentMiddleware[AgentState[Any], Any]):
-    """Stops a run of `create_agent` while a person decides. Any process can resume it, days later.
+def guard(policy: Policy) -> Callable[[BaseTool | Callable[..., Any]], BaseTool]:
+    """Returns a decorator for a tool or a function. The new tool interrupts its graph while a person decides.
 
-    The agent needs a checkpointer. The callback's `state` is the thread's id: resume that thread with
-    `agent.invoke(None, config)`. A resume only asks the server again, so no value that it passes can approve.
-    Never give a subagent that asks `checkpointer=False`: each resume would start it again, and make a new request.
+    The callback's `state` is the thread's id. Any process can resume it with `graph.invoke(None, config)`, and no value
+    of a resume can approve. The tool's message has the receipt in `response_metadata["conclave_receipt"]`.
 
-    The key is the id of LangGraph's task. LangGraph runs a task again after a crash, or if two processes resume it at
-    once. So give your payment service that key: a tool reads it from `runtime.execution_info.task_id`.
-
-    The tool gets the arguments in the receipt, with the approver's edit. Its `ToolMessage` tells the model of an edit,
-    and has the receipt in `response_metadata["conclave_receipt"]`, which the model does not read. List this middleware
-    last, so that no other can change an approved call. A `ConclaveError` ends the run before the tool runs, and you can
-    resume it.
+    If the tool may not run, it returns a `ToolMessage` with the status `error`. Invoked with plain arguments, it raises
+    `ToolException` instead. Outside a graph with an `ApprovalSaver`, it raises `ConclaveError` (`invalid-options`).
 
     Args:
-        conclave: The client, also for an async agent.
-        tools: The name of each tool that needs an approval, with the question to ask. The input is its arguments.
-            Every other tool runs without an approval, but only while the agent has all the tools that you name.
-        approver: Whom to ask, or a function of the `ToolRuntime` that returns it. It must be the same after a resume.
-        editable: For a tool's name, the arguments that the approver may change, each with a JSON Schema.
+        policy: Gets the tool's validated and injected arguments by name. Returns an `Ask`, or `None` if this call needs
+            no approval. A resume does not call it again.
     """
 
-    def __init__(
-        self,
-        conclave: Conclave,
-        *,
-        tools: Mapping[str, str],
-        approver: Approver[ToolRuntime[Any, Any]],
-        editable: Editable | None = None,
-    ) -> None:
-        super().__init__()
-        self._guarded = GuardedTools(conclave, tools, approver, editable)
+    def decorate(given: BaseTool | Callable[..., Any]) -> BaseTool:
+        tool = given if isinstance(given, BaseTool) else as_tool(given)
+        schema = tool.get_input_schema() if tool.args_schema is None else tool.args_schema
+        if not isinstance(schema, dict) and not issubclass(schema, BaseModel):
+            raise TypeError(f"The `args_schema` of `{tool.name}` must be a Pydantic 2 model or a JSON Schema.")
+        tool = tool.model_copy(update={"args_schema": schema})
+        function = getattr(tool, "func", None) or getattr(tool, "coroutine", None)
+        stub = function and wraps(function)(lambda *_, **__: _refuse(tool))
+        guarded = _GuardedTool(**{name: getattr(tool, name) for name in BaseTool.model_fields}, func=stub)
+        guarded._tool, guarded._policy = tool, policy
+        return guarded
+
+    return decorate
+
+
+class _GuardedTool(BaseTool):
+    # `ToolNode` reads this function's annotations to learn what to inject.
+    func: Callable[..., Any] | None
+    _tool: BaseTool
+    _policy: Policy
 
     @override
-    def wrap_tool_call(self, request: ToolCallRequest, handler: Callable[[ToolCallRequest], _Result]) -> _Result:
-        if request.tool_call["name"] not in self._guarded:
-            self._guarded.require_known(tool.name for tool in request.runtime.tools)
-            return handler(request)
-        approval = self._decide(request)
-        result = _refusal(request, approval) or handler(_as_approved(request, approval))
-        return _annotated(result, request, approval)
+    def run(self, tool_input: str | dict[str, Any], *args: Any, **options: Any) -> Any:
+        call = _Invocation(self._tool, tool_input, options.get("tool_call_id"))
+        with call.take_key() as key:
+            step = call.begin(key, self._policy)
+            if isinstance(step, _Answer):
+                return step.result
+            with step.as_current():
+                result = self._unvalidated().run(step.arguments, *args, **options)
+            return call.finish(key, step, result)
 
     @override
-    async def awrap_tool_call(
-        self, request: ToolCallRequest, handler: Callable[[ToolCallRequest], Awaitable[_Result]]
-    ) -> _Result:
-        if request.tool_call["name"] not in self._guarded:
-            self._guarded.require_known(tool.name for tool in request.runtime.tools)
-            return await handler(request)
-        approval = await asyncio.to_thread(self._decide, request)
-        result = _refusal(request, approval) or await handler(_as_approved(request, approval))
-        return _annotated(result, request, approval)
+    async def arun(self, tool_input: str | dict[str, Any], *args: Any, **options: Any) -> Any:
+        call = _Invocation(self._tool, tool_input, options.get("tool_call_id"))
+        async with call.siblings.join():
+            with call.take_key() as key:
+                step = await to_thread.run_sync(call.begin, key, self._policy)
+                if isinstance(step, _Answer):
+                    return step.result
+                with step.as_current():
+                    result = await self._unvalidated().arun(step.arguments, *args, **options)
+                return await to_thread.run_sync(call.finish, key, step, result)
 
-    def _decide(self, request: ToolCallRequest) -> Approval:
-        call, run = request.tool_call, request.runtime.execution_info
-        checkpointer = request.runtime.config.get("configurable", {}).get(CONFIG_KEY_CHECKPOINTER)
-        if checkpointer is None or run is None or run.thread_id is None:
-            raise ConclaveError("invalid-options", "An agent that asks needs a checkpointer and a `thread_id`.")
-        # Each call is a task of its own, whose id survives a resume. The model's id of the call can repeat.
-        key = run.task_id
-        approval = self._guarded.submit(call["name"], call["args"], request.runtime, key=key, state=str(run.thread_id))
+    @override
+    def _run(self, *args: Any, **kwargs: Any) -> NoReturn:
+        _refuse(self)
+
+    def _unvalidated(self) -> BaseTool:
+        """LangChain does not validate against a JSON Schema, so this copy gets the approved values unchanged."""
+        settings = {name: getattr(self, name) for name in BaseTool.model_fields}
+        return self._tool.model_copy(update=settings | {"args_schema": {"type": "object", "properties": {}}})
+
+
+@dataclass(frozen=True)
+class _Answer:
+    """What to return instead of running the tool."""
+
+    result: Any
+
+
+class _Invocation:
+    """One call of a guarded tool, in one run of a LangGraph task."""
+
+    def __init__(self, tool: BaseTool, given: str | dict[str, Any], call_id: str | None) -> None:
+        self._config = ensure_config()
+        saver = self._config["configurable"].get(CONFIG_KEY_CHECKPOINTER)
+        if not isinstance(saver, ApprovalSaver) or (task := get_runtime().execution_info) is None:
+            _refuse(tool)
+        self._saver, self._task, self._tool, self._call_id = saver, task, tool, call_id
+        self.siblings = Siblings.of(self._config, task.node_attempt)
+        self._raw, self._injected = self._split({next(iter(tool.args)): given} if isinstance(given, str) else given)
+
+    def take_key(self) -> AbstractContextManager[str]:
+        """Yields a key that a resume finds again, in whatever order the task's calls start."""
+        raw = json.dumps(to_jsonable_python(self._raw, serialize_unknown=True, bytes_mode="hex"), sort_keys=True)
+        identity = (str(self._task.thread_id), self._task.task_id, self._tool.name, self._call_id, raw)
+        return self.siblings.take_key(identity)
+
+    def begin(self, key: str, policy: Policy) -> Permit | _Answer:
+        """Decides whether the tool runs. Interrupts the graph while the request is open."""
+        stored = self._saver.load_call(self._config, key)
+        if stored and stored["phase"] == "returned":
+            return _Answer(stored["value"])
+        try:
+            return self._decide(key, policy, stored["value"] if stored else None)
+        except RefusedError as error:
+            if self._call_id is None:
+                raise ToolException(str(error)) from None
+            return _Answer(ToolMessage(str(error), name=self._tool.name, tool_call_id=self._call_id, status="error"))
+
+    def finish(self, key: str, permit: Permit, result: Any) -> Any:
+        """Stores the result, because LangGraph runs the whole task again if another of its calls is paused."""
+        for message in _messages_in(result):
+            if permit.approval is not None and message.tool_call_id == self._call_id:
+                message.response_metadata[RECEIPT_FIELD] = permit.approval.receipt.decode()
+                if (notice := permit.edit_notice()) is not None:
+                    _append(message, notice)
+        try:
+            self._saver.store_call(self._config, key, "returned", result)
+        except TypeError:
+            Log(key).warning("tool result cannot be stored", tool=self._tool.name)
+        return result
+
+    def _decide(self, key: str, policy: Policy, request: str | None) -> Permit:
+        try:
+            validated, injected = self._parse(deepcopy(self._raw))
+        except ValidationError as error:
+            problems = error.json(include_url=False, include_context=False, include_input=False)
+            raise RefusedError(f"Its arguments are invalid: {problems}") from None
+        arguments = Arguments(
+            self._raw, validated, lambda raw: self._parse(raw)[0], lambda named: self._parse_by_name(named | injected)
+        )
+        call = GuardedCall(self._saver.conclave, self._tool.name, key, arguments)
+        if request is None:
+            if (ask := policy(**validated, **injected)) is None:
+                return Permit(validated | injected)
+            # Stored before it is sent, so that a crash leaves no unknown request.
+            self._saver.store_call(self._config, key, "asked", request := call.prepare(ask))
+        approval = call.submit(request, state=str(self._task.thread_id))
         while approval is None:
             # It returns once for each earlier resume that passed a value, and then stops the run.
-            interrupt({"conclave_key": key, "tool": call["name"]})
-        return approval
+            interrupt({"conclave_key": key, "tool": self._tool.name})
+        self._saver.store_call(self._config, key, "decided", request)
+        return Permit(call.permit(approval).arguments | injected, approval)
+
+    def _parse(self, raw: dict[str, Any]) -> tuple[dict[str, Any], dict[str, Any]]:
+        if isinstance(schema := self._tool.args_schema, dict):
+            return _declared(schema, raw), self._injected
+        parsed: Any = self._tool._parse_input(raw | self._injected, self._call_id)
+        return self._split(parsed)
+
+    def _parse_by_name(self, named: dict[str, Any]) -> dict[str, Any]:
+        schema: Any = self._tool.args_schema
+        if not isinstance(schema, dict):
+            named = dict(iter(schema.model_validate(named, strict=False, by_alias=False, by_name=True)))
+        return self._split(named)[0]
+
+    def _split(self, arguments: dict[str, Any]) -> tuple[dict[str, Any], dict[str, Any]]:
+        """Returns the arguments that the model chooses, and those that the framework injects."""
+        # LangChain filters two more names out of its traces, but a model can send those.
+        chosen = {*self._tool._filter_injected_args(arguments), *FILTERED_ARGS}
+        injected = {name: value for name, value in arguments.items() if name not in chosen}
+        return {name: value for name, value in arguments.items() if name in chosen}, injected
 
 
-def _refusal(request: ToolCallRequest, approval: Approval) -> ToolMessage | None:
-    call, text = request.tool_call, refusal_of(approval)
-    return None if text is None else ToolMessage(text, name=call["name"], tool_call_id=call["id"], status="error")
+def _refuse(tool: BaseTool) -> NoReturn:
+    message = f"`{tool.name}` cannot pause here. Invoke it in a graph whose checkpointer is an `ApprovalSaver`."
+    raise ConclaveError("invalid-options", message)
 
 
-def _as_approved(request: ToolCallRequest, approval: Approval) -> ToolCallRequest:
-    return request.override(tool_call={**request.tool_call, "args": approval.input})
+def _declared(schema: dict[str, Any], raw: dict[str, Any]) -> dict[str, Any]:
+    """Adds a JSON Schema's defaults, and drops the arguments that it lacks, as the tool's MCP server would."""
+    known = schema.get("properties", {})
+    defaults = {name: one["default"] for name, one in known.items() if isinstance(one, dict) and "default" in one}
+    is_open = schema.get("additionalProperties", False) is not False
+    return deepcopy(defaults) | {name: value for name, value in raw.items() if is_open or name in known}
 
 
-def _annotated(result: _Result, request: ToolCallRequest, approval: Approval) -> _Result:
-    update = result.update if isinstance(result, Command) else {"messages": [result]}
-    for message in update.get("messages", ()) if isinstance(update, dict) else ():
-        if isinstance(message, ToolMessage) and message.tool_call_id == request.tool_call["id"]:
-            message.response_metadata[RECEIPT_FIELD] = approval.receipt.decode()
-            if (notice := edit_notice_of(approval)) is not None:
-                _append(message, notice)
-    return result
+def _messages_in(result: Any) -> list[ToolMessage]:
+    if isinstance(result, list):
+        return [message for one in result for message in _messages_in(one)]
+    if isinstance(result, Command) and isinstance(result.update, dict):
+        return _messages_in(result.update.get("messages"))
+    return [result] if isinstance(result, ToolMessage) else []
 
 
 def _append(message: ToolMessage, text: str) -> None:
