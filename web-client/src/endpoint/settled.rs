@@ -63,6 +63,15 @@ impl Handle {
         self.committed(move |_| name.to_owned()).await
     }
 
+    /// Loads the conversation at a canonical address, and returns its topic if it has one.
+    pub async fn topic_of(&self, address: String) -> Result<Option<Vec<u8>>, Failure> {
+        self.at_address(address, |driver, address| {
+            let id = *driver.loaded_membership(address)?.conversation_id();
+            Some(driver.engine.topic_keys(&id)?.topic().as_bytes().to_vec())
+        })
+        .await
+    }
+
     /// Whether closing now would leave something unsent.
     pub async fn has_unsent(&self) -> Result<bool, Failure> {
         self.with_driver(|driver| driver.engine.has_unsent()).await
