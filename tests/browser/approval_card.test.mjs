@@ -184,6 +184,7 @@ test("nothing is signed before the card is ready, or with an invalid draft, and 
   await show(refund, { isReady: false });
   assert.deepEqual(await approve(), []);
   await show(refund);
+  await button("Approve").click({ trial: true });
   await button("Change euros").click();
   await page.getByRole("textbox").fill("81");
   assert.match(await page.getByRole("alert").innerText(), /maximum\s+80/);
@@ -191,6 +192,16 @@ test("nothing is signed before the card is ready, or with an invalid draft, and 
   await page.getByRole("textbox").fill("50");
   await show({ ...refund, key: "order-8" });
   assert.deepEqual(await approve(), [{ verdict: "approve", edit: null, note: null }]);
+});
+
+test("a card that was drawn late stays off for a while, although the list calls it ready", async () => {
+  const isOff = await page.evaluate(() => {
+    for (const isReady of [false, true]) window.show({ key: "slow" }, { isReady });
+    return document.querySelector(".conclave-approve").ariaDisabled;
+  });
+  assert.equal(isOff, "true");
+  await button("Approve").click();
+  assert.equal((await choices()).length, 1);
 });
 
 test("a failed download says why", async () => {

@@ -1,5 +1,6 @@
 /** The foot of a card: the buttons that decide, and then the progress of that decision. */
-import { Fragment, createElement as h, type ReactNode, useEffect, useState } from "react";
+import { Fragment, createElement as h, type ReactNode, useEffect, useLayoutEffect, useState } from "react";
+import { STEADY_MS } from "../../rules/approvals/click_guard.js";
 import type { EditDraft } from "../../rules/approvals/edit_draft.js";
 import type { Approval } from "../approvals/approval.js";
 import { Button } from "./buttons.js";
@@ -14,10 +15,31 @@ interface DecisionProps {
   readonly words: CardWords;
 }
 
-export function DecisionButtons({ request, draft, isBusy, decide, words }: DecisionProps): ReactNode {
+/**
+ * The list's `ClickGuard` counts its second from the change of the list. An asker could use that second up with a request that is slow
+ * to draw. So the card also counts it from the last render in which the request was not ready.
+ */
+function useIsSteady(props: DecisionProps): boolean {
+  // `props` is a new object at each render of the card, so each one restarts the timer.
+  const [unsteady, setUnsteady] = useState<DecisionProps | undefined>(undefined);
+  useLayoutEffect(() => {
+    if (!props.request.isReady) setUnsteady(props);
+  }, [props]);
+  useEffect(() => {
+    if (unsteady === undefined) return undefined;
+    // Forces the layout, which is the slow part.
+    document.body.getBoundingClientRect();
+    const timer = setTimeout(() => setUnsteady(undefined), STEADY_MS);
+    return () => clearTimeout(timer);
+  }, [unsteady]);
+  return props.request.isReady && unsteady === undefined;
+}
+
+export function DecisionButtons(props: DecisionProps): ReactNode {
+  const { request, draft, isBusy, decide, words } = props;
   // The reason for a rejection. It is `undefined` until the person presses "Reject".
   const [note, setNote] = useState<string | undefined>(undefined);
-  const isDisabled = !request.isReady;
+  const isDisabled = !useIsSteady(props);
   // "Reject" and "Back" share a key, so that React keeps the button and its focus.
   const toggle = { key: "toggle", isBusy, onPress: () => setNote(note === undefined ? "" : undefined) };
 

@@ -17,6 +17,7 @@ declare module "react" {
   export function useContext<T>(context: Context<T>): T;
   export function useEffect(effect: () => (() => void) | undefined, dependencies?: readonly unknown[]): void;
   export function useId(): string;
+  export function useLayoutEffect(effect: () => void, dependencies: readonly unknown[]): void;
   export function useMemo<T>(make: () => T, dependencies: readonly unknown[]): T;
   export function useRef<T>(initial: T): { current: T };
   export function useState<T>(initial: T): [T, (next: T) => void];

@@ -14,7 +14,7 @@ export const VALUE_STYLES = `
   font-variant-ligatures: none;
 }
 .conclave-literal { color: var(--_literal); font-family: ui-monospace, monospace; font-weight: 600; }
-.conclave-blank { border-radius: 2px; background: color-mix(in srgb, currentColor 18%, transparent); }
+.conclave-blank { padding-inline: 0.15em; border-radius: 2px; background: color-mix(in srgb, currentColor 12%, transparent); }
 .conclave-mark {
   display: inline-block; box-sizing: border-box; max-width: calc(100% - 4px); margin-inline: 2px; padding-inline: 0.3em;
   border: 1px solid; border-color: color-mix(in srgb, currentColor 35%, transparent); border-radius: 0.3em;
