@@ -101,11 +101,13 @@ export async function serve(folder, headers = {}) {
   };
 }
 
-/** Copies the command `conclave` to `folder`, with the two parts that packing adds for `verify`. @param {string} folder */
+/** Copies the command `conclave` to `folder`, with the parts that packing adds for `verify`. @param {string} folder */
 export function copyCommand(folder) {
   fs.cpSync(path.join(root, "apps/cli"), folder, { recursive: true });
   const errors = "web-client/ts/rules/util/foreign_error.js";
   fs.copyFileSync(path.join(root, errors), path.join(folder, "shared/foreign_error.mjs"));
+  const cleartext = "web-client/ts/endpoint/transport/cleartext.js";
+  fs.copyFileSync(path.join(root, cleartext), path.join(folder, "shared/cleartext.mjs"));
   fs.mkdirSync(path.join(folder, "dist"), { recursive: true });
   fs.symlinkSync(path.join(root, "target/client-package"), path.join(folder, "dist/client"));
 }
