@@ -2,6 +2,8 @@
 
 import json
 import logging
+import threading
+from dataclasses import dataclass
 from datetime import datetime, timedelta
 from decimal import Decimal
 from typing import Annotated, Any
@@ -127,6 +129,77 @@ def test_an_edit_that_validation_changes_or_refuses_does_not_run(shop: Host, wor
     shop.resume()
     assert shop.paid == []
     assert "does not accept the approved values" in shop.heard
+
+
+@dataclass
+class Box:
+    size: int
+
+
+class Labels(BaseModel, extra="allow"):
+    pass
+
+
+@pytest.mark.parametrize(
+    "unknown",
+    [{"dry_run": True}, {"items": [{"price": 1, "kg": 1, "dry_run": True}]}, {"items": [{"size": 1, "dry_run": True}]}],
+)
+def test_the_model_hears_of_an_argument_that_the_tool_lacks(shop: Host, worker: FakeWorker, unknown: Any) -> None:
+    def buy(items: list[Item | Box], labels: Labels) -> str:
+        """Buys."""
+        return shop.pay(labels.model_extra)
+
+    known = {"items": [{"size": 1}, {"price": 1, "kg": 1}], "labels": {"any": 1}}
+    shop.tool, shop.policy, shop.turns = buy, lambda **_: None, [[known | unknown], [known]]
+    shop.start()
+    assert shop.paid == [({"any": 1},)]
+    assert "dry_run" in shop.heard
+
+
+def test_an_edit_adds_no_keyword_argument(shop: Host, worker: FakeWorker) -> None:
+    def buy(euros: int, **kwargs: Any) -> str:
+        """Buys."""
+        return shop.pay(euros, kwargs)
+
+    shop.tool = buy
+    worker.end(asked(shop, worker), "edited", {"euros": 50})
+    shop.resume()
+    assert shop.paid == [(50, {})]
+
+
+def test_an_edit_does_not_change_the_class_of_another_argument(shop: Host, worker: FakeWorker) -> None:
+    class Bag(BaseModel):
+        size: int = Field(alias="litres")
+
+    def buy(euros: int, item: Box | Bag) -> str:
+        """Buys."""
+        return shop.pay(item)
+
+    shop.tool, shop.turns = buy, [[{"euros": 80, "item": {"litres": 1}}]]
+    worker.end(asked(shop, worker), "edited", {"euros": 50})
+    shop.resume()
+    assert shop.paid == []
+    assert "`arguments.item`" in shop.heard
+
+
+@pytest.mark.parametrize("shop", ["create_agent", "create_agent-async", "deep_agent", "pydantic_ai"], indirect=True)
+def test_a_failed_run_withdraws_what_it_asked(shop: Host, worker: FakeWorker) -> None:
+    sent, answer = threading.Event(), worker.transport.handler
+
+    def handle(request: httpx.Request) -> Any:
+        response = answer(request)
+        sent.set()
+        return response
+
+    def policy(euros: int, account: str) -> Ask:
+        if euros == 0 and sent.wait(60):
+            raise ZeroDivisionError
+        return Ask(DANA, "Buy?")
+
+    worker.transport.handler, shop.policy, shop.turns = handle, policy, [[{"euros": 80}, {"euros": 0}]]
+    with pytest.raises(ZeroDivisionError):
+        shop.start()
+    assert (len(worker.requests), worker.open_keys()) == (1, [])
 
 
 Salted = Annotated[str, AfterValidator(lambda text: f"{text}{uuid4()}")]

@@ -41,13 +41,17 @@ def test_the_callback_pays_only_after_the_approval(worker: FakeWorker) -> None:
     assert sample.paid == [key]
 
 
-def test_the_langchain_agent_resumes(worker: FakeWorker) -> None:
+@pytest.mark.parametrize("message_first", [False, True])
+def test_the_langchain_agent_resumes(worker: FakeWorker, message_first: bool) -> None:
     script = Shop(worker.client())
     script.turns = [[{"euros": 100}], [{"euros": 101}]]
     sample = Sample("policy langchain", worker, model=ScriptedModel(shop=script), saver=InMemorySaver())
     sample.names["start"]("thread-1", "Buy")
     [(key, state)] = worker.states.items()
+    assert sample.names["start"](state, "Any news?") is None
     worker.end(key)
+    if message_first:
+        assert sample.names["start"](state, "Any news?")["messages"][-2].text == "Any news?"
     sample.names["resume"](state)
     assert sample.paid == [None, key]
 

@@ -14,6 +14,7 @@ from langgraph.checkpoint.memory import InMemorySaver
 from langgraph.checkpoint.sqlite.aio import AsyncSqliteSaver
 from langgraph.graph import START, MessagesState, StateGraph
 from langgraph.types import Command, RetryPolicy
+from pydantic import BaseModel, Field
 
 from conclave import Ask, ConclaveError
 from conclave.langchain import ApprovalSaver, guard
@@ -25,7 +26,7 @@ def shop(worker: FakeWorker) -> GraphShop:
 
 
 @pytest.mark.parametrize("kind", ["function", "class", "json-schema"])
-def test_an_argument_that_the_tool_lacks_is_not_signed(shop: GraphShop, worker: FakeWorker, kind: str) -> None:
+def test_an_argument_that_the_tool_lacks_is_refused(shop: GraphShop, worker: FakeWorker, kind: str) -> None:
     class Buy(BaseTool):
         def _run(self, euros: int, account: str = "company") -> str:
             return shop.pay(euros, account)
@@ -33,13 +34,36 @@ def test_an_argument_that_the_tool_lacks_is_not_signed(shop: GraphShop, worker: 
     schema = {"properties": {"euros": {}, "account": {"default": "company"}}}
     remote = StructuredTool(name="buy", func=shop.tool, args_schema=schema)
     shop.tool = {"function": shop.tool, "class": Buy(name="buy", description="Buys."), "json-schema": remote}[kind]
-    shop.turns = [[{"euros": 80, "dry_run": True, "callbacks": "x"}]]
+    shop.turns = [[{"euros": 80, "dry_run": True, "callbacks": "x"}], [{"euros": 80}]]
     shop.start()
+    assert "`callbacks`, `dry_run`" in shop.heard
     [key] = worker.open_keys()
     assert worker.requests[key]["input"] == {"euros": 80, "account": "company"}
     worker.end(key, "edited", {"euros": 50})
     shop.resume()
     assert shop.paid == [(50, "company")]
+
+
+def test_a_json_schema_refuses_a_nested_argument_that_it_lacks(shop: GraphShop, worker: FakeWorker) -> None:
+    class Item(BaseModel):
+        labels: dict[str, int]
+
+    class Order(BaseModel):
+        items: list[Item] | None
+
+    shop.tool = StructuredTool(name="buy", func=shop.tool, args_schema=Order.model_json_schema())
+    shop.turns = [[{"items": [{"labels": {"any": 1}, "dry_run": True}]}]]
+    shop.start()
+    assert worker.received == []
+    assert shop.heard.endswith(": `items.0.dry_run`.")
+
+
+def test_the_model_cannot_set_an_injected_argument_through_an_alias(shop: GraphShop) -> None:
+    class Order(BaseModel):
+        account: Annotated[str, InjectedState("account")] = Field(alias="payer")
+
+    with pytest.raises(TypeError, match="alias"):
+        guard(shop.policy)(StructuredTool(name="buy", func=shop.tool, args_schema=Order))
 
 
 def test_an_async_tool_and_its_policy_get_injected_arguments_unsigned(shop: GraphShop, worker: FakeWorker) -> None:
@@ -93,7 +117,7 @@ def test_a_resume_of_an_open_request_withdraws_nothing(shop: GraphShop, worker: 
 def test_a_failed_withdrawal_is_repeated(shop: GraphShop, worker: FakeWorker, monkeypatch: pytest.MonkeyPatch) -> None:
     def fail(key: str, note: str) -> None:
         monkeypatch.undo()
-        raise ConclaveError("unavailable", "Away.", True)
+        raise ConclaveError("unauthenticated", "The secret has changed.")
 
     shop.start()
     monkeypatch.setattr(shop.conclave, "withdraw_approval", fail)
@@ -138,6 +162,15 @@ def test_a_node_asks_for_each_equal_call_but_not_for_a_retry(shop: GraphShop, wo
     assert shop.keys == [first, second, second]
 
 
+def test_a_node_with_a_timeout_can_pause(shop: GraphShop, worker: FakeWorker) -> None:
+    async def node(state: MessagesState) -> None:
+        await guard(shop.policy)(shop.tool).ainvoke({"euros": 80})
+
+    graph = StateGraph(MessagesState).add_node(node, timeout=600).add_edge(START, "node").compile(shop.saver)
+    asyncio.run(graph.ainvoke({"messages": []}, **shop.options))
+    assert len(worker.open_keys()) == 1
+
+
 def test_a_tool_that_cannot_pause_neither_runs_nor_asks(shop: GraphShop, worker: FakeWorker) -> None:
     buy: Any = guard(shop.policy)(shop.tool)
 
@@ -145,7 +178,15 @@ def test_a_tool_that_cannot_pause_neither_runs_nor_asks(shop: GraphShop, worker:
         shop.saver = saver
         shop.start()
 
+    def start_inside(*savers: Any) -> None:
+        graph = GraphShop(shop.conclave).graph().builder
+        for saver in savers:
+            graph = StateGraph(MessagesState).add_node("inner", graph.compile(saver)).add_edge(START, "inner")
+        graph.compile(shop.saver).invoke({"messages": ["Buy"]}, **shop.options)
+
     attempts: list[Any] = [
+        lambda: start_inside(False),
+        lambda: start_inside(None, False),
         lambda: buy.invoke({"euros": 80}),
         lambda: asyncio.run(buy.ainvoke({"euros": 80})),
         lambda: buy.func(80),

@@ -29,8 +29,9 @@ def test_the_fields_of_a_single_object_are_signed_and_edited(shop: PydanticShop,
         return shop.pay(order)
 
     shop.tool, shop.policy = buy, lambda ctx, order: Ask(ctx.deps, f"{order.euros}?", editable={"euros": {}})
-    shop.turns = [[{"euros": 80, "dry_run": True}]]
+    shop.turns = [[{"euros": 80, "dry_run": True}], [{"euros": 80}]]
     shop.resume("Buy", deps=DANA)
+    assert "dry_run" in shop.heard
     [key] = worker.open_keys()
     worker.end(key, "edited", {"euros": 50})
     shop.resume()

@@ -5,7 +5,7 @@ from collections.abc import Callable
 from contextlib import AbstractContextManager
 from copy import deepcopy
 from dataclasses import dataclass
-from functools import wraps
+from functools import partial, wraps
 from typing import Any, NoReturn
 
 from anyio import to_thread
@@ -22,9 +22,11 @@ from typing_extensions import override
 
 from ._errors import ConclaveError
 from ._guard.arguments import Arguments
-from ._guard.call import RECEIPT_FIELD, GuardedCall, Permit, Policy, RefusedError
+from ._guard.call import RECEIPT_FIELD, GuardedCall, Permit, Policy, RefusedError, withdraw_abandoned
+from ._guard.run import Run
 from ._guard.saver import ApprovalSaver
 from ._guard.siblings import Siblings
+from ._guard.unknown import Path, refuse_unknown, unknown_to_pydantic, unknown_to_schema
 from ._log import Log
 
 __all__ = ["ApprovalSaver", "guard"]
@@ -50,6 +52,9 @@ def guard(policy: Policy) -> Callable[[BaseTool | Callable[..., Any]], BaseTool]
         if not isinstance(schema, dict) and not issubclass(schema, BaseModel):
             raise TypeError(f"The `args_schema` of `{tool.name}` must be a Pydantic 2 model or a JSON Schema.")
         tool = tool.model_copy(update={"args_schema": schema})
+        for name, field in getattr(schema, "model_fields", {}).items():
+            if field.validation_alias not in (None, name) and not tool._filter_injected_args({name: None}):
+                raise TypeError(f"`{name}` of `{tool.name}` is injected, but a model could set it through its alias.")
         function = getattr(tool, "func", None) or getattr(tool, "coroutine", None)
         stub = function and wraps(function)(lambda *_, **__: _refuse(tool))
         guarded = _GuardedTool(**{name: getattr(tool, name) for name in BaseTool.model_fields}, func=stub)
@@ -113,6 +118,9 @@ class _Invocation:
         saver = self._config["configurable"].get(CONFIG_KEY_CHECKPOINTER)
         if not isinstance(saver, ApprovalSaver) or (task := get_runtime().execution_info) is None:
             _refuse(tool)
+        self._run = Run(self._config)
+        if not self._run.can_pause():
+            _refuse(tool)
         self._saver, self._task, self._tool, self._call_id = saver, task, tool, call_id
         self.siblings = Siblings.of(self._config, task.node_attempt)
         self._raw, self._injected = self._split({next(iter(tool.args)): given} if isinstance(given, str) else given)
@@ -158,28 +166,41 @@ class _Invocation:
             self._raw, validated, lambda raw: self._parse(raw)[0], lambda named: self._parse_by_name(named | injected)
         )
         call = GuardedCall(self._saver.conclave, self._tool.name, key, arguments)
+        submit = partial(call.submit, state=str(self._task.thread_id))
         if request is None:
+            refuse_unknown(self._unknown(validated))
             if (ask := policy(**validated, **injected)) is None:
                 return Permit(validated | injected)
             # Stored before it is sent, so that a crash leaves no unknown request.
             self._saver.store_call(self._config, key, "asked", request := call.prepare(ask))
-        approval = call.submit(request, state=str(self._task.thread_id))
+            approval = self._run.ask(partial(submit, request), partial(withdraw_abandoned, self._saver.conclave, key))
+        else:
+            approval = submit(request)
         while approval is None:
             # It returns once for each earlier resume that passed a value, and then stops the run.
             interrupt({"conclave_key": key, "tool": self._tool.name})
         self._saver.store_call(self._config, key, "decided", request)
         return Permit(call.permit(approval).arguments | injected, approval)
 
+    def _unknown(self, validated: dict[str, Any]) -> list[Path]:
+        schema: Any = self._tool.args_schema
+        if isinstance(schema, dict):
+            return unknown_to_schema(schema, [{"properties": {}}, schema], self._raw)
+        paths = unknown_to_pydantic(partial(schema.model_validate, deepcopy(self._raw) | self._injected), validated)
+        return [path for path in paths if path[0] not in self._injected]
+
     def _parse(self, raw: dict[str, Any]) -> tuple[dict[str, Any], dict[str, Any]]:
         if isinstance(schema := self._tool.args_schema, dict):
-            return _declared(schema, raw), self._injected
+            return _defaults(schema) | raw, self._injected
         parsed: Any = self._tool._parse_input(raw | self._injected, self._call_id)
         return self._split(parsed)
 
     def _parse_by_name(self, named: dict[str, Any]) -> dict[str, Any]:
         schema: Any = self._tool.args_schema
         if not isinstance(schema, dict):
-            named = dict(iter(schema.model_validate(named, strict=False, by_alias=False, by_name=True)))
+            model = schema.model_validate(named, strict=False, by_alias=False, by_name=True)
+            # LangChain's schema has a field for `*args` and `**kwargs`, whose default is no argument.
+            named = {name: value for name, value in model if name in named or name not in ("args", "kwargs")}
         return self._split(named)[0]
 
     def _split(self, arguments: dict[str, Any]) -> tuple[dict[str, Any], dict[str, Any]]:
@@ -191,16 +212,15 @@ class _Invocation:
 
 
 def _refuse(tool: BaseTool) -> NoReturn:
-    message = f"`{tool.name}` cannot pause here. Invoke it in a graph whose checkpointer is an `ApprovalSaver`."
+    message = f"`{tool.name}` cannot pause here. Its graph needs an `ApprovalSaver`, and no `checkpointer=False`."
     raise ConclaveError("invalid-options", message)
 
 
-def _declared(schema: dict[str, Any], raw: dict[str, Any]) -> dict[str, Any]:
-    """Adds a JSON Schema's defaults, and drops the arguments that it lacks, as the tool's MCP server would."""
+def _defaults(schema: dict[str, Any]) -> dict[str, Any]:
+    """Returns a JSON Schema's defaults, which the tool's MCP server would add."""
     known = schema.get("properties", {})
     defaults = {name: one["default"] for name, one in known.items() if isinstance(one, dict) and "default" in one}
-    is_open = schema.get("additionalProperties", False) is not False
-    return deepcopy(defaults) | {name: value for name, value in raw.items() if is_open or name in known}
+    return deepcopy(defaults)
 
 
 def _messages_in(result: Any) -> list[ToolMessage]:

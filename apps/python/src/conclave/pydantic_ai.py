@@ -32,6 +32,7 @@ from ._errors import ConclaveError
 from ._guard.arguments import Arguments
 from ._guard.call import (
     RECEIPT_FIELD,
+    Gate,
     GuardedCall,
     Permit,
     Policy,
@@ -40,6 +41,7 @@ from ._guard.call import (
     require_sync,
     withdraw_abandoned,
 )
+from ._guard.unknown import refuse_unknown, unknown_to_pydantic
 
 __all__ = ["guard"]
 
@@ -68,6 +70,7 @@ class _GuardedTool(AbstractCapability[Any]):
         super().__init__()
         self._conclave, self._policy, self._tool = conclave, policy, tool
         self._open_keys: set[str] = set()
+        self._gate = Gate()
 
     @override
     async def for_run(self, ctx: RunContext[Any]) -> "_GuardedTool":
@@ -91,6 +94,7 @@ class _GuardedTool(AbstractCapability[Any]):
         finally:
             for key in self._open_keys - resumable:
                 with CancelScope(shield=True):
+                    await to_thread.run_sync(self._gate.close)
                     await to_thread.run_sync(withdraw_abandoned, self._conclave, key)
 
     async def _decide(self, ctx: RunContext[Any], validated: dict[str, Any]) -> Permit:
@@ -99,16 +103,18 @@ class _GuardedTool(AbstractCapability[Any]):
         if response.run_id is None or len(parts) != 1:
             raise ConclaveError("invalid-options", "The messages lack this call or its `run_id`, so it cannot pause.")
         key = self._key_of(response, parts[0])
-        call = GuardedCall(self._conclave, self._tool.name, key, self._arguments(ctx, parts[0], validated))
+        given = self._arguments(ctx, parts[0], validated)
+        call = GuardedCall(self._conclave, self._tool.name, key, given)
         if request := (response.metadata or {}).get(key):
             approval = await to_thread.run_sync(call.find, request)
         else:
+            refuse_unknown(unknown_to_pydantic(partial(given.validate, deepcopy(given.raw)), given.validated))
             context = [ctx] if self._tool.takes_ctx else []
             if (ask := await to_thread.run_sync(partial(self._policy, *context, **validated))) is None:
                 return Permit(validated)
             request = call.prepare(ask)
             self._open_keys.add(key)
-            approval = await to_thread.run_sync(call.submit, request, ctx.conversation_id)
+            approval = await to_thread.run_sync(self._gate.send, partial(call.submit, request, ctx.conversation_id))
             response.metadata = {**(response.metadata or {}), key: request}
         if approval is None:
             raise ApprovalRequired({"conclave_key": key})

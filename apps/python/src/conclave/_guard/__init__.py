@@ -1,1 +1,1 @@
-"""The guard on a tool. Start with `call.py`. Only `saver.py` and `siblings.py` know a framework, LangGraph."""
+"""The guard on a tool. Start with `call.py`. Only `run.py`, `saver.py` and `siblings.py` know LangGraph."""

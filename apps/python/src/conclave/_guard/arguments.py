@@ -24,7 +24,7 @@ class Arguments:
 
     raw: dict[str, Any]
     validated: Any
-    validate: Callable[[dict[str, Any]], Any]
+    validate: Callable[..., Any]
     validate_by_name: Callable[[dict[str, Any]], Any]
 
     def to_input(self) -> Any:
@@ -44,7 +44,21 @@ class Arguments:
             return fresh
         restored = self.validate_by_name(deepcopy(_merge(self.raw, fresh_json, signed)))
         _require_signed(_to_json(restored), signed)
+        _require_same_classes(restored, self.validated)
         return restored
+
+
+def members_of(value: Any) -> Mapping[Any, Any]:
+    """Returns an object's fields by name, or a list's items by index. Any other value has no members."""
+    if isinstance(value, RootModel):
+        return members_of(value.root)
+    if isinstance(value, BaseModel):
+        return dict(iter(value))
+    if is_dataclass(value):
+        return {field.name: getattr(value, field.name) for field in fields(value)}
+    if isinstance(value, list | tuple):
+        return dict(enumerate(value))
+    return value if isinstance(value, Mapping) else {}
 
 
 def _to_json(value: Any, path: str = "arguments") -> Any:
@@ -53,10 +67,8 @@ def _to_json(value: Any, path: str = "arguments") -> Any:
         raise ValueError(f"`{path}` cannot be shown to a person")
     if isinstance(value, RootModel):
         return _to_json(value.root, path)
-    if isinstance(value, BaseModel):
-        value = dict(iter(value))
-    elif is_dataclass(value):
-        value = {field.name: getattr(value, field.name) for field in fields(value)}
+    if isinstance(value, BaseModel) or is_dataclass(value):
+        value = members_of(value)
     if isinstance(value, Mapping):
         named = {str(_to_json(key, path)): _to_json(item, f"{path}.{key}") for key, item in value.items()}
         if len(named) != len(value):
@@ -95,3 +107,12 @@ def _require_signed(found: Any, signed: Any, path: str = "arguments") -> None:
             _require_signed(found[index], item, f"{path}.{index}")
     elif canonical(found) != canonical(signed):
         raise ValueError(f"the tool's validation changes `{path}`")
+
+
+def _require_same_classes(found: Any, asked: Any, path: str = "arguments") -> None:
+    """Two classes of a union can have equal JSON, and validation by name then picks the first."""
+    ours, theirs = members_of(found), members_of(asked)
+    if ours and type(found) is not type(asked) and _to_json(found) == _to_json(asked):
+        raise ValueError(f"the tool's validation changes the class of `{path}`")
+    for key in ours.keys() & theirs.keys():
+        _require_same_classes(ours[key], theirs[key], f"{path}.{key}")

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import threading
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from contextvars import ContextVar
@@ -150,6 +151,24 @@ class GuardedCall:
         return approval
 
 
+class Gate:
+    """Keeps a withdrawal from overtaking its request. A cancelled call's thread goes on after its run has ended."""
+
+    def __init__(self) -> None:
+        self._lock = threading.Lock()
+        self._is_closed = False
+
+    def send(self, submit: Callable[[], Approval | None]) -> Approval | None:
+        """Submits a request. If the gate is closed, it sends nothing and returns `None`."""
+        with self._lock:
+            return None if self._is_closed else submit()
+
+    def close(self) -> None:
+        """Waits for the request that is on its way, and lets no more pass."""
+        with self._lock:
+            self._is_closed = True
+
+
 def key_of(*identity: str | int | None) -> str:
     """Returns the key of the call that these values identify."""
     return f"tool/{digest(identity)[:16].hex()}"
@@ -169,7 +188,8 @@ def withdraw_abandoned(conclave: Conclave, key: str) -> bool:
     except ConclaveError as error:
         if error.code != "not-found":
             Log(key).warning("abandoned tool call not withdrawn", **error_fields(error))
-        return not error.retryable
+        # Even a refused secret is mended one day, and the request is still open then.
+        return error.code == "not-found"
     if approval.outcome in _APPROVING:
         Log(key).warning("approved tool call did not run", reason="abandoned")
     elif approval.outcome == "withdrawn":
