@@ -23,7 +23,11 @@ export async function withApprover(
   const credential = process.env.CONCLAVE_CREDENTIAL;
   // No other process can use this agent meanwhile, so `withdrawAll` ends no request of another run.
   const endpoint = await Endpoint.open({ url, name, share: false, ...(credential && { credential }) });
-  const withdraw = (key: string) => withdrawApproval(endpoint, key, { note: "The run has stopped." });
+  const withdrawals: Promise<unknown>[] = [];
+  const withdraw = (key: string) => {
+    withdrawals.push(withdrawApproval(endpoint, key, { note: "The run has stopped." }));
+    return withdrawals.at(-1);
+  };
   const withdrawAll = async () => {
     for await (const { key } of listApprovals(endpoint, { status: "open" })) await withdraw(key);
   };
@@ -51,6 +55,8 @@ export async function withApprover(
     await withdrawAll(); // An earlier run may have crashed.
     await run(ask, stop).finally(withdrawAll);
   } finally {
+    // An SDK does not wait for a call that it has aborted, so that call may not have told the person yet.
+    await Promise.allSettled(withdrawals);
     await endpoint.close();
   }
 }
