@@ -131,7 +131,7 @@ describe("a wake", { concurrency: true, timeout: 12 * SOON_MS }, () => {
     await order("first");
     const [hers, his] = await Promise.all(team.map((one) => approvals(one).next()));
     await talk(team[0], "torn", "certified");
-    await eventually("its sleep", async () => (await objects.call("torn", "stored")).unclosed === 0);
+    await asleep("torn");
     await objects.call("torn", "damage", team[0].address);
     await hers.reject();
     await his.approve();

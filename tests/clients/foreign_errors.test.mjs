@@ -97,6 +97,8 @@ test("no runtime gives a proxy the secret of a call to this machine", async (t) 
   const [url, http_proxy] = [await start(t, refuse(404)), await start(t, proxy)];
   const script = `const { Backend } = await import("./target/client-package/dist/backend.js");
     await Backend.connect({ url: "${url}", credential: "key" }).catch((error) => console.log(error.message));`;
+  // Deno and Bun find their caches through the environment.
+  const inherited = Object.entries(process.env).filter(([name]) => !/_proxy$/i.test(name));
   for (const [words, own] of [
     [[process.execPath, "--input-type=module", "-e", script], { NODE_USE_ENV_PROXY: "1" }],
     [[tool("bun"), "-e", script], {}],
@@ -106,7 +108,7 @@ test("no runtime gives a proxy the secret of a call to this machine", async (t) 
       { CONCLAVE_OPERATOR_TOKEN: "a-token" },
     ],
   ]) {
-    const env = { PATH: process.env.PATH, http_proxy, ...own };
+    const env = { ...Object.fromEntries(inherited), http_proxy, ...own };
     assert.match(await run(words, env), /the proxy in http_proxy.*add 127\.0\.0\.1 to NO_PROXY/);
     assert.doesNotMatch(await run(words, { ...env, NO_PROXY: "example.org,127.0.0.1" }), /NO_PROXY/);
   }

@@ -109,7 +109,11 @@ describe("the quick start", () => {
     await assertAccessibleInBothSchemes(page);
     const downloads = [];
     for (const label of PRESSES) {
-      if (label === "Approve") await assertAccessibleInBothSchemes(page);
+      if (label === "Approve") {
+        // The buttons change their colours when they become ready, which must not happen during the check.
+        await page.getByRole("button", { name: label }).click({ trial: true });
+        await assertAccessibleInBothSchemes(page);
+      }
       const download = /pdf|receipt/.test(label) && page.waitForEvent("download");
       await press(page, label);
       if (download) downloads.push((await download).suggestedFilename());

@@ -12,6 +12,7 @@ import pytest
 from fake_worker import DANA, SECRET, SETTINGS, FakeWorker, read_request, receipt_of
 
 from conclave import AsyncConclave, Conclave, ConclaveError, File, InvalidReceiptError
+from conclave._attempt import Attempt
 
 ORDER: dict[str, Any] = {"key": "order-7", "text": "Buy?"}
 ROW = {"key": "a", "status": "open", "to": [DANA], "text": "Buy?", "askedAt": 1500, "expiresAt": 2000}
@@ -51,6 +52,8 @@ def pauses(monkeypatch: pytest.MonkeyPatch) -> list[float]:
     monkeypatch.setattr(time, "sleep", taken.append)
     monkeypatch.setattr(asyncio, "sleep", sleep)
     monkeypatch.setattr(time, "monotonic", lambda: sum(taken))
+    # The sync client waits for its thread by the real clock. test_connections.py tests that limit.
+    monkeypatch.setattr("conclave._client.Attempt", lambda request, _: Attempt(request, limit_seconds=300))
     return taken
 
 
