@@ -52,12 +52,14 @@ export type ErrorCode =
   | "blocked"
   /**
    * The post cannot be signed or certified in the current state. Final: see the message. If too many posts are
-   * unfinished, the error is retryable: wait until some are certified.
+   * unfinished, the error is retryable: wait until some are certified. It is also retryable if an asker must keep a
+   * request open that has its approvals.
    */
   | "certification-unavailable"
   /**
    * The post is stored, but the deployment is unreachable or the endpoint has ended. The post stays queued, also across
-   * reloads, and is sent as soon as possible. Final: wait; sending again would create a second post.
+   * reloads, and is sent as soon as possible. Final: wait; sending again would create a second post. From
+   * `retireDevice`, the error is retryable.
    */
   | "delivery-pending"
   // Names and logins

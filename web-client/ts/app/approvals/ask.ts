@@ -71,7 +71,7 @@ const checkOptions = /* @__PURE__ */ optionCheck<AskOptions>({
  * Asks up to 256 agents one question, each in its direct conversation. Resolves with an outcome for each, in the same order,
  * when all have responded or the time is up. The agents respond with the help of `readQuestion`.
  *
- * The response of a device that is retired, or not accepted yet, is `invalid`.
+ * The response of a device that is retired, suspended or not accepted yet, is `invalid`.
  *
  * Questions and responses are ordinary certified posts. So responses are also delivered as messages, even late ones, and a call
  * that repeats a `key` finds them. A question without `key` and `files` keeps its place among the caller's sends.

@@ -131,7 +131,7 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
    * A message gets at most one reply, which goes to all devices of its author's user. But it comes again if this method throws, or if the
    * object is reset before the reply is stored. After three resets in this method it waits ten minutes, and then ever longer.
    *
-   * A device's messages are dropped once the agent has learnt that it is retired, which takes up to a minute if the Registry answers.
+   * A device's messages are dropped once the agent has learnt that it is retired or suspended, which takes up to a minute if the Registry answers.
    * With `newDevices: "ask"`, those of a new device wait until it is accepted.
    *
    * One call may take five minutes. After this method has thrown, that sender's later messages in the conversation wait, and other

@@ -14,7 +14,7 @@ function deviceText(member: Member): string {
   return `The server registered ${member.agent.slice("agent:".length)} on ${timeText(member.issuedAt)}, as a device of ${whose}.`;
 }
 
-/** The doubt about every file for which {@link mayOmitDevices} holds. */
+/** The report's warning if {@link mayOmitDevices} is true. */
 export const OTHER_DEVICES = "a user's other devices may have said more";
 
 /** An app shows the two-member conversations of all of a user's devices as one thread, and an export has only one of them. */

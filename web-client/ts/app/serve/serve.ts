@@ -24,7 +24,7 @@ const checkOptions = /* @__PURE__ */ optionCheck<ServeOptions>({
  *   crash, unless its reply was stored. Meanwhile that sender's later messages in the conversation wait.
  * - A reply that cannot be sent, such as one over 32 KB, is reported once. If the message was a question, it is refused.
  * - The senders take turns, all devices of a user as one, and each conversation keeps its order.
- * - The handler gets no message of a blocked agent or a retired device, and no copy, signal or step of an approval.
+ * - The handler gets no message of a blocked agent or of a retired or suspended device, and no copy, signal or step of an approval.
  *
  * @example
  * ```ts

@@ -28,7 +28,7 @@ export type ServeEvent = {
   | { readonly kind: "failed"; readonly error: unknown; readonly retryInMs: number }
   /**
    * - `held`: it waits, because its device is not accepted yet, or its sender's name has appeared with a second key.
-   * - `dropped`: it is acknowledged without the handler, because its device is retired.
+   * - `dropped`: it is acknowledged without the handler, because its device is retired or suspended.
    * - `reply-dropped`: the reply can never be sent, to the sender or to one device of its user. The message is acknowledged.
    */
   | { readonly kind: "held" | "dropped" | "reply-dropped"; readonly error: unknown }

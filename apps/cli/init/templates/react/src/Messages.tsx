@@ -42,7 +42,7 @@ export function Messages({ address }: { address: ThreadAddress }) {
               <p>{row.text}</p>
               <small>
                 {row.mine ? "you" : nameOf(row.from)}
-                {row.isRetired ? " · retired device" : STATUS[row.status]} <Time at={row.at} />
+                {row.isRetired ? " · retired or suspended device" : STATUS[row.status]} <Time at={row.at} />
               </small>
             </li>
           ))}
