@@ -10,10 +10,13 @@ export const STEADY_MS = 1_000;
 interface Row {
   readonly id: string;
   readonly status: ApprovalStatus;
+  /** A row that has expired grows when its outcome arrives, and keeps its status. */
+  readonly decidedAt: number | undefined;
 }
 
 /** Changes when a page would draw the row at another size. */
-const shapeOf = ({ id, status }: Row): string => `${id} ${status === "sent" ? "sending" : status}`;
+const shapeOf = ({ id, status, decidedAt }: Row): string =>
+  `${id} ${status === "sent" ? "sending" : status} ${decidedAt}`;
 
 export class ClickGuard {
   #rows: readonly { readonly id: string; readonly shape: string; readonly readyAt: number }[] = [];
