@@ -173,7 +173,9 @@ test("by keyboard, a person changes values, sees old and new, and signs exactly 
 test("by keyboard, a person begins to reject, goes back, and rejects with a reason", async () => {
   await show({ text: "Reject me?" });
   await page.getByRole("article").focus();
-  await keys("Tab", "Tab", "Enter", "Tab", "Tab", "Enter", "Enter", "N", "o", "Tab", "Enter");
+  await keys("Tab", "Tab", "Enter", "Tab", "Tab", "Enter", "Enter");
+  assert.match(await page.getByRole("article").innerText(), /not sent yet/);
+  await keys("N", "o", "Tab", "Enter");
   assert.deepEqual(await choices(), [{ verdict: "reject", edit: null, note: "No" }]);
   assert.equal(await page.locator("article:focus").count(), 1);
 });
@@ -202,6 +204,55 @@ test("a card that was drawn late stays off for a while, although the list calls 
   assert.equal(isOff, "true");
   await button("Approve").click();
   assert.equal((await choices()).length, 1);
+});
+
+test("a request that is slow to draw waits for a press, and until then can only be rejected", async () => {
+  const tabs = "a\t".repeat(600);
+  for (const fields of [{ text: tabs }, { input: "aא".repeat(9000) }, { input: Array(600).fill(1) }]) {
+    for (const status of ["withdrawn", "open"]) {
+      await show(fields, { status });
+      assert.ok((await page.getByRole("article").innerHTML()).length < 5000, "it is drawn at once");
+    }
+    await button("Reject").click({ trial: true });
+    await button("Approve").click({ force: true });
+    assert.deepEqual(await choices(), []);
+  }
+  await button("Show the request").click();
+  assert.equal(await page.locator("article:focus li").count(), 600);
+  await button("Approve").click();
+  assert.equal((await choices()).length, 1);
+});
+
+test("a misleading edit is refused while the person types, and an app translates a warning by its name", async () => {
+  await page.evaluate(() =>
+    window.show({ input: { to: "a\u200b" }, editable: { to: {} } }, {}, { words: { warning: (name) => `(${name})` } }),
+  );
+  await button("Change to").click();
+  await page.getByRole("textbox").fill("p\u0430ypal");
+  assert.match(await page.getByRole("article").innerText(), /\(hidden-text\).*can mislead/s);
+  assert.ok(await button("Approve").isDisabled());
+});
+
+test("a value has a fixed-width font, in which I and l differ", async () => {
+  await show({ input: { to: "paypaI.com" } });
+  assert.match(await page.getByText("paypaI").evaluate((one) => getComputedStyle(one).fontFamily), /monospace/);
+});
+
+test("the colours work in a browser without light-dark()", async () => {
+  await show({});
+  const rules = await page.evaluate(() => [...document.adoptedStyleSheets[0].cssRules].map((rule) => rule.cssText));
+  assert.doesNotMatch(rules.join(), /light-dark/);
+});
+
+test("a receipt is named after its key, which cannot choose the file's ending", async () => {
+  for (const [key, name] of [
+    ["kim/order-7", /^receipt-kim-order-7\.json$/],
+    [`${"a".repeat(243)}.exe`, /^receipt-a+\.json$/],
+  ]) {
+    await show({ key }, { status: "approved", decidedAt: 0 });
+    const [download] = await Promise.all([page.waitForEvent("download"), button("Save the receipt").click()]);
+    assert.match(download.suggestedFilename(), name);
+  }
 });
 
 test("a failed download says why", async () => {
@@ -239,6 +290,6 @@ test("an app translates the words and sets a colour, and a browser translates no
 
 test("the card renders on a server", () => {
   const signed = { text: "Run it?", key: "7", to: [], files: [], decisions: [] };
-  const request = { signed, asker: "agent:shop", status: "open", warnings: [], askedAt: 0, expiresAt: 0 };
+  const request = { signed, asker: "agent:shop", status: "open", disguises: [], askedAt: 0, expiresAt: 0 };
   assert.match(renderToString(createElement(ApprovalCard, { request })), /Run it\?/);
 });

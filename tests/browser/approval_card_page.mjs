@@ -28,7 +28,7 @@ window.show = (fields, state = {}, props = {}) => {
   window.choices = [];
   const request = {
     ...shownOf(endpoint, { asker: payload.by, delivered, endings: [] }),
-    ...functionsOf(payload, { decide: async (choice) => window.choices.push(choice) }),
+    ...functionsOf(payload, { decide: async (choice) => window.choices.push(choice), receipt: async () => new Blob() }),
     status: "open",
     isKnown: true,
     isReady: true,

@@ -118,7 +118,7 @@ describe("the quick start", () => {
       await press(page, label);
       if (download) downloads.push((await download).suggestedFilename());
     }
-    assert.deepEqual(downloads, ["quote.pdf", "receipt.json"]);
+    assert.match(downloads.join(" "), /^quote\.pdf receipt-.+\.json$/);
     assert.equal(await page.getByRole("link", { name: "Check a receipt" }).getAttribute("href"), VERIFY);
 
     await page.getByRole("log").getByText("I have ordered the chairs").waitFor();
@@ -315,6 +315,7 @@ describe("the quick start", () => {
   });
 
   test("the command checks the receipt, and notices a changed price", async () => {
+    fs.copyFileSync(story.files[0], user.file("receipt.json"));
     assert.ok((await finished(user.shell(blocks.check), 4)).includes(`${USER} approved`));
     await user.run(0, "verify", ...story.files, "--key", await app.serverKey());
     user.write("receipt.json", user.read("receipt.json").replaceAll("410 EUR", "419 EUR"));

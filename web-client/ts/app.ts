@@ -52,3 +52,4 @@ export { retireDevice } from "./app/retirement/retire_device.js";
 export type * from "./rules/threads/types.js";
 export type { Device } from "./rules/users/device_list.js";
 export type { DeviceCheck, JudgedPost, Judgement, PostKind } from "./rules/users/judgement.js";
+export type { Disguise } from "./rules/content/disguised_text.js";

@@ -8,6 +8,7 @@ export type { Approval, ApprovalFile } from "./app/approvals/approval.js";
 export type { ApprovalsState } from "./app/approvals/list.js";
 export { ApprovalCard, type ApprovalCardProps } from "./app/card/approval_card.js";
 export type { CardWords } from "./app/card/words.js";
+export type { Disguise } from "./rules/content/disguised_text.js";
 export { ConclaveError } from "./rules/errors.js";
 export type * from "./rules/threads/types.js";
 export {

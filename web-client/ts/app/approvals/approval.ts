@@ -7,7 +7,8 @@
 import type { DownloadOptions, Endpoint } from "../../endpoint/index.js";
 import { changesIn, marked } from "../../rules/approvals/marked.js";
 import type { ApprovalStatus, Listed } from "../../rules/approvals/received.js";
-import { requestWarnings } from "../../rules/approvals/warnings.js";
+import { requestDisguises, requestWarning } from "../../rules/approvals/warnings.js";
+import type { Disguise } from "../../rules/content/disguised_text.js";
 import type { FilePart } from "../../rules/content/read.js";
 import { type AnswerSchema, isObject } from "../../rules/content/schema.js";
 import type { Edit, RequestPayload, Verdict } from "../../rules/content/statement.js";
@@ -60,6 +61,8 @@ export interface Approval extends ApprovalTerms {
   readonly files: readonly ApprovalFile[];
   /** Sentences about hidden characters, letters that look like others, and similar tricks. An honest request has none. */
   readonly warnings: readonly string[];
+  /** The name of each of the `warnings`, for an app that translates them. */
+  readonly disguises: readonly Disguise[];
   /** The same fields exactly as they were signed, without marks. Show them only with `valueElement`. */
   readonly signed: Pick<Approval, keyof ApprovalTerms | "editable" | "files" | "decision" | "decisions" | "note">;
   readonly status: ApprovalStatus;
@@ -121,6 +124,7 @@ export function shownOf(endpoint: Endpoint, { asker, delivered, own, endings: [e
     blob: (options) => endpoint.download(file, options),
   });
   const outcome = ending?.outcome.statement.payload;
+  const disguises = requestDisguises(payload);
   const signed = {
     ...terms,
     decision: own && decisionOf(own.decision),
@@ -133,7 +137,8 @@ export function shownOf(endpoint: Endpoint, { asker, delivered, own, endings: [e
     ...marked(signed),
     signed,
     asker,
-    warnings: requestWarnings(payload),
+    warnings: disguises.map(requestWarning),
+    disguises,
     decidedAt: outcome && Date.parse(outcome.at),
   };
 }

@@ -1,13 +1,14 @@
 /** `<ApprovalCard>`: holds a card's state, and arranges its parts. Decision 0077 has the rules that it keeps. */
-import { createElement as h, type ReactNode, useCallback, useId, useRef, useState } from "react";
+import { createElement as h, type ReactNode, useCallback, useId, useMemo, useRef, useState } from "react";
 import { EditDraft } from "../../rules/approvals/edit_draft.js";
+import { isSlowToDraw } from "../../rules/content/shown_value.js";
 import type { Approval } from "../approvals/approval.js";
 import { adoptStyles, VALUE_STYLES } from "../value_view/styles.js";
-import { SaveButton, useTask } from "./buttons.js";
+import { Button, useTask } from "./buttons.js";
 import { DecisionButtons, Progress } from "./decision.js";
 import { Input } from "./input.js";
 import { Presenter } from "./presenter.js";
-import { decisionRow, fact, fileList, summary, terms, warningList } from "./sections.js";
+import { decisionRow, fact, fileList, receiptButton, summary, terms, warningList } from "./sections.js";
 import { CARD_STYLES } from "./styles.js";
 import type { CardWords } from "./words.js";
 
@@ -40,11 +41,21 @@ export function ApprovalCard(props: ApprovalCardProps): ReactNode {
   return h(Card, { ...props, key: props.request.id });
 }
 
+function isLong({ text, input = null, to, files, note = "", decisions }: Approval["signed"]): boolean {
+  const answers = decisions.map((decision) => [decision.edit ?? null, decision.note ?? null]);
+  return isSlowToDraw([text, input, ...to, files.map(({ name }) => name), note, answers]);
+}
+
 function Card({ request, words: ownWords, locale, className = "", children }: ApprovalCardProps): ReactNode {
-  const { signed, status } = request;
+  const { signed, status, disguises } = request;
   const show = new Presenter(ownWords, locale);
   const { words } = show;
-  const [draft, setDraft] = useState(new EditDraft({ input: signed.input ?? null, editable: signed.editable }));
+  const [draft, setDraft] = useState(
+    new EditDraft({ input: signed.input ?? null, editable: signed.editable, disguises }),
+  );
+  // A few huge requests would freeze the page at every visit, so each waits until the person opens it.
+  const [isOpened, setIsOpened] = useState(false);
+  const isDrawn = useMemo(() => isOpened || !isLong(signed), [isOpened, signed]);
   const { isBusy, alert, run } = useTask(words);
   const titleId = useId();
   const article = useRef<HTMLElement | null>(null);
@@ -53,10 +64,15 @@ function Card({ request, words: ownWords, locale, className = "", children }: Ap
     if (element !== null) adoptStyles(element, VALUE_STYLES + CARD_STYLES);
   }, []);
 
+  // The pressed button will disappear, and the keyboard's focus must not get lost with it.
+  const keepFocus = () => article.current?.focus({ preventScroll: true });
   function decide(work: () => Promise<void>): void {
-    // The pressed button will disappear, and the keyboard's focus must not get lost with it.
-    article.current?.focus({ preventScroll: true });
+    keepFocus();
     run(work);
+  }
+  function open(): void {
+    keepFocus();
+    setIsOpened(true);
   }
 
   const phase = status === "open" ? "open" : status === "sending" || status === "sent" ? "decided" : "ended";
@@ -65,17 +81,23 @@ function Card({ request, words: ownWords, locale, className = "", children }: Ap
   const edit = phase === "open" ? draft.edit : (decisions[0]?.edit ?? {});
 
   const asker = fact(words.asker, show.party(request.asker));
-  const title = h("h3", { id: titleId, className: "conclave-title" }, show.text(signed.text));
+  const text = isDrawn || !isSlowToDraw(signed.text) ? signed.text : signed.key;
+  const title = h("h3", { id: titleId, className: "conclave-title" }, show.text(text));
+  const content = isDrawn
+    ? [
+        h(Input, { signed, edit, editing: phase === "open" && !isBusy ? { draft, setDraft } : undefined, show }),
+        fileList(request, show),
+        terms(request, show),
+        ...decisions.map((decision) => decisionRow(decision, show)),
+        signed.note !== undefined && fact(words.note, show.text(signed.note)),
+      ]
+    : [h("div", {}, words.long), h(Button, { onPress: open }, words.showRequest)];
   const body = h(
     "div",
     { className: "conclave-body" },
     phase === "ended" ? asker : title,
     warningList(request, show),
-    h(Input, { signed, edit, editing: phase === "open" && !isBusy ? { draft, setDraft } : undefined, show }),
-    fileList(request, show),
-    terms(request, show),
-    ...decisions.map((decision) => decisionRow(decision, show)),
-    signed.note !== undefined && fact(words.note, show.text(signed.note)),
+    ...content,
   );
   return h(
     "article",
@@ -96,10 +118,9 @@ function Card({ request, words: ownWords, locale, className = "", children }: Ap
     h(
       "div",
       { className: "conclave-actions" },
-      phase === "open" && h(DecisionButtons, { request, draft, isBusy, decide, words }),
+      phase === "open" && h(DecisionButtons, { request, draft, isDrawn, isBusy, decide, words }),
       phase === "decided" && h(Progress, { isSent: status === "sent", words }),
-      request.decidedAt !== undefined &&
-        h(SaveButton, { name: "receipt.json", load: () => request.receipt(), words }, words.saveReceipt),
+      request.decidedAt !== undefined && receiptButton(request, show),
       children,
       alert,
     ),

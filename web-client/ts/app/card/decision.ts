@@ -10,6 +10,8 @@ import type { CardWords } from "./words.js";
 interface DecisionProps {
   readonly request: Approval;
   readonly draft: EditDraft;
+  /** Whether the whole request is on the page. */
+  readonly isDrawn: boolean;
   readonly isBusy: boolean;
   readonly decide: (work: () => Promise<void>) => void;
   readonly words: CardWords;
@@ -36,7 +38,7 @@ function useIsSteady(props: DecisionProps): boolean {
 }
 
 export function DecisionButtons(props: DecisionProps): ReactNode {
-  const { request, draft, isBusy, decide, words } = props;
+  const { request, draft, isDrawn, isBusy, decide, words } = props;
   // The reason for a rejection. It is `undefined` until the person presses "Reject".
   const [note, setNote] = useState<string | undefined>(undefined);
   const isDisabled = !useIsSteady(props);
@@ -50,7 +52,11 @@ export function DecisionButtons(props: DecisionProps): ReactNode {
     return h(
       Fragment,
       {},
-      h(Button, { className: "conclave-approve", isDisabled: isDisabled || !isValid, isBusy, onPress }, verb),
+      h(
+        Button,
+        { className: "conclave-approve", isDisabled: isDisabled || !isValid || !isDrawn, isBusy, onPress },
+        verb,
+      ),
       h(Button, { ...toggle, isDisabled }, words.reject),
     );
   }
@@ -60,6 +66,7 @@ export function DecisionButtons(props: DecisionProps): ReactNode {
   return h(
     Fragment,
     {},
+    h("p", { className: "conclave-warning", role: "alert" }, words.notSent),
     h("label", {}, label(words.reason), reason),
     h(Button, { className: "conclave-reject", isDisabled, isBusy, onPress }, words.sendRejection),
     h(Button, toggle, words.back),

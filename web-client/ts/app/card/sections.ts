@@ -10,12 +10,15 @@ import { label, type Presenter } from "./presenter.js";
 /** How many fields a folded card shows, and the longest JSON of one. A field is shown whole or not at all. */
 const PREVIEW_MAX = { fields: 3, length: 48 };
 
+/** A file's name is cut at 255 bytes. With a longer key, a receipt could lose its ending. */
+const KEY_IN_NAME_MAX = 80;
+
 export const fact = (words: string, ...content: ReactNode[]): ReactNode => h("div", {}, label(words), ...content);
 
 const factRow = (...content: ReactNode[]): ReactNode => h("div", { className: "conclave-facts" }, ...content);
 
-export function warningList({ isKnown, warnings }: Approval, { words }: Presenter): ReactNode {
-  const sentences = [...(isKnown ? [] : [words.stranger]), ...warnings.map((warning) => words.warning(warning))];
+export function warningList({ isKnown, disguises }: Approval, { words }: Presenter): ReactNode {
+  const sentences = [...(isKnown ? [] : [words.stranger]), ...disguises.map((one) => words.warning(one))];
   return sentences.map((sentence, key) => h("p", { key, className: "conclave-warning", dir: "auto" }, sentence));
 }
 
@@ -28,6 +31,11 @@ export function fileList({ signed: { files } }: Approval, show: Presenter): Reac
     ),
   );
   return files.length > 0 && h("div", { className: "conclave-row" }, ...buttons);
+}
+
+export function receiptButton({ signed: { key }, receipt }: Approval, { words }: Presenter): ReactNode {
+  const name = `receipt-${key.slice(0, KEY_IN_NAME_MAX).replace(/[^\p{L}\p{N}]+/gu, "-")}.json`;
+  return h(SaveButton, { name, load: receipt, words }, words.saveReceipt);
 }
 
 export function terms({ signed: { to, key }, need, askedAt, expiresAt }: Approval, show: Presenter): ReactNode {

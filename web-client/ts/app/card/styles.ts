@@ -2,10 +2,9 @@
 
 export const CARD_STYLES = `
 .conclave-card {
-  --_background: var(--conclave-background, light-dark(#fff, #18201d));
-  --_text: var(--conclave-text, light-dark(#18231f, #e9ebe4));
-  --_accent: var(--conclave-accent, light-dark(#17614a, #82d2b0));
-  --_danger: var(--conclave-danger, light-dark(#a52a17, #ffa794));
+  --_background: var(--conclave-background, Canvas);
+  --_accent: var(--conclave-accent, color-mix(in srgb, #1c9c74 60%, var(--_text)));
+  --_danger: var(--conclave-danger, color-mix(in srgb, #ff4626 60%, var(--_text)));
   --_radius: var(--conclave-radius, 0.5rem);
   --_sunken: color-mix(in srgb, var(--_text) 4%, var(--_background));
   --_tint: color-mix(in srgb, currentColor 11%, transparent);

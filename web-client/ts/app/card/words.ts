@@ -1,5 +1,7 @@
 /** Every word that `<ApprovalCard>` writes itself, and the English defaults. */
 import type { ApprovalStatus } from "../../rules/approvals/received.js";
+import { requestWarning } from "../../rules/approvals/warnings.js";
+import type { Disguise } from "../../rules/content/disguised_text.js";
 import type { Party } from "../../rules/content/statement.js";
 import { describeError } from "../../rules/util/foreign_error.js";
 import { partyText } from "../receipt/names.js";
@@ -18,21 +20,30 @@ export interface CardWords extends MarkWords, Readonly<Record<ApprovalStatus, st
   readonly party: (address: Party) => string;
   /** Warns of an asker that is not known. */
   readonly stranger: string;
-  /** Translates one of the request's `warnings`, which are fixed English sentences. */
-  readonly warning: (sentence: string) => string;
+  /** Warns of one of the request's `disguises`. */
+  readonly warning: (disguise: Disguise) => string;
   /** Explains why a button has failed. A `ConclaveError` has a `code` to translate. */
   readonly error: (error: unknown) => string;
+  /** Stands in place of a request that is slow to draw, until the person presses `showRequest`. */
+  readonly long: string;
+  readonly showRequest: string;
   readonly change: string;
   readonly undo: string;
   readonly oldValue: string;
   readonly newValue: string;
   /** For a typed text that is no number, or no JSON. */
   readonly unreadable: string;
+  /** For a typed number such as 1.200, whose separator has two meanings. */
+  readonly ambiguous: string;
+  /** For a typed text that would add a warning to the receipt. */
+  readonly misleading: string;
   /** Stands before the schema that a typed value does not fit. */
   readonly notAllowed: string;
   readonly approve: string;
   readonly approveEdited: string;
   readonly reject: string;
+  /** Tells the person that `reject` alone has sent nothing. */
+  readonly notSent: string;
   readonly reason: string;
   readonly sendRejection: string;
   readonly back: string;
@@ -63,17 +74,22 @@ export const CARD_WORDS: CardWords = {
   team: (need, count) => (count === 1 ? "Approver" : `${need} of ${count} must approve`),
   party: partyText,
   stranger: "You have had no contact with this sender. Anybody can send a request.",
-  warning: (sentence) => sentence,
+  warning: requestWarning,
   error: (error) => `That did not work: ${describeError(error)}`,
+  long: "This request is very long, so it is not shown yet.",
+  showRequest: "Show the request",
   change: "Change",
   undo: "Undo",
   oldValue: "Old",
   newValue: "New",
   unreadable: "This cannot be read exactly. Write a number like 1234.5, and keep any brackets and quotation marks.",
+  ambiguous: "This can be read in two ways. Write thousands like 1125, and three decimals like 1.1250.",
+  misleading: "This text can mislead, for example with hidden or look-alike characters. If you pasted it, type it.",
   notAllowed: "This value is not allowed. It must fit these rules:",
   approve: "Approve",
   approveEdited: "Approve with changes",
   reject: "Reject",
+  notSent: "Your rejection is not sent yet.",
   reason: "Reason (optional)",
   sendRejection: "Send rejection",
   back: "Back",

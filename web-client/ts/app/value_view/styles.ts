@@ -1,19 +1,25 @@
 /** The styles of a drawn value, and how styles get into a page. No rule may clip, scroll or fold a value. */
 
-/** An app sets `--conclave-NAME` on any ancestor. `--_NAME` is that value, or else the default. */
+/**
+ * An app sets `--conclave-NAME` on any ancestor. `--_NAME` is that value, or else the default. Each default is mixed with the text's
+ * colour, so it is dark on a light page and light on a dark one. Our oldest browsers have no `light-dark()`.
+ */
 export const VALUE_STYLES = `
 .conclave-card, .conclave-value {
-  --_quiet: var(--conclave-quiet, light-dark(#535f59, #a3afa8));
-  --_line: var(--conclave-line, light-dark(#dfe2dc, #303b37));
-  --_literal: var(--conclave-literal, light-dark(#1c4f9c, #9cc2ff));
-  --_warning: var(--conclave-warning, light-dark(#764d05, #e6bf6e));
+  --_text: var(--conclave-text, CanvasText);
+  --_quiet: var(--conclave-quiet, color-mix(in srgb, #78867f 60%, var(--_text)));
+  --_line: var(--conclave-line, color-mix(in srgb, var(--_text) 16%, transparent));
+  --_literal: var(--conclave-literal, color-mix(in srgb, #2f84ff 60%, var(--_text)));
+  --_warning: var(--conclave-warning, color-mix(in srgb, #b87400 60%, var(--_text)));
 }
 .conclave-text {
   display: inline-block; max-width: 100%; vertical-align: top; text-align: start;
   white-space: break-spaces; overflow-wrap: anywhere; hyphens: manual; text-transform: none;
   font-variant-ligatures: none;
 }
-.conclave-literal { color: var(--_literal); font-family: ui-monospace, monospace; font-weight: 600; }
+/* In most other fonts, paypaI.com reads as paypal.com. */
+.conclave-text:where(:not(h1 *, h2 *, h3 *)) { font-family: ui-monospace, Menlo, Consolas, monospace; font-size: 0.94em; }
+.conclave-literal { color: var(--_literal); font-weight: 600; }
 .conclave-blank { padding-inline: 0.15em; border-radius: 2px; background: color-mix(in srgb, currentColor 12%, transparent); }
 .conclave-mark {
   display: inline-block; box-sizing: border-box; max-width: calc(100% - 4px); margin-inline: 2px; padding-inline: 0.3em;

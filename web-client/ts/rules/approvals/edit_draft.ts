@@ -3,26 +3,35 @@
  * given, so a value enters the edit only when she types or chooses it. Immutable, and does no I/O.
  */
 import { isJson } from "../content/canonical.js";
+import type { Disguise } from "../content/disguised_text.js";
 import { jsonDifferences } from "../content/exact_json.js";
 import { type AnswerSchema, isObject } from "../content/schema.js";
 import { type Edit, STATEMENT_DEPTH_MAX } from "../content/statement.js";
 import type { JsonValue } from "../types.js";
 import { changesIn } from "./marked.js";
 import { editMismatch } from "./outcome.js";
+import { addedDisguise } from "./warnings.js";
 
-/** How a person enters a value. The text of every kind but `text` is JSON. */
+/** "1.200" is 1200 to a German and 1.2 to an American. A browser's language does not tell which of them is typing. */
+const AMBIGUOUS_NUMBER = /^-?[1-9]\d{0,2}\.\d{3}$/;
+
+/** Arabic, Persian and full-width digits. The last four bits of each are its value. */
+const OTHER_DIGITS = /[\u0660-\u0669\u06f0-\u06f9\uff10-\uff19]/g;
+
+/** How a person enters a value. The text of a `choice` is JSON too. */
 export type Control =
   { readonly kind: "text" | "number" | "json" } | { readonly kind: "choice"; readonly choices: readonly JsonValue[] };
 
 /** A field whose control is open, and the `text` in that control. */
 export type DraftField = { readonly text: string } & (
-  | { readonly state: "unchanged" | "unreadable" | "notAllowed" }
+  | { readonly state: "unchanged" | "unreadable" | "ambiguous" | "notAllowed" | "misleading" }
   | { readonly state: "changed"; readonly value: JsonValue }
 );
 
 interface Request {
   readonly input: JsonValue;
   readonly editable: { readonly [key: string]: AnswerSchema };
+  readonly disguises: readonly Disguise[];
 }
 
 export class EditDraft {
@@ -72,12 +81,16 @@ export class EditDraft {
 
   /** The person has changed the control's text. */
   enter(key: string, text: string): EditDraft {
-    const value = this.control(key).kind === "text" ? text : parseExactly(text);
+    const { kind } = this.control(key);
+    const json = kind === "number" ? numberAsJson(text) : text;
+    if (kind === "number" && AMBIGUOUS_NUMBER.test(json)) return this.#with(key, { state: "ambiguous", text });
+    const value = kind === "text" ? text : parseExactly(json);
     if (value === undefined || !isJson(value, STATEMENT_DEPTH_MAX))
       return this.#with(key, { state: "unreadable", text });
     const edit = changesIn({ [key]: value }, this.#request.input);
     if (edit === null) return this.#with(key, { state: "unchanged", text });
     if (editMismatch(this.#request, edit) !== undefined) return this.#with(key, { state: "notAllowed", text });
+    if (addedDisguise(edit, this.#request.disguises)) return this.#with(key, { state: "misleading", text });
     return this.#with(key, { state: "changed", text, value });
   }
 
@@ -93,6 +106,14 @@ export class EditDraft {
   #with(key: string, field: DraftField): EditDraft {
     return new EditDraft(this.#request, new Map(this.#fields).set(key, field));
   }
+}
+
+/** Rewrites the digits and the decimal separator of other keyboards: "12,50" becomes "12.50". */
+function numberAsJson(text: string): string {
+  return text
+    .trim()
+    .replace(OTHER_DIGITS, (digit) => String(digit.charCodeAt(0) % 16))
+    .replace(/[,\u066b]/, ".");
 }
 
 /** `undefined` if the text is not JSON, or if parsing would change it, as by rounding a number. */

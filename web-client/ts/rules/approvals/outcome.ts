@@ -3,14 +3,13 @@
  * checker of a receipt use `outcomeProblem` to test the asker's word.
  */
 import { canonicalBytes, canonicalJson } from "../content/canonical.js";
-import { disguisesIn } from "../content/disguised_text.js";
 import { encodeContent } from "../content/encode.js";
 import { compile, isEqual } from "../content/schema.js";
 import type { DecisionPayload, Edit, OutcomePayload, RequestPayload } from "../content/statement.js";
 import type { JsonValue } from "../types.js";
 import type { Checked } from "./check.js";
 import { deadlineOf, timeOf } from "./times.js";
-import { requestDisguises } from "./warnings.js";
+import { addedDisguise, requestDisguises } from "./warnings.js";
 
 type Request = Checked<RequestPayload>;
 type Decision = Checked<DecisionPayload>;
@@ -72,7 +71,7 @@ export function editMismatch(
 
 /** Says why the asker must not count an edit: it would make the receipt invalid, or add a warning to it. */
 export function editProblem(request: RequestPayload, edit: Edit): string | undefined {
-  const added = disguisesIn(edit).find((disguise) => !requestDisguises(request).includes(disguise));
+  const added = addedDisguise(edit, requestDisguises(request));
   return editMismatch(request, edit) ?? (added && `the edit has text that can mislead (${added})`);
 }
 

@@ -1,13 +1,21 @@
 /** Warns of text in an approval that can mislead. The person who decides and the reader of the receipt get the same sentences. */
 import { type Disguise, DISGUISE_TEXTS, disguisesIn } from "../content/disguised_text.js";
-import type { RequestPayload } from "../content/statement.js";
+import type { Edit, RequestPayload } from "../content/statement.js";
 
 /** Names each kind of hidden or look-alike text in what a request shows. Most requests have none. */
 export function requestDisguises({ by, to, text, input, editable, files }: RequestPayload): Disguise[] {
   return disguisesIn([by, to, text, input, editable, files], files);
 }
 
-/** Returns a whole sentence or two for each of them. */
+/** Returns a whole sentence or two. */
+export const requestWarning = (disguise: Disguise): string => `The request has ${DISGUISE_TEXTS[disguise]}`;
+
+/** Returns the warning for each disguise of a request. */
 export function requestWarnings(request: RequestPayload): string[] {
-  return requestDisguises(request).map((disguise) => `The request has ${DISGUISE_TEXTS[disguise]}`);
+  return requestDisguises(request).map(requestWarning);
+}
+
+/** Names a disguise that an edit has, and its request has not. */
+export function addedDisguise(edit: Edit, inRequest: readonly Disguise[]): Disguise | undefined {
+  return disguisesIn(edit).find((disguise) => !inRequest.includes(disguise));
 }

@@ -88,3 +88,17 @@ export function shownValue(value: JsonValue): ShownValue {
   }));
   return fields.length > 0 ? { kind: "fields", fields } : line([{ kind: "emptyObject" }]);
 }
+
+/** A value within both limits takes about a tenth of a second to draw, at worst. */
+const QUICK_MAX = { characters: 8_000, parts: 500 };
+
+function countParts(shown: ShownValue): number {
+  if (shown.kind === "pieces") return shown.pieces.length;
+  if (shown.kind === "list") return shown.items.reduce((sum, item) => sum + countParts(item), 1);
+  return shown.fields.reduce((sum, { label, value }) => sum + label.length + countParts(value), 1);
+}
+
+/** Whether drawing a value could freeze a page. */
+export function isSlowToDraw(value: JsonValue): boolean {
+  return JSON.stringify(value).length > QUICK_MAX.characters || countParts(shownValue(value)) > QUICK_MAX.parts;
+}
