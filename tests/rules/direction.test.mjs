@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import bidiFactory from "bidi-js";
 import { requestWarnings } from "../../target/client-package/dist/rules/approvals/warnings.js";
+import * as ours from "../../target/client-package/dist/rules/content/bidi.js";
 import { markHidden } from "../../target/client-package/dist/rules/content/hidden.js";
 import { ATTACKS, HONEST, randomTexts } from "../support/directed_texts.mjs";
 
@@ -44,8 +45,30 @@ test("marks that pass keep the order of the letters, and of the digits, in a Lat
   for (const text of passing(PIECES, "a ")) assert.equal(order(drawn(text)), order(text), escape(text));
 });
 
-test("marks that pass keep each number and each Latin word whole, in a sentence of both directions", () => {
-  for (const text of passing([...PIECES, " \u05d0\u05d0 ", " \u0628\u062a "]))
-    for (const word of visible(text).match(/[a-z]+|\d+(?:[.,]\d+)*/g) ?? [])
-      assert.ok(drawn(text).includes(word), escape(text));
+const MIXED = [...PIECES, " \u05d0\u05d0 ", " \u0628\u062a "];
+
+test("our layout is that of the reference", () => {
+  for (const text of randomTexts([...MIXED, ..."()()\u0661", " \u202a1 2\u202c "], 5_000)) {
+    const line = !/ \u2069/.test(text) && ours.parseLine(text);
+    for (const [base, direction] of line ? Object.entries({ L: "ltr", R: "rtl" }) : []) {
+      const order = bidi.getReorderedIndices(text, bidi.getEmbeddingLevels(text, direction)).map((at) => text[at]);
+      const found = ours.drawn(line, base).map((character) => character.text);
+      assert.equal(visible(found.join("")), visible(order.join("")), escape(text));
+    }
+  }
+});
+
+test("marks that pass show no amount that the text does not have without them, and keep each Latin word whole", () => {
+  const amountsOf = (text) => text.match(/-?\d+(?:[.,]\d+)*/g) ?? [];
+  for (const text of ["a ", "\u05d0 "].flatMap((start) => passing(MIXED, start))) {
+    const honest = [visible(text), drawn(visible(text))].flatMap(amountsOf);
+    for (const amount of amountsOf(drawn(text))) assert.ok(honest.includes(amount), escape(text));
+    for (const word of visible(text).match(/[a-z]+/g) ?? []) assert.ok(drawn(text).includes(word), escape(text));
+  }
+});
+
+test("a tower of accents is warned of, and so is a key that looks like another", () => {
+  for (const accent of "\u0301\u05c4\u0610\u06d6\u0e49") assert.match(warningsOf(`a${accent.repeat(9)}`), /hidden/);
+  for (const key of "\u037e\u01f3\u2f00\u{1fbf1}")
+    assert.match(requestWarnings({ input: { [key]: 1 } }).join(), /look like others/);
 });

@@ -1,114 +1,252 @@
 /**
- * Judges whether the invisible direction controls of a text can change how it reads. Start at `misdirects`.
+ * Judges whether the invisible direction controls of a text change how it reads. Start at `misdirects`.
  *
- * In Unicode's bidirectional algorithm (UAX 9), a *mark* is an invisible letter, and numbers follow the letter before them. An
- * *isolate* is laid out alone, and then placed as one object. So the rule needs only a text's *shape*: one class for each character.
- * `docs/receipt-format.md` defines it, and decision 0069 says what it lets pass.
+ * It draws each line with its controls and without them. Honest controls repair a line: whatever they move ends up as it was written.
+ * Any other move misleads. `docs/receipt-format.md` defines the rule, so change both together.
  */
+import {
+  baseDirection,
+  type Character,
+  COMBINING,
+  type Direction,
+  directionsOf,
+  drawn,
+  EMBEDDING,
+  isolateDirection,
+  isStrong,
+  parseLine,
+} from "./bidi.js";
 
-/** The three marks, and the four characters that begin or end an isolate. */
-export const DIRECTION_CONTROLS = String.raw`\u061c\u200e\u200f\u2066-\u2069`;
+/** A mark is an invisible letter: ALM, LRM or RLM. */
+const MARKS = String.raw`\u061c\u200e\u200f`;
 
-/** The common combining marks. */
-export const COMBINING = String.raw`\u0300-\u036f\u0483-\u0489\u0591-\u05bd\u05c1\u05c2\u064b-\u065f\u0670\u1ab0-\u1aff\u1dc0-\u1dff\u20d0-\u20ff\u2de0-\u2dff\ufe20-\ufe2f`;
+/** The marks, and the four characters that begin or end an isolate. */
+export const DIRECTION_CONTROLS = String.raw`${MARKS}\u2066-\u2069`;
 
-const HAS_CONTROL = /* @__PURE__ */ new RegExp(`[${DIRECTION_CONTROLS}]`);
+/** The blocks of the scripts that are written from right to left. */
+export const RIGHT_TO_LEFT = String.raw`\u0590-\u08ff\ufb1d-\ufdff\ufe70-\ufefc\u{10800}-\u{10fff}\u{1e800}-\u{1efff}`;
 
-/** The first match counts. Any other character counts as a number of its own: it must not move, and it does not end a mark's effect. */
-const CLASSES: readonly (readonly [string, RegExp])[] = [
+/** Address books copy a phone number inside a left-to-right embedding or override. No other one is allowed. */
+export const PASTED_PHONE =
+  /(?<![^ \n])[\u202a\u202d]([+(\d][-+(). \xa0\u2011\d]{1,30}\d)\u202c(?![^ \r\n.,?!\u060c])/g;
+
+const CONTROL = /* @__PURE__ */ new RegExp(`[${DIRECTION_CONTROLS}${EMBEDDING}]`);
+const CAN_REORDER = /* @__PURE__ */ new RegExp(String.raw`[${RIGHT_TO_LEFT}\u200f\u2067]`, "u");
+
+const DIGIT = String.raw`[\d\xb2\xb3\xb9\u0660-\u0669\u06f0-\u06f9]`;
+const SIGN = String.raw`[-+\u2010-\u2015\u2212]`;
+const SPACE = String.raw`[ \xa0\u2009\u200a\u202f]`;
+const CURRENCY = String.raw`[$\xa2-\xa5\u20a0-\u20cf]`;
+/** A Latin, Greek or Cyrillic letter; a Hebrew or Arabic one. */
+const CASED = String.raw`[A-Za-z\xc0-\xd6\xd8-\u02af\u0391-\u0481\u1e00-\u1eff]`;
+const UNCASED = String.raw`[\u05d0-\u05ea\u0620-\u064a\u0671-\u06d3]`;
+
+/** Controls that no layout needs. They can carry data, or make a program read another value. */
+const NEEDLESS = /* @__PURE__ */ new RegExp(
   [
-    "L",
-    /[A-Za-z\xc0-\xd6\xd8-\xf6\xf8-\u02af\u0391-\u03ce\u0400-\u0481\u1e00-\u1eff\u3041-\u3096\u4e00-\u9fff\uac00-\ud7a3]/,
-  ],
-  ["R", /[\u05be\u05d0-\u05f4\u061b\u061f-\u064a\u0671-\u06d5\u0750-\u077f\ufdfc]/],
-  ["", /* @__PURE__ */ new RegExp(String.raw`[${COMBINING}\r]|\u200c|\u200d|\ufe0f`)],
-  ["9", /[\d\u0660-\u0669\u06f0-\u06f9]/],
-  ["l", /\u200e/],
-  ["r", /[\u061c\u200f]/],
-  ["<l", /\u2066/],
-  ["<r", /\u2067/],
-  ["<", /\u2068/],
-  [">", /\u2069/],
-  ["n", /\n/],
-  ["_", / /],
-  [",", /[,\u060c]/],
-  [".", /[./:\u066b\u066c]/],
-  ["-", /[-\xa0\u202f]/],
-  ["~", /\u2013/],
-  ["*", /[\t!-+;-~\xa1-\xb1\xbb\xd7\u066a\u2009-\u205e\u20a0-\u20cf\u2190-\u22ff\u2600-\u2775\u{1f300}-\u{1faff}]/u],
-];
+    // Four marks in a row, or an isolate without content.
+    String.raw`[${MARKS}]{4}|[\u2066-\u2068][${MARKS}]*\u2069`,
+    // Inside a word: "pay<LRM>pal". Hebrew and Arabic do put a prefix directly before an isolate.
+    `${CASED}[${COMBINING}]*[${DIRECTION_CONTROLS}]+${CASED}|${UNCASED}[${COMBINING}]*[${MARKS}]+${UNCASED}`,
+    // Inside a number: `parseFloat` reads "1<LRM>000" as 1.
+    `${DIGIT}[.,]?[${DIRECTION_CONTROLS}]+[.,]?${DIGIT}`,
+  ].join("|"),
+);
+/** A mark in a text without digits, or in a lone name: "admin7<LRM>". Only a text with right-to-left letters needs one. */
+const STRAY_MARK = /* @__PURE__ */ new RegExp(
+  String.raw`^(?!.*\d).*[${MARKS}]|^[A-Za-z][!-~]*[${MARKS}][!-~${MARKS}]*$`,
+  "s",
+);
+const RIGHT_TO_LEFT_LETTER = /* @__PURE__ */ new RegExp(String.raw`(?!\u061c)[${RIGHT_TO_LEFT}]`, "u");
+/** A screen can move such a space to the end of the line, and `drawn` does not. */
+const TRAILING_SPACE = /* @__PURE__ */ new RegExp(String.raw`${SPACE}[\t\u2069]`);
 
-/** An Arabic date has a mark before each slash. It runs from right to left, and its year shows which end is which. */
-const DATE = /(?<!9)(?:99?r\.){1,2}9999(?!9)/g;
+/** What continues a number: "1,000", "12-34", "1 000". */
+const SEPARATOR = String.raw`(?:[.,:/'\u066b\u066c\u2019]|${SIGN}|${SPACE}(?=${DIGIT}{3}(?!${DIGIT})))`;
+/** ".50" */
+const FRACTION = `[.,]${DIGIT}+(?!~|${SEPARATOR}?${DIGIT})`;
+/** A number with its signs, such as "-$1,000.50" or "40-"; or a sign alone. */
+const AMOUNT = /* @__PURE__ */ new RegExp(
+  `(?:${SIGN}${CURRENCY}?)?(?:${FRACTION}|${DIGIT}+(?:${SEPARATOR}${DIGIT}+)*)${SIGN}?|${SIGN}`,
+  "g",
+);
+/** The dash in "30–50" is no minus sign, so it is read as "~". */
+const RANGE_DASH = /* @__PURE__ */ new RegExp(String.raw`(?<=${DIGIT})\u2013(?=${DIGIT})`, "g");
+const DATE = `(?:${DIGIT}{1,2}/){1,2}${DIGIT}{4}`;
+const TIME = `${DIGIT}{1,2}(?::${DIGIT}{2}){1,2}`;
+/** Arabic writes these from right to left: "5/3/2026", and a sign before Arabic digits. */
+const REVERSIBLE = /* @__PURE__ */ new RegExp(String.raw`^(?:${DATE}|${SIGN}[\u0660-\u0669\u066b\u066c]+)$`);
+const SLASH_OR_SIGN = /* @__PURE__ */ new RegExp(`(/|${SIGN})`);
+/** Persian writes a minus, the currency's name, and then the digits. A screen can show that minus beside the digits. */
+const PERSIAN_PRICE = /* @__PURE__ */ new RegExp(String.raw`\u2212${UNCASED}+${SPACE}?(?=[\u06f0-\u06f9])`, "g");
+/** "5/3/2026, 13:00" has no letter to show that it is Arabic. */
+const ONLY_DATES = /* @__PURE__ */ new RegExp(
+  String.raw`^${DATE}(?:(?:${SPACE}|[,\u060c\u2013~])+(?:${DATE}|${TIME}))*$`,
+);
+/** What stands between the groups of a phone number or an account number. Every script writes those from left to right. */
+const GROUP_GAP = /* @__PURE__ */ new RegExp(`^(?:${SPACE}|[()])*$`);
+/** What parts two words so that they are no phrase. */
+const PHRASE_END = /* @__PURE__ */ new RegExp(String.raw`[,\u060c\u2066-\u2069]|${DIGIT}`);
 
-const ISOLATE = /<([^<>n]*)>/g;
-const ISOLATE_DEPTH_MAX = 3;
+type Characters = readonly Character[];
 
-/** `S` and `s` are a letter and a mark in the same direction as the line, and `O` and `o` are opposite to it. */
-const REORDERS = [
-  // A mark turns two numbers against the letter before them.
-  /S[^SOo]*o[^SO9]*9[^SO9]*9/,
-  /O(?=[^SO9]*9[^SO9]*9)[^SOs]*s[^SO9]*9/,
-  // It moves a number up to the previous one, or a decimal point to the number's other end.
-  /9[^SO9_o]*o[^S9]*9|o[.,]9|9[.,]o/,
-  // It parts two words of an opposite phrase, which then change places.
-  /O[^SO9,s]*s[^SO9,]*O/,
-];
+const ONE_DIGIT = /* @__PURE__ */ new RegExp(DIGIT);
+const isDigit = ({ text }: Character): boolean => ONE_DIGIT.test(text);
+const visible = (part: Characters): Character[] => part.filter(({ text }) => !CONTROL.test(text));
+/** One code unit for each character, so that a match's index is a character's. */
+const textOf = (part: Characters): string => part.map(({ text }) => text[0]).join("");
 
-/** Returns the class of each character. */
-function shapeOfText(text: string): string {
-  return Array.from(text, (character) => CLASSES.find(([, members]) => members.test(character))?.[0] ?? "*9*").join("");
+/** Returns all characters in the written order, also those in isolates. */
+function flat(part: Characters, all: Character[] = []): Character[] {
+  for (const character of part) {
+    all.push(character);
+    flat(character.isolated, all);
+  }
+  return all;
+}
+
+interface Amount {
+  readonly text: string;
+  readonly characters: Characters;
+}
+
+/** Maps each character of an amount to that whole amount. */
+function amountsIn(part: Characters): Map<Character, Amount> {
+  const amounts = new Map<Character, Amount>();
+  for (const { 0: text, index } of textOf(part).matchAll(AMOUNT)) {
+    const amount = { text, characters: part.slice(index, index + text.length) };
+    for (const character of amount.characters) amounts.set(character, amount);
+  }
+  return amounts;
+}
+
+/** A person reads in the direction of the first letter. The screen's direction can differ, and she follows it if most letters do. */
+function readingDirection(part: Characters, base: Direction): Direction {
+  const all = visible(flat(part));
+  const outside = directionsOf(visible(part));
+  const letters = outside.length > 0 ? outside : directionsOf(all);
+  const agreeing = letters.filter((direction) => direction === base);
+  return agreeing.length > letters.length / 2 || ONLY_DATES.test(textOf(all)) ? base : (letters[0] ?? "L");
+}
+
+interface Swap {
+  readonly one: Character;
+  readonly next: Character;
+  /** What is written between them. */
+  readonly between: Characters;
+  /** In which direction the screen shows them. */
+  readonly direction: Direction;
+}
+
+/** A line or an isolate's content in three orders: as it is written, as it is shown, and as it would be shown without controls. */
+class Layouts {
+  readonly #part: Characters;
+  readonly #reading: Direction;
+  readonly #written: Characters;
+  readonly #shown: Characters;
+  readonly #plain: Characters;
+  /** The start of the outermost isolate around a character. */
+  readonly #isolates = new Map<Character, Character>();
+
+  constructor(part: Characters, base: Direction, reading: Direction) {
+    this.#part = part;
+    this.#reading = reading;
+    this.#written = visible(flat(part));
+    this.#shown = visible(drawn(part, base));
+    this.#plain = drawn(this.#written, reading);
+    for (const outer of part) for (const inner of flat(outer.isolated)) this.#isolates.set(inner, outer);
+  }
+
+  misleads(): boolean {
+    if (this.#shown.every((character, at) => character === this.#plain[at])) return false;
+    return this.#changesAmount() || this.#swapsAmounts() || this.#swapsLetters();
+  }
+
+  /** "Pay <RLM>-40" shows "40-", and "Pay 1<RLM>, 00" shows "100". */
+  #changesAmount(): boolean {
+    const [shown, plain] = [amountsIn(this.#shown), amountsIn(this.#plain)];
+    const written = amountsIn(this.#written);
+    const prices = textOf(this.#written).matchAll(PERSIAN_PRICE);
+    const negative = new Set(Array.from(prices, (price) => this.#written[price.index + price[0].length]));
+    return [...new Set(written.values())].some(({ text, characters }) => {
+      const forms: (string | undefined)[] = [text];
+      if (REVERSIBLE.test(text)) forms.push(text.split(SLASH_OR_SIGN).reverse().join(""));
+      if (negative.has(characters[0])) forms.push(`\u2212${text}`);
+      return characters
+        .filter(isDigit)
+        .some((digit) => ![...forms, plain.get(digit)?.text].includes(shown.get(digit)?.text));
+    });
+  }
+
+  /** "Pay <RLM>10 50" shows "50 10". A range means the same from either end, and a sign may always stand on the left. */
+  #swapsAmounts(): boolean {
+    const amounts = amountsIn(this.#written);
+    return this.#swaps([...amounts.keys()]).some(({ one, next, between, direction }) => {
+      const gap = textOf(visible(between));
+      if (amounts.get(one) === amounts.get(next) || gap === "~" || (!isDigit(one) && direction === "L")) return false;
+      return direction !== (isDigit(one) && isDigit(next) && GROUP_GAP.test(gap) ? "L" : this.#reading);
+    });
+  }
+
+  /** "<RLM>Ann <RLM>pays <RLM>Ben" shows "Ben pays Ann". */
+  #swapsLetters(): boolean {
+    return this.#swaps(this.#written.filter(isStrong)).some(({ one, next, between, direction }) => {
+      const [own, other] = directionsOf([one, next]);
+      return direction !== (own === other && !PHRASE_END.test(textOf(between)) ? own : this.#reading);
+    });
+  }
+
+  /** The neighbours in a sequence that the controls swap. Those within one isolate are judged with that isolate. */
+  #swaps(sequence: Characters): Swap[] {
+    const all = flat(this.#part);
+    const [written, shown, plain] = [positionsIn(all), positionsIn(this.#shown), positionsIn(this.#plain)];
+    return sequence.flatMap((one, index) => {
+      const next = sequence[index + 1];
+      if (next === undefined || (this.#isolates.has(one) && this.#isolates.get(one) === this.#isolates.get(next)))
+        return [];
+      const [isLeft, wasLeft] = [shown(one) < shown(next), plain(one) < plain(next)];
+      if (isLeft === wasLeft) return [];
+      return { one, next, between: all.slice(written(one) + 1, written(next)), direction: isLeft ? "L" : "R" };
+    });
+  }
+}
+
+function positionsIn(part: Characters): (character: Character) => number {
+  const positions = new Map(part.map((character, index) => [character, index]));
+  return (character) => positions.get(character) ?? -1;
+}
+
+function misleads(part: Characters, base: Direction, reading = readingDirection(part, base)): boolean {
+  return (base !== reading || CONTROL.test(textOf(part))) && new Layouts(part, base, reading).misleads();
 }
 
 /** Whether the first word outside the isolates is written from right to left. */
-export const beginsRightToLeft = (line: string): boolean => /^[^LR]*RR/.test(shapeOfText(line).replace(ISOLATE, "I"));
-
-/** The first letter gives a line its direction. A mark before it does so only if most letters agree. Arabic dates and times need no letter. */
-function isRightToLeft(shape: string): boolean {
-  const surplus = shape.split("R").length - shape.split("L").length;
-  const first = /[LRlr]/.exec(shape)?.[0];
-  if (first === "r" && surplus > 0) return true;
-  if (first === "l" && surplus < 0) return false;
-  return /^[^LR]*R|^D(?:[D_,~]|99?(?:\.99){1,2})*$/.test(shape);
-}
-
-/** Judges a shape in which each isolate is an `I`. */
-function reorders(shape: string): boolean {
-  const isReversed = isRightToLeft(shape);
-  if (isReversed ? /[Ll][^LlRrnD]*D/.test(shape) : shape.includes("D")) return true;
-  // Every script writes a phone number's groups from left to right. A range means the same from either end.
-  const numbers = (isReversed ? shape.replace(/l\*?9+(?:[_-]9+)+/g, "l9") : shape)
-    .replace(/9+(?:[.,]9+)*|D/g, "9")
-    .replaceAll("9~9", "9");
-  const line = numbers.replace(/[LlRr]/g, (sign) => (isReversed ? "OoSs" : "SsOo").charAt("LlRr".indexOf(sign)));
-  // An opposite mark at the start turns the whole line. Only a number with its unit survives that.
-  if (/^[^SOso]*o/.test(line) && /[OIn]|_$|9.*9|^[^S]*S[^so]*[so].*[S9]/.test(line)) return true;
-  const placed = `S${line.replaceAll("n", "S").replaceAll("I", "s9")}`;
-  return REORDERS.some((pattern) => pattern.test(placed));
-}
-
-/** Whether a control stands inside a word or a number, or where no layout needs one. */
-function isMisplaced(shape: string): boolean {
-  if (/[lr]{4}|<[lr]*>|L[lr<>]+L|R[lr]+R/.test(shape)) return true;
-  if (/[RrD]/.test(shape) && /[9D][L.,*-]*[lr<>][L.,*lr<>-]*[9D]/.test(shape)) return true;
-  return /(?<!<)[lr]/.test(shape) && !/[R9D]/.test(shape);
+export function beginsRightToLeft(line: string): boolean {
+  const outside = visible(parseLine(line) ?? []).filter(({ type }) => type !== "NSM");
+  const start = outside.findIndex(isStrong);
+  return directionsOf(outside.slice(start, start + 2)).join("") === "RR";
 }
 
 /** Whether a text has direction controls that can mislead. It assumes that the text is shown alone, as with `dir="auto"`. */
 export function misdirects(text: string): boolean {
-  if (!HAS_CONTROL.test(text)) return false;
-  // The Arabic mark makes "12-34" two numbers. A reader of Hebrew does not expect that.
-  if (text.includes("\u061c") && /[\u05d0-\u05f4]/.test(text) && /\d[^\d .,]+\d/.test(text)) return true;
-  const whole = shapeOfText(text).replace(DATE, "D");
-  const isolated: string[] = [];
-  let outer = whole;
-  for (let depth = 0; depth < ISOLATE_DEPTH_MAX; depth += 1) {
-    isolated.push(...Array.from(outer.matchAll(ISOLATE), ([, content = ""]) => content));
-    outer = outer.replace(ISOLATE, "I");
-  }
-  if (isMisplaced(whole) || /[<>]/.test(outer)) return true;
+  if (!CONTROL.test(text)) return false;
+  if (NEEDLESS.test(text) || (STRAY_MARK.test(text) && !RIGHT_TO_LEFT_LETTER.test(text))) return true;
+  const lines = text.replace(RANGE_DASH, "~").split(/\r?\n/).map(parseLine);
+  if (!lines.every((line) => line !== undefined)) return true;
+  if (!CAN_REORDER.test(text)) return false;
+  const all = flat(lines.flat());
+  // Nothing can be said of a text that `drawn` cannot lay out.
+  if (
+    TRAILING_SPACE.test(text) ||
+    all.some(({ type, isolated }) => type === "unknown" || textOf(isolated).includes("\t"))
+  )
+    return true;
   // A page can take the direction from the whole text, or from each line.
-  const parts = [outer, ...outer.split("n"), ...isolated];
-  // Without a letter outside them, isolates run from left to right, whatever they contain.
-  return parts.some((part) => reorders(part) || (/^[^LRI]*I[^LRI]*I[^LR]*$/.test(part) && whole.includes("R")));
+  const base = baseDirection(lines.flat());
+  const reading = readingDirection(lines.flat(), base);
+  return (
+    (lines.length > 1 && lines.some((line) => misleads(line, base, reading))) ||
+    lines.some((line) => misleads(line, baseDirection(line))) ||
+    all.some((start) => start.isolated.length > 0 && misleads(start.isolated, isolateDirection(start)))
+  );
 }

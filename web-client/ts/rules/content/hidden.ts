@@ -2,7 +2,8 @@
  * The one rule for text that a person cannot see. A model reads such text, and a signature covers it, so everything that shows a
  * post calls `markHidden`. The rule lists code points and not Unicode's properties, on which an old browser and a new Node disagree.
  */
-import { COMBINING, DIRECTION_CONTROLS, misdirects } from "./direction.js";
+import { COMBINING } from "./bidi.js";
+import { DIRECTION_CONTROLS, misdirects, PASTED_PHONE } from "./direction.js";
 
 /** Controls, format characters, fillers, selectors, tags, private characters and noncharacters, apart from the direction controls. */
 export const INVISIBLE = [
@@ -50,7 +51,7 @@ function note(run: string): string {
 /** Whether a text hides something. The answer is the same in every runtime, so a verdict can rest on it. */
 export function hasHidden(text: string): boolean {
   return (
-    [...text.matchAll(RUNS)].some(([, run = ""]) => !ONLY_DIRECTION.test(run)) ||
+    [...text.replace(PASTED_PHONE, "$1").matchAll(RUNS)].some(([, run = ""]) => !ONLY_DIRECTION.test(run)) ||
     STACKED_COMMON_MARKS.test(text) ||
     text.match(BLANKS)?.some(isGap) ||
     misdirects(text)

@@ -7,7 +7,8 @@ import re
 from collections.abc import Iterator
 from typing import Any
 
-from .direction import COMBINING, CONTROLS, begins_right_to_left, misdirects
+from .bidi import COMBINING
+from .direction import CONTROLS, PASTED_PHONE, RIGHT_TO_LEFT, begins_right_to_left, misdirects
 
 _INVISIBLE = (
     r"\x00-\x08\v\f\x0e-\x1f\x7f-\x9f\xad\u034f\u115f\u1160\u17b4\u17b5\u180b-\u180f\u200b-\u200d\u2028-\u202e"
@@ -26,11 +27,12 @@ _LIKE_LATIN = (
     r"\u0400-\u052f\u1c80-\u1c8f\ua640-\ua69f"
 )
 _KEY_VARIANT = (
-    r"\xa0\xaa\xba\u0132\u0133\u017f\u01c4-\u01cc\u02b0-\u02b8\u0300-\u036f\u061c\u1d2c-\u1dbf\u2000-\u200a"
-    r"\u200e\u200f\u2011\u2024\u202f\u205f-\u209f\u2100-\u217f\u2460-\u24ff\u3000\uf900-\ufdff\ufe30-\uffef"
-    r"\U0001ccd6-\U0001ccf9\U0001d400-\U0001d7ff\U0001f100-\U0001f1af"
+    r"\xa0\xaa\xb5\xba\u0132-\u0133\u013f-\u0140\u0149\u017f\u01c4-\u01cc\u01f1-\u01f3\u02b0-\u02b8"
+    r"\u02e0-\u02e4\u0300-\u0374\u037e\u0387\u03f2\u03f9\u061c\u0958-\u095f\u1100-\u11ff\u1d2c-\u1dbf"
+    r"\u1f71-\u1f7d\u2000-\u200a\u200e-\u200f\u2011\u2024-\u2026\u202a-\u202f\u205f-\u209f\u2100-\u217f"
+    r"\u2460-\u24ff\u2e80-\u3000\u3099-\u309a\u3250-\u33ff\uf900-\ufdff\ufe30-\uffef\U0001ccd6-\U0001ccf9"
+    r"\U0001d400-\U0001d7ff\U0001ee00-\U0001eeff\U0001f100-\U0001f1af\U0001fbf0-\U0001fbf9\U0002f800-\U0002fa1d"
 )
-_RIGHT_TO_LEFT = r"\u0590-\u08ff\ufb1d-\ufdff\ufe70-\ufefc\U00010800-\U00010fff\U0001e800-\U0001efff"
 
 _FLAGS = "|".join("".join(chr(0xE0000 + ord(letter)) for letter in name) for name in ("gbeng", "gbsct", "gbwls"))
 _ORDINARY = re.compile(
@@ -79,7 +81,7 @@ def is_false_name(name: str) -> bool:
 def _hides_text(text: str) -> bool:
     gaps = re.findall(f"[{_BLANK}{CONTROLS}]+", text)
     return bool(
-        re.search(f"[{_INVISIBLE}]", _ORDINARY.sub("", text))
+        re.search(f"[{_INVISIBLE}]", _ORDINARY.sub("", PASTED_PHONE.sub(r"\1", text)))
         or re.search(rf"\r(?!\n)|[\u2000-\u200a\u205f]{{2}}|[{COMBINING}\u200b-\u200d]{{9}}", text)
         or any(len(gap) >= _GAP_CHARACTERS or gap.count("\n") >= _GAP_LINES for gap in gaps)
         or misdirects(text)
@@ -87,7 +89,7 @@ def _hides_text(text: str) -> bool:
 
 
 def _swaps_numbers(line: str) -> bool:
-    following = re.findall(f"[{_RIGHT_TO_LEFT}]([^A-Za-z{_RIGHT_TO_LEFT}]*)", line)
+    following = re.findall(f"[{RIGHT_TO_LEFT}]([^A-Za-z{RIGHT_TO_LEFT}]*)", line)
     return (
         len(following) < len(re.findall("[A-Za-z]", line))
         and any(len(re.findall("[0-9]+(?:[.,:/][0-9]+)*", rest)) > 1 for rest in following)
