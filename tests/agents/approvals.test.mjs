@@ -146,6 +146,24 @@ test("a request expires by itself, and its device then signs no decision", async
   assert.equal((await requestApproval(hasty, "user:gita", ORDER)).outcome, "expired");
 });
 
+test("a deadline that passes during an upload gives a valid receipt, whose request is not dated after it", async (t) => {
+  const uploader = await program(t, "uploader");
+  const [{ now }, attach] = [Date, uploader.attach.bind(uploader)];
+  const expiresAt = now() + 1;
+  // The clock stands still until the upload begins, however slow this machine is.
+  const clock = t.mock.method(Date, "now", () => expiresAt - 1);
+  t.mock.method(uploader, "attach", async (...given) => {
+    clock.mock.restore();
+    await until("the deadline", () => now() > expiresAt);
+    return attach(...given);
+  });
+  const result = await requestApproval(uploader, "user:ulla", { ...ORDER, files: [quote()], expiresAt });
+  const receipt = await result.receipt();
+  await proves(receipt, uploader, { to: "user:ulla", outcome: "expired" });
+  const { payload } = JSON.parse(await receipt.text()).request;
+  assert.equal(payload.at, payload.expiresAt);
+});
+
 test("ten minutes are ten minutes on a machine whose clock is 20 minutes off", async (t) => {
   const { now } = Date;
   let aheadMs = 0;

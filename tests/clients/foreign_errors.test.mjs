@@ -112,6 +112,9 @@ test("no runtime gives a proxy the secret of a call to this machine", async (t) 
     assert.match(await run(words, env), /the proxy in http_proxy.*add 127\.0\.0\.1 to NO_PROXY/);
     assert.doesNotMatch(await run(words, { ...env, NO_PROXY: "example.org,127.0.0.1" }), /NO_PROXY/);
   }
+  // The probe of `conclave dev` can carry the operator's token, and must work beside a proxy.
+  const probe = `import("./apps/cli/dev/health.mjs").then(({ isServing }) => isServing("${url}")).then(console.log)`;
+  assert.match(await run([process.execPath, "--use-env-proxy", "-e", probe], { http_proxy }), /false/);
   assert.equal(proxied, 0);
 });
 
