@@ -218,3 +218,10 @@ test("both agree on which edits fit a schema", async () => {
   );
   assert.deepEqual(await verdictsOn(receipts), ["edited", "invalid"]);
 });
+
+test("both refuse an edit that would take too long to check", async () => {
+  // With the objects and lists around them, both sides have 500 values.
+  const editable = { euros: { items: { enum: Array(496).fill(1) } } };
+  const withItems = (count) => receiptOf({ editable }, "edited", [ann, { edit: { euros: Array(count).fill(1) } }]);
+  assert.deepEqual([await agreed(withItems(498)), await agreed(withItems(499))], ["edited", "invalid"]);
+});

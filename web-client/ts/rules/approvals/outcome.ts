@@ -49,11 +49,21 @@ export const decisionBytesMax = ({ need }: RequestPayload): number => Math.floor
 export const inputAfter = ({ input }: RequestPayload, edit: Edit | null | undefined): JsonValue =>
   edit ? { ...(input as Edit), ...edit } : input;
 
+/** A check can compare each value in an edit with each value in the schemas. */
+const COMPARISONS_MAX = 250_000;
+
+const countValues = (value: unknown): number =>
+  typeof value === "object"
+    ? Object.values(value ?? {}).reduce((sum: number, member) => sum + countValues(member), 1)
+    : 1;
+
 /** Says why an edit makes a receipt invalid; `undefined` if each value is new, and fits its schema. */
 export function editMismatch(
   { editable, input }: Pick<RequestPayload, "editable" | "input">,
   edit: Edit,
 ): string | undefined {
+  if (countValues(editable) * countValues(edit) > COMPARISONS_MAX)
+    return "the edit has too many values for its schemas";
   for (const [key, value] of Object.entries(edit)) {
     const path = `edit/${key}`;
     if (!Object.hasOwn(editable ?? {}, key)) return `${path} is not editable`;

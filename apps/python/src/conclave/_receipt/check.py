@@ -9,7 +9,7 @@ from .._errors import ConclaveError, InvalidReceiptError
 from .approval import Approval, Decision, SignedFile
 from .form import ROTATION_BYTES, JsonObject, parse_claims, parse_receipt, parse_time
 from .key import Key
-from .schema import allows
+from .schema import allows, can_check
 from .warnings import warnings_of
 
 _CARD_TYPE = "application/vnd.sharness.agent-card+jws"
@@ -140,6 +140,7 @@ def _check_decision(decision: JsonObject, request: JsonObject) -> None:
     _require(decision["by"] in request["to"], "addressee", "Somebody who was not asked has decided.")
     is_in_time = decision["verdict"] == "reject" or decision["at"] <= request["expiresAt"]
     _require(is_in_time, "late", "An approval was made after the deadline.")
+    _require(can_check(request["editable"], decision["edit"]), "edit", "An edit has too many values for its schemas.")
     for key, value in (decision["edit"] or {}).items():
         _require(key in (request["editable"] or ()), "edit", "A decision changes what is not editable.")
         _require(canonical(value) != canonical(request["input"][key]), "edit", "An edit has the old value.")

@@ -13,11 +13,22 @@ _TYPES = {
     list: "array",
     dict: "object",
 }
+_MAX_COMPARISONS = 250_000
+
+
+def can_check(editable: Any, edit: Any) -> bool:
+    """Whether the check ends soon. It can compare each value in an edit with each value in the schemas."""
+    return _count_values(editable) * _count_values(edit) <= _MAX_COMPARISONS
 
 
 def allows(schema: Any, value: Any) -> bool:
     """Whether a value fits. A schema that has an unknown or malformed keyword anywhere allows nothing."""
     return _is_schema(schema) and _fits(schema, value)
+
+
+def _count_values(value: Any) -> int:
+    members = list(value.values()) if isinstance(value, dict) else value
+    return 1 + (sum(map(_count_values, members)) if isinstance(members, list) else 0)
 
 
 def _is_schema(schema: Any) -> bool:
