@@ -72,3 +72,7 @@ test("a tower of accents is warned of, and so is a key that looks like another",
   for (const key of "\u037e\u01f3\u2f00\u{1fbf1}")
     assert.match(requestWarnings({ input: { [key]: 1 } }).join(), /look like others/);
 });
+
+test("Hebrew signs that look like quotes do not make a line right-to-left", () => {
+  assert.match(warningsOf("\u05f3\u05f3 100 500 to Ann"), /another order/);
+});

@@ -40,6 +40,7 @@ const CURRENCY = String.raw`[$\xa2-\xa5\u20a0-\u20cf]`;
 /** A Latin, Greek or Cyrillic letter; a Hebrew or Arabic one. */
 const CASED = String.raw`[A-Za-z\xc0-\xd6\xd8-\u02af\u0391-\u0481\u1e00-\u1eff]`;
 const UNCASED = String.raw`[\u05d0-\u05ea\u0620-\u064a\u0671-\u06d3]`;
+const UNCASED_WORD = /* @__PURE__ */ new RegExp(`${UNCASED}{2}`);
 
 /** Controls that no layout needs. They can carry data, or make a program read another value. */
 const NEEDLESS = /* @__PURE__ */ new RegExp(
@@ -224,7 +225,7 @@ function misleads(part: Characters, base: Direction, reading = readingDirection(
 export function beginsRightToLeft(line: string): boolean {
   const outside = visible(parseLine(line) ?? []).filter(({ type }) => type !== "NSM");
   const start = outside.findIndex(isStrong);
-  return directionsOf(outside.slice(start, start + 2)).join("") === "RR";
+  return UNCASED_WORD.test(textOf(outside.slice(start, start + 2)));
 }
 
 /** Whether a text has direction controls that can mislead. It assumes that the text is shown alone, as with `dir="auto"`. */

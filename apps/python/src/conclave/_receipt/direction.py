@@ -95,7 +95,7 @@ def begins_right_to_left(line: str) -> bool:
     """Whether the first word outside the isolates is written from right to left."""
     outside = [character for character in _visible(bidi.parse_line(line) or []) if character.type != "NSM"]
     start = next((at for at, character in enumerate(outside) if character.type in DIRECTIONS), 0)
-    return bidi.directions_of(outside[start : start + 2]) == ["R", "R"]
+    return bool(re.match(f"{_UNCASED}{{2}}", _text(outside[start : start + 2])))
 
 
 class _Layouts:
