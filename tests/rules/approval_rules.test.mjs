@@ -93,7 +93,19 @@ test("a conversation that cannot be read keeps an approval from counting, and is
     stored.recipients = stored.recipients.map((recipient) => markProcessed(recipient, recipient));
     return stored.asked.pass.at;
   });
-  assert.deepEqual([...waits.slice(0, 3), waits.at(-1)], [2_000, 4_000, 8_000, DAY_MS]);
+  assert.deepEqual([...waits.slice(0, 3), waits.at(-1)], [2_000, 4_000, 8_000, DAY_MS / 24]);
+});
+
+test("an approval that has long been kept from counting is tried again before its deadline", () => {
+  const stored = storeOf(requestTo([ANN], { expiresAt: 60_000 }), [ANN, "laptop", "approve"]);
+  stored.asked = { ...stored.asked, pass: { at: 0, attempts: 20 } };
+  stored.recipients = stored.recipients.map((recipient) => markProcessed(recipient, recipient));
+  const planner = new Planner();
+  take(planner, stored, { result: "failed" });
+  assert.deepEqual(
+    [0, 30_000, 57_000, 59_000].map((now) => planner.nextPass(stored, now).at),
+    [30_000, 45_000, 59_000, 60_001],
+  );
 });
 
 test("a new decision whose lookup fails is tried again soon, however often another's device has failed before", () => {

@@ -58,9 +58,13 @@ export interface Recipient {
   readonly device: AgentAddress;
   /** The `hash` of the post with its decision, for the context of a reply. */
   readonly heard?: string;
-  readonly state: /** `discarded`: the device has approved, and was then found to be retired or suspended. It can still reject. */
+  /**
+   * - `discarded`: the device has approved, and was then found to be retired or suspended. It can still reject.
+   * - `new`: its decision makes a pass due, also after a crash.
+   * - `weighed`: the stored name for a decision that a pass has processed.
+   */
+  readonly state:
     | { readonly kind: "asked" | "discarded" }
-    /** A `new` decision makes a pass due, also after a crash. `weighed` is the stored name for one that a pass has processed. */
     | { readonly kind: "new" | "weighed"; readonly decision: Checked<DecisionPayload> };
 }
 

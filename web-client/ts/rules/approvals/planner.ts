@@ -7,7 +7,7 @@
  */
 import type { ApprovalOutcome, DecisionPayload, Party, RequestPayload } from "../content/statement.js";
 import type { AgentAddress } from "../types.js";
-import { backoffMs, DAY_MS } from "../util/time.js";
+import { backoffMs, DAY_MS, HOUR_MS } from "../util/time.js";
 import { type Asked, decisionIn, type Due, GRACE_PERIOD_MS, type Recipient } from "./asked.js";
 import type { Checked } from "./check.js";
 import { outcomeOf } from "./outcome.js";
@@ -52,6 +52,9 @@ export const withdrawal = (request: Checked<RequestPayload>, at: number): Conclu
   decisions: [],
   at,
 });
+
+const decisionsIn = (recipients: readonly Recipient[]): Checked<DecisionPayload>[] =>
+  recipients.flatMap((recipient) => decisionIn(recipient) ?? []).sort((one, other) => timeOf(one) - timeOf(other));
 
 function nameOf(step: Step): string {
   // After a further decision or device, these are new steps.
@@ -101,7 +104,11 @@ export class Planner {
     const latest = ending === undefined && now < expiry ? Math.min(dailyLookup, expiry) : dailyLookup;
     // A device that takes no posts fails every pass. The long wait that it has caused must not hold for another's decision.
     const attempts = recipients.some(({ state }) => state.kind === "new") ? 0 : (pass?.attempts ?? 0);
-    const retry = { at: Math.min(now + backoffMs(RETRY_MS, attempts + 1), latest), attempts: attempts + 1 };
+    // Approvals that were given in time must not expire during a long wait.
+    const isDecided = ending === undefined && now < expiry && outcomeOf(request, decisionsIn(recipients)) !== undefined;
+    const halfOfRest = Math.max(Math.floor((expiry - now) / 2), RETRY_MS.first);
+    const backoff = isDecided ? { ...RETRY_MS, longest: Math.min(HOUR_MS, halfOfRest) } : RETRY_MS;
+    const retry = { at: Math.min(now + backoffMs(backoff, attempts + 1), latest), attempts: attempts + 1 };
     // A device that never gets the outcome shows the request as expired by itself.
     const isGivenUp = ending !== undefined && now > Math.max(expiry, timeOf(ending.outcome) + GRACE_PERIOD_MS);
     if ([...this.#tried.values()].includes("failed")) return isGivenUp ? undefined : retry;
@@ -112,10 +119,7 @@ export class Planner {
   #nextEndingStep({ asked: { request }, recipients }: Stored, now: number): Step | undefined {
     const unlessFailed = (step: Step) => (this.#tried.get(nameOf(step)) === "failed" ? undefined : step);
     if (now > deadlineOf(request)) return unlessFailed({ kind: "end", conclusion: withdrawal(request, now) });
-    const decisions = recipients
-      .flatMap((recipient) => decisionIn(recipient) ?? [])
-      .sort((one, other) => timeOf(one) - timeOf(other));
-    const due = outcomeOf(request, decisions);
+    const due = outcomeOf(request, decisionsIn(recipients));
     if (due === undefined || this.#tried.get("end") === "failed") return undefined;
     const end = { kind: "end", conclusion: { ...due, at: now } } as const;
     // Doubt about a no never becomes a yes. So any device that was asked can reject, whatever has become of it since.
