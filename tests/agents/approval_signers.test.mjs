@@ -5,7 +5,9 @@ import { test } from "node:test";
 import { findApproval, requestApproval, retireDevice, submitApproval } from "../../target/client-package/dist/app.js";
 import { leave, ORDER, parties, requestOn, shows } from "../support/approval_parties.mjs";
 import { operate } from "../support/operator.mjs";
+import { startProxy } from "../support/proxy.mjs";
 import { until } from "../support/until.mjs";
+import { loginOf } from "../support/users.mjs";
 
 const { program, device, placeOf } = parties();
 
@@ -28,11 +30,10 @@ async function askBoth(shop, members, order = ORDER) {
   return [team, ...(await Promise.all(members.map((one) => requestOn(one, shop))))];
 }
 
-/** A logger, and a function that waits for its warning that a request is not approved. */
-function warnings() {
+/** A logger, and a function that waits until it has warned of `event` for some reason. */
+function warnings(event = "approval step failed") {
   const lines = [];
-  const warned = (reason) =>
-    until(reason, () => lines.some((line) => line.includes("approval step failed") && line.includes(reason)));
+  const warned = (reason) => until(reason, () => lines.some((line) => line.includes(event) && line.includes(reason)));
   return { logger: { warn: (line) => lines.push(line) }, warned };
 }
 
@@ -58,6 +59,60 @@ for (const [name, open, ...command] of [
     assert.equal(await submitApproval(shop, team, order), undefined);
   });
 }
+
+/** Options for an endpoint whose calls all pass through `fetch`, because its network refuses WebSockets. */
+const through = async (t, fetch) => ({ url: (await startProxy(t, placeOf("proxy").url)).url, fetch });
+
+test("a suspended user cannot approve by publishing under another login", async (t) => {
+  const { logger, warned } = warnings("decision ignored");
+  let otherLogin;
+  const modified = await through(t, (url, init) => {
+    const headers = new Headers(init.headers);
+    if (otherLogin) {
+      headers.set("authorization", `Bearer ${otherLogin}`);
+      headers.delete("conclave-agent");
+    }
+    return fetch(url, { ...init, headers });
+  });
+  const [shop, ida] = [await program(t, "wary", { logger }), await device(t, "ida", "laptop", modified)];
+  await submitApproval(shop, ida.user, ORDER);
+  const request = await requestOn(ida, shop);
+  otherLogin = await loginOf("accomplice");
+  await operator("suspend-caller", ida.user);
+  await request.approve();
+  await warned("suspended");
+  assert.equal(await submitApproval(shop, ida.user, ORDER), undefined);
+});
+
+test("a published rejection counts although the asker's stream has stalled without an error", async (t) => {
+  const { logger, warned } = warnings();
+  let [lookupsToFail, stall] = [0, undefined];
+  const network = await through(t, async (url, init) => {
+    if (/Lookup/.test(url) && lookupsToFail-- > 0) throw new TypeError("fetch failed");
+    const response = await fetch(url, init);
+    // The stream goes on only once the asker could know that it is behind.
+    if (lookupsToFail < Infinity && /QueryNewest/.test(url)) stall?.resolve();
+    if (!/Subscribe/.test(url)) return response;
+    const transform = async (chunk, stream) => {
+      await stall?.promise;
+      stream.enqueue(chunk);
+    };
+    return new Response(response.body.pipeThrough(new TransformStream({ transform })), response);
+  });
+  const shop = await program(t, "stalled", { logger, ...network });
+  const [jan, kim] = [await device(t, "jan"), await device(t, "kim")];
+  const [team, his, hers] = await askBoth(shop, [jan, kim]);
+  await shop.settled({ quietMs: 0 });
+  lookupsToFail = Infinity;
+  await his.approve();
+  await warned("is not approved yet");
+  stall = Promise.withResolvers();
+  await hers.reject();
+  await shows(kim, { status: "sent" });
+  // A retry that began before the rejection must not succeed.
+  lookupsToFail = 1;
+  assert.equal((await requestApproval(shop, team, ORDER)).outcome, "rejected");
+});
 
 test("a rejection counts although its user signs out at once, while the asker is away", async (t) => {
   const [shop, cem, dana] = [await program(t, "away"), await device(t, "cem"), await device(t, "dana")];

@@ -38,9 +38,11 @@ function start(t, { failures = [], streams = true } = {}) {
     if (failures.length > 0) return failures.shift()();
     const request = decode(`xmtp.backend.v1.${method}Request`, body.subarray(5));
     if (method === "Query") return answered("xmtp.backend.v1.QueryResponse", above(request.queries));
+    if (method === "QueryNewest")
+      return answered("xmtp.backend.v1.QueryNewestResponse", { results: above([{ topic }]).envelopes.slice(-1) });
     if (!streams) return httpStatus(504)();
     const frames = [
-      { case: "started", value: {} },
+      { case: "started", value: { targets: [{ topic, throughSequenceId: world.stored.at(-1) }] } },
       { case: "messages", value: above(request.topics) },
     ];
     const bytes = Buffer.concat(
@@ -69,6 +71,16 @@ function start(t, { failures = [], streams = true } = {}) {
   const received = (count) => until(`${count} envelopes`, () => takeAll().length >= count && world.taken);
   return Object.assign(world, { feed, eventsOf, takeAll, received });
 }
+
+test("a query shows that a silent stream is behind", async (t) => {
+  const { feed, stored, received } = start(t);
+  await received(1);
+  await feed.refreshHeads([topic.topic]);
+  assert.equal(feed.isReadToHead(1n), true);
+  stored.push(3n);
+  await feed.refreshHeads([topic.topic]);
+  assert.equal(feed.isReadToHead(1n), false);
+});
 
 // CONV-H15
 test("a dropped connection, a 503 and a 429 are retried without reporting the endpoint offline", async (t) => {

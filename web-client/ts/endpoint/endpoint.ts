@@ -372,6 +372,16 @@ export class Endpoint extends EndpointBase {
     return this.#client.call("readState", [agent], signal) as Promise<ReadState>;
   }
 
+  /**
+   * Asks the deployment where the direct conversations with these agents end. `readState` says `behind` until they are read that far.
+   *
+   * @throws `corrupt`, or a failure of the network.
+   * @internal
+   */
+  async refreshHeads(agents: readonly AgentAddress[], signal: AbortSignal): Promise<void> {
+    await this.#client.call("refreshHeads", [[...agents]], signal);
+  }
+
   /** The current state: the events that {@link Endpoint.events} starts with, as one object. */
   get state(): EndpointState {
     return this.#events.state();

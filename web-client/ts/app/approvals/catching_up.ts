@@ -34,6 +34,12 @@ export async function catchUp(
     // At once, because a Durable Object may unload this conversation while it waits for another.
     return reader.takeUncertified((address) => address === device);
   };
+  // A stream keeps the order only within one conversation. So an approval that has arrived says nothing about the others.
+  if (devices.length > 1) {
+    // First, so that an unreadable conversation is named, and costs no query.
+    await Promise.all(devices.map(read));
+    await endpoint.refreshHeads(devices, signal);
+  }
   const isStored = (await Promise.all(devices.map(read))).every(Boolean) && (await reader.takeCertified(devices));
   if (!isStored) throw new Error("a decision cannot be checked or stored");
 }

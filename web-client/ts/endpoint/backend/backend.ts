@@ -8,7 +8,7 @@ import { type Statistics, summary } from "../transport/statistics.js";
 import { CallFailure } from "../transport/status.js";
 import { describeError } from "../../rules/util/foreign_error.js";
 import { bindMembers } from "../../rules/util/proxy.js";
-import { call, groups, type Rpc } from "./calls.js";
+import { call, groups, type Rpc, TOPIC_BYTES_MAX } from "./calls.js";
 import { configurationOf } from "./configuration.js";
 import { backendError, publishError } from "./failure.js";
 import { checkOptions } from "./options.js";
@@ -38,8 +38,6 @@ const TIMEOUT_MS = 30_000;
 const TIMEOUT_MS_MAX = 99_999_999;
 /** The maximum size of the tag and length before an entry of a request. */
 const PREFIX_BYTES_MAX = 6;
-/** The maximum encoded size of a topic in a request, including its prefix. */
-const TOPIC_BYTES_MAX = 40;
 
 /** How to connect. */
 export interface ConnectOptions extends HttpOptions {

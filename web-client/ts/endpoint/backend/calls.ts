@@ -7,6 +7,9 @@ import { decode, encode, type Table, WireError } from "../transport/wire.js";
 
 const ATTEMPTS_MAX = 5;
 
+/** The maximum encoded size of a topic in a request, including its prefix. */
+export const TOPIC_BYTES_MAX = 40;
+
 /** An RPC's path and message types. */
 export interface Rpc {
   readonly path: string;

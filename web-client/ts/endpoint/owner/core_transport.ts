@@ -49,10 +49,16 @@ export class CoreTransport {
   readonly #closed = new AbortController();
   readonly #limitWaits: LimitWaits;
   #routerInstance: string | undefined;
+  #feed: Feed | undefined;
 
   constructor(connection: Connection, onLimit: (event: LimitEvent) => void = () => undefined) {
     this.#limitWaits = new LimitWaits(onLimit);
     this.connection = connection.forAgent(this.#proofs);
+  }
+
+  /** `undefined` until the module has opened it. */
+  get feed(): Feed | undefined {
+    return this.#feed;
   }
 
   /** `undefined` until the feed has been online. */
@@ -102,7 +108,8 @@ export class CoreTransport {
       if (event.kind === "online") this.#routerInstance = event.instance;
       listener(event);
     };
-    return new Feed(this.connection, noting, this.#early);
+    this.#feed = new Feed(this.connection, noting, this.#early);
+    return this.#feed;
   }
 
   reconnect_now(): void {

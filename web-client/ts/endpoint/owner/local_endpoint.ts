@@ -68,6 +68,7 @@ interface Context {
   readonly handle: Handle;
   readonly events: EventHub;
   readonly connection: Connection;
+  readonly transport: CoreTransport;
   readonly push: PushReconciler;
   readonly host: Host;
   readonly store: string;
@@ -89,6 +90,7 @@ function operation<Args extends unknown[], Result>(
 }
 
 const flag = (value: unknown): boolean => value === true;
+const strings = (value: unknown): string[] => (Array.isArray(value) ? value.map(String) : []);
 /** The module refuses any other text. */
 const choice = String as (value: unknown) => "accept" | "admit" | "know" | "block" | "unblock";
 
@@ -173,6 +175,11 @@ const OPERATIONS = {
   clearStatistics: operation([], ({ connection }) => connection.counters.clear()),
   wake: operation([], ({ handle }) => handle.wake()),
   markDue: operation([String, String], ({ handle }, topic, sequenceId) => handle.mark_due(topic, BigInt(sequenceId))),
+  refreshHeads: operation([strings], async ({ handle, transport, signal }, addresses) => {
+    const topics = await Promise.all(addresses.map((address) => handle.topic_of(address)));
+    const existing = topics.filter((topic) => topic !== undefined);
+    await transport.feed?.refreshHeads(existing, signal);
+  }),
   readState: operation([String], ({ handle }, address) => handle.read_state(address)),
   pushRound: operation([], ({ push }) => push.round()),
   sweep: operation([String], sweep),
@@ -213,7 +220,17 @@ export async function openLocalEndpoint(
     void events.ended.promise.then(() => reporting.abort());
     void reportOpened(transport.connection, reporting.signal);
   }
-  return new LocalEndpoint({ core, handle, events, push, connection: transport.connection, host, store, retired });
+  return new LocalEndpoint({
+    core,
+    handle,
+    events,
+    push,
+    transport,
+    connection: transport.connection,
+    host,
+    store,
+    retired,
+  });
 }
 
 /** An endpoint that runs in this page or worker. */
