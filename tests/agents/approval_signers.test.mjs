@@ -120,8 +120,7 @@ test("a rejection counts although its user signs out at once, while the asker is
   await leave(shop);
   // The rejection must wait behind these.
   await sendLongPosts(cem, shop, 20);
-  await his.reject();
-  await retireDevice(cem);
+  await Promise.all([his.reject(), retireDevice(cem)]);
   await cem.close();
   await hers.approve();
   await leave(dana);

@@ -32,6 +32,7 @@ import {
 } from "../../rules/content/statement.js";
 import { ConclaveError } from "../../rules/errors.js";
 import type { AgentAddress } from "../../rules/types.js";
+import { abortable } from "../../rules/util/abort.js";
 import { KeyedQueue } from "../../rules/util/keyed_queue.js";
 import { CoalescingTask } from "../../rules/util/coalescing_task.js";
 import { checkAuthored, checkStatement, signStatement } from "../receipt/statements.js";
@@ -62,6 +63,8 @@ export class ReceivedRequests {
   readonly #endpoint: Endpoint;
   /** One commit at a time for each asker, so that a click does not wait behind those of 100 new requests. */
   readonly #writes = new KeyedQueue<AgentAddress>();
+  /** The decisions that are being signed and stored, by {@link nameOf}. */
+  readonly #deciding = new KeyedQueue<string>();
   readonly #posting = new CoalescingTask(() => this.#postAll());
 
   /** Use `endpoint.part(ReceivedRequests)`. */
@@ -85,7 +88,11 @@ export class ReceivedRequests {
    *
    * @throws `content-invalid`, `idempotency-conflict` or `device-retired`.
    */
-  async decide(shown: Listed, choice: Choice): Promise<void> {
+  decide(shown: Listed, choice: Choice): Promise<void> {
+    return this.#deciding.run(nameOf(shown), () => this.#decide(shown, choice));
+  }
+
+  async #decide(shown: Listed, choice: Choice): Promise<void> {
     const [endpoint, name, { request }] = [this.#endpoint, nameOf(shown), shown.delivered];
     if (endpoint.state.connection.isRetired) throw new ConclaveError("device-retired", "this device is retired");
     const problem = choice.edit && editProblem(request.statement.payload, choice.edit);
@@ -121,6 +128,7 @@ export class ReceivedRequests {
     return withDeadline(SENDING_LIMIT, outer, async (signal) => {
       for await (const entry of scan(this.#endpoint, RECEIVED_INDEX.byEnd)) {
         if (END_OF_TIME - timeIn(entry) < this.#endpoint.now()) return;
+        await abortable(this.#deciding.drained([entry.target]), signal);
         while (statusOf((await this.table.find(entry.target)) as Listed, this.circumstances()) === "sending")
           await sleepOrThrow(SENDING_POLL_MS, signal);
       }
