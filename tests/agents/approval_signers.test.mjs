@@ -120,7 +120,8 @@ test("a rejection counts although its user signs out at once, while the asker is
   await leave(shop);
   // The rejection must wait behind these.
   await sendLongPosts(cem, shop, 20);
-  await Promise.all([his.reject(), retireDevice(cem)]);
+  // On a slow machine, `retireDevice` can give up before they have left.
+  await Promise.all([his.reject(), until("the retirement", () => retireDevice(cem).then(() => true))]);
   await cem.close();
   await hers.approve();
   await leave(dana);
