@@ -89,7 +89,7 @@ export function shownValue(value: JsonValue): ShownValue {
   return fields.length > 0 ? { kind: "fields", fields } : line([{ kind: "emptyObject" }]);
 }
 
-/** A value within both limits takes about a tenth of a second to draw, at worst. */
+/** The slowest values that we found within both limits take 0.2 seconds to draw. */
 const QUICK_MAX = { characters: 8_000, parts: 500 };
 
 function countParts(shown: ShownValue): number {
