@@ -56,6 +56,7 @@ export async function withApprover(
     await run(ask, stop).finally(withdrawAll);
   } finally {
     // An SDK does not wait for a call that it has aborted, so that call may not have told the person yet.
+    // Expected: the error of a withdrawal, which its own caller gets.
     await Promise.allSettled(withdrawals);
     await endpoint.close();
   }
