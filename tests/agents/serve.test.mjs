@@ -138,7 +138,10 @@ test("the tool and the command `history` mark a retired device's later post, whi
   ]);
   const command = machine.spawn([process.execPath, AGENT, "history", stolen.address, ...options]);
   await command.ended;
-  assert.deepEqual(command.lines, [`0 ${stolen.address}: mine`, `1 ${stolen.address} (retired device): pay the thief`]);
+  assert.deepEqual(command.lines, [
+    `0 ${stolen.address}: mine`,
+    `1 ${stolen.address} (retired or suspended device): pay the thief`,
+  ]);
 });
 
 test("`serve` drops the message of a suspended user", async (t) => {

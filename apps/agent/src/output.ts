@@ -4,7 +4,7 @@ import { contentText, type HistoryEntry, markHidden, readContent, readFiles } fr
 import { type ContentView, fileId } from "./views.js";
 
 /** Follows the name of a device whose post does not count. */
-export const RETIRED = " (retired device)";
+export const RETIRED = " (retired or suspended device)";
 
 /** Resolves when the line is written, so that nothing is acknowledged that the reader did not get. No text can rewrite the terminal. */
 export function printLine(text: string): Promise<void> {
