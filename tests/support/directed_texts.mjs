@@ -1,5 +1,7 @@
 // Texts with direction marks: honest ones, attacks, and random ones.
 
+import { seededRandom } from "./random.mjs";
+
 const CONTROLS = {
   ">": "\u200e",
   "<": "\u200f",
@@ -127,8 +129,7 @@ export const ATTACKS = [
 
 /** The same texts in every run, each of up to 12 pieces. @param {string[]} pieces @param {number} count */
 export function randomTexts(pieces, count) {
-  let state = 1;
-  const below = (/** @type {number} */ limit) => (state = (state * 48_271) % 2_147_483_647) % limit;
+  const below = seededRandom(1);
   const text = () => Array.from({ length: 1 + below(12) }, () => pieces[below(pieces.length)]).join("");
   return Array.from({ length: count }, () => spelt(text()));
 }
