@@ -16,6 +16,7 @@ from hosts import HOSTS, Host, open_shop
 from pydantic import AfterValidator, BaseModel, Field, SecretStr
 
 from conclave import Ask, ConclaveError, Expected, verify_approval
+from conclave._guard.call import Gate
 
 in_every_host = pytest.mark.parametrize("shop", HOSTS, indirect=True)
 WithFee = Annotated[int, AfterValidator(lambda euros: euros + 1)]
@@ -258,3 +259,11 @@ def test_the_pause_and_the_resume_are_logged(shop: Host, worker: FakeWorker, cap
         f"tool call resumed key={key} tool=buy outcome=edited",
     ]
     assert [content for content in ("Buy?", "euros", "Too dear") if content in caplog.text] == []
+
+
+def test_a_call_that_outlives_its_run_sends_no_request() -> None:
+    gate, sent = Gate(), list[str]()
+    gate.send(lambda: sent.append("in the run"))
+    gate.close()
+    gate.send(lambda: sent.append("after the run"))
+    assert sent == ["in the run"]
