@@ -156,6 +156,23 @@ test("an editable command is shown whole, and its control does not change it", a
   }
 });
 
+test("right-to-left letters do not reorder a command", async () => {
+  for (const input of ["א; rm ;א # echo", "אב\u200f; rm ;א # echo", "echo א ; # א rm", "ls ١ | # ٢ rm"]) {
+    await show({ input });
+    const drawn = await page.locator(".conclave-input").evaluate((element) => {
+      const [walker, range, signs] = [document.createTreeWalker(element, NodeFilter.SHOW_TEXT), new Range(), []];
+      while (walker.nextNode())
+        for (const { 0: sign, index } of walker.currentNode.data.matchAll(/[a-z;|#]/g)) {
+          range.setStart(walker.currentNode, index);
+          range.setEnd(walker.currentNode, index + 1);
+          signs.push({ sign, box: range.getBoundingClientRect() });
+        }
+      return signs.sort((one, other) => one.box.y - other.box.y || one.box.x - other.box.x).map(({ sign }) => sign);
+    });
+    assert.equal(drawn.join(""), input.replace(/[^a-z;|#]/g, ""));
+  }
+});
+
 test("by keyboard, a person changes values, sees old and new, and signs exactly the new ones", async () => {
   await show({ input: { command: "a\r\nb", dry: true }, editable: { command: {}, dry: {} } });
   await page.getByRole("article").focus();

@@ -55,19 +55,21 @@ function visibleIn(node) {
     range.setEnd(node, index + segment.length);
     return isOnScreen(range);
   });
-  // Some characters have a box but no ink, and nobody can count blanks or a tower of accents.
-  return graphemes
-    .map(({ segment }) => segment.replace(/[\p{DI}\p{Cc}]|(?<=\p{Mn}{3})\p{Mn}+/gu, ""))
-    .join("")
-    .replace(/ +/g, " ")
-    .replace(/^ | $/g, "");
+  // Some characters have a box but no ink, and nobody can count a tower of accents.
+  return graphemes.map(({ segment }) => segment.replace(/[\p{DI}\p{Cc}]|(?<=\p{Mn}{3})\p{Mn}+/gu, "")).join("");
 }
 
-/** Returns the visible pieces of each text under `selector`. A piece is a mark only if it has a frame. */
-window.readScreen = (selector) =>
-  [...document.querySelectorAll(`:is(${selector}) .conclave-text`)].map(({ childNodes }) =>
-    [...childNodes].map((node) => ({
-      text: visibleIn(node),
-      isMark: node instanceof Element && getComputedStyle(node).borderTopStyle === "solid",
-    })),
-  );
+/** Returns a text's marks, and what stands between them. A piece is a mark only if it has a frame. */
+function piecesIn({ childNodes }) {
+  const pieces = [];
+  for (const node of childNodes) {
+    const isMark = node instanceof Element && getComputedStyle(node).borderTopStyle === "solid";
+    if (isMark || pieces.at(-1)?.isMark !== false) pieces.push({ text: "", isMark });
+    pieces.at(-1).text += visibleIn(node);
+  }
+  // Nobody can count spaces, or see one at an end.
+  return pieces.map(({ text, isMark }) => ({ text: text.replace(/ +/g, " ").replace(/^ | $/g, ""), isMark }));
+}
+
+/** Returns the visible pieces of each text under `selector`. */
+window.readScreen = (selector) => [...document.querySelectorAll(`:is(${selector}) .conclave-text`)].map(piecesIn);

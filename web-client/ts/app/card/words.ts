@@ -9,8 +9,11 @@ import { MARK_WORDS, type MarkWords } from "../value_view/value_view.js";
 
 /** The card's own words. Each {@link app!ApprovalStatus ApprovalStatus}, such as `open`, is also a key. */
 export interface CardWords extends MarkWords, Readonly<Record<ApprovalStatus, string>> {
+  /** The label of the asker's name. */
   readonly asker: string;
+  /** The label of the request's time. */
   readonly askedAt: string;
+  /** The label of the deadline. */
   readonly deadline: string;
   /** The label of the request's key. */
   readonly reference: string;
@@ -26,10 +29,15 @@ export interface CardWords extends MarkWords, Readonly<Record<ApprovalStatus, st
   readonly error: (error: unknown) => string;
   /** Stands in place of a request that is slow to draw, until the person presses `showRequest`. */
   readonly long: string;
+  /** The button that draws a `long` request. */
   readonly showRequest: string;
+  /** The button beside an editable value. */
   readonly change: string;
+  /** The button that discards a change. */
   readonly undo: string;
+  /** The label of the value that was asked for. */
   readonly oldValue: string;
+  /** The label of the value that replaces it. */
   readonly newValue: string;
   /** For a typed text that is no number, or no JSON. */
   readonly unreadable: string;
@@ -39,19 +47,31 @@ export interface CardWords extends MarkWords, Readonly<Record<ApprovalStatus, st
   readonly misleading: string;
   /** Stands before the schema that a typed value does not fit. */
   readonly notAllowed: string;
+  /** The button that approves. */
   readonly approve: string;
+  /** The same button after a change. */
   readonly approveEdited: string;
+  /** The button that asks for the reason of a rejection. */
   readonly reject: string;
   /** Tells the person that `reject` alone has sent nothing. */
   readonly notSent: string;
+  /** The label of the field for that reason. */
   readonly reason: string;
+  /** The button that rejects. */
   readonly sendRejection: string;
+  /** The button that closes that field without a rejection. */
   readonly back: string;
+  /** Tells the person to stay, while the status is `sending`. */
   readonly whileSending: string;
+  /** Tells the person that she may leave. */
   readonly whenSent: string;
+  /** The label of somebody who has approved. */
   readonly approvedBy: string;
+  /** The label of somebody who has rejected. */
   readonly rejectedBy: string;
+  /** The label of a decider's or the asker's note. */
   readonly note: string;
+  /** The button that saves the receipt. */
   readonly saveReceipt: string;
 }
 

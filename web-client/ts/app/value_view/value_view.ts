@@ -10,8 +10,11 @@ export interface MarkWords {
   readonly hidden: (code: string, count: number) => string;
   /** Follows a text such as "1" or "null", which reads like another type. */
   readonly isText: string;
+  /** Stands for `""`. */
   readonly emptyText: string;
+  /** Stands for `[]`. */
   readonly emptyList: string;
+  /** Stands for `{}`. */
   readonly emptyObject: string;
 }
 
@@ -74,6 +77,8 @@ export class ValueView<Node> {
     switch (piece.kind) {
       case "text":
         return [piece.text];
+      case "isolated":
+        return [h("bdi", {}, piece.text)];
       case "literal":
       case "blank":
         return [h("span", { className: `conclave-${piece.kind}` }, piece.text)];

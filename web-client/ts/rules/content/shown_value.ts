@@ -3,12 +3,15 @@
  * Start at `shownValue`. Decision 0077 has the reasons.
  */
 import type { JsonValue } from "../types.js";
+import { RIGHT_TO_LEFT } from "./direction.js";
 import { markHidden } from "./hidden.js";
 
-/** A part of a line. A page draws every kind but `text` in a way that no text can imitate. */
+/** A part of a line. A page draws every kind but `text` and `isolated` in a way that no text can imitate. */
 export type Piece =
   /** A `literal` is a number, `true`, `false` or `null`. A `blank` is one unusual space between words, as in a price. */
   | { readonly kind: "text" | "literal" | "blank"; readonly text: string }
+  /** Right-to-left words in code. They must not move the signs and words around them. */
+  | { readonly kind: "isolated"; readonly text: string }
   | { readonly kind: "spaces"; readonly count: number }
   /** `count` characters, of which the first has the `code`, such as `U+202E`. */
   | { readonly kind: "hidden"; readonly code: string; readonly count: number }
@@ -55,14 +58,36 @@ function markOf({ 0: found, groups: { code, more, spaces, blank } = {} }: RegExp
   return { kind: "hidden", code: codeOf(found), count: [...found].length };
 }
 
-/** Keeps a text from forging a note. That adds letters, so `markHidden` could misjudge the direction marks: they are escaped too. */
-const escapeBrackets = (text: string): string =>
-  /[⟨⟩]/.test(text) ? text.replace(/[⟨⟩\p{Bidi_C}]/gu, (found) => `⟨${codeOf(found)}⟩`) : text;
+/** Words in a right-to-left script, with single spaces between them. */
+const RIGHT_TO_LEFT_PHRASE = new RegExp(`([${RIGHT_TO_LEFT}](?:[ \u200c\u200d]?[${RIGHT_TO_LEFT}])*)`, "gu");
+
+/** What can begin a second command in a shell or in SQL. */
+const COMMAND_SEPARATOR = /[;|&`]|\$\(/;
+
+/** Whether a text is mostly Latin, may be code, and has right-to-left letters. Two of those can move a command behind a comment. */
+function isMixedCode(text: string): boolean {
+  const rightToLeft = text.match(RIGHT_TO_LEFT_PHRASE)?.join("").length ?? 0;
+  return rightToLeft > 0 && COMMAND_SEPARATOR.test(text) && rightToLeft < text.replace(/[^a-z]/gi, "").length;
+}
+
+function isolatePhrases(piece: Piece): Piece[] {
+  if (piece.kind !== "text") return [piece];
+  const parts = piece.text.split(RIGHT_TO_LEFT_PHRASE);
+  return parts.flatMap((text, index) => (text === "" ? [] : { kind: index % 2 === 0 ? "text" : "isolated", text }));
+}
 
 /** Splits a text, as it was signed, into ordinary text and marks. */
 export function shownText(signed: string): Piece[] {
   if (signed === "") return [{ kind: "emptyText" }];
-  const text = markHidden(escapeBrackets(signed));
+  const isCode = isMixedCode(signed);
+  // Brackets could forge a note. Escapes and isolates change the layout that `markHidden` judges, so direction marks are escaped too.
+  const escaped =
+    isCode || /[⟨⟩]/.test(signed) ? signed.replace(/[⟨⟩\p{Bidi_C}]/gu, (found) => `⟨${codeOf(found)}⟩`) : signed;
+  const pieces = splitAtMarks(markHidden(escaped));
+  return isCode ? pieces.flatMap(isolatePhrases) : pieces;
+}
+
+function splitAtMarks(text: string): Piece[] {
   const pieces: Piece[] = [];
   let end = 0;
   for (const match of text.matchAll(NEEDS_MARK)) {
