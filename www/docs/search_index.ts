@@ -25,6 +25,9 @@ const BACKGROUND = /\/(decisions|requirements|changelog|architecture|tests|bench
 /** The list of settings ranks first for a setting's name, although a short section that mentions it scores higher. */
 const SETTINGS = "/docs/configuration/";
 
+/** The same holds for the list of errors, and a code such as `delivery-pending`. */
+const ERRORS = "/docs/errors/";
+
 /** Whole queries that newcomers type, each with the words that the guides use for the same thing. */
 const GUIDE_WORDS: readonly (readonly [RegExp, string])[] = [
   [/^(get(ting)? started|quickstart|tutorial|install(ation)?|set ?up)$/i, "quick start"],
@@ -47,6 +50,7 @@ const WAYS: readonly SearchOptions[] = [{ combineWith: "AND", fuzzy: false }, { 
 
 function weightOf(id: string, query: string): number {
   if (id.startsWith(SETTINGS) && query.startsWith("CONCLAVE_")) return 2;
+  if (id.startsWith(ERRORS) && /^[a-z]+(-[a-z]+)+$/.test(query)) return 2;
   return BACKGROUND.test(id) ? 0.3 : 1;
 }
 
