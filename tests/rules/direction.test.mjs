@@ -3,13 +3,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import bidiFactory from "bidi-js";
-import { requestWarnings } from "../../target/client-package/dist/rules/approvals/warnings.js";
+import { requestDisguises, requestWarning } from "../../target/client-package/dist/rules/approvals/warnings.js";
 import * as ours from "../../target/client-package/dist/rules/content/bidi.js";
 import { markHidden } from "../../target/client-package/dist/rules/content/hidden.js";
 import { ATTACKS, HONEST, randomTexts } from "../support/directed_texts.mjs";
 
 const bidi = bidiFactory();
-const warningsOf = (text, files = []) => requestWarnings({ text, files }).join(" ");
+const warningsOf = (text, files = []) => requestDisguises({ text, files }).map(requestWarning).join(" ");
 const visible = (text) => text.replace(/\p{Cf}/gu, "");
 
 /** The visible characters, from left to right. */
@@ -70,7 +70,12 @@ test("marks that pass show no amount that the text does not have without them, a
 test("a tower of accents is warned of, and so is a key that looks like another", () => {
   for (const accent of "\u0301\u05c4\u0610\u06d6\u0e49") assert.match(warningsOf(`a${accent.repeat(9)}`), /hidden/);
   for (const key of "\u037e\u01f3\u2f00\u{1fbf1}")
-    assert.match(requestWarnings({ input: { [key]: 1 } }).join(), /look like others/);
+    assert.match(
+      requestDisguises({ input: { [key]: 1 } })
+        .map(requestWarning)
+        .join(),
+      /look like others/,
+    );
 });
 
 test("Hebrew signs that look like quotes do not make a line right-to-left", () => {

@@ -3,14 +3,14 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { decisionProblem, outcomeOf } from "../../target/client-package/dist/rules/approvals/outcome.js";
-import { requestWarnings } from "../../target/client-package/dist/rules/approvals/warnings.js";
+import { requestDisguises, requestWarning } from "../../target/client-package/dist/rules/approvals/warnings.js";
 import { markHidden } from "../../target/client-package/dist/rules/content/hidden.js";
 import { invalidField, parseStatement } from "../../target/client-package/dist/rules/content/statement.js";
 import { ann, ask, ben, canonical, cem, decide, EDITABLE, hashOf, minute, NAMED_QUOTE } from "../support/receipts.mjs";
 
 const checked = (statement) => ({ statement, hash: hashOf(statement) });
 const problem = (asked, fields) => decisionProblem(checked(ask(asked)), checked(decide(ann, ask(asked), fields)));
-const warningsOf = (fields) => requestWarnings(ask(fields).payload).join(" ");
+const warningsOf = (fields) => requestDisguises(ask(fields).payload).map(requestWarning).join(" ");
 
 test("a payload's first invalid field is named", () => {
   const request = ask();

@@ -6,7 +6,7 @@
  */
 import type { VerifiedReceipt } from "../../rules/approvals/receipt.js";
 import { timeOf } from "../../rules/approvals/times.js";
-import { requestDisguises, requestWarnings } from "../../rules/approvals/warnings.js";
+import { requestDisguises, requestWarning } from "../../rules/approvals/warnings.js";
 import { DISGUISE_TEXTS, disguisesIn } from "../../rules/content/disguised_text.js";
 import type { Party } from "../../rules/content/statement.js";
 import { timeText } from "../../rules/content/text.js";
@@ -147,10 +147,11 @@ function outcome(receipt: VerifiedReceipt): Doubted {
 }
 
 function wording({ request, decisions }: VerifiedReceipt): Doubted[] {
+  const inRequest = requestDisguises(request.statement.payload);
   const inEdit = decisions.flatMap(({ statement }) => disguisesIn(statement.payload.edit));
-  const warnings = [...requestDisguises(request.statement.payload), ...inEdit];
+  const warnings = [...inRequest, ...inEdit];
   const details = [
-    ...requestWarnings(request.statement.payload),
+    ...inRequest.map(requestWarning),
     ...inEdit.map((disguise) => `The edit has ${DISGUISE_TEXTS[disguise]}`),
   ];
   const asked = { topic: "wording", question: "Can it be read as it looks?", doubt: "the text may mislead" } as const;

@@ -10,11 +10,6 @@ export function requestDisguises({ by, to, text, input, editable, files }: Reque
 /** Returns a whole sentence or two. */
 export const requestWarning = (disguise: Disguise): string => `The request has ${DISGUISE_TEXTS[disguise]}`;
 
-/** Returns the warning for each disguise of a request. */
-export function requestWarnings(request: RequestPayload): string[] {
-  return requestDisguises(request).map(requestWarning);
-}
-
 /** Names a disguise that an edit has, and its request has not. */
 export function addedDisguise(edit: Edit, inRequest: readonly Disguise[]): Disguise | undefined {
   return disguisesIn(edit).find((disguise) => !inRequest.includes(disguise));
