@@ -8,6 +8,7 @@ import { LookupCache } from "../../target/client-package/dist/app/threads/lookup
 import { threadList } from "../../target/client-package/dist/app/threads/list.js";
 import { Source } from "../../target/client-package/dist/app/threads/source.js";
 import { OpenThread } from "../../target/client-package/dist/app/threads/thread.js";
+import { Clock } from "../../target/client-package/dist/endpoint/time/clock.js";
 import { Log } from "../../target/client-package/dist/rules/log/log.js";
 import { Broadcast } from "../../target/client-package/dist/rules/util/broadcast.js";
 import { until } from "../support/until.mjs";
@@ -56,6 +57,7 @@ class Store {
       address: ME,
       log: new Log({}),
       now: Date.now,
+      clock: new Clock(),
       state: { connection: { state: "online" }, posts: [], stalls: [], recoveries: [], quotas: [] },
       events: ({ signal } = {}) => events.subscribe([], signal),
       values: {
@@ -236,7 +238,7 @@ test("marking a page as read covers the older pages, and no post that was not sh
 test("a reader goes on without a late or failed answer, and is told when to ask again", async (context) => {
   context.mock.timers.enable({ apis: ["setTimeout"] });
   const onChange = context.mock.fn();
-  const answers = new LookupCache(new Log({}), onChange);
+  const answers = new LookupCache({ log: new Log({}), clock: new Clock() }, onChange);
   const slow = Promise.withResolvers();
   const waiting = answers.get("slow", () => slow.promise);
   context.mock.timers.tick(3_000);

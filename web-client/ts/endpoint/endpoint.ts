@@ -1,4 +1,5 @@
 /// <reference lib="esnext.disposable" preserve="true" />
+import { LIMITS, type Limits, SLEEPER_LIMITS } from "../rules/limits.js";
 import type { Log } from "../rules/log/log.js";
 import { type ArriveOptions, checkOpenOptions, type OpenOptions } from "./deployment/open_options.js";
 import { EndpointBase } from "./endpoint_base.js";
@@ -41,6 +42,7 @@ import type { Host } from "./host/host.js";
 import { isPlatform } from "./host/select.js";
 import type { EndpointSettings } from "./owner/local_endpoint.js";
 import type { EndpointClient } from "./tabs/endpoint_client.js";
+import { Clock } from "./time/clock.js";
 import type { Connection } from "./transport/connection.js";
 import { type Statistics, summary } from "./transport/statistics.js";
 import { abortable } from "../rules/util/abort.js";
@@ -74,6 +76,10 @@ export class Endpoint extends EndpointBase {
   /** Returns the time for {@link withContext}, in milliseconds since the epoch. Once connected, it follows the deployment's clock. */
   readonly now: () => number;
   /** @internal */
+  readonly clock = new Clock();
+  /** @internal */
+  readonly limits: Limits;
+  /** @internal */
   readonly log: Log;
   /** @internal */
   readonly userRegistry: UserRegistry;
@@ -101,6 +107,7 @@ export class Endpoint extends EndpointBase {
     this.storeFile = host.pathOf?.(settings.store);
     this.closed = client.closed;
     this.log = client.log;
+    this.limits = settings.policy.sleeps ? SLEEPER_LIMITS : LIMITS;
     this.now = deploymentClock(client);
     this.userRegistry = new UserRegistry(client, connection, this.address, settings.asksAboutNewDevices === true);
     this.signatures = new Signatures(client);

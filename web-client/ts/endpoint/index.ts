@@ -15,6 +15,8 @@ export type { WebhookTarget } from "./push.js";
 export { sleep, sleepOrThrow, startTimer, withDeadline } from "./time/timer.js";
 
 /** @internal */
+export { Clock } from "./time/clock.js";
+/** @internal */
 export { createLog } from "./log.js";
 /** @internal */
 export { openExisting, openInObject } from "./open_in.js";

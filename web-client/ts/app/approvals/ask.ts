@@ -7,7 +7,7 @@
  */
 import { checkResponse, type QuestionResponse } from "../../rules/content/question.js";
 import { type AnswerSchema, type Check, compile, isEqual, isObject } from "../../rules/content/schema.js";
-import { closingOf, type Endpoint, HandedOut, type KeyedPost, withDeadline } from "../../endpoint/index.js";
+import { closingOf, type Endpoint, HandedOut, type KeyedPost } from "../../endpoint/index.js";
 import { type FilePart, isTime, readContent } from "../../rules/content/read.js";
 import { ConclaveError, invalidOptions } from "../../rules/errors.js";
 import type { AgentAddress, Content } from "../../rules/types.js";
@@ -190,7 +190,7 @@ function until<T>(
   signal: AbortSignal,
   work: (end: AbortSignal) => Promise<T>,
 ): Promise<T> {
-  return withDeadline({ ms: Math.max(deadline - endpoint.now(), 0) }, signal, work);
+  return endpoint.clock.withDeadline({ ms: Math.max(deadline - endpoint.now(), 0) }, signal, work);
 }
 
 /** Waits for the agent's response. Resolves with `undefined` if there is none when `signal` aborts. */

@@ -10,7 +10,7 @@
  * - A stored time is due: a retry, the deadline, or the daily lookup of new devices.
  * - The endpoint reconnects after a failed pass, or the app unblocks or accepts an agent.
  */
-import { closingOf, type Endpoint, startTimer } from "../../endpoint/index.js";
+import { closingOf, type Endpoint } from "../../endpoint/index.js";
 import { type Asked, INDEX, withDecision } from "../../rules/approvals/asked.js";
 import { decisionProblem } from "../../rules/approvals/outcome.js";
 import { sortable } from "../../rules/approvals/times.js";
@@ -60,7 +60,9 @@ export class Asker {
   /** The keys whose last pass has failed. */
   readonly #failed = new Set<string>();
   readonly #retries = new CoalescingTask(async () => {
-    await Promise.all([...this.#failed].map((key) => this.#reconcileInBackground(key, { since: Date.now() })));
+    await Promise.all(
+      [...this.#failed].map((key) => this.#reconcileInBackground(key, { since: this.#endpoint.clock.now() })),
+    );
   });
   readonly #dueWork = new CoalescingTask(() => this.#reconcileDue());
   readonly #timerUpdate = new CoalescingTask(() => this.#setTimer());
@@ -100,7 +102,7 @@ export class Asker {
    *
    * @throws if the store fails, or the endpoint closes.
    */
-  reconcile(key: string, trigger: Trigger = { since: Date.now() }): Promise<PassResult> {
+  reconcile(key: string, trigger: Trigger = { since: this.#endpoint.clock.now() }): Promise<PassResult> {
     return this.#passes.run(key, async () => {
       const result = await new Reconciler(this.#endpoint, this.#decisions, trigger).run(key, this.#closed.signal);
       if (result.obstacle !== undefined) this.onFailure?.(result.obstacle);
@@ -187,14 +189,14 @@ export class Asker {
       );
       this.#endpoint.log.debug("decision received", ids);
       // The stored recipient makes a pass due, so nothing is lost if this one fails.
-      if (state.kind === "new") void this.#reconcileInBackground(recipient.key, { since: Date.now() });
+      if (state.kind === "new") void this.#reconcileInBackground(recipient.key, { since: this.#endpoint.clock.now() });
     });
   }
 
   /** Reconciles the approvals of the device's user that this device lacks. It gets them only if the Registry lists it for that user. */
   #handleHello(device: AgentAddress): Promise<void> {
     return this.#hellos.join(device, async () => {
-      const since = Date.now();
+      const since = this.#endpoint.clock.now();
       if (await this.#sentRequests.isEmpty()) return;
       const [endpoint, { signal }] = [this.#endpoint, this.#closed];
       const helloFrom = await userOf(endpoint, device, { signal });
@@ -214,7 +216,7 @@ export class Asker {
   }
 
   async #reconcileDue(): Promise<void> {
-    const [trigger, now] = [{ since: Date.now() }, this.#endpoint.now()];
+    const [trigger, now] = [{ since: this.#endpoint.clock.now() }, this.#endpoint.now()];
     const due = this.#sentRequests.scan(INDEX.due);
     const work = async (): Promise<void> => {
       for await (const entry of due) {
@@ -236,6 +238,6 @@ export class Asker {
       this.#timer = undefined;
       this.#dueWork.run().catch(this.#logScheduleFailure);
     };
-    this.#timer = { dueAt, cancel: startTimer(work, dueAt - now) };
+    this.#timer = { dueAt, cancel: this.#endpoint.clock.startTimer(work, dueAt - now) };
   }
 }

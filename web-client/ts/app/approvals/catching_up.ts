@@ -2,7 +2,7 @@
  * A barrier that makes an asker read the conversations of a request before it declares the request approved. Any of them could have
  * a rejection, which overrides every approval. So it fails unless it has read them all.
  */
-import { type Endpoint, sleepOrThrow } from "../../endpoint/index.js";
+import type { Endpoint } from "../../endpoint/index.js";
 import { ConclaveError, hasCode } from "../../rules/errors.js";
 import { errorFields } from "../../rules/log/line.js";
 import type { AgentAddress } from "../../rules/types.js";
@@ -49,6 +49,6 @@ async function untilRead(endpoint: Endpoint, device: AgentAddress, signal: Abort
     const state = await endpoint.readState(device, signal);
     if (state === "complete") return;
     if (state !== "behind") throw new Error(OBSTACLES[state]);
-    await sleepOrThrow(backoffMs(POLL_MS, polls), signal);
+    await endpoint.clock.sleepOrThrow(backoffMs(POLL_MS, polls), signal);
   }
 }

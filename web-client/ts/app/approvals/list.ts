@@ -4,7 +4,7 @@
  * A `RequestReceiver` writes incoming requests to the store. After each change, this class builds a new snapshot from the store, and
  * rereads only the changed records. While a page shows the list, a `ClickGuard` disables the buttons of a row that has just moved.
  */
-import { closingOf, type Endpoint, startTimer } from "../../endpoint/index.js";
+import { closingOf, type Endpoint } from "../../endpoint/index.js";
 import { ClickGuard } from "../../rules/approvals/click_guard.js";
 import { type Listed, RECEIVED_INDEX, statusOf } from "../../rules/approvals/received.js";
 import { END_OF_TIME } from "../../rules/approvals/times.js";
@@ -159,7 +159,7 @@ export class ApprovalList {
     const rows = [...this.#items.values()]
       .map(({ received, shown, functions }) => ({ ...shown, ...functions, status: statusOf(received, circumstances) }))
       .sort((one, other) => timeOf(other) - timeOf(one) || (one.id < other.id ? -1 : 1));
-    const now = performance.now();
+    const now = this.#endpoint.clock.monotonic();
     this.#page?.guard.shows(rows, now);
     const requests = rows.map((row) => ({
       ...row,
@@ -205,7 +205,7 @@ export class ApprovalList {
       decide: async (choice) => {
         // The request's own decision moves it, and the second click of a double click must not fail for that.
         const isDecided = this.#items.get(nameOf(received))?.received.own !== undefined;
-        if (isGuarded && !isDecided && this.#readyAt(received.id) > performance.now())
+        if (isGuarded && !isDecided && this.#readyAt(received.id) > this.#endpoint.clock.monotonic())
           throw new ConclaveError(
             "resource-exhausted",
             "the request has only just appeared or moved: wait for `isReady`",
@@ -225,11 +225,12 @@ export class ApprovalList {
     let waitMs = Infinity;
     for (const { id, status, isReady, expiresAt } of requests) {
       if (status === "open") waitMs = Math.min(waitMs, expiresAt - this.#endpoint.now());
-      if (status === "open" && !isReady) waitMs = Math.min(waitMs, this.#readyAt(id) - performance.now());
+      if (status === "open" && !isReady)
+        waitMs = Math.min(waitMs, this.#readyAt(id) - this.#endpoint.clock.monotonic());
     }
     // A timer keeps a process alive.
     if (waitMs < Infinity && this.#live.isWatched && !this.#closed.signal.aborted)
-      this.#cancelTimer = startTimer(() => this.#refresh(), Math.max(waitMs, 0) + 1);
+      this.#cancelTimer = this.#endpoint.clock.startTimer(() => this.#refresh(), Math.max(waitMs, 0) + 1);
   }
 
   async #next(options: Parameters<Approvals["next"]>[0] = {}): Promise<Approval> {
@@ -247,10 +248,11 @@ export class ApprovalList {
       ["sending", "sent"].includes(statusOf(received, this.#receivedRequests.circumstances()));
     await this.#receiver.catchUp();
     if (isAwaited(await read())) {
-      const late = AbortSignal.timeout(RECEIPT_WAIT_MS);
-      await this.#until(late, async () => (isAwaited(await read()) ? undefined : true)).catch((thrown: unknown) => {
-        if (!late.aborted) throw thrown;
-      });
+      await this.#endpoint.clock.withDeadline({ ms: RECEIPT_WAIT_MS }, undefined, (late) =>
+        this.#until(late, async () => (isAwaited(await read()) ? undefined : true)).catch((thrown: unknown) => {
+          if (!late.aborted) throw thrown;
+        }),
+      );
     }
     const [ending] = (await read()).endings;
     if (ending !== undefined) return receiptOf(this.#endpoint, shown.delivered.request, ending);

@@ -4,7 +4,7 @@
  * It also signs the device's decisions, and sends them through a transactional outbox: `decide` stores a decision before its post,
  * and `postAll` sends those that a crash has left without one.
  */
-import { type Endpoint, sleepOrThrow, withDeadline } from "../../endpoint/index.js";
+import type { Endpoint } from "../../endpoint/index.js";
 import type { Checked } from "../../rules/approvals/check.js";
 import { approvalContent } from "../../rules/approvals/format.js";
 import { decisionBytesMax, decisionProblem, editProblem } from "../../rules/approvals/outcome.js";
@@ -125,12 +125,12 @@ export class ReceivedRequests {
    */
   untilSent(outer: AbortSignal | undefined): Promise<void> {
     void this.postAll().catch(this.#endpoint.log.onFailure("posting a decision"));
-    return withDeadline(SENDING_LIMIT, outer, async (signal) => {
+    return this.#endpoint.clock.withDeadline(SENDING_LIMIT, outer, async (signal) => {
       for await (const entry of scan(this.#endpoint, RECEIVED_INDEX.byEnd)) {
         if (END_OF_TIME - timeIn(entry) < this.#endpoint.now()) return;
         await abortable(this.#deciding.drained([entry.target]), signal);
         while (statusOf((await this.table.find(entry.target)) as Listed, this.circumstances()) === "sending")
-          await sleepOrThrow(SENDING_POLL_MS, signal);
+          await this.#endpoint.clock.sleepOrThrow(SENDING_POLL_MS, signal);
       }
     });
   }

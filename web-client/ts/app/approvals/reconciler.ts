@@ -5,7 +5,7 @@
  * look up a user's devices, post the request to one, or sign the outcome. One such run is a *pass*. Every step is idempotent, so a
  * later pass repairs any crash or failure. `asker.ts` decides when a pass runs.
  */
-import { type Endpoint, withDeadline } from "../../endpoint/index.js";
+import type { Endpoint } from "../../endpoint/index.js";
 import {
   type Asked,
   idsOf,
@@ -144,7 +144,7 @@ export class Reconciler {
 
   async #attempt(step: Step, stored: Stored, closed: AbortSignal): Promise<void> {
     try {
-      await withDeadline(STEP_LIMIT, closed, (signal) => this.#execute(step, stored, signal));
+      await this.#endpoint.clock.withDeadline(STEP_LIMIT, closed, (signal) => this.#execute(step, stored, signal));
       this.#planner.record(step, "done");
     } catch (cause) {
       const keepsOpen =
@@ -179,7 +179,7 @@ export class Reconciler {
   }
 
   async #findDevices(asked: Asked, addressee: Party, signal: AbortSignal): Promise<void> {
-    const maxAgeMs = Math.max(Date.now() - this.#since, 0) + 1;
+    const maxAgeMs = Math.max(this.#endpoint.clock.now() - this.#since, 0) + 1;
     const devices = isUser(addressee)
       ? await recipientsOf(this.#endpoint, addressee, { maxAgeMs, signal })
       : [addressee];

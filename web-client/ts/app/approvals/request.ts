@@ -6,7 +6,7 @@
  *
  * They act for the owner `app`, and so cannot reach a request that came over HTTP. The HTTP API calls their internal forms, such as `submitAs`.
  */
-import { type Endpoint, withDeadline } from "../../endpoint/index.js";
+import type { Endpoint } from "../../endpoint/index.js";
 import { type Asked, idsOf, INDEX, type Owner } from "../../rules/approvals/asked.js";
 import { withdrawal } from "../../rules/approvals/planner.js";
 import { deadlineOf, END_OF_TIME, sortable } from "../../rules/approvals/times.js";
@@ -234,7 +234,7 @@ async function expiredIfDue(endpoint: Endpoint, asked: Asked): Promise<Asked> {
 /** Waits briefly for the connection, which brings the deployment's time. A request dated by a wrong clock could expire at once. */
 async function connected(endpoint: Endpoint, signal: AbortSignal | undefined): Promise<void> {
   if (endpoint.state.connection.state !== "connecting") return;
-  await withDeadline({ ms: CONNECTING_MS_MAX }, signal, async (waiting) => {
+  await endpoint.clock.withDeadline({ ms: CONNECTING_MS_MAX }, signal, async (waiting) => {
     for await (const event of endpoint.events({ signal: waiting }))
       if (event.kind === "connection" && event.state !== "connecting") break;
   });

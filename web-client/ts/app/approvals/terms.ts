@@ -113,7 +113,7 @@ export class Terms {
     this.#owner = owner;
     this.key = parseKey(options?.key);
     this.to = parseAddressees(to, endpoint.user ?? endpoint.address);
-    const { need = 1, expiresAt = Date.now() + OPEN_MS_DEFAULT } = options;
+    const { need = 1, expiresAt = endpoint.clock.now() + OPEN_MS_DEFAULT } = options;
     if (!Number.isInteger(need) || need < 1 || need > Math.min(NEED_MAX, this.to.length))
       throw invalidOptions(
         `\`need\` is a whole number from 1 to ${NEED_MAX}, and at most the number of different addressees`,
@@ -130,9 +130,9 @@ export class Terms {
   /** Uploads the files, and signs the request. It stores nothing. */
   async sign(signal: AbortSignal | undefined): Promise<Asked> {
     const [endpoint, subject] = [this.#endpoint, this.#subject];
-    if (this.#expiresAt <= Date.now())
+    if (this.#expiresAt <= endpoint.clock.now())
       throw invalidOptions(
-        `\`expiresAt\` has passed: it is a time, not a duration, and this machine's clock says ${isoTime(Date.now())}`,
+        `\`expiresAt\` has passed: it is a time, not a duration, and this machine's clock says ${isoTime(endpoint.clock.now())}`,
       );
     for (const agent of this.to.filter(isAgent)) {
       // A user may open the app later. But an agent that nobody knows is a mistake in its name.
@@ -143,7 +143,7 @@ export class Terms {
     }
     const files = await subject.attach(endpoint, signal);
     const at = endpoint.now();
-    const offsetMs = at - Date.now();
+    const offsetMs = at - endpoint.clock.now();
     const expiresAt = this.#expiresAt + (Math.abs(offsetMs) < SAME_CLOCK_MS ? 0 : offsetMs);
     const request = await signStatement(endpoint, {
       kind: "request",

@@ -4,7 +4,7 @@
  * Delivery is at least once, with exponential backoff. The queue has its own table in the Durable Object's storage, so a failing
  * callback delays no result.
  */
-import type { ObjectStorage } from "../../endpoint/index.js";
+import { Clock, type ObjectStorage } from "../../endpoint/index.js";
 import { describeError } from "../../rules/util/foreign_error.js";
 import { backoffMs, DAY_MS } from "../../rules/util/time.js";
 import { withTimeout } from "../serve/timeout.js";
@@ -118,7 +118,7 @@ export class Callbacks {
       await response.body?.cancel();
       if (!response.ok) throw new Error(`its receiver answered ${response.status}`);
     };
-    await withTimeout("its receiver", post, ANSWER_MS_MAX);
+    await withTimeout(new Clock(), "its receiver", post, ANSWER_MS_MAX);
   }
 
   #query<T>(statement: string, ...values: unknown[]): T[] {

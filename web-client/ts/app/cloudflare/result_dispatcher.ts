@@ -105,7 +105,7 @@ export class ResultDispatcher {
     const reply = await this.#runExclusive(async () => {
       await this.#sentRequests.change(key, (stored) => handingOver(stored, endpoint.now()));
       endpoint.log.debug("onApproval called", idsOf(asked));
-      return withTimeout("onApproval", () => this.#handlers.onApproval(result));
+      return withTimeout(endpoint.clock, "onApproval", () => this.#handlers.onApproval(result));
     });
     if (reply !== undefined) await this.#reply(asked, reply);
     endpoint.log.debug("onApproval finished", idsOf(asked));

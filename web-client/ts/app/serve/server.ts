@@ -5,7 +5,7 @@
  * So delivery is at least once (the conversation specification, "Pending runtime delivery"). A `FairScheduler` chooses which step
  * runs next. A message that may not be handled yet is *held*: it stays unacknowledged, and is checked again later.
  */
-import { type Endpoint, HandedOut, startTimer } from "../../endpoint/index.js";
+import { type Endpoint, HandedOut } from "../../endpoint/index.js";
 import { hasCode } from "../../rules/errors.js";
 import { errorFields, type Fields } from "../../rules/log/line.js";
 import type { Level } from "../../rules/log/logger.js";
@@ -138,7 +138,8 @@ export class Server {
 
   #startSteps(): void {
     if (this.#ending.signal.aborted) return;
-    for (let turn = this.#scheduler.start(Date.now()); turn !== undefined; turn = this.#scheduler.start(Date.now())) {
+    const { now, startTimer } = this.#endpoint.clock;
+    for (let turn = this.#scheduler.start(now()); turn !== undefined; turn = this.#scheduler.start(now())) {
       const running: Promise<void> = this.#take(turn.job, turn.step).finally(() => {
         this.#running.delete(running);
         this.#startSteps();
@@ -147,7 +148,7 @@ export class Server {
     }
     this.#cancelRetry();
     const { dueAt } = this.#scheduler;
-    if (dueAt < Infinity) this.#cancelRetry = startTimer(() => this.#startSteps(), Math.max(dueAt - Date.now(), 0));
+    if (dueAt < Infinity) this.#cancelRetry = startTimer(() => this.#startSteps(), Math.max(dueAt - now(), 0));
   }
 
   /** Never rejects. */
@@ -159,12 +160,12 @@ export class Server {
         : step === "handle"
           ? this.#handle(work)
           : this.#finish(work));
-      if (next === "hold") return this.#scheduler.hold(work, Date.now());
+      if (next === "hold") return this.#scheduler.hold(work, this.#endpoint.clock.now());
       if (next !== "done") return this.#scheduler.advance(work, next, isUser(work.from) ? work.from : undefined);
       this.#scheduler.done(work);
       this.#emit(work, { kind: "acknowledged", id, sender });
     } catch (error) {
-      const retryInMs = this.#scheduler.fail(work, Date.now());
+      const retryInMs = this.#scheduler.fail(work, this.#endpoint.clock.now());
       if (!this.#ending.signal.aborted) this.#emit(work, { kind: "failed", id, sender, error, retryInMs });
     }
   }
@@ -214,7 +215,7 @@ export class Server {
       endpoint.part(HandedOut).add(message.address, message.hash);
       endpoint.log.debug("handler called", { conversation: message.address, post: work.post });
       const handle = (signal: AbortSignal) => this.#handler(message, { id, from, standing, signal });
-      const reply = await withTimeout("the handler", handle, timeoutMs, this.#ending.signal);
+      const reply = await withTimeout(endpoint.clock, "the handler", handle, timeoutMs, this.#ending.signal);
       return end(
         work,
         reply === undefined ? { acknowledge } : { acknowledge, replier: new Replier(endpoint, message, reply) },

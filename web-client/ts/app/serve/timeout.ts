@@ -1,5 +1,5 @@
 /** A timeout for code that we do not control, such as the app's handlers. */
-import { withDeadline } from "../../endpoint/index.js";
+import type { Clock } from "../../endpoint/index.js";
 import { abortable } from "../../rules/util/abort.js";
 
 /** How long the app may take for one message or result, unless it chooses another limit. */
@@ -7,6 +7,7 @@ export const HANDLING_MS_MAX = 300_000;
 
 /** Like `withDeadline`, but rejects at the deadline even if `work` ignores its signal. `name` is for the error's message. */
 export async function withTimeout<T>(
+  clock: Clock,
   name: string,
   work: (signal: AbortSignal) => T | Promise<T>,
   ms = HANDLING_MS_MAX,
@@ -14,5 +15,5 @@ export async function withTimeout<T>(
 ): Promise<T> {
   outer?.throwIfAborted();
   const late = () => new Error(`${name} took longer than ${ms / 1000} s`);
-  return withDeadline({ ms, late }, outer, (signal) => abortable(Promise.resolve(work(signal)), signal));
+  return clock.withDeadline({ ms, late }, outer, (signal) => abortable(Promise.resolve(work(signal)), signal));
 }

@@ -6,7 +6,7 @@
  */
 import type { Log } from "../../rules/log/log.js";
 import { Deferred } from "../../rules/util/deferred.js";
-import { startTimer } from "../../endpoint/index.js";
+import type { Clock, Endpoint } from "../../endpoint/index.js";
 
 /** How long a reader waits. The timeout during a cooldown is only long enough for a result from the local store. */
 const TIMEOUT_MS = { usual: 3_000, inCooldown: 100 };
@@ -17,13 +17,15 @@ const ENTRIES_MAX = 65_536;
 export class LookupCache {
   readonly #results = new Map<string, Promise<unknown>>();
   readonly #log: Log;
+  readonly #clock: Clock;
   readonly #onChange: () => void;
   readonly #cooldowns = new Set<() => void>();
   #isClosed = false;
 
   /** `onChange` is called when a reader that got `undefined` should read again. */
-  constructor(log: Log, onChange: () => void) {
+  constructor({ log, clock }: Pick<Endpoint, "log" | "clock">, onChange: () => void) {
     this.#log = log;
+    this.#clock = clock;
     this.#onChange = onChange;
   }
 
@@ -53,7 +55,7 @@ export class LookupCache {
       resolve(undefined);
       this.#startCooldown(() => undefined);
     };
-    const cancel = startTimer(giveUp, this.#cooldowns.size > 0 ? TIMEOUT_MS.inCooldown : TIMEOUT_MS.usual);
+    const cancel = this.#clock.startTimer(giveUp, this.#cooldowns.size > 0 ? TIMEOUT_MS.inCooldown : TIMEOUT_MS.usual);
     const replace = (result: Promise<unknown> | undefined): void => {
       if (this.#results.get(key) !== promise) return;
       if (result === undefined) this.#results.delete(key);
@@ -73,7 +75,7 @@ export class LookupCache {
 
   #startCooldown(then: () => void): void {
     if (this.#isClosed) return;
-    const cancel = startTimer(() => {
+    const cancel = this.#clock.startTimer(() => {
       this.#cooldowns.delete(cancel);
       then();
     }, COOLDOWN_MS);

@@ -7,7 +7,7 @@
  */
 import type { EndpointEvent } from "../../rules/events.js";
 import { isUser } from "../../rules/addresses.js";
-import { type Endpoint, startTimer } from "../../endpoint/index.js";
+import type { Endpoint } from "../../endpoint/index.js";
 import { ConclaveError, type ErrorCode } from "../../rules/errors.js";
 import type { Address, AgentAddress, Content } from "../../rules/types.js";
 import { CoalescingTask } from "../../rules/util/coalescing_task.js";
@@ -122,7 +122,7 @@ export class Outbox {
       throw new ConclaveError("certification-unavailable", "too many messages are waiting", { retryable: true });
     // The clock may have been set back since the last one.
     const stored = Number.parseInt(values.at(-1)?.[0].slice(PREFIX.length) ?? "0");
-    this.#lastTime = Math.max(Date.now(), this.#lastTime + 1, stored + 1);
+    this.#lastTime = Math.max(this.#endpoint.clock.now(), this.#lastTime + 1, stored + 1);
     const key = `${PREFIX}${String(this.#lastTime).padStart(16, "0")}/${id}`;
     await this.#endpoint.values.put(key, outgoing);
     // The event of this write may still be queued, and the next attempt must find the message.
@@ -175,7 +175,7 @@ export class Outbox {
     const longest = RETRY_MS.longest * Math.max(1, waiting / THREADS_AT_FULL_PACE);
     // The cap varies, so the backoff continues from the last delay, and not from a count of failures.
     queue.delayMs = queue.delayMs === 0 ? RETRY_MS.first : backoffMs({ first: queue.delayMs, longest }, 2);
-    queue.cancelRetry = startTimer(() => {
+    queue.cancelRetry = this.#endpoint.clock.startTimer(() => {
       queue.cancelRetry = undefined;
       void queue.attempts.run();
     }, queue.delayMs);

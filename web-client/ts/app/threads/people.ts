@@ -31,7 +31,7 @@ export interface People {
 
 /** Calls `onChange` when an answer may have changed. */
 export function peopleOf(endpoint: Endpoint, onChange: () => void): People {
-  const cache = new LookupCache(endpoint.log, onChange);
+  const cache = new LookupCache(endpoint, onChange);
   const keyOf = (user: UserAddress, ...lookup: unknown[]): string => [JSON.stringify(user), ...lookup].join(" ");
   watchDevices(endpoint, (user) => {
     cache.forget(keyOf(user));

@@ -4,7 +4,7 @@
  * The caller chooses the maximum age. Concurrent lookups share one request, and a stale list is served if the Registry fails. A
  * device's user is checked against its signed card before it is cached.
  */
-import { type Endpoint, type Values, withDeadline } from "../../endpoint/index.js";
+import type { Clock, Endpoint, Values } from "../../endpoint/index.js";
 import { idOf, isUserId } from "../../rules/addresses.js";
 import type { Log } from "../../rules/log/log.js";
 import { looksLikeDevice, principalOf, userKey } from "../../rules/users/principal.js";
@@ -45,6 +45,7 @@ export interface Found {
 export class Directory {
   readonly #values: Values;
   readonly #log: Log;
+  readonly #clock: Clock;
   readonly #registry: Endpoint["userRegistry"];
   readonly #closed = new AbortController();
   /** The lookups in flight, by the user or device that they ask for. */
@@ -54,6 +55,7 @@ export class Directory {
   constructor(endpoint: Endpoint) {
     this.#values = endpoint.values;
     this.#log = endpoint.log;
+    this.#clock = endpoint.clock;
     this.#registry = endpoint.userRegistry;
     void endpoint.closed.then(() => this.#closed.abort());
   }
@@ -81,8 +83,8 @@ export class Directory {
     // A fresh answer must not be older than this call, so it cannot be shared.
     if (maxAgeMs === 0) return found(await this.#refresh(user, wanted), true);
     const isComplete = stored !== undefined && (!wanted || stored.devices.some(({ agent }) => agent === wanted));
-    if (isComplete && Math.abs(Date.now() - stored.askedAt) < maxAgeMs) return found(stored, true);
-    if (isComplete && Math.abs(Date.now() - this.#failedAt) < COOLDOWN_MS) return found(stored, false);
+    if (isComplete && Math.abs(this.#clock.now() - stored.askedAt) < maxAgeMs) return found(stored, true);
+    if (isComplete && Math.abs(this.#clock.now() - this.#failedAt) < COOLDOWN_MS) return found(stored, false);
     try {
       const by = isComplete || wanted === undefined ? user : wanted;
       const list = await this.#singleFlight(by, () => this.#refresh(user, wanted));
@@ -102,7 +104,7 @@ export class Directory {
     if (stored !== undefined) return stored;
     const principal = await this.#registry.principalOf(agent);
     if (principal === "") return undefined;
-    const askedAt = Date.now();
+    const askedAt = this.#clock.now();
     const { userId, devices } = await this.#ask(agent);
     if (!isUserId(userId) || (await principalOf(userId)) !== principal) throw untrusted(agent);
     await this.#store(`user:${userId}`, devices, askedAt);
@@ -146,7 +148,7 @@ export class Directory {
 
   /** Asks the Registry. A lookup by agent is answered with that device, however many its user has. */
   async #refresh(user: UserAddress, wanted: AgentAddress | undefined): Promise<DeviceList> {
-    const askedAt = Date.now();
+    const askedAt = this.#clock.now();
     const { userId, devices } = await this.#ask(wanted ?? user);
     if (devices.length > 0 && `user:${userId}` !== user) throw untrusted(wanted ?? "a device");
     if (wanted !== undefined && !devices.some(({ agent }) => agent === wanted)) throw untrusted(wanted);
@@ -156,7 +158,7 @@ export class Directory {
   async #store(user: UserAddress, devices: readonly Listed[], askedAt: number): Promise<DeviceList> {
     const list = await this.#values.updateIndexed<DeviceList>(
       listKey(user),
-      (before) => withAnswer(before, devices, askedAt, Date.now()),
+      (before) => withAnswer(before, devices, askedAt, this.#clock.now()),
       (list) =>
         new Map(list.devices.flatMap(({ agent, state }) => (state === "retired" ? [[RETIRED + agent, user]] : []))),
     );
@@ -165,9 +167,11 @@ export class Directory {
 
   async #ask(by: UserAddress | AgentAddress) {
     try {
-      return await withDeadline(LOOKUP_LIMIT, this.#closed.signal, (signal) => this.#registry.lookUp(by, signal));
+      return await this.#clock.withDeadline(LOOKUP_LIMIT, this.#closed.signal, (signal) =>
+        this.#registry.lookUp(by, signal),
+      );
     } catch (thrown) {
-      this.#failedAt = Date.now();
+      this.#failedAt = this.#clock.now();
       throw thrown;
     }
   }

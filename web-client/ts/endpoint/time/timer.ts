@@ -2,6 +2,7 @@
  * Timers, sleeps and deadlines. Each clears its timer when it is aborted, because a timer keeps a process or a Durable Object awake.
  *
  * Use these for every delay that is computed. Only a constant may go to `setTimeout` itself; a test checks that.
+ * `start` replaces the runtime's timers, for a `Clock`.
  */
 import { linkedController } from "../../rules/util/abort.js";
 
@@ -19,22 +20,26 @@ export function startTimer(callback: () => void, delayMs: number): () => void {
 }
 
 /** Resolves after `delayMs`, or as soon as `signal` aborts. */
-export function sleep(delayMs: number, signal?: AbortSignal): Promise<void> {
+export function sleep(delayMs: number, signal?: AbortSignal, start = startTimer): Promise<void> {
   return new Promise((resolve) => {
     const stop = () => {
       cancel();
       signal?.removeEventListener("abort", stop);
       resolve();
     };
-    const cancel = startTimer(stop, Math.max(delayMs, 0));
+    const cancel = start(stop, Math.max(delayMs, 0));
     if (signal?.aborted === true) stop();
     else signal?.addEventListener("abort", stop);
   });
 }
 
 /** Like {@link sleep}, but rejects with the signal's reason when it aborts. */
-export async function sleepOrThrow(delayMs: number, signal: AbortSignal | undefined): Promise<void> {
-  await sleep(delayMs, signal);
+export async function sleepOrThrow(
+  delayMs: number,
+  signal: AbortSignal | undefined,
+  start = startTimer,
+): Promise<void> {
+  await sleep(delayMs, signal, start);
   signal?.throwIfAborted();
 }
 
@@ -49,9 +54,10 @@ export async function withDeadline<T>(
   { ms, late }: TimeLimit,
   outer: AbortSignal | undefined,
   work: (signal: AbortSignal) => Promise<T>,
+  start = startTimer,
 ): Promise<T> {
   const attempt = linkedController(outer);
-  const cancel = startTimer(() => attempt.abort(late?.()), ms);
+  const cancel = start(() => attempt.abort(late?.()), ms);
   try {
     return await work(attempt.signal);
   } finally {

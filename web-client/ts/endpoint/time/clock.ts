@@ -1,0 +1,38 @@
+/** The local time and the timers that `app/` uses. The simulated year replaces their source (decision 0005). */
+import { sleepOrThrow, startTimer, type TimeLimit, withDeadline } from "./timer.js";
+
+/** Where a {@link Clock} gets its time. */
+export interface TimeSource {
+  /** Milliseconds since the epoch, on the local clock. `Endpoint.now` has the deployment's time. */
+  readonly now: () => number;
+  /** Milliseconds on a clock that is never set. */
+  readonly monotonic: () => number;
+  readonly startTimer: typeof startTimer;
+}
+
+const RUNTIME: TimeSource = { now: () => Date.now(), monotonic: () => performance.now(), startTimer };
+
+/** `timer.ts` documents the methods. */
+export class Clock implements TimeSource {
+  readonly now: TimeSource["now"];
+  readonly monotonic: TimeSource["monotonic"];
+  readonly startTimer: TimeSource["startTimer"];
+
+  constructor(source = RUNTIME) {
+    this.now = source.now;
+    this.monotonic = source.monotonic;
+    this.startTimer = source.startTimer;
+  }
+
+  sleepOrThrow(delayMs: number, signal: AbortSignal | undefined): Promise<void> {
+    return sleepOrThrow(delayMs, signal, this.startTimer);
+  }
+
+  withDeadline<T>(
+    limit: TimeLimit,
+    outer: AbortSignal | undefined,
+    work: (signal: AbortSignal) => Promise<T>,
+  ): Promise<T> {
+    return withDeadline(limit, outer, work, this.startTimer);
+  }
+}
