@@ -2,6 +2,7 @@
 import { idOf, isUser } from "../rules/addresses.js";
 import { looksLikeDevice } from "../rules/users/principal.js";
 import { callOnce, type Rpc } from "./backend/calls.js";
+import { devicesIn, USER, type WireUser } from "./backend/user.js";
 import type { EndpointClient } from "./tabs/endpoint_client.js";
 import type { Connection } from "./transport/connection.js";
 import { credentialCodeOf } from "./transport/retry.js";
@@ -10,20 +11,10 @@ import { ConclaveError, hasCode } from "../rules/errors.js";
 import type { AgentAddress, UserAddress } from "../rules/types.js";
 import type { Listed } from "../rules/users/device_list.js";
 
-const DEVICE = {
-  fields: {
-    name: [1, "string"],
-    state: [3, { names: [undefined, "active", "idle", "retired", "suspended"] }],
-    registeredMs: [4, "safe"],
-    openedMs: [5, "safe"],
-    retiredMs: [6, "safe"],
-  },
-} as const;
-
 const LOOKUP_USER: Rpc = {
   path: "/conclave.registry.v1.RegistryService/LookupUser",
   request: { fields: { userId: [1, "string", "optional"], agentName: [3, "string", "optional"] } },
-  response: { fields: { userId: [1, "string", "optional"], devices: [2, DEVICE, "repeated"] } },
+  response: USER,
 };
 
 const LOOKUP: Rpc = {
@@ -40,18 +31,6 @@ const RETIRE_DEVICE: Rpc = {
 
 /** The Registry lists at most 100 devices that are retired, 100 that are not, and the one that was asked for. */
 const DEVICES_MAX = 201;
-
-/** `User` in `registry.proto`. */
-interface WireUser {
-  readonly userId?: string;
-  readonly devices: readonly {
-    readonly name: string;
-    readonly state: Listed["state"] | number;
-    readonly registeredMs: number;
-    readonly openedMs: number;
-    readonly retiredMs: number;
-  }[];
-}
 
 /** What the Registry says about a user. */
 export interface UserAnswer {
@@ -91,19 +70,10 @@ export class UserRegistry {
   /** Asks for the devices of a user, or of the user of an agent. */
   async lookUp(by: UserAddress | AgentAddress, signal: AbortSignal): Promise<UserAnswer> {
     const request = isUser(by) ? { userId: idOf(by) } : { agentName: nameOf(by) };
-    const { userId, devices } = (await callOnce(this.#connection, LOOKUP_USER, request, { signal }).catch(
-      (thrown: unknown) => {
-        throw failureOf("the user cannot be looked up", thrown);
-      },
-    )) as WireUser;
-    const listed = devices.map(({ name, state, registeredMs, openedMs, retiredMs }) => ({
-      agent: `agent:${name}` as const,
-      // A state of a later release must not make a device a receiver.
-      state: typeof state === "string" ? state : "idle",
-      registeredAt: registeredMs,
-      ...(openedMs > 0 && { openedAt: openedMs }),
-      ...(retiredMs > 0 && { retiredAt: retiredMs }),
-    }));
+    const user = (await callOnce(this.#connection, LOOKUP_USER, request, { signal }).catch((thrown: unknown) => {
+      throw failureOf("the user cannot be looked up", thrown);
+    })) as WireUser;
+    const listed = devicesIn(user);
     const agents = new Set(listed.map(({ agent }) => agent).filter(looksLikeDevice));
     if (agents.size !== listed.length || listed.length > DEVICES_MAX)
       throw new ConclaveError("registry-untrusted", "the Registry's answer is no list of devices");
@@ -111,7 +81,12 @@ export class UserRegistry {
     if (listed.some(({ agent, state }) => agent === this.#own && state === "retired"))
       // Expected: that refusal.
       await this.#client.call("userId", [this.#own]).catch(() => undefined);
-    return { userId, devices: listed };
+    return { userId: user.userId, devices: listed };
+  }
+
+  /** Waits until the Registry knows that this device is open, and returns its user's devices at that time. It makes no call of its own. */
+  async reportedOpen(signal: AbortSignal): Promise<readonly Listed[]> {
+    return this.#client.call("reportedOpen", [], signal);
   }
 
   /** Asks now whether an agent is suspended. The Registry answers for a suspended name as for an unknown one, so both count. */

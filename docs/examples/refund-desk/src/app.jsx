@@ -8,13 +8,13 @@ const signIn = () => cookieStore.set("user", prompt("Your mail address")).then((
 
 function Desk() {
   const { error } = useConnection();
-  const { isLoading, requests } = useApprovals({ from: ["agent:desk"] });
+  const { isCatchingUp, requests } = useApprovals({ from: ["agent:desk"] });
   const shown = requests.filter(({ key }) => !linked || key === linked);
   if (error?.code === "unauthenticated") return <button onClick={signIn}>Sign in</button>;
   return (
     <>
       {error && <p role="alert">{error.message}</p>}
-      {!error && shown.length === 0 && <p>{isLoading ? "Loading…" : "No request has arrived."}</p>}
+      {!error && shown.length === 0 && <p>{isCatchingUp ? "Catching up…" : "No request has arrived."}</p>}
       {shown.map((request) => <ApprovalCard key={request.id} request={request} />)}
     </>
   );

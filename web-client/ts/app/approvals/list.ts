@@ -31,8 +31,16 @@ const RECEIPT_WAIT_MS = 30_000;
 
 /** A snapshot of {@link Approvals}. */
 export interface ApprovalsState {
-  /** `true` until the store has been read. Do not say "no requests" before that. */
+  /** `true` until the store has been read. */
   readonly isLoading: boolean;
+  /**
+   * `true` while requests or outcomes may be missing: the list is loading, the endpoint is connecting, or what came during an absence is
+   * still arriving. Show the `requests`, but do not say "no requests" yet. A single new request does not set it.
+   *
+   * It is `false` while the device is offline, so show the connection's state too. It also ends after 10 seconds without a sign of
+   * an asker.
+   */
+  readonly isCatchingUp: boolean;
   /** All open requests, and the 50 that ended last. The newest comes first, by the asker's time. */
   readonly requests: readonly Approval[];
   /** Whether `loadOlder` would add requests. */
@@ -91,14 +99,13 @@ export class ApprovalList {
     void this.#follow();
     this.#live = new LiveValue<ApprovalsState>(
       endpoint.log,
-      { isLoading: true, requests: [], hasOlder: false, loadOlder: this.#loadOlder },
+      { isLoading: true, isCatchingUp: true, requests: [], hasOlder: false, loadOlder: this.#loadOlder },
       () => this.#read(),
       (refresh) => this.#watch(refresh),
     );
-    const { get, load } = this.#live;
     this.approvals = {
-      get,
-      load,
+      get: this.#live.get,
+      load: () => this.#load(),
       subscribe: (listener) => this.#show(listener),
       next: (options) => this.#next(options),
     };
@@ -106,8 +113,14 @@ export class ApprovalList {
 
   readonly #loadOlder = async (): Promise<void> => {
     this.#endedMax += PAGE;
-    await this.#live.load();
+    await this.#load();
   };
+
+  /** Waits for every post that the endpoint has. A subscriber does not: it gets each request as soon as that is stored. */
+  async #load(): Promise<ApprovalsState> {
+    await this.#receiver.catchUp();
+    return this.#live.load();
+  }
 
   /** Invalidates the cache entries of changed records. It runs without subscribers too, because `load` uses the same cache. */
   async #follow(): Promise<void> {
@@ -119,6 +132,7 @@ export class ApprovalList {
     }
     this.#closed.abort(await closingOf(this.#endpoint));
     this.#cancelTimer?.();
+    this.#live.set({ ...this.#live.get(), isCatchingUp: false });
   }
 
   #refresh(): void {
@@ -148,7 +162,8 @@ export class ApprovalList {
 
   async #read(): Promise<ApprovalsState> {
     const endpoint = this.#endpoint;
-    await this.#receiver.catchUp();
+    const askers = [...this.#items.values()].map(({ received }) => received.asker);
+    const { isCatchingUp, pollMs } = await this.#receiver.progress(askers);
     const standings = new Map((await endpoint.contacts()).map(({ agent, standing }) => [agent as string, standing]));
     const hasOlder = await this.#readItems(
       (asker) => this.#receiver.includes(asker) && standings.get(asker) !== "blocked",
@@ -166,8 +181,14 @@ export class ApprovalList {
       isKnown: this.#hasFrom || standings.get(row.asker) === "known",
       isReady: row.status === "open" && this.#readyAt(row.id) <= now,
     }));
-    this.#refreshWhenDue(requests);
-    return { isLoading: false, requests, hasOlder, loadOlder: this.#loadOlder };
+    this.#refreshWhenDue(requests, pollMs);
+    return {
+      isLoading: false,
+      isCatchingUp: isCatchingUp && !this.#closed.signal.aborted,
+      requests,
+      hasOlder,
+      loadOlder: this.#loadOlder,
+    };
   }
 
   /** Reads the open requests and the latest ended ones. Returns whether there are more. */
@@ -220,9 +241,9 @@ export class ApprovalList {
   }
 
   /** An open request changes by itself when it becomes ready, and when it expires. */
-  #refreshWhenDue(requests: readonly Approval[]): void {
+  #refreshWhenDue(requests: readonly Approval[], pollMs: number): void {
     this.#cancelTimer?.();
-    let waitMs = Infinity;
+    let waitMs = pollMs;
     for (const { id, status, isReady, expiresAt } of requests) {
       if (status === "open") waitMs = Math.min(waitMs, expiresAt - this.#endpoint.now());
       if (status === "open" && !isReady)
@@ -261,7 +282,7 @@ export class ApprovalList {
     });
   }
 
-  /** Reloads the list, and then calls `find` on each new snapshot until it returns a value. */
+  /** Loads the list at each change, until `find` returns a value for it. */
   async #until<T>(
     signal: AbortSignal | undefined,
     find: (state: ApprovalsState) => T | undefined | Promise<T | undefined>,
@@ -270,10 +291,10 @@ export class ApprovalList {
     const unsubscribe = this.#live.subscribe(() => changed.resolve());
     const waiting = linkedController(signal, this.#closed.signal);
     try {
-      await abortable(this.#live.load(), waiting.signal);
       for (;;) {
         changed = new Deferred();
-        const found = await find(this.#live.get());
+        // The newest posts are stored first, so a snapshot in between could lack the oldest open request.
+        const found = await find(await abortable(this.#load(), waiting.signal));
         if (found !== undefined) return found;
         await abortable(changed.promise, waiting.signal);
       }

@@ -15,6 +15,9 @@ import { CoalescingTask } from "../../rules/util/coalescing_task.js";
 /** How many uncertified posts a reader remembers. An author can replace its notice without end, and none of those is ever certified. */
 const TAKEN_MAX = 4_096;
 
+/** How many posts of a history the consumer gets at once, so that it can choose their order. */
+const HISTORY_AT_ONCE = 256;
+
 /** A post that another agent has written in its direct conversation. */
 export type ReadPost = Post & { readonly reading: ContentReading };
 
@@ -135,10 +138,14 @@ export class PostReader {
   /** The cursor stays before a post that could not be taken. The posts after it are taken all the same. */
   async #readHistory(address: AgentAddress, from: number): Promise<boolean> {
     let [read, isDone] = [from, true];
-    for await (const post of this.#endpoint.history(address, { after: from })) {
-      if (!(await this.#takeStatement({ ...post, address }, true))) isDone = false;
-      if (isDone) read += 1;
-    }
+    let taking: Promise<boolean>[] = [];
+    const finish = async (): Promise<void> => {
+      for (const isTaken of await Promise.all(taking)) if ((isDone &&= isTaken)) read += 1;
+      taking = [];
+    };
+    for await (const post of this.#endpoint.history(address, { after: from }))
+      if (taking.push(this.#takeStatement({ ...post, address }, true)) === HISTORY_AT_ONCE) await finish();
+    await finish();
     await this.#endpoint.values.update<number>(this.#consumer.cursors + address, (other = 0) => Math.max(other, read));
     return isDone;
   }

@@ -5,7 +5,7 @@
  * and `postAll` sends those that a crash has left without one.
  */
 import type { Endpoint } from "../../endpoint/index.js";
-import type { Checked } from "../../rules/approvals/check.js";
+import { type Checked, hashOf } from "../../rules/approvals/check.js";
 import { approvalContent } from "../../rules/approvals/format.js";
 import { decisionBytesMax, decisionProblem, editProblem } from "../../rules/approvals/outcome.js";
 import {
@@ -38,6 +38,7 @@ import { CoalescingTask } from "../../rules/util/coalescing_task.js";
 import { checkAuthored, checkStatement, signStatement } from "../receipt/statements.js";
 import { storeOnce } from "../posts/store_once.js";
 import { idsOfPost, type ReadPost } from "./post_reader.js";
+import { PostStack } from "./post_stack.js";
 import { scan, Table, timeIn } from "./table.js";
 
 /** How long `untilSent` waits, and how often it looks. */
@@ -60,9 +61,9 @@ export const nameOf = ({ asker, id }: Pick<Received, "asker" | "id">): string =>
 
 export class ReceivedRequests {
   readonly table: Table<Received>;
+  /** The posts that wait to be stored. A click does not wait behind them. */
+  readonly untaken: PostStack;
   readonly #endpoint: Endpoint;
-  /** One commit at a time for each asker, so that a click does not wait behind those of 100 new requests. */
-  readonly #writes = new KeyedQueue<AgentAddress>();
   /** The decisions that are being signed and stored, by {@link nameOf}. */
   readonly #deciding = new KeyedQueue<string>();
   readonly #posting = new CoalescingTask(() => this.#postAll());
@@ -70,6 +71,7 @@ export class ReceivedRequests {
   /** Use `endpoint.part(ReceivedRequests)`. */
   constructor(endpoint: Endpoint) {
     this.#endpoint = endpoint;
+    this.untaken = new PostStack(endpoint);
     this.table = new Table<Received>(endpoint, {
       prefix: "approvals/got/",
       indexesOf: indexesOfReceived,
@@ -80,7 +82,7 @@ export class ReceivedRequests {
   /** Stores a request or an outcome, if the post's author has signed it. */
   take(post: ReadPost): Promise<void> {
     const isRequest = post.reading.approval?.statement.payload.kind === "request";
-    return this.#writes.run(post.author, () => (isRequest ? this.#takeRequest(post) : this.#takeOutcome(post)));
+    return this.untaken.push(post.author, () => (isRequest ? this.#takeRequest(post) : this.#takeOutcome(post)));
   }
 
   /**
@@ -165,6 +167,8 @@ export class ReceivedRequests {
     const ignore = (reason: string) => endpoint.log.debug("request ignored", { ...idsOfPost(post), reason });
     if (statement === undefined) return ignore("it is malformed");
     if (!statement.payload.to.includes(endpoint.user ?? endpoint.address)) return ignore("it is for somebody else");
+    // Each start reads some posts again. Verifying one costs much more than this lookup.
+    if ((await this.table.find(nameOf({ asker: author, id: await hashOf(statement.payload) })))?.delivered) return;
     const request = await checkAuthored(endpoint, statement, author);
     if (request === undefined) return ignore("the post's author has not signed it");
     await this.#change(author, request.hash, (received) =>
@@ -178,6 +182,9 @@ export class ReceivedRequests {
     const ignore = (reason: string) => log.debug("outcome ignored", { ...idsOfPost(post), reason });
     const statement = parseStatement(approval?.statement, "outcome");
     if (approval === undefined || statement === undefined) return ignore("it is malformed");
+    const { request } = statement.payload;
+    const stored = await this.table.find(nameOf({ asker: author, id: request }));
+    if (stored?.endings.some(({ outcome }) => isEqual(outcome.statement.payload, statement.payload))) return;
     const outcome = await checkAuthored(this.#endpoint, statement, author);
     if (outcome === undefined) return ignore("the post's author has not signed it");
     const decisions: Checked<DecisionPayload>[] = [];
@@ -187,7 +194,6 @@ export class ReceivedRequests {
       if (decision === undefined) return ignore("one of its decisions does not verify");
       decisions.push(decision);
     }
-    const { request } = outcome.statement.payload;
     const { endings } = await this.#change(author, request, (received) =>
       withOutcome(received, { outcome, decisions }),
     );

@@ -1,34 +1,33 @@
 /**
  * Receives approval requests on an approver's device, and passes them and their outcomes to `ReceivedRequests`. Start at `watch`.
  *
- * If the app names its askers in `from`, this class also accepts their invitations, and posts `hello` to each. A hello announces
- * this device, so that the asker sends it the user's open requests.
+ * If the app names its askers in `from`, this class also accepts their invitations, and lets a `Greeter` announce the device to them.
  */
 import type { Endpoint } from "../../endpoint/index.js";
-import { helloContent } from "../../rules/approvals/format.js";
-import { errorFields } from "../../rules/log/line.js";
+import { CatchUpState } from "../../rules/approvals/catch_up_state.js";
 import type { AgentAddress } from "../../rules/types.js";
 import { isAgent } from "../../rules/addresses.js";
-import { DAY_MS } from "../../rules/util/time.js";
+import { Greeter } from "./greeter.js";
 import { ReceivedRequests } from "./received_requests.js";
-import { storeOnce } from "../posts/store_once.js";
 import { PostReader } from "./post_reader.js";
-
-/** A device that was not opened for this long is idle, and gets no requests. So it says hello once in each such period. */
-const HELLO_EVERY_MS = 30 * DAY_MS;
+import { isBehind } from "./post_stack.js";
 
 export class RequestReceiver {
   readonly #endpoint: Endpoint;
   readonly #from: ReadonlySet<AgentAddress> | undefined;
   readonly #receivedRequests: ReceivedRequests;
   readonly #reader: PostReader;
-  /** `current` while it watches and has missed nothing. */
-  #phase: "unwatched" | "behind" | "current" = "unwatched";
+  #state: CatchUpState;
+  /** Present while `watch` runs. */
+  #greeter: Greeter | undefined;
+  /** The latest scan of the store, while it runs. */
+  #scan: Promise<void> | undefined;
 
   constructor(endpoint: Endpoint, from: ReadonlySet<AgentAddress> | undefined) {
     this.#endpoint = endpoint;
     this.#from = from;
     this.#receivedRequests = endpoint.part(ReceivedRequests);
+    this.#state = new CatchUpState(endpoint.limits);
     this.#reader = new PostReader(endpoint, {
       cursors: "approvals/taken/requests/",
       readsNewHistories: true,
@@ -42,29 +41,56 @@ export class RequestReceiver {
     return isAgent(address) && (this.#from?.has(address) ?? true);
   }
 
-  /** Stores the requests and outcomes that arrived while `watch` was not running. It needs no network. */
+  /** Resolves when the requests and outcomes that the endpoint has now are stored. It needs no network. */
   async catchUp(): Promise<void> {
-    if (this.#phase === "current") return;
-    if (this.#phase === "behind") this.#phase = "current";
-    this.#receivedRequests.postAll().catch(this.#endpoint.log.onFailure("posting a decision"));
-    await this.#reader.catchUp();
+    await (this.#greeter === undefined ? this.#scanStore() : this.#scan);
+    await this.#receivedRequests.untaken.drained((asker) => this.includes(asker));
+  }
+
+  /**
+   * Whether the stored requests may be incomplete, and when to ask again. Call it before you read them. Without `from`, it looks
+   * only at the conversations of the askers in `listed`.
+   */
+  async progress(listed: Iterable<AgentAddress>): Promise<{ isCatchingUp: boolean; pollMs: number }> {
+    const [endpoint, state] = [this.#endpoint, this.#state];
+    const { connection } = endpoint.state;
+    let isExpecting = this.#greeter?.isWaiting ?? false;
+    // A Durable Object would have to load each conversation.
+    if (state.isUnsettled(connection) && endpoint.conversationCache === undefined)
+      for (const asker of this.#from ?? new Set(listed)) isExpecting ||= await isBehind(endpoint, asker);
+    const backlogs = new Map<string, string[]>();
+    for (const { address, author, postId } of endpoint.state.posts) {
+      if (address !== author || !this.includes(author)) continue;
+      const backlog = backlogs.get(author) ?? [];
+      backlogs.set(author, backlog);
+      backlog.push(postId);
+    }
+    const untaken = this.#receivedRequests.untaken.size((asker) => this.includes(asker)) + (this.#scan ? 1 : 0);
+    const now = endpoint.clock.monotonic();
+    const isCatchingUp = state.update({ connection, untaken, isExpecting, backlogs }, now);
+    return { isCatchingUp, pollMs: state.pollMs(now) };
   }
 
   /** Stores each new request and outcome until `signal` aborts. `refresh` is called when a status may have changed without a write. */
   async watch(refresh: () => void, signal: AbortSignal): Promise<void> {
     const endpoint = this.#endpoint;
-    this.#phase = "behind";
-    signal.addEventListener("abort", () => (this.#phase = "unwatched"));
-    this.#reader.acknowledge(signal).catch(endpoint.log.onFailure("acknowledging posts"));
+    const scan = () => this.#scanStore().catch(endpoint.log.onFailure("reading missed requests"));
+    const greeter = (this.#greeter = new Greeter(endpoint, this.#from ?? [], signal));
+    this.#state = new CatchUpState(endpoint.limits);
+    signal.addEventListener("abort", () => (this.#greeter = undefined));
+    // The inbox has the oldest post first, so it would store a request before its outcome.
+    scan()
+      .then(() => this.#reader.acknowledge(signal))
+      .catch(endpoint.log.onFailure("acknowledging posts"));
     for await (const event of endpoint.events({ signal })) {
       if (event.kind === "post" && this.includes(event.address)) {
         void this.#reader.tryTake(event, event.stage === "certified");
         if (event.author === endpoint.address) refresh();
       }
       const isOnline = event.kind === "connection" && event.state === "online";
-      if (isOnline) this.#sayHello();
+      if (isOnline) greeter.greet();
       // With the network, what has failed may succeed.
-      if ((isOnline || event.kind === "missed") && !signal.aborted) this.#phase = "behind";
+      if (isOnline || event.kind === "missed") void scan();
       if (event.kind === "connection" || event.kind === "missed") refresh();
       // An invitation that cannot be accepted now keeps waiting, and `Endpoint.invitations` lists it.
       if (event.kind === "invitation" && event.isWaiting && this.#from && this.includes(event.address))
@@ -74,16 +100,12 @@ export class RequestReceiver {
     }
   }
 
-  /** An agent that is not registered has asked nothing yet, and finds this device when it does. */
-  #sayHello(): void {
-    const endpoint = this.#endpoint;
-    if (endpoint.user === undefined) return;
-    const now = endpoint.now();
-    const key = `approvals hello ${Math.floor(now / HELLO_EVERY_MS)}`;
-    for (const asker of this.#from ?? []) {
-      storeOnce(endpoint, asker, key, helloContent(now)).catch((error: unknown) =>
-        endpoint.log.debug("hello not sent", { conversation: asker, ...errorFields(error) }),
-      );
-    }
+  /** Takes the posts that arrived while `watch` was not running. */
+  #scanStore(): Promise<void> {
+    this.#receivedRequests.postAll().catch(this.#endpoint.log.onFailure("posting a decision"));
+    const scan = this.#reader.catchUp().finally(() => {
+      if (this.#scan === scan) this.#scan = undefined;
+    });
+    return (this.#scan = scan);
   }
 }

@@ -4,15 +4,21 @@ import type { ApprovalsState } from "../approvals/list.js";
 import { useEndpoint } from "./provider.js";
 import { useLive } from "./use_live.js";
 
-const LOADING: ApprovalsState = { isLoading: true, requests: [], hasOlder: false, loadOlder: async () => undefined };
+const LOADING: ApprovalsState = {
+  isLoading: true,
+  isCatchingUp: true,
+  requests: [],
+  hasOlder: false,
+  loadOlder: async () => undefined,
+};
 
 /**
  * Returns the requests for approval that this device has got, the newest first. It is loading until the endpoint is open and its store
- * has been read. The options may be a new object at each render.
+ * has been read. Say "no requests" only once `isCatchingUp` is `false`. The options may be a new object at each render.
  *
  * @example
  * ```ts
- * const { isLoading, requests } = useApprovals({ from: ["agent:shop"] });
+ * const { isCatchingUp, requests } = useApprovals({ from: ["agent:shop"] });
  * ```
  */
 export function useApprovals(options: ApprovalsOptions = {}): ApprovalsState {

@@ -63,7 +63,7 @@ export class LiveValue<T> implements Live<T> {
     this.#log = log;
     this.#value = initial;
     this.#watch = watch;
-    this.#reads = new CoalescingTask(async () => this.#take(await read()));
+    this.#reads = new CoalescingTask(async () => this.set(await read()));
   }
 
   get isWatched(): boolean {
@@ -97,7 +97,8 @@ export class LiveValue<T> implements Live<T> {
     this.load().catch(this.#log.onFailure("refreshing a list"));
   }
 
-  #take(next: T): T {
+  /** Publishes a snapshot without a read. */
+  set(next: T): T {
     const previous = this.#value;
     this.#value = keepUnchanged(previous, next);
     if (this.#value !== previous) {

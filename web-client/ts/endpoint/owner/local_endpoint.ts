@@ -25,7 +25,7 @@ import { askForUserId, listAgents } from "./directory.js";
 import { EventHub } from "./event_hub.js";
 import { withStoreNamed } from "./name_taken.js";
 import { listValues, type RawValue, readValue, writeValue } from "./value_rows.js";
-import { reportOpened } from "./opened_reports.js";
+import { OpenedReports } from "./opened_reports.js";
 import { PushReconciler } from "./push/reconciler.js";
 import type { Target } from "./push/recipient.js";
 import { untilSettled } from "./settled.js";
@@ -70,6 +70,8 @@ interface Context {
   readonly connection: Connection;
   readonly transport: CoreTransport;
   readonly push: PushReconciler;
+  /** Absent unless the agent is a device. */
+  readonly openedReports: OpenedReports | undefined;
   readonly host: Host;
   readonly store: string;
   /** Aborts when the agent turns out to be a retired device. */
@@ -104,6 +106,7 @@ const OPERATIONS = {
   ),
   agents: operation([String], ({ connection, signal }, after) => listAgents(connection, after, signal)),
   userId: operation([String], ({ connection, signal }, agent) => askForUserId(connection, agent, signal)),
+  reportedOpen: operation([], ({ openedReports }) => openedReports?.latest() ?? []),
   createUpload: operation([String, Number], ({ connection, signal }, digest, length) =>
     createUpload(connection, digest, length, signal),
   ),
@@ -215,16 +218,16 @@ export async function openLocalEndpoint(
   const push = new PushReconciler(handle, transport, events, host.lazy !== undefined);
   const { retired } = transport;
   void whenAborted(retired).then(() => events.retired());
-  if (principalId !== undefined) {
-    const reporting = linkedController(retired);
-    void events.ended.promise.then(() => reporting.abort());
-    void reportOpened(transport.connection, reporting.signal);
-  }
+  const reporting = linkedController(retired);
+  void events.ended.promise.then(() => reporting.abort());
+  const openedReports =
+    principalId === undefined ? undefined : new OpenedReports(transport.connection, reporting.signal);
   return new LocalEndpoint({
     core,
     handle,
     events,
     push,
+    openedReports,
     transport,
     connection: transport.connection,
     host,

@@ -10,7 +10,7 @@ const hasEnded = ({ status }: Approval) => !["open", "sending", "sent"].includes
 
 /** The open requests, and below them the history. Keep the list's order: `isReady` relies on it. */
 export function Approvals() {
-  const { isLoading, requests, hasOlder, loadOlder } = useApprovals({ from: [SHOP] });
+  const { isCatchingUp, requests, hasOlder, loadOlder } = useApprovals({ from: [SHOP] });
   const open = requests.filter((request) => !hasEnded(request));
   const ended = requests.filter(hasEnded);
 
@@ -23,7 +23,7 @@ export function Approvals() {
         </div>
         {open.length === 0 && (
           <p className="empty">
-            {isLoading ? "Loading…" : "Nothing to approve. Start a purchase, and the shop asks you."}
+            {isCatchingUp ? "Catching up…" : "Nothing to approve. Start a purchase, and the shop asks you."}
           </p>
         )}
         {open.map((request) => (
@@ -37,6 +37,8 @@ export function Approvals() {
             </Action>
           </ApprovalCard>
         ))}
+        {/* Below the cards, so that none moves when this line goes. */}
+        {open.length > 0 && isCatchingUp && <p className="empty">Catching up…</p>}
       </section>
 
       <section className="history" aria-labelledby="history" hidden={ended.length === 0}>

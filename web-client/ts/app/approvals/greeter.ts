@@ -1,0 +1,60 @@
+/** Posts `hello` to a device's askers when `needsHello` says so. An asker then looks the user up, and sends the open requests. */
+import type { Endpoint } from "../../endpoint/index.js";
+import { helloContent } from "../../rules/approvals/format.js";
+import { needsHello } from "../../rules/approvals/hello.js";
+import { errorFields } from "../../rules/log/line.js";
+import type { AgentAddress } from "../../rules/types.js";
+import { storeOnce } from "../posts/store_once.js";
+
+/** For each asker, the `openedAt` with which this device last said hello. */
+const GREETED = "approvals/greeted/";
+
+export class Greeter {
+  readonly #endpoint: Endpoint;
+  readonly #askers: readonly AgentAddress[];
+  readonly #signal: AbortSignal;
+  /** The askers for which `greet` is at work. */
+  readonly #greeting = new Set<AgentAddress>();
+  /** The id of the last hello to each asker. */
+  readonly #hellos = new Map<AgentAddress, string>();
+
+  constructor(endpoint: Endpoint, askers: Iterable<AgentAddress>, signal: AbortSignal) {
+    this.#endpoint = endpoint;
+    this.#askers = endpoint.user === undefined ? [] : [...askers];
+    this.#signal = signal;
+  }
+
+  /** Whether a hello may be due, or an asker has not certified one yet. */
+  get isWaiting(): boolean {
+    const { posts } = this.#endpoint.state;
+    return (
+      this.#greeting.size > 0 ||
+      posts.some(({ address, postId }) => this.#hellos.get(address as AgentAddress) === postId)
+    );
+  }
+
+  /** An agent that is not registered has asked nothing yet, and finds this device when it does. */
+  greet(): void {
+    for (const asker of this.#askers) {
+      if (this.#greeting.has(asker)) continue;
+      this.#greeting.add(asker);
+      void this.#greet(asker)
+        .catch((error: unknown) =>
+          this.#endpoint.log.debug("hello not sent", { conversation: asker, ...errorFields(error) }),
+        )
+        .finally(() => this.#greeting.delete(asker));
+    }
+  }
+
+  async #greet(asker: AgentAddress): Promise<void> {
+    const endpoint = this.#endpoint;
+    // The hello must follow this report. Otherwise the asker's lookup could still find this device idle.
+    const devices = await endpoint.userRegistry.reportedOpen(this.#signal);
+    const openedAt = devices.find(({ agent }) => agent === endpoint.address)?.openedAt ?? endpoint.now();
+    if (!needsHello(openedAt, await endpoint.values.get<number>(GREETED + asker), devices)) return;
+    // All tabs get the same `openedAt`, so they post one hello.
+    const { postId } = await storeOnce(endpoint, asker, `approvals hello ${openedAt}`, helloContent(endpoint.now()));
+    this.#hellos.set(asker, postId);
+    await endpoint.values.put(GREETED + asker, openedAt);
+  }
+}

@@ -1,0 +1,20 @@
+/**
+ * Decides when a device posts `hello` to an asker (decision 0068). An asker may skip a device that is not among its user's active
+ * ones, so a device that may have dropped out announces itself again. Other visits do not, because a hello wakes the asker. Does no I/O.
+ */
+import type { Listed } from "../users/device_list.js";
+import { DAY_MS } from "../util/time.js";
+
+/** `ACTIVE_DEVICES_MAX` and `ACTIVE_MS` of the Registry. */
+const ACTIVE = { devices: 5, ms: 30 * DAY_MS };
+
+/**
+ * `openedAt` is this opening of the device, and `greetedAt` the one at which it last said hello. `devices` are those of its user. All
+ * times are the Registry's.
+ */
+export function needsHello(openedAt: number, greetedAt: number | undefined, devices: readonly Listed[]): boolean {
+  if (greetedAt === undefined || Math.abs(openedAt - greetedAt) >= ACTIVE.ms) return true;
+  // A device that is retired now may have taken a slot before.
+  const since = devices.filter((other) => greetedAt < (other.openedAt ?? 0) && (other.openedAt ?? 0) < openedAt);
+  return since.length >= ACTIVE.devices;
+}
