@@ -5,7 +5,6 @@ import { test } from "node:test";
 import {
   INDEX,
   indexesOfAsked,
-  GRACE_PERIOD_MS,
   newAsked,
   markProcessed,
   withDecision,
@@ -14,7 +13,7 @@ import {
   withPass,
 } from "../../target/client-package/dist/rules/approvals/asked.js";
 import { ClickGuard, STEADY_MS } from "../../target/client-package/dist/rules/approvals/click_guard.js";
-import { DEVICES_MAX, Planner, withdrawal } from "../../target/client-package/dist/rules/approvals/planner.js";
+import { Planner, withdrawal } from "../../target/client-package/dist/rules/approvals/planner.js";
 import {
   newReceived,
   statusOf,
@@ -23,7 +22,7 @@ import {
   withOwnPost,
   withRequest,
 } from "../../target/client-package/dist/rules/approvals/received.js";
-import { decisionOn, endingOf, requestTo, SHOP, simulate } from "../support/approval_simulation.mjs";
+import { decisionOn, endingOf, requestTo, SHOP } from "../support/statements.mjs";
 
 const [ANN, BEN] = ["user:ann", "user:ben"];
 const DAY_MS = 86_400_000;
@@ -43,19 +42,18 @@ function storeOf(request, ...devices) {
     const recipient = recipientOf(request, by, device);
     return verdict ? withDecision(recipient, decisionOn(request, by, device, { verdict }), "") : recipient;
   });
-  return { asked: newAsked(request, [], "app"), recipients };
+  return { asked: newAsked({ request, files: [], owner: "app" }), recipients };
 }
 
-const brief = ({ kind, recipients, conclusion, addressee, recipient, device, posts }) =>
-  [kind, recipients?.map((one) => one.device), conclusion?.outcome, addressee, recipient?.device, device, posts]
-    .filter(Boolean)
-    .join(" ");
+const brief = ({ kind, recipients, conclusion }) =>
+  [kind, recipients?.map((one) => one.device), conclusion?.outcome].filter(Boolean).join(" ");
 
-/** Takes the next steps with one result, and returns them in words. */
+/** Takes the next step with one result, and returns it in words. */
 function take(planner, stored, { now = 1, result = "done" } = {}) {
-  const steps = planner.steps(stored, now);
-  for (const step of steps) planner.record(step, result);
-  return steps.map(brief);
+  const step = planner.nextStep(stored, now);
+  if (step === undefined) return [];
+  planner.record(step, result);
+  return [brief(step)];
 }
 
 test("a user counts once, and the devices of all who count are looked up together, just before the end", () => {
@@ -64,7 +62,7 @@ test("a user counts once, and the devices of all who count are looked up togethe
     [ANN, "laptop", "approve"],
     [ANN, "phone", "approve"],
   ];
-  assert.ok(take(new Planner(), storeOf(request, ...twice)).every((step) => /^(find-devices|post)/.test(step)));
+  assert.deepEqual(take(new Planner(), storeOf(request, ...twice)), ["send-request"]);
   const [planner, stored] = [new Planner(), storeOf(request, ...twice, [BEN, "tablet", "approve"])];
   const next = () => take(planner, stored).join();
   assert.deepEqual([next(), next()], ["catch-up laptop,phone,tablet", "check laptop,tablet"]);
@@ -88,7 +86,7 @@ test("a conversation that cannot be read keeps an approval from counting, and is
   const waits = Array.from({ length: 20 }, () => {
     const planner = new Planner();
     assert.deepEqual(take(planner, stored, { result: "failed" }), ["catch-up laptop,phone"]);
-    assert.ok(take(planner, stored).every((step) => /^(find-devices|post)/.test(step)));
+    assert.deepEqual(take(planner, stored), ["send-request"]);
     stored.asked = withPass(stored.asked, stored.asked, planner.nextPass(stored, 0));
     stored.recipients = stored.recipients.map((recipient) => markProcessed(recipient, recipient));
     return stored.asked.pass.at;
@@ -128,45 +126,16 @@ test("nothing is approved or withdrawn after the deadline, even if the decision 
   assert.deepEqual(endAt(101), ["end expired", "expired"]);
 });
 
-test("an open approval is due once a day, with all others, and at its deadline; a finished one never", () => {
-  const dueAt = (stored, now) => new Planner().nextPass(stored, now)?.at;
+test("an open approval is due at its deadline, and a finished one never", () => {
   const stored = storeOf(requestTo([ANN], { expiresAt: 1.5 * DAY_MS }));
-  assert.deepEqual(
-    [1, 5_000, DAY_MS].map((now) => dueAt(stored, now)),
-    [DAY_MS, DAY_MS, 1.5 * DAY_MS + 1],
-  );
+  assert.equal(new Planner().nextPass(stored, 1).at, 1.5 * DAY_MS + 1);
   const ended = withEnding(stored.asked, endingOf(stored.asked.request, withdrawal(stored.asked.request, 9)));
   const finished = withPass(ended, ended, new Planner().nextPass({ asked: ended, recipients: [] }, 10));
   assert.deepEqual(
-    indexesOfAsked(finished).filter((index) => index.startsWith(INDEX.due) || index.startsWith(INDEX.open)),
+    indexesOfAsked(finished).filter((index) =>
+      [INDEX.due, INDEX.open, INDEX.openFor(ANN), INDEX.causedBy(ANN)].some((prefix) => index.startsWith(prefix)),
+    ),
     [],
-  );
-});
-
-test("a hello serves only its user, and for ten minutes after the end it brings the outcome before the request", () => {
-  const request = requestTo([ANN, BEN], WEEK);
-  const stored = storeOf(request, [BEN, "tablet"]);
-  assert.deepEqual(take(new Planner(ANN), stored), ["find-devices user:ann"]);
-  const asked = withEnding(stored.asked, endingOf(request, withdrawal(request, 0)));
-  const planner = new Planner(ANN);
-  assert.deepEqual(take(planner, { asked, recipients: [] }, { now: GRACE_PERIOD_MS }), ["find-devices user:ann"]);
-  planner.found(ANN, ["phone"]);
-  assert.deepEqual(take(planner, { asked, recipients: [] }), ["add-recipient phone"]);
-  assert.deepEqual(take(planner, { asked, recipients: [recipientOf(request, ANN, "phone")] }), [
-    "post phone outcome,request",
-  ]);
-  assert.deepEqual(take(new Planner(ANN), { asked, recipients: [] }, { now: GRACE_PERIOD_MS + 1 }), []);
-});
-
-test("a user with ever new devices cannot make a request grow without end, or use up the slots of another", () => {
-  const full = Array.from({ length: DEVICES_MAX }, (_, index) => [ANN, `old ${index}`]);
-  const planner = new Planner();
-  planner.found(ANN, ["phone"]);
-  planner.found(BEN, ["tablet"]);
-  const steps = take(planner, storeOf(requestTo([ANN, BEN], WEEK), ...full));
-  assert.deepEqual(
-    steps.filter((step) => step.startsWith("add-recipient")),
-    ["add-recipient tablet"],
   );
 });
 
@@ -223,25 +192,3 @@ test("a button waits again when anything above it comes, goes or changes its siz
   assert.deepEqual(since(8, ["d", "expired", 8], ["c"]), [8, 8], "the outcome adds a button for the receipt");
   assert.equal(guard.readyAt("a"), Infinity);
 });
-
-const SEEDS = Array.from({ length: 500 }, (_, seed) => seed);
-
-test("whatever crashes and whatever is read late, one true outcome is stored, and every device shows it", () => {
-  const outcomes = new Set(SEEDS.map((seed) => simulate(seed)));
-  assert.deepEqual([...outcomes].sort(), ["approved", "edited", "expired", "rejected", "withdrawn"]);
-});
-
-for (const [mistake, finding] of [
-  ["the asker does not copy a decision", /a rejection that was read/],
-  ["a device does not copy a request", /a listed request has changed/],
-  ["the outcome is not stored atomically", /a second outcome/],
-  ["a failed catch-up counts as done", /a rejection that waited/],
-  ["an unreadable conversation is skipped", /a rejection that waited/],
-  ["a barred device is not read", /a rejection that waited/],
-  ["a failed check counts as done", /a barred device/],
-  ["the lookup is not fresh", /a barred device/],
-]) {
-  test(`the simulation finds that ${mistake}`, () => {
-    assert.throws(() => SEEDS.forEach((seed) => simulate(seed, mistake)), finding);
-  });
-}

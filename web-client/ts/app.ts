@@ -27,6 +27,8 @@ export {
 } from "./app/approvals/request.js";
 export type { ApprovalDecision, ApprovalResult, ApprovalTerms, AskedApproval } from "./app/approvals/result.js";
 export type { ApprovalOptions } from "./app/approvals/terms.js";
+export type { AddresseeState } from "./rules/approvals/addressee.js";
+export type { WaitReason } from "./rules/delivery/wait.js";
 export type { ApprovalStatus } from "./rules/approvals/received.js";
 export type { ApprovalOutcome, Verdict } from "./rules/content/statement.js";
 export { type JsonDifference, jsonDifferences } from "./rules/content/exact_json.js";

@@ -29,6 +29,12 @@ export abstract class EndpointBase {
   readonly user: UserAddress | undefined;
   /** Small values that are stored with the agent, and that all its tabs share. */
   readonly values: Values;
+  /**
+   * The same values, but their quota refuses no write. It is for the writes that finish work which the quota has admitted.
+   *
+   * @internal
+   */
+  readonly exemptValues: Values;
 
   readonly #client: EndpointClient;
   readonly #snapshots = new Snapshots();
@@ -39,6 +45,7 @@ export abstract class EndpointBase {
     this.address = `agent:${name}`;
     this.user = user;
     this.values = valuesOf(client);
+    this.exemptValues = valuesOf(client, true);
     this.#client = client;
   }
 

@@ -12,7 +12,7 @@ const ATTEMPTS_MAX = 1_000;
  * when it resolves. Values move with the agent, and `Endpoint.reset` deletes them.
  *
  * A key has 1 to 1,024 characters, and a value at most 131,072 as JSON. All values together may have 256 MiB, and 4 GiB in an
- * `AgentObject`. This package uses the keys that begin with `threads/`, `users/`, `notifications/` and `approvals/`.
+ * `AgentObject`. This package uses the keys that begin with `threads/`, `users/`, `notifications/`, `delivery/` and `approvals/`.
  *
  * Every method throws {@link ConclaveError} if the store fails, for an invalid key or value and if the endpoint is closed.
  */
@@ -77,10 +77,10 @@ function writesBetween(before: Entries, after: Entries): RawValue[] {
 }
 
 /** @internal */
-export function valuesOf(client: EndpointClient): Values {
+export function valuesOf(client: EndpointClient, isExempt = false): Values {
   const read = async (key: string) => client.call("readValue", [keyOf(key)]);
   const write = async (key: string, json: string, expected: string, others: RawValue[] = []) =>
-    client.call("writeValue", [keyOf(key), json, expected, JSON.stringify(others)]);
+    client.call("writeValue", [keyOf(key), json, expected, JSON.stringify(others), isExempt]);
   async function* scanFrom<T>(prefix: string, after: string, limit: number): AsyncGenerator<[string, T], undefined> {
     for (; ; limit = Math.min(4 * limit, PAGE_ROWS_MAX)) {
       const page = await client.call("listValues", [prefix === "" ? "" : keyOf(prefix), after, limit]);

@@ -6,14 +6,14 @@
  *
  * - The app calls a function of `request.ts`.
  * - A device posts its decision.
- * - A new device posts `hello`, to ask for its user's open requests.
- * - A stored time is due: a retry, the deadline, or the daily lookup of new devices.
+ * - A stored time is due: a retry, or the deadline.
  * - The endpoint reconnects after a failed pass, or the app unblocks or accepts an agent.
+ *
+ * It also tells the outbox of each `hello`, by which a device asks for its user's open requests.
  */
 import { closingOf, type Endpoint } from "../../endpoint/index.js";
 import { type Asked, INDEX, withDecision } from "../../rules/approvals/asked.js";
 import { decisionProblem } from "../../rules/approvals/outcome.js";
-import { sortable } from "../../rules/approvals/times.js";
 import { parseStatement } from "../../rules/content/statement.js";
 import type { Address, AgentAddress, Post } from "../../rules/types.js";
 import { abortable, linkedController } from "../../rules/util/abort.js";
@@ -21,18 +21,13 @@ import { Deferred } from "../../rules/util/deferred.js";
 import { KeyedQueue } from "../../rules/util/keyed_queue.js";
 import { CoalescingTask } from "../../rules/util/coalescing_task.js";
 import { checkAuthored } from "../receipt/statements.js";
-import { deviceOf, userOf } from "../users/devices.js";
+import { Outbox } from "../delivery/outbox.js";
+import { DueTimer } from "../tables/due_timer.js";
 import { catchUp } from "./catching_up.js";
 import { SentRequests } from "./sent_requests.js";
-import { type Trigger, isPostedTo, Reconciler, type PassResult, type DecisionSource } from "./reconciler.js";
+import { Reconciler, type PassResult, type DecisionSource } from "./reconciler.js";
 import { idsOfPost, PostReader, type ReadPost } from "./post_reader.js";
-import { timeIn } from "./table.js";
-
-/** How many due approvals are worked on at once. */
-const DUE_AT_ONCE = 8;
-
-/** The timer's delay for overdue work. A pass is usually running for it already, and a failing store must not cause a busy loop. */
-const OVERDUE_WAIT_MS = 2_000;
+import { isPostedToAny, statementSource } from "./sending.js";
 
 /** The results of `decisionProblem`, for the log. */
 const PROBLEM_TEXTS = {
@@ -44,7 +39,7 @@ const PROBLEM_TEXTS = {
 };
 
 export class Asker {
-  /** Receives the errors of background passes, and what blocks a post or an approval. The failed work is retried automatically. */
+  /** Receives the errors of background passes, and what blocks an approval. The failed work is retried automatically. */
   onFailure: ((error: unknown) => void) | undefined;
 
   readonly #endpoint: Endpoint;
@@ -60,14 +55,9 @@ export class Asker {
   /** The keys whose last pass has failed. */
   readonly #failed = new Set<string>();
   readonly #retries = new CoalescingTask(async () => {
-    await Promise.all(
-      [...this.#failed].map((key) => this.#reconcileInBackground(key, { since: this.#endpoint.clock.now() })),
-    );
+    await Promise.all([...this.#failed].map((key) => this.#reconcileInBackground(key)));
   });
-  readonly #dueWork = new CoalescingTask(() => this.#reconcileDue());
-  readonly #timerUpdate = new CoalescingTask(() => this.#setTimer());
-  readonly #logScheduleFailure = (error: unknown): void => this.#endpoint.log.failed("scheduling approvals", error);
-  #timer: { readonly dueAt: number; cancel(): void } | undefined;
+  readonly #timer: DueTimer;
 
   /** Use `endpoint.part(Asker)`. */
   constructor(endpoint: Endpoint) {
@@ -83,12 +73,13 @@ export class Asker {
     this.#decisions = {
       catchUp: (devices, signal) => catchUp(endpoint, this.#reader, devices, signal),
       stored: (devices) => this.#decisionWrites.drained(devices),
-      include: (device) => this.#reader.include(device),
     };
     this.#readMissed();
-    this.#sentRequests.watch(() => void this.#timerUpdate.run().catch(this.#logScheduleFailure));
+    endpoint.part(Outbox).statements = statementSource(endpoint, (device) => this.#reader.include(device));
+    this.#timer = new DueTimer(endpoint, [INDEX.due], (key) => this.#reconcileInBackground(key));
+    this.#sentRequests.watch(() => this.#timer.update());
     this.#reader.acknowledge(this.#closed.signal).catch(endpoint.log.onFailure("acknowledging posts"));
-    this.#dueWork.run().catch(this.#logScheduleFailure);
+    void this.#timer.run();
     void this.#watch();
   }
 
@@ -102,9 +93,9 @@ export class Asker {
    *
    * @throws if the store fails, or the endpoint closes.
    */
-  reconcile(key: string, trigger: Trigger = { since: this.#endpoint.clock.now() }): Promise<PassResult> {
+  reconcile(key: string): Promise<PassResult> {
     return this.#passes.run(key, async () => {
-      const result = await new Reconciler(this.#endpoint, this.#decisions, trigger).run(key, this.#closed.signal);
+      const result = await new Reconciler(this.#endpoint, this.#decisions).run(key, this.#closed.signal);
       if (result.obstacle !== undefined) this.onFailure?.(result.obstacle);
       if (result.hasFailed) this.#failed.add(key);
       else this.#failed.delete(key);
@@ -112,7 +103,20 @@ export class Asker {
     });
   }
 
-  /** Resolves when an approval has ended, and its outcome is stored for every device that can get it. */
+  /**
+   * Like `reconcile`, but also waits until the devices that can take the request or its outcome have it.
+   *
+   * @throws also a failure that no retry will mend, if it has kept an open request from every device.
+   */
+  async reconcileAndPost(key: string): Promise<Asked> {
+    const { asked, attempts } = await this.reconcile(key);
+    const errors = await Promise.all(attempts.map(({ result }) => result));
+    const error = errors.find((error) => error !== undefined);
+    if (error === undefined || asked.ending !== undefined || (await isPostedToAny(this.#endpoint, asked))) return asked;
+    throw error;
+  }
+
+  /** Resolves when an approval has ended, and its outcome is stored for every device that can take it. */
   async ended(key: string, signal: AbortSignal | undefined): Promise<Asked> {
     const waiting = linkedController(signal, this.#closed.signal);
     let changed = new Deferred();
@@ -122,7 +126,7 @@ export class Asker {
         await abortable(changed.promise, waiting.signal);
         changed = new Deferred();
       }
-      return (await abortable(this.reconcile(key), waiting.signal)).asked;
+      return await abortable(this.reconcileAndPost(key), waiting.signal);
     } finally {
       stopWatching();
       waiting.abort();
@@ -139,10 +143,10 @@ export class Asker {
         );
       const isBack = event.kind === "missed" || (event.kind === "connection" && event.state === "online");
       if (isBack) this.#readMissed();
-      if (isBack || event.kind === "contacts") this.#retries.run().catch(this.#logScheduleFailure);
+      if (isBack || event.kind === "contacts") void this.#retries.run();
     }
     this.#closed.abort(await closingOf(this.#endpoint));
-    this.#timer?.cancel();
+    this.#timer.stop();
   }
 
   #readMissed(): void {
@@ -150,15 +154,11 @@ export class Asker {
   }
 
   /** A pass that no caller waits for. It never rejects. */
-  async #reconcileInBackground(key: string, trigger: Trigger): Promise<void> {
-    const failure = await this.reconcile(key, trigger).then(
-      ({ permanentError }) => permanentError,
-      (thrown: unknown) => {
-        this.#endpoint.log.failed("reconciling an approval", thrown, { key });
-        return thrown;
-      },
-    );
-    if (failure !== undefined && !this.#closed.signal.aborted) this.onFailure?.(failure);
+  async #reconcileInBackground(key: string): Promise<void> {
+    await this.reconcile(key).catch((thrown: unknown) => {
+      this.#endpoint.log.failed("reconciling an approval", thrown, { key });
+      if (!this.#closed.signal.aborted) this.onFailure?.(thrown);
+    });
   }
 
   /**
@@ -189,55 +189,13 @@ export class Asker {
       );
       this.#endpoint.log.debug("decision received", ids);
       // The stored recipient makes a pass due, so nothing is lost if this one fails.
-      if (state.kind === "new") void this.#reconcileInBackground(recipient.key, { since: this.#endpoint.clock.now() });
+      if (state.kind === "new") void this.#reconcileInBackground(recipient.key);
     });
   }
 
-  /** Reconciles the approvals of the device's user that this device lacks. It gets them only if the Registry lists it for that user. */
   #handleHello(device: AgentAddress): Promise<void> {
     return this.#hellos.join(device, async () => {
-      const since = this.#endpoint.clock.now();
-      if (await this.#sentRequests.isEmpty()) return;
-      const [endpoint, { signal }] = [this.#endpoint, this.#closed];
-      const helloFrom = await userOf(endpoint, device, { signal });
-      if (helloFrom === undefined) return;
-      // If the lookup fails, the passes store their next attempt.
-      const stored = await deviceOf(endpoint, device, { maxAgeMs: Infinity, signal }).catch(
-        endpoint.log.onFailure("looking up devices", { user: helloFrom }),
-      );
-      if (stored && stored.state === "retired") return;
-      // One at a time, so that a click on the first request does not wait for the commits of all the others.
-      for await (const { target } of this.#sentRequests.scan(INDEX.to(helloFrom), sortable(endpoint.now()))) {
-        // A pass reads the conversations of all the user's devices, so a repeated hello must not cause one.
-        if (await isPostedTo(endpoint, device, await this.#sentRequests.get(target))) continue;
-        await this.#reconcileInBackground(target, { since, helloFrom });
-      }
+      if (!(await this.#sentRequests.isEmpty())) await this.#endpoint.part(Outbox).welcome(device);
     });
-  }
-
-  async #reconcileDue(): Promise<void> {
-    const [trigger, now] = [{ since: this.#endpoint.clock.now() }, this.#endpoint.now()];
-    const due = this.#sentRequests.scan(INDEX.due);
-    const work = async (): Promise<void> => {
-      for await (const entry of due) {
-        if (timeIn(entry) > now) return;
-        await this.#reconcileInBackground(entry.target, trigger);
-      }
-    };
-    await Promise.all(Array.from({ length: DUE_AT_ONCE }, () => work().catch(this.#logScheduleFailure)));
-    await this.#timerUpdate.run();
-  }
-
-  /** Sets the timer to the earliest due time. It is never moved later, so constant changes cannot postpone overdue work. */
-  async #setTimer(): Promise<void> {
-    const [first, now] = [await this.#sentRequests.firstTime(INDEX.due), this.#endpoint.now()];
-    const dueAt = first < now ? now + OVERDUE_WAIT_MS : first;
-    if (dueAt >= (this.#timer?.dueAt ?? Infinity) || this.#closed.signal.aborted) return;
-    this.#timer?.cancel();
-    const work = (): void => {
-      this.#timer = undefined;
-      this.#dueWork.run().catch(this.#logScheduleFailure);
-    };
-    this.#timer = { dueAt, cancel: this.#endpoint.clock.startTimer(work, dueAt - now) };
   }
 }

@@ -7,7 +7,7 @@
 import { closingOf, type Endpoint } from "../../endpoint/index.js";
 import { ClickGuard } from "../../rules/approvals/click_guard.js";
 import { type Listed, RECEIVED_INDEX, statusOf } from "../../rules/approvals/received.js";
-import { END_OF_TIME } from "../../rules/approvals/times.js";
+import { END_OF_TIME } from "../../rules/util/time.js";
 import { ConclaveError } from "../../rules/errors.js";
 import type { AgentAddress } from "../../rules/types.js";
 import { abortable, linkedController } from "../../rules/util/abort.js";
@@ -18,7 +18,7 @@ import { type Approval, functionsOf, type Shown, shownOf } from "./approval.js";
 import { ReceivedRequests, nameOf } from "./received_requests.js";
 import { RequestReceiver } from "./request_receiver.js";
 import { receiptOf } from "./result.js";
-import { scan, timeIn } from "./table.js";
+import { scan, timeIn } from "../tables/table.js";
 
 /** How many ended requests the list has at first, and adds at each `loadOlder`. */
 const PAGE = 50;

@@ -51,7 +51,7 @@ export class PostReader {
   /** Creates the cursor of a conversation, so that `catchUp` scans its history from now on. */
   async include(agent: AgentAddress): Promise<void> {
     if (this.#endpoint.conversationCache === undefined)
-      await this.#endpoint.values.putIfAbsent(this.#consumer.cursors + agent, 0);
+      await this.#endpoint.exemptValues.putIfAbsent(this.#consumer.cursors + agent, 0);
   }
 
   /** Passes a post to the consumer if the consumer wants it. Resolves with whether it did. */
@@ -146,7 +146,9 @@ export class PostReader {
     for await (const post of this.#endpoint.history(address, { after: from }))
       if (taking.push(this.#takeStatement({ ...post, address }, true)) === HISTORY_AT_ONCE) await finish();
     await finish();
-    await this.#endpoint.values.update<number>(this.#consumer.cursors + address, (other = 0) => Math.max(other, read));
+    await this.#endpoint.exemptValues.update<number>(this.#consumer.cursors + address, (other = 0) =>
+      Math.max(other, read),
+    );
     return isDone;
   }
 

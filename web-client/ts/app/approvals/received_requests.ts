@@ -21,7 +21,8 @@ import {
   withOwnPost,
   withRequest,
 } from "../../rules/approvals/received.js";
-import { deadlineOf, END_OF_TIME } from "../../rules/approvals/times.js";
+import { deadlineOf } from "../../rules/approvals/times.js";
+import { END_OF_TIME } from "../../rules/util/time.js";
 import { isEqual } from "../../rules/content/schema.js";
 import {
   type DecisionPayload,
@@ -39,7 +40,7 @@ import { checkAuthored, checkStatement, signStatement } from "../receipt/stateme
 import { storeOnce } from "../posts/store_once.js";
 import { idsOfPost, type ReadPost } from "./post_reader.js";
 import { PostStack } from "./post_stack.js";
-import { scan, Table, timeIn } from "./table.js";
+import { scan, Table, timeIn } from "../tables/table.js";
 
 /** How long `untilSent` waits, and how often it looks. */
 const SENDING_LIMIT = {
@@ -72,7 +73,7 @@ export class ReceivedRequests {
   constructor(endpoint: Endpoint) {
     this.#endpoint = endpoint;
     this.untaken = new PostStack(endpoint);
-    this.table = new Table<Received>(endpoint, {
+    this.table = new Table<Received>(endpoint.values, {
       prefix: "approvals/got/",
       indexesOf: indexesOfReceived,
       targetOf: nameOf,

@@ -9,18 +9,19 @@
 import type { Endpoint } from "../../endpoint/index.js";
 import { type Asked, idsOf, INDEX, type Owner } from "../../rules/approvals/asked.js";
 import { withdrawal } from "../../rules/approvals/planner.js";
-import { deadlineOf, END_OF_TIME, sortable } from "../../rules/approvals/times.js";
+import { deadlineOf } from "../../rules/approvals/times.js";
 import { OUTCOMES, type Party } from "../../rules/content/statement.js";
 import { invalidOptions } from "../../rules/errors.js";
 import { abortable } from "../../rules/util/abort.js";
 import { optionCheck } from "../../rules/util/options.js";
+import { END_OF_TIME, sortable } from "../../rules/util/time.js";
+import { scan, timeIn } from "../tables/table.js";
 import { Asker } from "./asker.js";
 import { SentRequests } from "./sent_requests.js";
 import { storeOutcome } from "./reconciler.js";
 import { type ApprovalResult, type AskedApproval, askedApprovalOf, resultOf } from "./result.js";
 import { parseKey } from "./subject.js";
-import { timeIn } from "./table.js";
-import { type ApprovalOptions, parseTime, Terms } from "./terms.js";
+import { type ApprovalOptions, parseParty, parseTime, Terms } from "./terms.js";
 
 /** How long a new request waits for an endpoint that is connecting, to learn the deployment's time. */
 const CONNECTING_MS_MAX = 5_000;
@@ -41,15 +42,22 @@ export interface ListApprovalsOptions {
   /** Only those that were asked before this time. */
   readonly until?: number | Date | undefined;
   readonly status?: AskedApproval["status"] | undefined;
+  /** Only those that have this addressee. */
+  readonly to?: Party | undefined;
 }
 
 const checkWithdraw = /* @__PURE__ */ optionCheck<WithdrawOptions>({ note: true });
-const checkList = /* @__PURE__ */ optionCheck<ListApprovalsOptions>({ since: true, until: true, status: true });
+const checkList = /* @__PURE__ */ optionCheck<ListApprovalsOptions>({
+  since: true,
+  until: true,
+  status: true,
+  to: true,
+});
 
 /**
  * Asks one or several users, on all their devices, or programs for approval. Resolves when the request has ended.
  *
- * After a restart, call it again with the same key: it resumes, or resolves with the stored result. Only `expiresAt` may differ then.
+ * After a restart, call it again with the same key: it resumes, or resolves with the stored result. Only `expiresAt` and `causedBy` may differ then.
  * Files are compared by name, type and bytes, so do not write the current time into a file that you generate.
  *
  * - You cannot ask your own user, or a single device of a user. A user who has never opened the app gets the request on the first
@@ -68,7 +76,7 @@ const checkList = /* @__PURE__ */ optionCheck<ListApprovalsOptions>({ since: tru
  * ```
  *
  * @throws {@link client!ConclaveError ConclaveError} for an invalid argument, `idempotency-conflict` if the key was used for
- * another request, and `resource-exhausted` if an addressee has 100 open requests of this agent.
+ * another request, and `resource-exhausted` if its causer has 100 open requests of this agent, or an addressee has 1,000.
  * Also the errors of `attach` and `isRegistered`, the final ones of `send` and `listDevices` if no device was
  * reached, the failure that ends the endpoint, or the signal's reason.
  */
@@ -117,12 +125,11 @@ export async function submitAs(
     return signed;
   };
   // Before the asker resumes, which may end this approval.
-  const found = await abortable(sentRequests.findOrCreate(terms.key, terms.to, sign), signal);
+  const found = await abortable(sentRequests.findOrCreate(terms.key, terms, sign), signal);
   const asker = endpoint.part(Asker);
   await terms.requireSame(found);
   endpoint.log.debug("approval stored", { ...idsOf(found), outcome: found.ending?.outcome.statement.payload.outcome });
-  const { asked, permanentError } = await abortable(asker.reconcile(terms.key), signal);
-  if (permanentError !== undefined) throw permanentError;
+  const asked = await abortable(asker.reconcileAndPost(terms.key), signal);
   return resultOf(endpoint, asked, found.ending !== undefined);
 }
 
@@ -156,7 +163,7 @@ export async function withdrawAs(
     const conclusion = withdrawal(found.request, endpoint.now());
     await storeOutcome(endpoint, found, conclusion, (conclusion.outcome === "withdrawn" && note) || null);
   }
-  const { asked } = await endpoint.part(Asker).reconcile(key);
+  const asked = await endpoint.part(Asker).reconcileAndPost(key);
   return resultOf(endpoint, asked, found.ending !== undefined) as ApprovalResult;
 }
 
@@ -181,8 +188,8 @@ export async function findAs(
 }
 
 /**
- * Iterates over the approvals that this endpoint has asked for, oldest first. It reads only those between `since` and `until`, and
- * with the `status` `open` only open ones.
+ * Iterates over the approvals that this endpoint has asked for, oldest first. It reads only those between `since` and `until`.
+ * With the `status` `open` it reads only open ones, and otherwise with `to` only that addressee's.
  *
  * @example
  * ```ts
@@ -200,7 +207,7 @@ export async function* listApprovals(
 
 /**
  * Like {@link listApprovals}, with each approval's pagination cursor. Pass one as `after` to continue there.
- * An approval of another owner or status comes as `undefined`, so that the caller can limit how many are read.
+ * An approval of another owner, status or addressee comes as `undefined`, so that the caller can limit how many are read.
  *
  * @internal
  */
@@ -216,12 +223,15 @@ export async function* listAs(
   const { status } = options;
   if (status !== undefined && status !== "open" && !OUTCOMES.includes(status))
     throw invalidOptions(`\`status\` is one of: open, ${OUTCOMES.join(", ")}`);
+  const to = options.to === undefined ? undefined : parseParty("to", options.to);
+  const isWanted = (approval: AskedApproval | undefined) =>
+    (status === undefined || approval?.status === status) && (to === undefined || approval?.to.includes(to));
   endpoint.part(Asker);
-  const index = status === "open" ? INDEX.open : INDEX.all;
-  for await (const entry of endpoint.part(SentRequests).scan(index, after ?? sortable(since))) {
+  const index = status === "open" ? INDEX.open : to === undefined ? INDEX.all : INDEX.to(to);
+  for await (const entry of scan(endpoint, index, after ?? sortable(since))) {
     if (timeIn(entry) >= until) return;
     const approval = await findAs(endpoint, owners, entry.target);
-    yield [entry.sortKey, status === undefined || approval?.status === status ? approval : undefined];
+    yield [entry.sortKey, isWanted(approval) ? approval : undefined];
   }
 }
 

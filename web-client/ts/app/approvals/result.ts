@@ -1,5 +1,6 @@
 /** The public types that describe a sent approval request and its result, and the functions that map stored records to them. */
 import type { Endpoint } from "../../endpoint/index.js";
+import type { AddresseeState } from "../../rules/approvals/addressee.js";
 import { type Asked, decisionIn, type Ending } from "../../rules/approvals/asked.js";
 import type { Checked } from "../../rules/approvals/check.js";
 import { inputAfter } from "../../rules/approvals/outcome.js";
@@ -14,6 +15,7 @@ import type {
 } from "../../rules/content/statement.js";
 import type { AgentAddress, JsonValue } from "../../rules/types.js";
 import { makeReceipt } from "../receipt/statements.js";
+import { addresseesOf } from "./sending.js";
 import { SentRequests } from "./sent_requests.js";
 
 /** What one addressee has decided. */
@@ -76,6 +78,8 @@ export interface AskedApproval extends ApprovalTerms {
   readonly status: "open" | ApprovalOutcome;
   /** While it is open, the decisions so far, one for each device. They may still turn out not to count. Then those that counted. */
   readonly decisions: readonly ApprovalDecision[];
+  /** How far the request has come for each addressee, in the order of `to`. */
+  readonly addressees: readonly AddresseeState[];
   /** `undefined` while it is open. */
   readonly result: ApprovalResult | undefined;
 }
@@ -128,8 +132,9 @@ export function resultOf(
 
 export async function askedApprovalOf(endpoint: Endpoint, asked: Asked): Promise<AskedApproval> {
   const result = resultOf(endpoint, asked, true);
-  const recipients = result ? [] : await endpoint.part(SentRequests).recipientsOf(asked);
+  const recipients = await endpoint.part(SentRequests).recipientsOf(asked);
   const soFar = recipients.flatMap((recipient) => decisionIn(recipient) ?? []).map(decisionOf);
   const decisions = result?.decisions ?? soFar.sort((one, other) => one.at - other.at);
-  return { ...termsOf(asked.request), status: result?.outcome ?? "open", decisions, result };
+  const addressees = await addresseesOf(endpoint, { asked, recipients });
+  return { ...termsOf(asked.request), status: result?.outcome ?? "open", decisions, addressees, result };
 }

@@ -2,7 +2,7 @@
  * The repository of the approval requests that this endpoint has sent. It has two tables: one `Asked` for each request, and one
  * `Recipient` for each device that a request goes to. `rules/approvals/asked.ts` defines both records and their indexes.
  *
- * It also enforces the limits for each addressee when a request is created, and notifies listeners of changes.
+ * It also enforces the limits for each causer and addressee when a request is created, and notifies listeners of changes.
  */
 import type { Endpoint } from "../../endpoint/index.js";
 import {
@@ -11,49 +11,57 @@ import {
   INDEX,
   indexesOfAsked,
   indexesOfRecipient,
-  isOpenAt,
   type Recipient,
-  OPEN_MAX,
   type Owner,
 } from "../../rules/approvals/asked.js";
 import type { Stored } from "../../rules/approvals/planner.js";
-import { sortable } from "../../rules/approvals/times.js";
 import type { Party } from "../../rules/content/statement.js";
 import { ConclaveError } from "../../rules/errors.js";
-import type { AgentAddress, Content } from "../../rules/types.js";
+import type { AgentAddress } from "../../rules/types.js";
 import { KeyedQueue } from "../../rules/util/keyed_queue.js";
-import { type Entry, scan, Table, timeIn } from "./table.js";
+import { sortable } from "../../rules/util/time.js";
+import { Outbox } from "../delivery/outbox.js";
+import { firstTime, scan, Table } from "../tables/table.js";
 
 type Listener = (key: string | undefined) => void;
 
-/** A daily quota for the posts to one addressee. When it is used up, new requests are refused, but outcomes are still sent. */
-export interface Budget {
-  isUsedUp(addressee: Party): boolean;
-  /** Counts a post that is stored for one of the addressee's devices. */
-  chargeAddressee(addressee: Party, content: Content): void;
+const ASKED = {
+  prefix: "approvals/asked/",
+  indexesOf: indexesOfAsked,
+  targetOf: ({ request }: Asked) => request.statement.payload.key,
+};
+
+/** The parties whose limits a new request counts against. */
+export interface Parties {
+  readonly to: readonly Party[];
+  readonly causer: Party | undefined;
+}
+
+/** A limit on the open requests in an index. */
+interface OpenLimit {
+  readonly index: string;
+  readonly max: number;
+  /** Completes the sentence "… 100 open requests". */
+  readonly subject: string;
 }
 
 /** The target of each index entry is an approval's key. */
 export class SentRequests {
-  /** Only an `AgentObject` has one. */
-  budget: Budget | undefined;
-
   readonly #endpoint: Endpoint;
+  /** The quota of the values refuses only new requests, so that an open one can always end. */
+  readonly #newlyAsked: Table<Asked>;
   readonly #asked: Table<Asked>;
   readonly #recipients: Table<Recipient>;
   readonly #listeners = new Set<Listener>();
   readonly #creations = new KeyedQueue<string>();
-  /** The addressees of the requests that are not stored yet, by key. Calls that run side by side must count each other. */
-  readonly #making = new Map<string, readonly Party[]>();
+  /** The indexes of the limits of the requests that are not stored yet, by key. Calls that run side by side must count each other. */
+  readonly #making = new Map<string, readonly string[]>();
 
   constructor(endpoint: Endpoint) {
     this.#endpoint = endpoint;
-    this.#asked = new Table(endpoint, {
-      prefix: "approvals/asked/",
-      indexesOf: indexesOfAsked,
-      targetOf: ({ request }) => request.statement.payload.key,
-    });
-    this.#recipients = new Table(endpoint, {
+    this.#newlyAsked = new Table(endpoint.values, ASKED);
+    this.#asked = new Table(endpoint.exemptValues, ASKED);
+    this.#recipients = new Table(endpoint.exemptValues, {
       prefix: "approvals/lines/", // The stored name of the recipients.
       indexesOf: indexesOfRecipient,
       targetOf: ({ key }) => key,
@@ -84,37 +92,56 @@ export class SentRequests {
   /**
    * Stores what `make` returns, unless the key has an approval. Returns what is stored afterwards, which may be another request.
    *
-   * @throws `resource-exhausted`, before it calls `make`, if one of `to` has too many open requests, or has used up its budget.
+   * @throws `resource-exhausted`, before it calls `make`, if a party has too many open requests, or the payer has used up its budget.
    */
-  findOrCreate(key: string, to: readonly Party[], make: () => Promise<Asked>): Promise<Asked> {
+  findOrCreate(key: string, parties: Parties, make: () => Promise<Asked>): Promise<Asked> {
     return this.#creations.run(key, async () => {
       const found = await this.find(key);
       if (found !== undefined) return found;
-      const ahead = [...this.#making];
-      this.#making.set(key, to);
+      this.#requireBudget(parties.causer ?? this.#endpoint.address);
+      const [ahead, limits] = [[...this.#making], this.#limitsOf(parties)];
+      this.#making.set(
+        key,
+        limits.map(({ index }) => index),
+      );
       try {
-        for (const addressee of to) {
-          const unstored = ahead.flatMap(([other, others]) => (others.includes(addressee) ? other : []));
-          await this.#requireRoom(addressee, new Set(unstored));
+        for (const limit of limits) {
+          const unstored = ahead.flatMap(([other, indexes]) => (indexes.includes(limit.index) ? other : []));
+          await this.#requireRoom(limit, new Set(unstored));
         }
         const made = await make();
-        return await this.#asked.change(key, (stored = made) => stored);
+        return await this.#newlyAsked.change(key, (stored = made) => stored);
       } finally {
         this.#making.delete(key);
       }
     });
   }
 
-  /** Throws if the addressee is at a limit. Pass as `open` the keys of its requests that are being created and not stored yet. */
-  async #requireRoom(addressee: Party, open: Set<string>): Promise<void> {
-    if (this.budget?.isUsedUp(addressee)) {
-      const message = `${addressee} has used up its budget for this agent's posts: ask again on the next day of UTC`;
-      throw new ConclaveError("resource-exhausted", message, { retryable: true });
-    }
-    for await (const { sortKey, target } of this.scan(INDEX.to(addressee), sortable(this.#endpoint.now())))
-      if (isOpenAt(sortKey)) open.add(target);
-    if (open.size < OPEN_MAX) return;
-    const message = `${addressee} has ${OPEN_MAX} open requests: wait until one ends, or withdraw one`;
+  #requireBudget(payer: Party): void {
+    if (this.#endpoint.part(Outbox).budget?.allows(payer, "request") !== false) return;
+    const message = `${payer} has used up its budget for this agent's posts: ask again on the next day of UTC`;
+    throw new ConclaveError("resource-exhausted", message, { retryable: true });
+  }
+
+  #limitsOf({ to, causer }: Parties): OpenLimit[] {
+    const { limits, address } = this.#endpoint;
+    const ofAddressees = to.map((one) => ({
+      index: INDEX.openFor(one),
+      max: limits.openPerAddressee,
+      subject: `${one} has`,
+    }));
+    if (causer === undefined || causer === address) return ofAddressees;
+    return [
+      { index: INDEX.causedBy(causer), max: limits.openPerCauser, subject: `${causer} has caused` },
+      ...ofAddressees,
+    ];
+  }
+
+  /** Pass as `open` the keys of the requests that are being created and not stored yet. */
+  async #requireRoom({ index, max, subject }: OpenLimit, open: Set<string>): Promise<void> {
+    for await (const { target } of scan(this.#endpoint, index, sortable(this.#endpoint.now()))) open.add(target);
+    if (open.size < max) return;
+    const message = `${subject} ${max} open requests: wait until one ends, or withdraw one`;
     throw new ConclaveError("resource-exhausted", message, { retryable: true });
   }
 
@@ -155,19 +182,8 @@ export class SentRequests {
     return this.#recipients.change(`${recipient.id}/${recipient.device}`, (stored = recipient) => change(stored));
   }
 
-  /** `index` is one of {@link INDEX}. */
-  scan(index: string, after?: string): AsyncGenerator<Entry, undefined> {
-    return scan(this.#endpoint, index, after);
-  }
-
-  /** The earliest time in an index; `Infinity` if it is empty. */
-  async firstTime(index: string): Promise<number> {
-    const { value } = await this.scan(index).next();
-    return value === undefined ? Infinity : timeIn(value);
-  }
-
   async isEmpty(): Promise<boolean> {
-    return (await this.firstTime(INDEX.all)) === Infinity;
+    return (await firstTime(this.#endpoint, INDEX.all)) === Infinity;
   }
 }
 

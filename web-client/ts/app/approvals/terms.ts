@@ -3,7 +3,7 @@
  * them with the request that is already stored under the same idempotency key.
  */
 import type { Endpoint } from "../../endpoint/index.js";
-import { type Asked, belongsTo, newAsked, type Owner } from "../../rules/approvals/asked.js";
+import { type Asked, belongsTo, causerOf, newAsked, type Owner } from "../../rules/approvals/asked.js";
 import { approvalContent, partOf } from "../../rules/approvals/format.js";
 import { isTime } from "../../rules/content/read.js";
 import { type AnswerSchema, compile, isEqual, isObject } from "../../rules/content/schema.js";
@@ -47,6 +47,11 @@ export interface ApprovalOptions {
    * a key sets it. It is read on this machine's clock, so `Date.now() + 600_000` means ten minutes even if that clock is wrong.
    */
   readonly expiresAt?: number | Date | undefined;
+  /**
+   * Whose act has caused the request, such as the customer who wants a refund. It counts against that party's limits, so one customer
+   * cannot use up what the others need. By default a single addressee pays, and for a team this agent does. It is not signed or sent.
+   */
+  readonly causedBy?: Party | undefined;
   /** Stops waiting. A request that is already stored stays open. */
   readonly signal?: AbortSignal | undefined;
 }
@@ -59,6 +64,7 @@ const checkOptions = /* @__PURE__ */ optionCheck<ApprovalOptions>({
   need: true,
   editable: true,
   expiresAt: true,
+  causedBy: true,
   signal: true,
 });
 
@@ -67,6 +73,12 @@ export function parseTime(name: string, given: unknown): number {
   const time = tagOf(given) === "Date" ? Number(given) : given;
   if (isTime(time)) return time;
   throw invalidOptions(`\`${name}\` is a \`Date\` before the year 10000, or milliseconds since the epoch`);
+}
+
+/** @throws `invalid-address` */
+export function parseParty(name: string, given: unknown): Party {
+  if (isParty(given)) return given;
+  throw new ConclaveError("invalid-address", `\`${name}\` is \`user:ID\` or \`agent:NAME\`; an id has 1 to 256 bytes`);
 }
 
 function parseAddressees(given: unknown, self: Party): Party[] {
@@ -98,6 +110,8 @@ function parseEditable(editable: unknown, input: unknown, need: number): Approva
 export class Terms {
   readonly key: string;
   readonly to: readonly Party[];
+  readonly causer: Party | undefined;
+  readonly #causedBy: Party | undefined;
   readonly #endpoint: Endpoint;
   readonly #owner: Owner;
   readonly #need: number;
@@ -113,6 +127,8 @@ export class Terms {
     this.#owner = owner;
     this.key = parseKey(options?.key);
     this.to = parseAddressees(to, endpoint.user ?? endpoint.address);
+    this.#causedBy = options.causedBy === undefined ? undefined : parseParty("causedBy", options.causedBy);
+    this.causer = causerOf(this.to, this.#causedBy);
     const { need = 1, expiresAt = endpoint.clock.now() + OPEN_MS_DEFAULT } = options;
     if (!Number.isInteger(need) || need < 1 || need > Math.min(NEED_MAX, this.to.length))
       throw invalidOptions(
@@ -160,10 +176,10 @@ export class Terms {
       salt: toBase64url(crypto.getRandomValues(new Uint8Array(SALT_BYTES))),
     });
     requireFits(approvalContent([request.statement], files, { at, after: null }));
-    return newAsked(request, files, this.#owner);
+    return newAsked({ request, files, owner: this.#owner, causedBy: this.#causedBy });
   }
 
-  /** @throws `idempotency-conflict` if a stored request differs in anything but its deadline. */
+  /** @throws `idempotency-conflict` if a stored request differs in anything but its deadline and its cause. */
   async requireSame(asked: Asked): Promise<void> {
     // First, because the other errors would let a caller guess the terms of a request that it may not read.
     if (!belongsTo(asked, this.#owner))

@@ -164,7 +164,7 @@ export class AwakeAgent {
         endpoint,
         app,
         (work) => this.#runExclusive(work),
-        new ReplyBudget(this.#storage),
+        new ReplyBudget(this.#storage, endpoint.address),
       );
       void reportLimits(endpoint, app);
       const server = (this.#server = this.#serverFor(endpoint, app, closing.signal));
@@ -193,7 +193,7 @@ export class AwakeAgent {
       signal,
       firstRetryMs: FIRST_RETRY_MS,
       runExclusive: (work) => this.#runExclusive(work),
-      replies: new ReplyBudget(this.#storage),
+      replies: new ReplyBudget(this.#storage, endpoint.address),
       onError: app.onError,
       onEvent: ({ kind }) => {
         if (kind !== "acknowledged") return;

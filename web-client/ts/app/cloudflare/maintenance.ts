@@ -16,7 +16,7 @@ import {
   maintenanceDueAt,
   type MaintenanceFacts,
 } from "../../rules/object/maintenance.js";
-import { SentRequests } from "../approvals/sent_requests.js";
+import { firstTime } from "../tables/table.js";
 
 /** "patrol" is the stored name of the maintenance state. */
 const KEY = "conclave.patrol";
@@ -26,12 +26,12 @@ const STEPS = { sweep: 1, scrub: 20 };
 
 export class MaintenanceRunner {
   readonly #kv: ObjectStorage["kv"];
-  readonly #sentRequests: SentRequests;
+  readonly #endpoint: Endpoint;
   readonly #cache: ConversationCache;
 
   constructor({ kv }: ObjectStorage, endpoint: Endpoint, cache: ConversationCache) {
     this.#kv = kv;
-    this.#sentRequests = endpoint.part(SentRequests);
+    this.#endpoint = endpoint;
     this.#cache = cache;
   }
 
@@ -57,6 +57,6 @@ export class MaintenanceRunner {
   }
 
   async #facts(): Promise<MaintenanceFacts> {
-    return { round: await this.#cache.round(), openSince: await this.#sentRequests.firstTime(INDEX.open) };
+    return { round: await this.#cache.round(), openSince: await firstTime(this.#endpoint, INDEX.open) };
   }
 }

@@ -6,18 +6,22 @@
  */
 import type { ObjectStorage } from "../../endpoint/index.js";
 import { canonicalBytes } from "../../rules/content/canonical.js";
-import { charged, type DailyUsage, usedUpBudget } from "../../rules/object/reply_budget.js";
+import type { Kind } from "../../rules/delivery/entry.js";
+import { allowsPost, charged, type DailyUsage, usedUpBudget } from "../../rules/object/reply_budget.js";
 import type { Content } from "../../rules/types.js";
-import type { Budget } from "../approvals/sent_requests.js";
+import type { Budget } from "../delivery/device_queue.js";
 
 const ALL = "conclave.replies";
 const keyOf = (party: string): string => `${ALL}.${party}`;
 
 export class ReplyBudget implements Budget {
   readonly #kv: ObjectStorage["kv"];
+  readonly #own: string;
 
-  constructor({ kv }: ObjectStorage) {
+  /** `own` is the object's agent. */
+  constructor({ kv }: ObjectStorage, own: string) {
     this.#kv = kv;
+    this.#own = own;
   }
 
   /** Why the party's messages must wait, if they must. */
@@ -27,21 +31,14 @@ export class ReplyBudget implements Budget {
     return usedUp && `the messages of ${party} wait until the next day, because ${whose} budget for replies`;
   }
 
-  charge(party: string, reply: Content): void {
-    this.#add([keyOf(party), ALL], reply);
+  allows(payer: string, kind: Kind): boolean {
+    return allowsPost(this.#kv.get(keyOf(payer)), { kind, isOwn: payer === this.#own }, Date.now());
   }
 
-  isUsedUp(addressee: string): boolean {
-    return usedUpBudget(this.#kv.get(keyOf(addressee)), undefined, Date.now()) !== undefined;
-  }
-
-  /** Approvals do not count for all parties together: that budget exists to leave room for them. */
-  chargeAddressee(addressee: string, content: Content): void {
-    this.#add([keyOf(addressee)], content);
-  }
-
-  #add(keys: readonly string[], content: Content): void {
+  /** Only replies count for all parties together: that budget exists to leave room for approvals, and for the agent's own posts. */
+  charge(payer: string, kind: Kind, content: Content): void {
     const bytes = canonicalBytes(content).length;
-    for (const key of keys) this.#kv.put(key, charged(this.#kv.get<DailyUsage>(key), bytes, Date.now()));
+    for (const key of kind === "message" && payer !== this.#own ? [keyOf(payer), ALL] : [keyOf(payer)])
+      this.#kv.put(key, charged(this.#kv.get<DailyUsage>(key), bytes, Date.now()));
   }
 }

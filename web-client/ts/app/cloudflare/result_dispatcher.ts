@@ -2,31 +2,31 @@
  * Delivers the results of ended approvals to their owners, at least once: to the HTTP API, or to an `AgentObject`'s `onApproval`,
  * whose reply it posts. Start at `handleAll`.
  *
- * The index `handOver` is a durable queue of the undelivered results, sorted by due time. Addressees are served round robin. The
+ * The index `handOver` is a durable queue of the undelivered results, sorted by due time. Causers are served round robin. The
  * retry is scheduled before the handler runs and removed after it has succeeded, so a crash loses no result.
  */
 import type { Endpoint } from "../../endpoint/index.js";
-import { type Asked, belongsTo, idsOf, handingOver, INDEX, OPEN_MAX, partyAt } from "../../rules/approvals/asked.js";
-import { withContext } from "../../rules/content/context.js";
+import { type Asked, belongsTo, idsOf, handingOver, INDEX, partyAt } from "../../rules/approvals/asked.js";
+import { LIMITS } from "../../rules/limits.js";
 import type { Fields } from "../../rules/log/line.js";
 import { RoundRobin } from "../../rules/object/round_robin.js";
-import type { Content } from "../../rules/types.js";
 import { Deferred } from "../../rules/util/deferred.js";
 import { Asker } from "../approvals/asker.js";
-import { type Budget, SentRequests } from "../approvals/sent_requests.js";
+import { sendReply } from "../approvals/sending.js";
+import { SentRequests } from "../approvals/sent_requests.js";
 import { type ApprovalResult, resultOf } from "../approvals/result.js";
-import { storeOnce } from "../posts/store_once.js";
-import { timeIn } from "../approvals/table.js";
+import type { Budget } from "../delivery/device_queue.js";
+import { Outbox } from "../delivery/outbox.js";
+import { firstTime, scan, timeIn } from "../tables/table.js";
 import { withTimeout } from "../serve/timeout.js";
 import type { Reply } from "../serve/reply.js";
 import type { RunExclusive } from "../serve/server.js";
-import { deviceOf } from "../users/devices.js";
 
 /** The delay for work that is long overdue when the agent closes. The store is then failing, which must not cause a busy loop. */
 const OVERDUE_WAIT_MS = 10_000;
 
-/** How many due results the round robin chooses from. It is more than one addressee can have open, so others are among them. */
-const DUE_MAX = 2 * OPEN_MAX;
+/** How many due results the round robin chooses from. It is more than one causer can have open, so others are among them. */
+const DUE_MAX = 2 * LIMITS.openPerCauser;
 
 export interface ApprovalHandlers {
   onApproval(result: ApprovalResult): Reply | Promise<Reply>;
@@ -49,7 +49,9 @@ export class ResultDispatcher {
     this.#handlers = handlers;
     this.#runExclusive = runExclusive;
     this.#sentRequests = endpoint.part(SentRequests);
-    this.#sentRequests.budget = budget;
+    const outbox = endpoint.part(Outbox);
+    outbox.budget = budget;
+    outbox.report = (error, ids) => handlers.onError(error, ids);
     this.#sentRequests.watch(() => this.#changed.resolve());
     endpoint.part(Asker).onFailure = (error) => handlers.onError(error);
   }
@@ -76,15 +78,16 @@ export class ResultDispatcher {
 
   /** When the endpoint must open again if no post arrives, in milliseconds since the epoch. */
   async dueAt(): Promise<number> {
-    const times = await Promise.all([INDEX.due, INDEX.handOver].map((index) => this.#sentRequests.firstTime(index)));
-    const waitMs = Math.min(...times) - this.#endpoint.now();
+    const endpoint = this.#endpoint;
+    const times = [firstTime(endpoint, INDEX.due), firstTime(endpoint, INDEX.handOver), endpoint.part(Outbox).dueAt()];
+    const waitMs = Math.min(...(await Promise.all(times))) - endpoint.now();
     return Date.now() + (waitMs < -OVERDUE_WAIT_MS ? OVERDUE_WAIT_MS : waitMs);
   }
 
   async #due(without: ReadonlySet<string>): Promise<{ key: string; party: string }[]> {
     const due = [];
     const now = this.#endpoint.now();
-    for await (const entry of this.#sentRequests.scan(INDEX.handOver)) {
+    for await (const entry of scan(this.#endpoint, INDEX.handOver)) {
       if (timeIn(entry) > now || due.length === DUE_MAX) break;
       if (!without.has(entry.target)) due.push({ key: entry.target, party: partyAt(entry.sortKey) });
     }
@@ -93,7 +96,7 @@ export class ResultDispatcher {
 
   async #handle(key: string): Promise<void> {
     // Tells the approvers' devices how the approval has ended, so that they learn it before the handler's reply.
-    const { asked } = await this.#endpoint.part(Asker).reconcile(key);
+    const asked = await this.#endpoint.part(Asker).reconcileAndPost(key);
     if (belongsTo(asked, "http")) this.#handlers.onHttpResult(key);
     if (belongsTo(asked, "app")) await this.#callApp(key, asked);
     await this.#sentRequests.change(key, (stored) => ({ ...stored, handOver: undefined }));
@@ -107,20 +110,9 @@ export class ResultDispatcher {
       endpoint.log.debug("onApproval called", idsOf(asked));
       return withTimeout(endpoint.clock, "onApproval", () => this.#handlers.onApproval(result));
     });
-    if (reply !== undefined) await this.#reply(asked, reply);
+    // Throwing would run `onApproval` again.
+    if (reply !== undefined)
+      await sendReply(endpoint, asked, reply).catch((error: unknown) => this.#handlers.onError(error, idsOf(asked)));
     endpoint.log.debug("onApproval finished", idsOf(asked));
-  }
-
-  /** Only reports a failed post to a device. Throwing would run `onApproval` again. */
-  async #reply(asked: Asked, reply: string | Content): Promise<void> {
-    const [endpoint, id] = [this.#endpoint, `reply-${asked.request.hash}`];
-    const posts = (await this.#sentRequests.recipientsOf(asked)).map(async ({ addressee, device, heard = null }) => {
-      if ((await deviceOf(endpoint, device, { maxAgeMs: Infinity }))?.state === "retired") return;
-      const content = withContext(reply, { at: endpoint.now(), after: heard, id });
-      await storeOnce(endpoint, device, id, content);
-      this.#sentRequests.budget?.chargeAddressee(addressee, content);
-    });
-    for (const post of await Promise.allSettled(posts))
-      if (post.status === "rejected") this.#handlers.onError(post.reason, idsOf(asked));
   }
 }

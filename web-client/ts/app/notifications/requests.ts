@@ -4,11 +4,11 @@
  */
 import type { Endpoint } from "../../endpoint/index.js";
 import { type Listed, RECEIVED_INDEX } from "../../rules/approvals/received.js";
-import { END_OF_TIME } from "../../rules/approvals/times.js";
+import { END_OF_TIME } from "../../rules/util/time.js";
 import type { AgentAddress } from "../../rules/types.js";
 import { ReceivedRequests } from "../approvals/received_requests.js";
 import { RequestReceiver } from "../approvals/request_receiver.js";
-import { scan, timeIn } from "../approvals/table.js";
+import { scan, timeIn } from "../tables/table.js";
 
 /** Stores the new requests and outcomes of these askers, and returns the `hash` of each post whose request this device can still decide. */
 export async function openRequests(endpoint: Endpoint, askers: ReadonlySet<AgentAddress>): Promise<Set<string>> {

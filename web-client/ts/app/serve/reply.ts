@@ -1,5 +1,5 @@
 /**
- * Sends a handler's reply idempotently, and fans it out to all devices of the sender's user. Start at `Replier.send`.
+ * Sends a handler's reply idempotently, and gives the outbox a copy for the other devices of the sender's user. Start at `Replier.send`.
  *
  * Every post of a reply has the answered message's hash as its idempotency key. The post in that message's own conversation is
  * stored first, and the others are copied from it. So after a crash, no device gets a second reply, or a different one.
@@ -8,10 +8,12 @@ import type { Endpoint } from "../../endpoint/index.js";
 import { withContext } from "../../rules/content/context.js";
 import { readQuestion } from "../../rules/content/question.js";
 import { readContent, readContext } from "../../rules/content/read.js";
+import { KEEP_MS } from "../../rules/delivery/entry.js";
 import { ConclaveError, hasCode } from "../../rules/errors.js";
-import type { Address, Content, Message } from "../../rules/types.js";
+import type { Content, Message } from "../../rules/types.js";
 import { looksLikeDevice } from "../../rules/users/principal.js";
-import { recipientsOf, userOf } from "../users/devices.js";
+import { Outbox } from "../delivery/outbox.js";
+import { userOf } from "../users/devices.js";
 
 /** The reply to a message, or nothing. */
 export type Reply = string | Content | undefined | void;
@@ -21,7 +23,7 @@ const NO_ANSWER = "this agent has no answer in the required form";
 /** One attempt to store a reply. */
 interface Attempt {
   readonly signal: AbortSignal;
-  /** Gets each post that this attempt has stored. */
+  /** Gets the post in the message's own conversation, if this attempt has stored it. */
   onStored(content: Content): void;
   /** Gets the error of a post that can never be sent. */
   onDropped(error: unknown): void;
@@ -53,7 +55,7 @@ export class Replier {
     try {
       // An agent that has asked would otherwise wait until its deadline.
       const reply = this.#reply.kind === "bad" ? readQuestion(message)?.refuse(NO_ANSWER) : this.#reply.value;
-      return reply === undefined ? undefined : await this.#store(message.address, this.#contentOf(reply), attempt);
+      return reply === undefined ? undefined : await this.#store(this.#contentOf(reply), attempt);
     } catch (error) {
       if (!hasCode(error, "content-invalid", "blocked")) throw error;
       if (this.#reply.kind === "bad") return undefined;
@@ -79,23 +81,29 @@ export class Replier {
     const { signal, onDropped } = attempt;
     const { body, context, question, response } = readContent(content);
     if (kind !== "direct" || (question ?? response) !== undefined) return;
-    // The message is in another conversation, so a copy cannot name it.
-    const copy = withContext(body, { at: context?.at ?? endpoint.now(), after: null, id: context?.id ?? hash });
-    // Only transient errors are retried. A device that takes no more posts must not block its user's messages for ever.
+    // Only transient errors are retried. A full store must not block a user's messages for ever.
     const dropUnlessTransient = (error: unknown): undefined => {
       if (signal.aborted || hasCode(error, "network-unavailable", "credential-failed")) throw error;
       return void onDropped(error);
     };
     const user = await userOf(endpoint, author, { signal }).catch(dropUnlessTransient);
-    const devices = user && (await recipientsOf(endpoint, user, { signal }).catch(dropUnlessTransient));
-    for (const device of devices ?? []) {
-      if ((await endpoint.findSent(device, hash)) === undefined)
-        await this.#store(device, copy, attempt).catch(dropUnlessTransient);
-    }
+    if (user === undefined) return;
+    // The message is in another conversation, so a copy cannot name it.
+    const message = { id: context?.id ?? hash, body, at: context?.at ?? endpoint.now() };
+    const copy = {
+      to: user,
+      key: hash,
+      payload: { kind: "message", message },
+      until: endpoint.now() + KEEP_MS,
+    } as const;
+    await endpoint
+      .part(Outbox)
+      .add({ ...copy, audience: "current", payer: user, posted: [author] })
+      .catch(dropUnlessTransient);
   }
 
-  async #store(to: Address, content: Content, { signal, onStored }: Attempt): Promise<Content> {
-    await this.#endpoint.sendOnce(to, this.#message.hash, content, { until: "stored", signal });
+  async #store(content: Content, { signal, onStored }: Attempt): Promise<Content> {
+    await this.#endpoint.sendOnce(this.#message.address, this.#message.hash, content, { until: "stored", signal });
     onStored(content);
     return content;
   }

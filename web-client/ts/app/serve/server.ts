@@ -47,7 +47,7 @@ interface Hosting {
   readonly replies?: {
     /** Why the party's messages must wait, if they must. */
     refusal(party: string): string | undefined;
-    charge(party: string, reply: Content): void;
+    charge(party: string, kind: "message", reply: Content): void;
   };
 }
 
@@ -227,7 +227,7 @@ export class Server {
     const { id, sender, from, ending } = work;
     await ending?.replier?.send({
       signal: this.#ending.signal,
-      onStored: (content) => this.#options.replies?.charge(from, content),
+      onStored: (content) => this.#options.replies?.charge(from, "message", content),
       onDropped: (error) => this.#emit(work, { kind: "reply-dropped", id, sender, error }),
     });
     await ending?.acknowledge().catch((thrown: unknown) => {

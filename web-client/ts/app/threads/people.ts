@@ -6,7 +6,7 @@ import { isUser } from "../../rules/addresses.js";
 import { looksLikeDevice } from "../../rules/users/principal.js";
 import type { Endpoint } from "../../endpoint/index.js";
 import type { Address, AgentAddress, Post, UserAddress } from "../../rules/types.js";
-import { acceptDevice, listDevices, recipientsOf, userOf, watchDevices } from "../users/devices.js";
+import { acceptDevice, listDevices, userOf, watchDevices } from "../users/devices.js";
 import type { Device } from "../../rules/users/device_list.js";
 import { checkOf, type DeviceCheck } from "../../rules/users/judgement.js";
 import { Directory } from "../users/directory.js";
@@ -22,8 +22,6 @@ export interface People {
   devicesOf(user: UserAddress): Promise<readonly Device[] | undefined>;
   /** Asks the Registry in the background, unless that was done within a minute. */
   lookUp(user: UserAddress): void;
-  /** Throws if it is not known. */
-  recipientsOf(user: UserAddress, maxAgeMs?: number): Promise<readonly AgentAddress[]>;
   /** Tells whether a received post counts. */
   judge(conversation: Address, post: Post & { readonly position?: number }): Promise<DeviceCheck>;
   accept(device: AgentAddress): Promise<void>;
@@ -49,7 +47,6 @@ export function peopleOf(endpoint: Endpoint, onChange: () => void): People {
     partyOf,
     // A failure leaves the stored list as it is.
     lookUp: (user) => void listDevices(endpoint, user).catch(endpoint.log.onFailure("looking up devices", { user })),
-    recipientsOf: (user, maxAgeMs) => recipientsOf(endpoint, user, maxAgeMs === undefined ? {} : { maxAgeMs }),
     accept: (device) => acceptDevice(endpoint, device),
 
     async judge(conversation, post) {

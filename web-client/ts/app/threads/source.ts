@@ -1,5 +1,5 @@
 /**
- * The data source for an endpoint's chat threads. It reads conversations, the outbox and unread posts, and passes them to
+ * The data source for an endpoint's chat threads. It reads conversations, unsent messages and unread posts, and passes them to
  * `rules/threads/rows.ts`, which computes the rows. The list and all open threads share one `Source`. Start at `read`.
  *
  * A thread with a user merges one conversation for each of that user's devices. It also shows *copies*: the messages that the own
@@ -16,7 +16,6 @@ import type { DeviceCheck } from "../../rules/users/judgement.js";
 import { CoalescingTask } from "../../rules/util/coalescing_task.js";
 import { canonical, isGroup, othersIn } from "../../rules/threads/address.js";
 import { Arrivals } from "./arrivals.js";
-import { Outbox } from "./outbox.js";
 import { addressesIn, type ConversationInfo, Overview } from "../../rules/threads/overview.js";
 import { lastOfEach } from "../../rules/threads/order.js";
 import type { People } from "./people.js";
@@ -24,6 +23,7 @@ import { arrange, credibleTime, isSilent, postsOf, readingOf, type Segment } fro
 import { Tail } from "./tail.js";
 import type { Party, Row, ThreadAddress } from "../../rules/threads/types.js";
 import { type Unacknowledged, Unread, type UnreadPosts } from "./unread.js";
+import { Unsent } from "./unsent.js";
 
 /** How many posts are read at first, and at each `loadOlder`, from a conversation with another device of the own user. */
 const COPIES_PAGE = 200;
@@ -54,10 +54,10 @@ export interface Reading {
 export class Source {
   readonly endpoint: Endpoint;
   readonly people: People;
-  readonly outbox: Outbox;
+  readonly unsent: Unsent;
   readonly unread: Unread;
   readonly arrivals: Arrivals;
-  readonly #closed = new AbortController();
+  #isClosed = false;
   readonly #listeners = new Set<() => void>();
   readonly #snapshots = new CoalescingTask(() => this.#readSnapshot());
   readonly #copies = new Map<Address, Tail>();
@@ -67,19 +67,15 @@ export class Source {
   /** `peopleOf` gets the function to call when a user's devices have changed. */
   constructor(endpoint: Endpoint, peopleOf: (onChange: () => void) => People) {
     this.endpoint = endpoint;
-    this.people = peopleOf(() => {
-      this.outbox.resume();
-      this.changed();
-    });
-    this.outbox = new Outbox(endpoint, this.people, this.#closed.signal);
+    this.people = peopleOf(() => this.changed());
+    this.unsent = new Unsent(endpoint);
     this.unread = new Unread(endpoint);
     this.arrivals = new Arrivals(endpoint);
-    this.outbox.resume();
     void this.#follow();
   }
 
   get isClosed(): boolean {
-    return this.#closed.signal.aborted;
+    return this.#isClosed;
   }
 
   watch(listener: () => void): () => void {
@@ -189,7 +185,7 @@ export class Source {
       (await this.unread.read()).deliveries.at(-1)?.sequence ?? -1,
     );
     this.#countedSequence = countedSequence;
-    const outgoing = await this.outbox.read();
+    const outgoing = await this.unsent.read();
     const { state } = endpoint;
     const [conversations, invitations, contacts] = await Promise.all([
       endpoint.conversations(),
@@ -247,11 +243,11 @@ export class Source {
 
   async #follow(): Promise<void> {
     for await (const event of this.endpoint.events()) {
-      if (event.kind === "connection" && event.state === "online") this.outbox.resume();
-      this.outbox.take(event);
+      const isAboutUnsent = this.unsent.take(event);
       this.unread.take(event);
-      if (event.kind === "value" ? event.key.startsWith("threads/") : !IRRELEVANT.includes(event.kind)) this.changed();
+      if (event.kind === "value" ? isAboutUnsent || event.key.startsWith("threads/") : !IRRELEVANT.includes(event.kind))
+        this.changed();
     }
-    this.#closed.abort();
+    this.#isClosed = true;
   }
 }

@@ -4,6 +4,7 @@
  */
 import { isUser } from "../../rules/addresses.js";
 import { contentText } from "../../rules/content/text.js";
+import { messageWindow } from "../../rules/delivery/window.js";
 import { ConclaveError, invalidOptions } from "../../rules/errors.js";
 import type { Address, AgentAddress, Content } from "../../rules/types.js";
 import { toBase64url } from "../../rules/util/base64url.js";
@@ -26,8 +27,6 @@ import type { Thread, ThreadSendOptions } from "./types.js";
 const PAGE = 50;
 /** `loadOlder` reads on while it finds only posts without a row, but not for ever. */
 const PAGES_AT_ONCE_MAX = 10;
-/** The engine's limit for one conversation. */
-const UNFINISHED_MAX = 1_024;
 
 const checkSend = /* @__PURE__ */ optionCheck<ThreadSendOptions>({
   files: true,
@@ -90,7 +89,7 @@ export class OpenThread implements Thread {
     checkSend(options);
     const { replyTo, shown = this.#shown, signal, onProgress } = options;
     if (isBlob(options.files)) throw invalidOptions("`files` is a list, such as `[file]`");
-    const { endpoint, outbox, people } = this.#source;
+    const { endpoint, unsent, people } = this.#source;
     if (endpoint.state.connection.isRetired) throw new ConclaveError("device-retired", "this device is retired");
     const files = Array.from(options.files ?? []);
     const parts = content === "" && files.length > 0 ? [] : parseContent(content);
@@ -101,7 +100,7 @@ export class OpenThread implements Thread {
     const attached = files.length > 0 ? await Promise.all(files.map(upload)) : [];
     signal?.throwIfAborted();
     const draft = { id, thread: this.address, at: endpoint.now(), shown, replyTo, content: [...parts, ...attached] };
-    await outbox.add(outgoingOf(draft, endpoint.address, hasCopies));
+    await unsent.add(outgoingOf(draft, endpoint.address, hasCopies));
   }
 
   async markRead(shown: readonly Row[] = this.#shown): Promise<void> {
@@ -126,7 +125,7 @@ export class OpenThread implements Thread {
   }
 
   async discard({ key }: Row): Promise<void> {
-    await this.#source.outbox.discard(({ id }) => ownKey(id) === key);
+    await this.#source.unsent.discard(({ id }) => ownKey(id) === key);
   }
 
   async accept(): Promise<void> {
@@ -174,8 +173,9 @@ export class OpenThread implements Thread {
     const { rows, hasOlder, unread, devices } = reading;
     const conversations = overview.conversationsOf(address);
     const inUse = devices.filter(({ state }) => state !== "retired");
+    const window = messageWindow(this.#source.endpoint.limits.unfinishedPosts);
     const isFull = (agent: AgentAddress) =>
-      conversations.some((conversation) => conversation.address === agent && conversation.unfinished >= UNFINISHED_MAX);
+      conversations.some((conversation) => conversation.address === agent && conversation.unfinished >= window);
     return {
       isLoading: false,
       error: undefined,

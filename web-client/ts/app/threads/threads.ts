@@ -31,7 +31,7 @@ class Threads {
 
   /** Lets `Endpoint.settled` and `close` wait for the messages that are on their way into conversations. */
   flush(): Promise<void> {
-    return this.#source.outbox.flush();
+    return this.#source.unsent.flush();
   }
 
   open(address: ThreadAddress): Thread {

@@ -53,7 +53,8 @@ export class Directory {
   #failedAt = -Infinity;
 
   constructor(endpoint: Endpoint) {
-    this.#values = endpoint.values;
+    // An open request can end only after a lookup.
+    this.#values = endpoint.exemptValues;
     this.#log = endpoint.log;
     this.#clock = endpoint.clock;
     this.#registry = endpoint.userRegistry;

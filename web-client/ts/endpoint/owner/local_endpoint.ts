@@ -131,10 +131,11 @@ const OPERATIONS = {
   readValue: operation([String], ({ handle }, key) => readValue(handle.database(), key)),
   listValues: operation([String, String, Number], ({ handle }, ...page) => listValues(handle.database(), ...page)),
   writeValue: operation(
-    [String, String, String, String],
-    async ({ handle, events, host }, key, json, expected, othersJson) => {
+    [String, String, String, String, flag],
+    async ({ handle, events, host }, key, json, expected, othersJson, isExempt) => {
       const others = JSON.parse(othersJson) as RawValue[];
-      const values = await writeValue(handle.database(), [key, json], expected, others, host.valuesBytesMax);
+      const bytesMax = isExempt ? Infinity : host.valuesBytesMax;
+      const values = await writeValue(handle.database(), [key, json], expected, others, bytesMax);
       if (values[0] !== values[1]) events.changed({ kind: "value", key });
       return values;
     },

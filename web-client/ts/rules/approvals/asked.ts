@@ -7,15 +7,9 @@
 import type { FilePart } from "../content/read.js";
 import type { DecisionPayload, OutcomePayload, Party, RequestPayload } from "../content/statement.js";
 import type { AgentAddress } from "../types.js";
-import { backoffMs, DAY_MS } from "../util/time.js";
+import { backoffMs, DAY_MS, type Due, sortable } from "../util/time.js";
 import type { Checked } from "./check.js";
-import { deadlineOf, sortable, timeOf } from "./times.js";
-
-/** For this long after the end, a new device still gets the request, with its outcome. */
-export const GRACE_PERIOD_MS = 600_000;
-
-/** How many requests of one asker may be open for one addressee. */
-export const OPEN_MAX = 100;
+import { deadlineOf, timeOf } from "./times.js";
 
 const HAND_OVER_RETRY_MS = { first: 10_000, longest: DAY_MS };
 
@@ -23,13 +17,6 @@ const HAND_OVER_RETRY_MS = { first: 10_000, longest: DAY_MS };
 export interface Ending {
   readonly outcome: Checked<OutcomePayload>;
   readonly decisions: readonly Checked<DecisionPayload>[];
-}
-
-/** Work that waits for a time. */
-export interface Due {
-  readonly at: number;
-  /** The attempts in a row that have not finished it. */
-  readonly attempts: number;
 }
 
 /** Who has made a request: the agent's own code, or a caller of `routeApprovals` (decision 0075). */
@@ -42,8 +29,10 @@ export interface Asked {
   readonly files: readonly FilePart[];
   /** Absent if an earlier release has stored the request. */
   readonly owner?: Owner;
+  /** Whom the app has named as the request's cause. */
+  readonly causedBy?: Party | undefined;
   readonly ending?: Ending;
-  /** The next scheduled pass. Absent once every device has the outcome. */
+  /** The next scheduled pass. Absent once the outbox has the outcome. */
   readonly pass?: Due | undefined;
   /** Present from the end until an `AgentObject` has handed the result to its owner. */
   readonly handOver?: Due | undefined;
@@ -56,6 +45,8 @@ export interface Recipient {
   readonly id: string;
   readonly addressee: Party;
   readonly device: AgentAddress;
+  /** Who has paid for the request's post, and so pays for the outcome's. Absent if an earlier release has stored it. */
+  readonly payer?: Party;
   /** The `hash` of the post with its decision, for the context of a reply. */
   readonly heard?: string;
   /**
@@ -71,12 +62,17 @@ export interface Recipient {
 /** The fields by which the log names an approval. Its devices know it only as `approval`. */
 export const idsOf = ({ request }: Asked) => ({ key: request.statement.payload.key, approval: request.hash });
 
-export const newAsked = (request: Checked<RequestPayload>, files: readonly FilePart[], owner: Owner): Asked => ({
-  request,
-  files,
-  owner,
+export const newAsked = (given: Pick<Asked, "request" | "files" | "owner" | "causedBy">): Asked => ({
+  ...given,
   pass: { at: 0, attempts: 0 },
 });
+
+/** Whose limits a request counts against. It is `undefined` for a team's request without `causedBy`, for which the asker pays. */
+export const causerOf = (to: readonly Party[], causedBy: Party | undefined): Party | undefined =>
+  causedBy ?? (to.length === 1 ? to[0] : undefined);
+
+/** The key for `sendOnce` of an approval's post, in each of its conversations. */
+export const postKey = (kind: "request" | "outcome" | "reply", { request }: Asked): string => `${kind}-${request.hash}`;
 
 /** Whether `owner` may repeat, read and withdraw a request, and gets its result. Either side may be waiting for one without an owner. */
 export const belongsTo = (asked: Asked, owner: Owner): boolean => asked.owner === undefined || asked.owner === owner;
@@ -123,36 +119,36 @@ export function markProcessed(recipient: Recipient, seen: Recipient): Recipient 
 export const withoutApproval = (recipient: Recipient): Recipient =>
   isRejection(decisionIn(recipient)) ? recipient : { ...recipient, state: { kind: "discarded" } };
 
+const SORTED = "approvals/sorted/";
+
 /** The key prefixes of the indexes. A {@link sortable} time follows each. */
 export const INDEX = {
   /** By the time of the request. */
-  all: "all/",
-  open: "open/",
-  /** By the last time at which a new device of this addressee gets the request. */
-  to: (addressee: Party) => `to/${encodeURIComponent(addressee)}/`,
-  due: "due/",
-  handOver: "hand-over/",
+  all: `${SORTED}all/`,
+  open: `${SORTED}open/`,
+  to: (addressee: Party) => `${SORTED}addressee/${encodeURIComponent(addressee)}/`,
+  /** The open ones, by their deadline. */
+  openFor: (addressee: Party) => `${SORTED}open-for/${encodeURIComponent(addressee)}/`,
+  causedBy: (causer: Party) => `${SORTED}caused-by/${encodeURIComponent(causer)}/`,
+  due: `${SORTED}due/`,
+  handOver: `${SORTED}hand-over/`,
 } as const;
 
-const ENDED = "/ended";
-
-/** Whether a sort key in `INDEX.to` belongs to a request without an outcome. */
-export const isOpenAt = (sortKey: string): boolean => !sortKey.endsWith(ENDED);
-
-/** The party of a sort key in `INDEX.handOver`. A team's first addressee stands for the team. */
+/** The party of a sort key in `INDEX.handOver`. Without a causer, a team's first addressee stands for the team. */
 export const partyAt = (sortKey: string): string => decodeURIComponent(sortKey.slice(sortKey.lastIndexOf("/") + 1));
 
-export function indexesOfAsked({ request, ending, pass, handOver }: Asked): string[] {
+export function indexesOfAsked({ request, causedBy, ending, pass, handOver }: Asked): string[] {
   const entry = (index: string, time: number | undefined, mark = ""): string[] =>
     time === undefined ? [] : [`${index}${sortable(time)}/${request.hash}${mark}`];
   const { to } = request.statement.payload;
-  const sentUntil = ending ? timeOf(ending.outcome) + GRACE_PERIOD_MS : deadlineOf(request);
+  const [causer, openUntil] = [causerOf(to, causedBy), ending ? undefined : deadlineOf(request)];
   return [
-    ...entry(INDEX.all, timeOf(request)),
+    ...[INDEX.all, ...to.map(INDEX.to)].flatMap((index) => entry(index, timeOf(request))),
     ...entry(INDEX.open, ending ? undefined : timeOf(request)),
-    ...to.flatMap((addressee) => entry(INDEX.to(addressee), sentUntil, ending ? ENDED : "")),
+    ...to.flatMap((addressee) => entry(INDEX.openFor(addressee), openUntil)),
+    ...(causer === undefined ? [] : entry(INDEX.causedBy(causer), openUntil)),
     ...entry(INDEX.due, pass?.at),
-    ...entry(INDEX.handOver, handOver?.at, `/${encodeURIComponent(to[0] ?? "")}`),
+    ...entry(INDEX.handOver, handOver?.at, `/${encodeURIComponent(causer ?? to[0] ?? "")}`),
   ];
 }
 

@@ -10,7 +10,8 @@ import type { AgentAddress } from "../types.js";
 import type { Ending } from "./asked.js";
 import type { Checked } from "./check.js";
 import { outcomeProblem } from "./outcome.js";
-import { deadlineOf, END_OF_TIME, sortable, timeOf } from "./times.js";
+import { END_OF_TIME, sortable } from "../util/time.js";
+import { deadlineOf, timeOf } from "./times.js";
 
 /**
  * - `open`: this device can decide.
@@ -99,9 +100,9 @@ export const endOf = ({ delivered, endings: [first] }: Listed): number =>
 /** The key prefixes of the indexes. */
 export const RECEIVED_INDEX = {
   /** The latest end first. So the open requests come before all that have ended. */
-  byEnd: "received/",
+  byEnd: "approvals/sorted/received/",
   /** The decisions that have no post yet. */
-  unposted: "unposted/",
+  unposted: "approvals/sorted/unposted/",
 } as const;
 
 export function indexesOfReceived(received: Received): string[] {

@@ -1,12 +1,16 @@
 /**
  * Daily quotas, as fixed-window counters, for the replies that other parties can make an `AgentObject` publish. The deployment gives
- * an agent 512 MiB a day, and the app's requests and outcomes need their part of it. Those count only for their addressee. Does no
+ * an agent 512 MiB a day, and the app's requests and outcomes need their part of it. Those count only for their payer. Does no
  * I/O.
  */
+import type { Kind } from "../delivery/entry.js";
 import { DAY_MS } from "../util/time.js";
 
-/** The bytes of one day. When all parties together have used theirs, each may still use its `reserve`. */
-export const REPLY_BYTES = { party: 16 << 20, all: 128 << 20, reserve: 64 << 10 };
+/**
+ * The bytes of one day. When all parties together have used theirs, each may still use its `reserve`. The agent
+ * pays from `own` for the requests that name no causer.
+ */
+export const REPLY_BYTES = { party: 16 << 20, all: 128 << 20, reserve: 64 << 10, own: 128 << 20 };
 
 /** A post is published as a notice, a proposal and a record, with signatures and votes. */
 const POST = { copies: 3, overheadBytes: 4_096 };
@@ -34,4 +38,10 @@ export function usedUpBudget(
 ): "party" | "all" | undefined {
   if (usedToday(own, now) >= REPLY_BYTES.party) return "party";
   return usedToday(all, now) >= REPLY_BYTES.all && usedToday(own, now) >= REPLY_BYTES.reserve ? "all" : undefined;
+}
+
+/** Whether a payer can afford another post. An outcome may overdraw the budget, or a device would show an ended request as open. */
+export function allowsPost(usage: DailyUsage | undefined, post: { kind: Kind; isOwn: boolean }, now: number): boolean {
+  const bytesMax = post.isOwn ? REPLY_BYTES.own : REPLY_BYTES.party;
+  return usedToday(usage, now) < (post.kind === "outcome" ? 2 * bytesMax : bytesMax);
 }

@@ -4,7 +4,7 @@ import { settlementOf } from "./settlement.js";
 export class KeyedQueue<Name> {
   readonly #last = new Map<Name, Promise<unknown>>();
   /** The jobs of `join` that have not begun. */
-  readonly #waiting = new Map<Name, Promise<void>>();
+  readonly #waiting = new Map<Name, Promise<unknown>>();
 
   run<T>(name: Name, job: () => Promise<T>): Promise<T> {
     const result = (this.#last.get(name) ?? Promise.resolve()).then(job);
@@ -15,14 +15,14 @@ export class KeyedQueue<Name> {
   }
 
   /** Like `run`, for a job that is always the same. If one has not begun yet, the caller shares it. */
-  join(name: Name, job: () => Promise<void>): Promise<void> {
-    const begin = (): Promise<void> => {
+  join<T>(name: Name, job: () => Promise<T>): Promise<T> {
+    const begin = (): Promise<T> => {
       this.#waiting.delete(name);
       return job();
     };
     const waiting = this.#waiting.get(name) ?? this.run(name, begin);
     this.#waiting.set(name, waiting);
-    return waiting;
+    return waiting as Promise<T>;
   }
 
   /** Resolves when the jobs that these names have now are over. */

@@ -6,10 +6,8 @@
  */
 import type { Endpoint, Values } from "../../endpoint/index.js";
 
-const INDEXES = "approvals/sorted/";
-
 /** An entry of an index. */
-export interface Entry {
+export interface IndexEntry {
   /** What follows the index's prefix in the entry's key. */
   readonly sortKey: string;
   /** The name of the record that the entry points to. */
@@ -28,8 +26,8 @@ export class Table<Row> {
   readonly #values: Values;
   readonly #layout: Layout<Row>;
 
-  constructor(endpoint: Endpoint, layout: Layout<Row>) {
-    this.#values = endpoint.values;
+  constructor(values: Values, layout: Layout<Row>) {
+    this.#values = values;
     this.#layout = layout;
   }
 
@@ -47,20 +45,30 @@ export class Table<Row> {
     return (await this.#values.list<Row>(this.#layout.prefix + start)).map(([, row]) => row);
   }
 
+  /** Like `list`, but a caller that stops early has read few records. */
+  async *scan(start: string): AsyncGenerator<Row, undefined> {
+    for await (const [, row] of this.#values.scan<Row>(this.#layout.prefix + start, "")) yield row;
+  }
+
   /** Like `Values.update`. */
   change<Changed extends Row | undefined>(name: string, change: (row: Row | undefined) => Changed): Promise<Changed> {
     const { prefix, indexesOf, targetOf } = this.#layout;
-    const entriesOf = (row: Row) => new Map(indexesOf(row).map((index) => [INDEXES + index, targetOf(row)]));
+    const entriesOf = (row: Row) => new Map(indexesOf(row).map((index) => [index, targetOf(row)]));
     return this.#values.updateIndexed<Row>(prefix + name, change, entriesOf) as Promise<Changed>;
   }
 }
 
-/** Yields the entries of an index in order, from the first whose sort key is greater than `after`. */
-export async function* scan(endpoint: Endpoint, index: string, after = ""): AsyncGenerator<Entry, undefined> {
-  const prefix = INDEXES + index;
-  for await (const [key, target] of endpoint.values.scan<string>(prefix, prefix + after))
-    yield { sortKey: key.slice(prefix.length), target };
+/** Yields the entries of an index in order, from the first whose sort key is greater than `after`. `index` is its key prefix. */
+export async function* scan(endpoint: Endpoint, index: string, after = ""): AsyncGenerator<IndexEntry, undefined> {
+  for await (const [key, target] of endpoint.values.scan<string>(index, index + after))
+    yield { sortKey: key.slice(index.length), target };
 }
 
 /** The time with which an entry's sort key begins. */
-export const timeIn = ({ sortKey }: Entry): number => Number.parseInt(sortKey, 10);
+export const timeIn = ({ sortKey }: IndexEntry): number => Number.parseInt(sortKey, 10);
+
+/** The earliest time in an index; `Infinity` if it is empty. */
+export async function firstTime(endpoint: Endpoint, index: string): Promise<number> {
+  const { value } = await scan(endpoint, index).next();
+  return value === undefined ? Infinity : timeIn(value);
+}

@@ -1,0 +1,139 @@
+/** What an approval gives to the outbox, the posts that become of it, and how far they have come. */
+import type { Endpoint } from "../../endpoint/index.js";
+import { isUser } from "../../rules/addresses.js";
+import { type AddresseeState, addresseeState, type Progress } from "../../rules/approvals/addressee.js";
+import { type Asked, causerOf, decisionIn, idsOf, postKey, type Recipient } from "../../rules/approvals/asked.js";
+import { approvalContent } from "../../rules/approvals/format.js";
+import type { Stored } from "../../rules/approvals/planner.js";
+import { deadlineOf } from "../../rules/approvals/times.js";
+import { withContext } from "../../rules/content/context.js";
+import { readContent } from "../../rules/content/read.js";
+import type { Party } from "../../rules/content/statement.js";
+import { KEEP_MS, type NewEntry } from "../../rules/delivery/entry.js";
+import type { Obstacle } from "../../rules/delivery/mailbox.js";
+import { parseContent } from "../../rules/threads/outgoing.js";
+import type { AgentAddress, Content } from "../../rules/types.js";
+import type { StatementSource } from "../delivery/device_queue.js";
+import { type FirstAttempt, Outbox } from "../delivery/outbox.js";
+import { Directory } from "../users/directory.js";
+import { SentRequests } from "./sent_requests.js";
+
+const payerOf = (endpoint: Endpoint, { request, causedBy }: Asked): Party =>
+  causerOf(request.statement.payload.to, causedBy) ?? endpoint.address;
+
+/** Every device that an addressee has until the request ends must get it. */
+export function sendRequest(endpoint: Endpoint, asked: Asked): Promise<FirstAttempt[]> {
+  const { key: approval, to: addressees } = asked.request.statement.payload;
+  const entry = {
+    key: postKey("request", asked),
+    payload: { kind: "request", approval },
+    until: deadlineOf(asked.request),
+    audience: "all",
+    payer: payerOf(endpoint, asked),
+  } as const;
+  return Promise.all(addressees.map((to) => endpoint.part(Outbox).add({ ...entry, to })));
+}
+
+/** Takes an ended request out of the outbox. Only the devices that were sent it get its outcome. */
+export async function sendOutcome(endpoint: Endpoint, stored: Stored): Promise<FirstAttempt[]> {
+  const { asked } = stored;
+  const { key: approval, to: addressees } = asked.request.statement.payload;
+  await Promise.all(addressees.map((to) => endpoint.part(Outbox).remove(to, "request", postKey("request", asked))));
+  // After its deadline, a device shows the request as expired. The outcome may still say that it was approved.
+  const until = Math.max(deadlineOf(asked.request), endpoint.now()) + KEEP_MS;
+  return sendToRecipients(endpoint, stored, {
+    key: postKey("outcome", asked),
+    payload: { kind: "outcome", approval },
+    until,
+  });
+}
+
+/**
+ * Sends a message to the devices that were sent the request.
+ *
+ * @throws `content-invalid`, or if the store fails.
+ */
+export async function sendReply(endpoint: Endpoint, asked: Asked, reply: string | Content): Promise<void> {
+  const [id, at] = [postKey("reply", asked), endpoint.now()];
+  const recipients = await endpoint.part(SentRequests).recipientsOf(asked);
+  const { body, context } = readContent(parseContent(withContext(reply, { at, after: null, id })));
+  const after = Object.fromEntries(recipients.map(({ device, heard }) => [device, heard]));
+  const replyTo = Object.fromEntries(recipients.map(({ device }) => [device, context?.replyTo]));
+  const payload = { kind: "message", message: { id, body, at, after, replyTo } } as const;
+  await sendToRecipients(endpoint, { asked, recipients }, { key: id, payload, until: at + KEEP_MS });
+}
+
+function sendToRecipients(
+  endpoint: Endpoint,
+  { asked, recipients }: Stored,
+  entry: Pick<NewEntry, "key" | "payload" | "until">,
+): Promise<FirstAttempt[]> {
+  const payer = payerOf(endpoint, asked);
+  const sendTo = (to: Party): Promise<FirstAttempt> => {
+    const own = recipients.filter(({ addressee }) => addressee === to);
+    const waiting = Object.fromEntries(own.map((recipient) => [recipient.device, recipient.payer ?? payer]));
+    return endpoint.part(Outbox).add({ ...entry, to, audience: "fixed", payer, waiting });
+  };
+  return Promise.all([...new Set(recipients.map(({ addressee }) => addressee))].map(sendTo));
+}
+
+/** `willAnswer` is called for each device before it is sent a request. */
+export function statementSource(
+  endpoint: Endpoint,
+  willAnswer: (device: AgentAddress) => Promise<void>,
+): StatementSource {
+  const sentRequests = endpoint.part(SentRequests);
+  return async ({ to, key: id, payload: { kind, approval: key } }, address, payer) => {
+    const [asked, device] = [await sentRequests.get(key), address as AgentAddress];
+    const { request, files, ending } = asked;
+    const [context, ids] = [{ at: endpoint.now(), after: null, id }, idsOf(asked)];
+    if (ending !== undefined) {
+      const statements = [ending.outcome, ...ending.decisions].map(({ statement }) => statement);
+      return kind === "outcome" ? { content: approvalContent(statements, [], context), ids } : undefined;
+    }
+    await willAnswer(device);
+    const recipient = {
+      key,
+      id: request.hash,
+      addressee: to as Party,
+      device,
+      payer,
+      state: { kind: "asked" },
+    } as const;
+    await sentRequests.changeRecipient(recipient, (stored) => stored);
+    // Whoever ends a request reads its recipients afterwards. So the device gets the outcome, or it does not get the request.
+    if ((await sentRequests.get(key)).ending !== undefined) return undefined;
+    return { content: approvalContent([request.statement], files, context), ids };
+  };
+}
+
+/** Whether any device was sent the request. */
+export async function isPostedToAny(endpoint: Endpoint, asked: Asked): Promise<boolean> {
+  for (const { device } of await endpoint.part(SentRequests).recipientsOf(asked))
+    if ((await endpoint.findSent(device, postKey("request", asked))) !== undefined) return true;
+  return false;
+}
+
+/** How far a request has come for each addressee. It needs no network. */
+export function addresseesOf(endpoint: Endpoint, { asked, recipients }: Stored): Promise<AddresseeState[]> {
+  const stateOf = async (to: Party): Promise<AddresseeState> => {
+    const own = recipients.filter(({ addressee }) => addressee === to);
+    const devices = await Promise.all(own.map((recipient) => progressOf(endpoint, asked, recipient)));
+    return addresseeState(to, devices, await obstacleFor(endpoint, asked, to));
+  };
+  return Promise.all(asked.request.statement.payload.to.map(stateOf));
+}
+
+async function progressOf(endpoint: Endpoint, asked: Asked, recipient: Recipient): Promise<Progress | undefined> {
+  if (decisionIn(recipient) !== undefined) return "decided";
+  // Nobody can answer an open request on a retired device.
+  if (asked.ending === undefined && (await Directory.of(endpoint).findRetired(recipient.device))) return undefined;
+  const post = await endpoint.findSent(recipient.device, postKey("request", asked));
+  return post && (post.isCertified ? "stored" : "sent");
+}
+
+async function obstacleFor(endpoint: Endpoint, { ending }: Asked, to: Party): Promise<Obstacle | "ended"> {
+  if (ending === undefined) return endpoint.part(Outbox).obstacleFor(to);
+  const devices = isUser(to) ? await Directory.of(endpoint).stored(to) : undefined;
+  return devices?.every(({ state }) => state === "retired") ? "no-device" : "ended";
+}

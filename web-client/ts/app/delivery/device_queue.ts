@@ -1,0 +1,226 @@
+/** Posts what waits for one device, as far as its window allows. One instance makes one attempt. Start at `DeviceQueue.post`. */
+import type { Endpoint } from "../../endpoint/index.js";
+import { isAgent } from "../../rules/addresses.js";
+import type { Party } from "../../rules/content/statement.js";
+import {
+  type Entry,
+  INDEX,
+  isExpired,
+  KEEP_MS,
+  type Kind,
+  KINDS,
+  type NewEntry,
+  queueOf,
+  type StatementPayload,
+  withoutDevice,
+  withPost,
+  withRefusal,
+} from "../../rules/delivery/entry.js";
+import type { DeviceResult } from "../../rules/delivery/mailbox.js";
+import { copyOf, postFor } from "../../rules/delivery/message.js";
+import { failureReason, refusesMessage, type WaitReason } from "../../rules/delivery/wait.js";
+import { type DeviceFacts, obstacleTo } from "../../rules/delivery/window.js";
+import { ConclaveError } from "../../rules/errors.js";
+import type { Fields } from "../../rules/log/line.js";
+import type { Address, Content } from "../../rules/types.js";
+import type { Device } from "../../rules/users/device_list.js";
+import { storeOnce } from "../posts/store_once.js";
+import { scan } from "../tables/table.js";
+import type { OutboxStore } from "./outbox_store.js";
+
+/** How long a post may wait for the deployment. Only the first one in a conversation needs it. */
+const POST_LIMIT = {
+  ms: 15_000,
+  late: () => new ConclaveError("network-unavailable", "the deployment does not answer", { retryable: true }),
+};
+
+/** A daily quota for the bytes that each payer causes. */
+export interface Budget {
+  allows(payer: Party, kind: Kind): boolean;
+  /** Counts a post that is stored. */
+  charge(payer: Party, kind: Kind, content: Content): void;
+}
+
+/** An approval's post for one device, with the fields by which the log names it. */
+export interface StatementPost {
+  readonly content: Content;
+  readonly ids: Fields;
+}
+
+/** Makes the post of a request or an outcome. Returns `undefined` for a request that has ended. */
+export type StatementSource = (
+  entry: Entry & { readonly payload: StatementPayload },
+  device: Address,
+  payer: Party,
+) => Promise<StatementPost | undefined>;
+
+/** What a queue needs of the outbox. */
+export interface QueueOwner {
+  readonly budget: Budget | undefined;
+  readonly statements: StatementSource | undefined;
+  add(entry: NewEntry): Promise<unknown>;
+  report(error: unknown, ids: Fields): void;
+}
+
+/** The device of one attempt. */
+export interface Target {
+  readonly box: string;
+  readonly device: Address;
+  readonly state: Device["state"];
+  readonly isPresent: boolean;
+  /** The most posts of this attempt. */
+  readonly batch: number;
+}
+
+export interface QueueResult extends DeviceResult {
+  /** Whether the batch has ended while the device could take more. */
+  readonly hasMore: boolean;
+  /** A failure that no retry will mend. */
+  readonly error?: unknown;
+}
+
+export class DeviceQueue {
+  readonly #endpoint: Endpoint;
+  readonly #store: OutboxStore;
+  readonly #owner: QueueOwner;
+  readonly #target: Target;
+  /** Read when the first entry needs them. */
+  #facts: DeviceFacts | undefined;
+  readonly #posted: Kind[] = [];
+  /** The obstacle of the most urgent entry that is left. */
+  #wait: WaitReason | undefined;
+  #error: unknown;
+
+  constructor(endpoint: Endpoint, store: OutboxStore, owner: QueueOwner, target: Target) {
+    this.#endpoint = endpoint;
+    this.#store = store;
+    this.#owner = owner;
+    this.#target = target;
+  }
+
+  /** Never rejects. */
+  async post(): Promise<QueueResult> {
+    const { box, device, state, isPresent, batch } = this.#target;
+    try {
+      const { done: isEmpty } = await scan(this.#endpoint, INDEX.queue(box, device)).next();
+      for (const kind of isEmpty ? [] : KINDS) await this.#postAll(kind);
+      if (this.#wait !== undefined) await this.#dropOldestMessages();
+    } catch (thrown) {
+      this.#endpoint.log.failed("posting from the outbox", thrown, { conversation: device });
+      this.#fail(thrown);
+    }
+    const hasMore = this.#posted.length === batch;
+    const wait = hasMore ? "pending" : this.#wait;
+    const isGone = (state === "retired" && wait === undefined) || (state === "idle" && wait === "away" && !isPresent);
+    const isReached = (isPresent && state !== "suspended" && wait !== "unreadable") || this.#posted.includes("request");
+    return { device, wait, isGone, isReached, hasMore, error: this.#error };
+  }
+
+  async #postAll(kind: Kind): Promise<void> {
+    const { box, device, state, batch } = this.#target;
+    for await (const entry of this.#store.entriesIn(queueOf(box, device, kind))) {
+      const payer = entry.waiting[device];
+      if (payer === undefined) continue;
+      if (state === "retired" || isExpired(entry, this.#endpoint.now())) {
+        await this.#store.change(entry, (stored) => withoutDevice(stored, device));
+        continue;
+      }
+      if (this.#posted.length === batch) return;
+      const obstacle = await this.#obstacleTo(kind, state);
+      const isAffordable = this.#owner.budget?.allows(payer, kind) ?? true;
+      if (obstacle === undefined && isAffordable) await this.#postOne(entry, payer);
+      else this.#wait ??= obstacle ?? "budget";
+      // One payer's entries do not hold up another's.
+      if (obstacle !== undefined) return;
+    }
+  }
+
+  async #obstacleTo(kind: Kind, state: DeviceFacts["state"]): Promise<WaitReason | undefined> {
+    const [endpoint, { device, isPresent }] = [this.#endpoint, this.#target];
+    // The `Asker` resumes the outbox when it starts.
+    if (kind !== "message" && this.#owner.statements === undefined) return "pending";
+    if (this.#facts === undefined) {
+      // An object knows the posts of a conversation only when it has loaded it, which this call does.
+      const needsState = isAgent(device) && (kind === "request" || endpoint.conversationCache !== undefined);
+      const readState = needsState
+        ? await endpoint.clock.withDeadline(POST_LIMIT, undefined, (signal) => endpoint.readState(device, signal))
+        : undefined;
+      const own = endpoint.state.posts.filter(
+        ({ address, author }) => address === device && author === endpoint.address,
+      );
+      this.#facts = { state, isPresent, readState, unfinished: own.length };
+    }
+    const unfinished = this.#facts.unfinished + this.#posted.length;
+    const obstacle = obstacleTo(kind, { ...this.#facts, unfinished }, endpoint.limits.unfinishedPosts);
+    if (obstacle === "blocked") this.#fail(new ConclaveError("blocked", `${device} is blocked`));
+    return obstacle;
+  }
+
+  /** Each step is idempotent, so a later attempt completes it after a crash. */
+  async #postOne(entry: Entry, payer: Party): Promise<void> {
+    const [endpoint, store, { device }] = [this.#endpoint, this.#store, this.#target];
+    try {
+      const isPosted = (await endpoint.findSent(device, entry.key)) !== undefined || (await this.#send(entry, payer));
+      if (!isPosted) return await store.change(entry, () => undefined);
+    } catch (thrown) {
+      if (entry.payload.kind !== "message" || !refusesMessage(thrown)) throw thrown;
+      const refusal = { code: thrown.code, message: thrown.message };
+      // A thread shows its own refusals.
+      if (entry.audience !== "first") this.#owner.report(thrown, { conversation: device });
+      return store.change(entry, (stored) => withRefusal(stored, device, refusal));
+    }
+    await this.#copyToOwnUser(entry);
+    await store.change(entry, (stored) => withPost(stored, device, endpoint.now()));
+  }
+
+  /** Returns `false` if no device needs the entry any more. */
+  async #send(entry: Entry, payer: Party): Promise<boolean> {
+    const [endpoint, { device }, { key, payload }] = [this.#endpoint, this.#target, entry];
+    const post =
+      payload.kind === "message"
+        ? { content: postFor(payload.message, device), ids: { message: payload.message.id } }
+        : await this.#owner.statements?.({ ...entry, payload }, device, payer);
+    if (post === undefined) return false;
+    const { postId } = await endpoint.clock.withDeadline(POST_LIMIT, undefined, (signal) =>
+      storeOnce(endpoint, device, key, post.content, signal),
+    );
+    endpoint.log.debug(`${payload.kind} posted`, { ...post.ids, conversation: device, post: postId });
+    this.#owner.budget?.charge(payer, payload.kind, post.content);
+    this.#posted.push(payload.kind);
+    return true;
+  }
+
+  /** No device of the own user may show a message as sent that nobody has. */
+  async #copyToOwnUser({ to, key, payload, payer, audience }: Entry): Promise<void> {
+    if (payload.kind !== "message" || payload.copyTo === undefined || audience !== "first") return;
+    await this.#owner.add({
+      to: payload.copyTo,
+      key,
+      payload: { kind: "message", message: copyOf(payload.message, to) },
+      until: this.#endpoint.now() + KEEP_MS,
+      audience: "current",
+      payer,
+      posted: isAgent(to) ? [to] : [],
+    });
+  }
+
+  /** Bounds what a device that never returns costs. A message that no device has is bounded by its thread. */
+  async #dropOldestMessages(): Promise<void> {
+    const [endpoint, { box, device }] = [this.#endpoint, this.#target];
+    const names = [];
+    for await (const { target } of scan(endpoint, queueOf(box, device, "message"))) names.push(target);
+    for (const name of names.slice(0, -endpoint.limits.messagesPerDevice)) {
+      const entry = await this.#store.entries.find(name);
+      if (entry?.audience !== "fixed") continue;
+      await this.#store.change(entry, (stored) => withoutDevice(stored, device));
+      endpoint.log.debug("message left out", { conversation: device });
+    }
+  }
+
+  #fail(thrown: unknown): void {
+    const reason = failureReason(thrown);
+    // A failure has a retry, so it counts for more than an obstacle that waits for an event.
+    this.#wait = reason;
+    if (reason !== "network" && reason !== "away") this.#error = thrown;
+  }
+}

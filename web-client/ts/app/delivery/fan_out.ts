@@ -1,0 +1,112 @@
+/**
+ * The fan-out over a user's devices. It looks them up, and puts each entry of the user's mailbox into the queue of every device that
+ * must get it. It posts nothing. Start at `FanOut.run`.
+ */
+import type { Endpoint } from "../../endpoint/index.js";
+import { isUser } from "../../rules/addresses.js";
+import { type Destination, type Entry, isExpired, withDevices } from "../../rules/delivery/entry.js";
+import {
+  chooseDevices,
+  type Found,
+  hasFailed,
+  isReviewDue,
+  type Mailbox,
+  withLookup,
+} from "../../rules/delivery/mailbox.js";
+import { failureReason } from "../../rules/delivery/wait.js";
+import type { Address, UserAddress } from "../../rules/types.js";
+import { Directory } from "../users/directory.js";
+import type { OutboxStore } from "./outbox_store.js";
+
+/** The age up to which a stored device list will do for a message. A request needs one that is younger than itself. */
+export const LIST_AGE_MS_MAX = 60_000;
+
+/** What the triggers of one run have asked for. */
+export interface Lookup {
+  /** The device list must not be older than this time on the local clock. */
+  readonly since: number;
+  /** The devices that have given a sign of life. */
+  readonly heard: readonly Address[];
+}
+
+/** The result of a lookup. After a failure, it has the devices of an earlier one. */
+interface Answer extends Found {
+  /** The devices that get requests, but no new messages. */
+  readonly idle: readonly Address[];
+  readonly error?: unknown;
+}
+
+const neededSince = ({ payload, order }: Entry): number => order - (payload.kind === "request" ? 0 : LIST_AGE_MS_MAX);
+
+export class FanOut {
+  readonly #endpoint: Endpoint;
+  readonly #store: OutboxStore;
+
+  constructor(endpoint: Endpoint, store: OutboxStore) {
+    this.#endpoint = endpoint;
+    this.#store = store;
+  }
+
+  /**
+   * Resolves with the error of a lookup that no retry will mend.
+   *
+   * @throws if the store fails.
+   */
+  async run(to: Destination, { since, heard }: Lookup): Promise<unknown> {
+    const store = this.#store;
+    const mailbox = await store.mailboxOf(to);
+    // Before the lookup, whose answer may be too old for a later entry.
+    const unassigned = (await store.unsettledIn(mailbox.box)).filter(({ stage }) => stage === "unassigned");
+    if (unassigned.length === 0 && (await store.someEntryIn(mailbox.box)) === undefined) return undefined;
+    const isReview = hasFailed(mailbox) || isReviewDue(mailbox, this.#endpoint.now());
+    const times = [
+      since,
+      ...unassigned.map(neededSince),
+      isReview ? this.#endpoint.clock.now() - LIST_AGE_MS_MAX : since,
+    ];
+    const answer: Answer = isUser(to)
+      ? await this.#lookUp(to, mailbox, { since: Math.max(...times), heard })
+      : { devices: [to], idle: [] };
+
+    const now = this.#endpoint.now();
+    const hasJoined = answer.devices.some((device) => !mailbox.devices.includes(device));
+    // First, so that a crash leaves no chosen device without its entries.
+    if (hasJoined || (hasFailed(mailbox) && !hasFailed(answer)) || isReviewDue(mailbox, now))
+      for await (const entry of store.entries.scan(`${mailbox.box}/`))
+        if (entry.stage !== "unassigned") await this.#assign(entry, answer, now);
+    await store.changeMailbox(mailbox, (stored) => withLookup(stored, answer, now));
+    for (const entry of unassigned) await this.#assign(entry, answer, now);
+    return answer.lookup === "refused" ? answer.error : undefined;
+  }
+
+  async #lookUp(user: UserAddress, mailbox: Mailbox, { since, heard }: Lookup): Promise<Answer> {
+    const [endpoint, directory] = [this.#endpoint, Directory.of(this.#endpoint)];
+    try {
+      const { devices, isFresh } = await directory.devices(user, Math.max(endpoint.clock.now() - since, 0) + 1);
+      const listed = devices.filter(({ agent }) => agent !== endpoint.address);
+      const found = chooseDevices(listed, [...mailbox.devices, ...heard]);
+      const chosen = listed.filter(({ agent }) => found.devices.includes(agent));
+      await Promise.all(chosen.map(({ agent }) => directory.requireDeviceOf(user, agent)));
+      endpoint.log.debug("devices found", { to: user, devices: chosen.length });
+      const idle = chosen.flatMap(({ agent, state }) => (state === "idle" ? [agent] : []));
+      return { ...found, idle, ...(!isFresh && { lookup: "network" }) };
+    } catch (error) {
+      endpoint.log.failed("looking up devices", error, { user });
+      return {
+        devices: mailbox.devices,
+        idle: [],
+        lookup: failureReason(error) === "network" ? "network" : "refused",
+        error,
+      };
+    }
+  }
+
+  #assign(entry: Entry, { devices, idle, error }: Answer, now: number): Promise<void> {
+    const wanted = devices.filter((device) => entry.payload.kind === "request" || !idle.includes(device));
+    return this.#store.change(entry, (stored) => {
+      if (isExpired(stored, now)) return undefined;
+      if (error === undefined) return withDevices(stored, wanted, this.#endpoint.limits.devicesPerRequest);
+      return stored.stage === "unassigned" ? { ...stored, stage: "assigned" } : stored;
+    });
+  }
+}

@@ -1,0 +1,294 @@
+/**
+ * The one outbox for everything that goes to a user: requests, outcomes, chat messages and replies (decision 0079). Start at
+ * `Outbox.add`, and then at `#follow`.
+ *
+ * An entry passes two stages. `FanOut` looks up the user's devices, and queues the entry for each. `DeviceQueue` posts what a device
+ * can take. The second stage needs no lookup, so an outcome never waits for the Registry.
+ *
+ * This file decides when a stage runs: when an entry is added, and when a device appears, returns, is accepted or has room. A timer
+ * covers failures, and the changes that cause no event. No lock is needed, because every tab makes the same posts with the same keys.
+ */
+import type { Endpoint } from "../../endpoint/index.js";
+import { isUser } from "../../rules/addresses.js";
+import {
+  type Destination,
+  INDEX,
+  type Kind,
+  nameOf,
+  type NewEntry,
+  newEntry,
+  waitingDevices,
+} from "../../rules/delivery/entry.js";
+import { type Attempt, type Mailbox, type Obstacle, obstacleOf, withAttempt } from "../../rules/delivery/mailbox.js";
+import { Presence } from "../../rules/delivery/presence.js";
+import { WAIT_TEXTS } from "../../rules/delivery/wait.js";
+import { ConclaveError } from "../../rules/errors.js";
+import type { EndpointEvent } from "../../rules/events.js";
+import type { Fields } from "../../rules/log/line.js";
+import type { Address, AgentAddress, UserAddress } from "../../rules/types.js";
+import { looksLikeDevice, userKey } from "../../rules/users/principal.js";
+import { KeyedQueue } from "../../rules/util/keyed_queue.js";
+import { DueTimer, inParallel } from "../tables/due_timer.js";
+import { firstTime, scan } from "../tables/table.js";
+import { userOf } from "../users/devices.js";
+import { Directory, userOfKey } from "../users/directory.js";
+import { type Budget, DeviceQueue, type QueueOwner, type StatementSource } from "./device_queue.js";
+import { FanOut, LIST_AGE_MS_MAX, type Lookup } from "./fan_out.js";
+import { boxOf, OUTBOX_PREFIX, OutboxStore } from "./outbox_store.js";
+
+/** How many older entries a device gets in one attempt. A new entry then waits for few posts, however long the queue is. */
+const BATCH = 16;
+
+/** Any stored device list will do. */
+const STORED: Lookup = { since: -Infinity, heard: [] };
+
+/** The obstacles that each kind of event may have ended. */
+const ENDED_BY = {
+  connection: ["pending", "network"],
+  contacts: ["blocked", "unreadable"],
+  // An object gets every event of its conversations, but another endpoint may have been open without an outbox.
+  missed: ["pending", "network", "blocked", "unreadable", "away", "unaccepted", "suspended", "refused", "no-device"],
+} as const;
+
+/** These need a new lookup. */
+const OF_THE_REGISTRY: readonly Obstacle[] = ["network", "refused", "suspended", "no-device"];
+
+/** The first attempt to post an entry. It resolves with a failure that no retry will mend, if there was one. It never rejects. */
+export interface FirstAttempt {
+  readonly result: Promise<unknown>;
+}
+
+export class Outbox implements QueueOwner {
+  /** Only an `AgentObject` has one. */
+  budget: Budget | undefined;
+  /** Gets what the app should know: a user whom no request reaches, or a reply that can never be sent. By default it is logged. */
+  report: (error: unknown, ids: Fields) => void;
+  readonly store: OutboxStore;
+
+  readonly #endpoint: Endpoint;
+  readonly #fanOut: FanOut;
+  readonly #timer: DueTimer;
+  readonly #presence = new Presence();
+  /** Each stage runs once at a time for a destination, and the triggers that arrive meanwhile share one further run. */
+  readonly #lookups = new KeyedQueue<Destination>();
+  readonly #attempts = new KeyedQueue<Destination>();
+  /** What the next lookup of each destination must satisfy. */
+  readonly #wanted = new Map<Destination, Lookup>();
+  /** The destinations whose messages wait for a first device. */
+  readonly #pollers = new Set<Destination>();
+  readonly #running = new Set<Promise<unknown>>();
+  #statements: StatementSource | undefined;
+  #lastOrder = 0;
+
+  /** Use `endpoint.part(Outbox)`. */
+  constructor(endpoint: Endpoint) {
+    this.#endpoint = endpoint;
+    this.report = (error, ids) => endpoint.log.failed("delivery", error, ids);
+    this.store = new OutboxStore(endpoint);
+    this.#fanOut = new FanOut(endpoint, this.store);
+    this.#timer = new DueTimer(endpoint, [INDEX.due, INDEX.review], (target) => this.#runDue(target));
+    this.#inBackground(this.#timer.run());
+    if (endpoint.conversationCache === undefined) this.#resume(ENDED_BY.missed);
+    void this.#follow();
+  }
+
+  get statements(): StatementSource | undefined {
+    return this.#statements;
+  }
+
+  /** Requests and outcomes wait until this is set. */
+  set statements(source: StatementSource) {
+    this.#statements = source;
+    this.#resume(["pending"]);
+  }
+
+  /**
+   * Resolves when the entry is stored, unless its key has one. It is posted in the background.
+   *
+   * @param after It is ordered behind the entry with this `order`, even if the clock has been set back.
+   * @throws if the store fails, and `quota-exceeded` for a message if the values are full.
+   */
+  async add(given: NewEntry, after = 0): Promise<FirstAttempt> {
+    const [{ to, audience, payload }, now] = [given, this.#endpoint.clock.now()];
+    const order = (this.#lastOrder = Math.max(now, this.#lastOrder + 1, after + 1));
+    await this.store.add(newEntry(given, await boxOf(to), order));
+    // A request that was stored before is not new to the fan-out, which would then see no need for a lookup.
+    const lookup = payload.kind === "request" ? { since: now, heard: [] } : STORED;
+    return { result: this.#inBackground(audience === "fixed" ? this.#post(to) : this.#deliver(to, lookup)) };
+  }
+
+  /** No further device gets the entry. */
+  async remove(to: Destination, kind: Kind, key: string): Promise<void> {
+    await this.store.entries.change(nameOf(await boxOf(to), kind, key), () => undefined);
+  }
+
+  /** A device has said hello. It gets its user's entries if the Registry lists it for that user. */
+  async welcome(device: AgentAddress): Promise<void> {
+    const [endpoint, since] = [this.#endpoint, this.#endpoint.clock.now()];
+    const user = await userOf(endpoint, device);
+    if (user === undefined || (await Directory.of(endpoint).findRetired(device)) !== undefined) return;
+    await this.#heardFrom(user, device, since);
+  }
+
+  /** Why the entries for a destination wait. */
+  async obstacleFor(to: Destination): Promise<Obstacle> {
+    return obstacleOf(await this.store.mailboxOf(to));
+  }
+
+  /** When the endpoint must be open for a retry. The daily review waits for the next opening. */
+  dueAt(): Promise<number> {
+    return firstTime(this.#endpoint, INDEX.due);
+  }
+
+  /** Resolves when everything that can be posted now is posted. */
+  async flush(): Promise<void> {
+    while (this.#running.size > 0) await Promise.all(this.#running);
+  }
+
+  async #follow(): Promise<void> {
+    for await (const event of this.#endpoint.events()) this.#take(event);
+    this.#timer.stop();
+  }
+
+  #take(event: EndpointEvent): void {
+    if (event.kind === "post" && event.stage === "certified") this.#inBackground(this.#certifiedBy(event.address));
+    if (event.kind === "connection" && event.state === "online") this.#resume(ENDED_BY.connection);
+    if (event.kind === "contacts" || (event.kind === "quota" && event.usedUpBy === null))
+      this.#resume(ENDED_BY.contacts);
+    if (event.kind === "missed") this.#resume(ENDED_BY.missed);
+    if (event.kind === "missed" || (event.kind === "value" && event.key.startsWith(OUTBOX_PREFIX)))
+      this.#timer.update();
+    const user = event.kind === "value" ? userOfKey(event.key) : undefined;
+    if (user !== undefined) this.#inBackground(this.#listChanged(user));
+  }
+
+  /** Any code may have looked the user up, or accepted a device. */
+  async #listChanged(user: UserAddress): Promise<void> {
+    await this.#lookups.drained([user]);
+    if ((await this.store.someEntryIn(await boxOf(user))) !== undefined) await this.#deliver(user, STORED);
+  }
+
+  /** A direct conversation certifies a post only while its other member is there. So that device is back, and has room. */
+  async #certifiedBy(device: Address): Promise<void> {
+    const { clock, values } = this.#endpoint;
+    this.#presence.hear(device, clock.monotonic());
+    const user = looksLikeDevice(device) ? await values.get<UserAddress>(userKey(device)) : undefined;
+    if (user !== undefined) await this.#heardFrom(user, device, clock.now() - LIST_AGE_MS_MAX);
+    // A device can also be written to by its own address.
+    if ((await this.store.someEntryIn(await boxOf(device))) !== undefined) await this.#post(device);
+  }
+
+  async #heardFrom(user: UserAddress, device: Address, since: number): Promise<void> {
+    const { box, devices } = await this.store.mailboxOf(user);
+    if ((await this.store.someEntryIn(box)) === undefined) return;
+    // So a device that repeats its hello causes no lookup.
+    await (devices.includes(device) ? this.#post(user) : this.#deliver(user, { since, heard: [device] }));
+  }
+
+  /** Tries the mailboxes again that wait for one of these reasons. */
+  #resume(reasons: readonly Obstacle[]): void {
+    const resumeAll = async (): Promise<void> => {
+      for (const reason of reasons) {
+        const since = OF_THE_REGISTRY.includes(reason) ? this.#endpoint.clock.now() : STORED.since;
+        await inParallel(scan(this.#endpoint, INDEX.waiting(reason)), async ({ target }) => {
+          const mailbox = await this.store.mailboxes.find(target);
+          if (mailbox !== undefined) await this.#inBackground(this.#deliver(mailbox.to, { since, heard: [] }));
+        });
+      }
+    };
+    this.#inBackground(resumeAll());
+  }
+
+  /** `target` names a mailbox, or an entry that has had no attempt. An earlier target's work may have served it already. */
+  async #runDue(target: string): Promise<void> {
+    const [{ entries, mailboxes }, { clock, now }] = [this.store, this.#endpoint];
+    const [entry, mailbox] = await Promise.all([entries.find(target), mailboxes.find(target)]);
+    if (entry !== undefined && entry.stage !== "settled") await this.#inBackground(this.#deliver(entry.to, STORED));
+    if (mailbox !== undefined && Math.min(mailbox.retry?.at ?? Infinity, mailbox.reviewAt ?? Infinity) <= now())
+      await this.#inBackground(this.#deliver(mailbox.to, { since: clock.now(), heard: [] }));
+  }
+
+  /** Runs both stages. */
+  async #deliver(to: Destination, { since, heard }: Lookup): Promise<unknown> {
+    const other = this.#wanted.get(to) ?? STORED;
+    this.#wanted.set(to, { since: Math.max(since, other.since), heard: [...new Set([...heard, ...other.heard])] });
+    const lookupError = await this.#lookups.join(to, () => {
+      const wanted = this.#wanted.get(to) ?? STORED;
+      this.#wanted.delete(to);
+      return this.#fanOut.run(to, wanted);
+    });
+    return (await this.#post(to)) ?? lookupError;
+  }
+
+  #post(to: Destination): Promise<unknown> {
+    return this.#attempts.join(to, () => this.#attempt(to));
+  }
+
+  /** Posts a batch to each device, and records what is left. */
+  async #attempt(to: Destination): Promise<unknown> {
+    const [endpoint, store] = [this.#endpoint, this.store];
+    const mailbox = await store.mailboxOf(to);
+    const { box } = mailbox;
+    const fresh = (await store.unsettledIn(box)).filter(({ stage }) => stage === "assigned");
+    const listed = isUser(to)
+      ? ((await Directory.of(endpoint).stored(to)) ?? [])
+      : [{ agent: to, state: "active" } as const];
+    const devices = [
+      ...mailbox.devices,
+      ...(Object.keys(mailbox.waits) as Address[]),
+      ...fresh.flatMap(waitingDevices),
+    ];
+    const results = await Promise.all(
+      [...new Set(devices)].map((device) => {
+        const state = listed.find(({ agent }) => agent === device)?.state ?? "retired";
+        const isPresent = this.#presence.has(device, endpoint.clock.monotonic());
+        return new DeviceQueue(endpoint, store, this, {
+          box,
+          device,
+          state,
+          isPresent,
+          batch: BATCH + fresh.length,
+        }).post();
+      }),
+    );
+    await this.#record(mailbox, results);
+    // Last, so that a crash leaves them due.
+    for (const entry of fresh) await store.change(entry, (stored) => ({ ...stored, stage: "settled" }));
+    if (results.some(({ hasMore }) => hasMore)) this.#inBackground(this.#post(to));
+    return results.find(({ error }) => error !== undefined)?.error;
+  }
+
+  async #record(mailbox: Mailbox, results: Attempt["results"]): Promise<void> {
+    const [{ log, state, now }, { to }] = [this.#endpoint, mailbox];
+    const has = await this.store.contentsOf(mailbox);
+    if (has === "messages-without-device") this.#pollers.add(to);
+    else this.#pollers.delete(to);
+    const attempt = {
+      results,
+      has,
+      pollers: this.#pollers.size,
+      isOnline: state.connection.state === "online",
+      now: now(),
+    };
+    const after = await this.store.changeMailbox(mailbox, (stored) => withAttempt(stored, attempt));
+
+    for (const { device, wait } of results)
+      if (wait === "budget" && mailbox.waits[device] !== wait)
+        log.warn("posts wait for a budget", { to, conversation: device });
+    if (!after?.stall?.isReported || mailbox.stall?.isReported) return;
+    const obstacle = obstacleOf(after);
+    // Asking a user before her first visit is no error, but a mistyped id looks the same.
+    if (obstacle === "no-device") return log.warn("user has no device", { to });
+    const message = `${to} cannot be sent new requests, because ${WAIT_TEXTS[obstacle]}`;
+    this.report(new ConclaveError("certification-unavailable", message, { retryable: true }), { to });
+  }
+
+  /** Lets `flush` wait for the work, and logs its failure. What it has left undone is due, so the timer repeats it. */
+  #inBackground(work: Promise<unknown>): Promise<unknown> {
+    const running = work
+      .catch(this.#endpoint.log.onFailure("working on the outbox"))
+      .finally(() => this.#running.delete(running));
+    this.#running.add(running);
+    return running;
+  }
+}

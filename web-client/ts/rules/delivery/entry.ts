@@ -1,0 +1,164 @@
+/**
+ * One entry of the outbox: "this user must have this content, under this key, until this time" (decision 0079). The file has the
+ * record, its state transitions as pure functions, and its secondary indexes. Does no I/O.
+ *
+ * The outbox calls each conversation that an entry goes to a *device*. An agent or a group is its own only device.
+ */
+import { isUser } from "../addresses.js";
+import type { Party } from "../content/statement.js";
+import type { ErrorCode } from "../errors.js";
+import type { Address, UserAddress } from "../types.js";
+import { DAY_MS, sortable } from "../util/time.js";
+import type { OutboxMessage } from "./message.js";
+
+/** Whom an entry is for. */
+export type Destination = Address | UserAddress;
+
+/** What an entry can be, in the order in which a device gets it. */
+export const KINDS = ["request", "outcome", "message"] as const;
+export type Kind = (typeof KINDS)[number];
+
+/** How long a message or an outcome waits for a device that is away. After this time, the Registry calls the device idle. */
+export const KEEP_MS = 30 * DAY_MS;
+
+/** An approval's statements are stored once, however many addressees it has. `approval` is its key. */
+export interface StatementPayload {
+  readonly kind: "request" | "outcome";
+  readonly approval: string;
+}
+
+export interface MessagePayload {
+  readonly kind: "message";
+  readonly message: OutboxMessage;
+  /** The own user, whose other devices get a copy as soon as a device has the message. */
+  readonly copyTo?: UserAddress | undefined;
+}
+
+/**
+ * Which of the user's devices get an entry.
+ *
+ * - `all`: every device that the user has until the entry is removed.
+ * - `first`: the same until one device has it. The entry never expires before that, and is then `fixed`.
+ * - `current`: those that the first lookup finds. It is then `fixed`.
+ * - `fixed`: those that wait for it.
+ */
+export type Audience = "all" | "first" | "current" | "fixed";
+
+/** What a caller gives to the outbox. */
+export interface NewEntry {
+  readonly to: Destination;
+  /** The key for `sendOnce` in each conversation. */
+  readonly key: string;
+  readonly payload: StatementPayload | MessagePayload;
+  /** Nothing is posted after this time. */
+  readonly until: number;
+  readonly audience: Audience;
+  /** Whose budget pays for the posts. */
+  readonly payer: Party;
+  /** The devices that lack it, each with the payer of its post. */
+  readonly waiting?: Readonly<Partial<Record<Address, Party>>>;
+  /** The devices that have it. */
+  readonly posted?: readonly Address[];
+}
+
+export interface Entry extends Required<NewEntry> {
+  /** The name of its mailbox: a hash of `to`, which may be too long for a key. */
+  readonly box: string;
+  /** When it was made, on the local clock. It rises with each entry, and orders those of one kind. */
+  readonly order: number;
+  /**
+   * - `unassigned`: it waits for a lookup of the devices.
+   * - `assigned`: it waits for the first attempt to post it.
+   * - `settled`: its mailbox knows what is left to do.
+   */
+  readonly stage: "unassigned" | "assigned" | "settled";
+  /** Why no device will ever get a message whose audience was `first`. */
+  readonly refusal?: { readonly code: ErrorCode; readonly message: string };
+}
+
+/** The name of an entry in its table. */
+export const nameOf = (box: string, kind: Kind, key: string): string => `${box}/${kind}/${key}`;
+
+export const newEntry = (given: NewEntry, box: string, order: number): Entry => ({
+  waiting: {},
+  posted: [],
+  ...given,
+  box,
+  order,
+  stage: given.audience === "fixed" ? "assigned" : "unassigned",
+});
+
+export const waitingDevices = ({ waiting }: Entry): Address[] => Object.keys(waiting) as Address[];
+
+export const isExpired = ({ audience, until }: Entry, now: number): boolean => audience !== "first" && now > until;
+
+/** Returns `undefined` for an entry that has nothing left to do. */
+function unlessDone(entry: Entry): Entry | undefined {
+  if (waitingDevices(entry).length > 0) return entry;
+  return entry.audience === "fixed" ? undefined : { ...entry, stage: "settled" };
+}
+
+/** Adds the devices that a lookup has found, up to `devicesMax` in all. */
+export function withDevices(entry: Entry, devices: readonly Address[], devicesMax: number): Entry | undefined {
+  if (entry.audience === "fixed" || entry.refusal !== undefined) return entry;
+  const known = [...entry.posted, ...waitingDevices(entry)];
+  const added = devices.filter((device) => !known.includes(device)).slice(0, Math.max(devicesMax - known.length, 0));
+  // A user who adds devices must not use up the budget of whoever has caused the entry.
+  const payer = entry.audience === "all" && known.length > 0 && isUser(entry.to) ? entry.to : entry.payer;
+  return unlessDone({
+    ...entry,
+    waiting: { ...entry.waiting, ...Object.fromEntries(added.map((device) => [device, payer])) },
+    audience: entry.audience === "current" ? "fixed" : entry.audience,
+    stage: entry.stage === "unassigned" ? "assigned" : entry.stage,
+  });
+}
+
+/** The device will not get the entry. */
+export function withoutDevice(entry: Entry, device: Address): Entry | undefined {
+  const { [device]: _, ...waiting } = entry.waiting;
+  return unlessDone({ ...entry, waiting });
+}
+
+/** The device has the entry. */
+export function withPost(entry: Entry, device: Address, now: number): Entry | undefined {
+  const posted = [...new Set([...entry.posted, device])];
+  const fixed = entry.audience === "first" && ({ audience: "fixed", until: now + KEEP_MS } as const);
+  return withoutDevice({ ...entry, posted, ...fixed }, device);
+}
+
+/** A post to the device has failed for good. If that leaves no device for an unsent message, its author must see why. */
+export function withRefusal(entry: Entry, device: Address, refusal: NonNullable<Entry["refusal"]>): Entry | undefined {
+  const rest = withoutDevice(entry, device);
+  return rest?.audience === "first" && waitingDevices(rest).length === 0 ? { ...rest, refusal } : rest;
+}
+
+const SORTED = "delivery/sorted/";
+
+/** The key prefixes of the outbox's indexes. */
+export const INDEX = {
+  /** What waits for a device, by kind and order. */
+  queue: (box: string, device: Address) => `${SORTED}queue/${box}/${device.startsWith("group:") ? "" : device}/`,
+  /** The mailboxes that have a retry, by its time. Before them come the `unsettled` entries. */
+  due: `${SORTED}due/`,
+  /** A mailbox's entries that are not `settled`, by their order. They are overdue, so a crash loses none. */
+  unsettled: (box: string) => `${SORTED}due/${sortable(0)}/${box}/`,
+  /** The mailboxes that have entries, by the time of their daily review. */
+  review: `${SORTED}review/`,
+  /** The mailboxes in which something waits for this reason. */
+  waiting: (reason: string) => `${SORTED}waiting/${reason}/`,
+  /** The entries whose audience is `first`, by their order. */
+  unsent: `${SORTED}unsent/`,
+} as const;
+
+/** The part of a device's queue that has one kind. */
+export const queueOf = (box: string, device: Address, kind: Kind): string =>
+  `${INDEX.queue(box, device)}${KINDS.indexOf(kind)}/`;
+
+export function indexesOfEntry(entry: Entry): string[] {
+  const { box, payload, stage, audience } = entry;
+  return [
+    ...waitingDevices(entry).map((device) => queueOf(box, device, payload.kind)),
+    ...(stage === "settled" ? [] : [INDEX.unsettled(box)]),
+    ...(audience === "first" ? [INDEX.unsent] : []),
+  ].map((index) => `${index}${sortable(entry.order)}/${entry.key}`);
+}
