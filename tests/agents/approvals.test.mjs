@@ -3,11 +3,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import {
-  acceptDevice,
   approvals,
   findApproval,
   listApprovals,
-  listDevices,
   requestApproval,
   submitApproval,
   verifyApproval,
@@ -25,7 +23,7 @@ const usersOf = (...names) => names.map((name) => `user:${name}`);
 const proves = async (file, asker, expect) =>
   verifyApproval(await file, { registryKey: await asker.registryKey(), expect: { asker: asker.address, ...expect } });
 
-test("a user who has never opened the app gets the request on the first device, and a later device shows the outcome", async (t) => {
+test("a user who has never opened the app gets the request on the first device, and a later device gets only what is open", async (t) => {
   const shop = await program(t, "shop");
   const order = { ...ORDER, files: [quote()] };
   const asked = requestApproval(shop, "user:dana", order);
@@ -45,13 +43,19 @@ test("a user who has never opened the app gets the request on the first device, 
   assert.partialDeepStrictEqual(await requestApproval(shop, "user:dana", order), { decidedAt, wasStored: true });
 
   const phone = await device(t, "dana", "phone", { accept: "none" });
-  const [list, seen] = [approvals(phone, { from: [shop.address] }), new Set()];
+  await submitApproval(shop, "user:dana", { key: "later", text: "Another?" });
+  const list = approvals(phone, { from: [shop.address] });
   assert.equal(list.get().isLoading, true);
-  t.after(list.subscribe(() => list.get().requests.map(({ status }) => seen.add(status))));
-  await until("the outcome", () => seen.size > 0);
-  assert.deepEqual([...seen], ["approved"]);
-  assert.partialDeepStrictEqual(list.get(), { isLoading: false, requests: [{ askedAt, decidedAt, decisions }] });
-  for (const make of [receipt, result.receipt, list.get().requests[0].receipt])
+  await list.next();
+  assert.deepEqual(
+    list.get().requests.map(({ key }) => key),
+    ["later"],
+  );
+  const ended = await until("the outcome", async () =>
+    (await approvals(laptop).load()).requests.find((one) => one.decidedAt),
+  );
+  assert.partialDeepStrictEqual(ended, { askedAt, decidedAt, decisions });
+  for (const make of [receipt, result.receipt, ended.receipt])
     await proves(make(), shop, { ...order, to: ["user:dana"], need: 1 });
   await until("an empty inbox", async () => (await shop.inbox().next()).done && (await phone.inbox().next()).done);
 });
@@ -197,23 +201,6 @@ test("on a page, a button works only when its request has stood still", async (t
   }
   await list.get().requests.at(-1).approve();
   assert.equal((await requestApproval(sudden, "user:ida", { ...ORDER, key: "order 1" })).outcome, "approved");
-});
-
-test("a device that waits to be accepted is not asked", async (t) => {
-  const bank = await program(t, "bank", { newDevices: "ask" });
-  const laptop = await device(t, "lars");
-  await listDevices(bank, "user:lars");
-  const added = await device(t, "lars", "added");
-  await submitApproval(bank, "user:lars", ORDER);
-  assert.deepEqual(
-    (await bank.conversations()).map(({ address }) => address),
-    [laptop.address],
-  );
-
-  await acceptDevice(bank, added.address);
-  const asked = requestApproval(bank, "user:lars", ORDER);
-  await (await requestOn(added, bank)).approve();
-  assert.partialDeepStrictEqual(await asked, { outcome: "approved", decisions: [{ device: added.address }] });
 });
 
 test("a key is refused for another request, before and after the decision", async (t) => {

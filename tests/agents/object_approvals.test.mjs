@@ -135,7 +135,7 @@ describe("approvals in a Durable Object", { concurrency: true, timeout: 8 * SOON
     await assert.rejects(objects.call("thrifty", "order", hal.user, "second"), /used up its budget/);
     await objects.call("thrifty", "order", "user:ida", "another's");
     assert.equal(await objects.call("thrifty", "cancel", "first"), "withdrawn");
-    await eventually("the outcome and the reply", async () => (await posts()) >= 3);
+    await eventually("the outcome", async () => (await posts()) >= 2);
   });
 
   test("an alarm ends a request that nobody decides, and a result comes again if the app throws", async (t) => {

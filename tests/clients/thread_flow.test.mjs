@@ -9,11 +9,17 @@ import { threadList } from "../../target/client-package/dist/app/threads/list.js
 import { Source } from "../../target/client-package/dist/app/threads/source.js";
 import { OpenThread } from "../../target/client-package/dist/app/threads/thread.js";
 import { Clock } from "../../target/client-package/dist/endpoint/time/clock.js";
+import { Parts } from "../../target/client-package/dist/endpoint/parts.js";
+import { valuesOf } from "../../target/client-package/dist/endpoint/values.js";
+import { LIMITS } from "../../target/client-package/dist/rules/limits.js";
 import { Log } from "../../target/client-package/dist/rules/log/log.js";
 import { Broadcast } from "../../target/client-package/dist/rules/util/broadcast.js";
+import { principalOf } from "../../target/client-package/dist/rules/users/principal.js";
 import { until } from "../support/until.mjs";
 
 const [ME, MY_PHONE, LAPTOP, PHONE] = ["agent:me-laptop", "agent:me-phone", "agent:lee-laptop", "agent:lee-phone"];
+
+const userIdOf = (address) => /:(\w+)/.exec(address)[1];
 
 /** One store. Its posts are certified at once, unless `refusals` has an error for their receiver. */
 class Store {
@@ -28,6 +34,7 @@ class Store {
   verdicts = {};
   unfinished = {};
   lookedUp = new Set();
+  limits = LIMITS;
 
   append(address, author, content) {
     const history = this.histories.get(address) ?? [];
@@ -41,32 +48,60 @@ class Store {
     return (this.histories.get(address) ?? []).map(({ content }) => readContent(content).text);
   }
 
+  /** The calls of a store's owner for its values. */
+  readValue(key) {
+    return this.values.get(key) ?? "";
+  }
+
+  listValues(prefix, after, limit) {
+    const keys = [...this.values.keys()].filter((key) => key.startsWith(prefix) && key > after);
+    return keys
+      .sort()
+      .slice(0, limit)
+      .map((key) => [key, this.values.get(key)]);
+  }
+
+  writeValue(key, json, expected, others) {
+    const before = this.readValue(key);
+    if (expected !== "*" && expected !== before) return [before, before];
+    for (const [name, value] of [[key, json], ...JSON.parse(others)])
+      this.values[value ? "set" : "delete"](name, value);
+    for (const tab of this.tabs) tab.publish({ kind: "value", key });
+    return [before, json];
+  }
+
+  /** Makes the stored device lists old, as a minute would. */
+  ageLists() {
+    for (const [key, json] of this.values)
+      if (key.startsWith("users/list/")) this.values.set(key, JSON.stringify({ ...JSON.parse(json), askedAt: 0 }));
+  }
+
   /** Opens a tab, which closes at the end of the test. */
   open(context, address = "user:lee") {
     const events = new Broadcast();
     this.tabs.add(events);
-    const update = async (key, change) => {
-      const value = change(structuredClone(this.values.get(key)));
-      if (JSON.stringify(value) === JSON.stringify(this.values.get(key))) return value;
-      if (value === undefined) this.values.delete(key);
-      else this.values.set(key, JSON.parse(JSON.stringify(value)));
-      for (const tab of this.tabs) tab.publish({ kind: "value", key });
-      return value;
-    };
+    const closed = Promise.withResolvers();
+    const values = valuesOf({ call: async (operation, args) => this[operation](...args) });
     const endpoint = {
       address: ME,
+      user: "user:me",
+      closed: closed.promise,
+      limits: this.limits,
+      part: (Part) => parts.get(Part),
+      userRegistry: {
+        principalOf: (agent) => principalOf(userIdOf(agent)),
+        lookUp: async (user) => ({
+          userId: userIdOf(user),
+          devices: this.devices[user].map((agent) => ({ agent, state: "active", registeredAt: 0 })),
+        }),
+      },
       log: new Log({}),
       now: Date.now,
       clock: new Clock(),
       state: { connection: { state: "online" }, posts: [], stalls: [], recoveries: [], quotas: [] },
       events: ({ signal } = {}) => events.subscribe([], signal),
-      values: {
-        update,
-        get: async (key) => this.values.get(key),
-        put: (key, value) => update(key, () => value),
-        delete: (key) => update(key, () => undefined),
-        list: async (prefix) => [...this.values].filter(([key]) => key.startsWith(prefix)),
-      },
+      values,
+      exemptValues: values,
       conversations: async () =>
         [...this.histories].map(([address, { length }]) => ({
           address,
@@ -88,81 +123,104 @@ class Store {
         return {};
       },
     };
+    const parts = new Parts(endpoint);
     const source = new Source(endpoint, () => ({
       own: "user:me",
-      partyOf: async (agent) => `user:${/:(\w+)/.exec(agent)[1]}`,
+      partyOf: async (agent) => `user:${userIdOf(agent)}`,
       devicesOf: async (user) => {
         this.lookedUp.add(user);
         return (this.devices[user] ?? []).map((agent) => ({ agent, user, state: "active", isAccepted: true }));
       },
-      recipientsOf: async (user) => this.devices[user],
       judge: async (_conversation, { author }) => this.verdicts[author] ?? "ok",
     }));
-    const close = () => events.end();
+    const close = () => (events.end(), closed.resolve());
     context.after(close);
     const opened = new OpenThread(source, address);
     /** Sends, and also waits for the first attempt to deliver the message. */
-    const attempt = (text) => opened.send(text).then(() => source.outbox.flush());
+    const attempt = (text) => opened.send(text).then(() => source.unsent.flush());
     return Object.assign(opened, { attempt, close, list: threadList(source) });
   }
 }
 
 const OFFLINE = new ConclaveError("network-unavailable", "no network", { retryable: true });
 const FULL = new ConclaveError("certification-unavailable", "too many unfinished posts", { retryable: true });
-const emptied = (store) => until("the messages to leave", () => store.values.size === 0);
+const emptied = (store) =>
+  until("the messages to leave", () => ![...store.values.keys()].some((key) => key.startsWith("delivery/entries/")));
 
 test("after a crash, two tabs finish the messages in order: no device is left out, and a later one gets no old message", async (context) => {
   const store = new Store();
   store.refusals.set(PHONE, OFFLINE);
   const tab = store.open(context);
   await Promise.all([tab.attempt("one"), tab.attempt("two")]);
-  assert.deepEqual([store.texts(LAPTOP), store.texts(PHONE)], [["one"], []]);
+  assert.deepEqual([store.texts(LAPTOP), store.texts(PHONE)], [["one", "two"], []]);
   tab.close();
 
   store.refusals.clear();
   store.devices["user:lee"].push("agent:lee-new");
+  store.ageLists();
   store.open(context);
-  store.open(context);
+  await store.open(context).attempt("three");
   await emptied(store);
-  for (const device of [LAPTOP, PHONE, MY_PHONE]) assert.deepEqual(store.texts(device), ["one", "two"], device);
-  assert.deepEqual(store.texts("agent:lee-new"), ["two"]);
+  for (const device of [LAPTOP, PHONE, MY_PHONE])
+    assert.deepEqual(store.texts(device), ["one", "two", "three"], device);
+  assert.deepEqual(store.texts("agent:lee-new"), ["three"]);
 });
 
 test("after a crash, a message that a retired device has does not go to the device that replaced it", async (context) => {
   const store = new Store();
-  store.refusals.set(MY_PHONE, OFFLINE);
+  store.refusals.set(PHONE, OFFLINE).set(MY_PHONE, OFFLINE);
   const tab = store.open(context);
   await tab.attempt("one");
   tab.close();
 
   store.refusals.clear();
   store.devices["user:lee"] = ["agent:lee-new"];
+  store.ageLists();
   store.open(context);
   await emptied(store);
   assert.deepEqual([store.texts(MY_PHONE), store.texts("agent:lee-new")], [["one"], []]);
 });
 
-test("a full device is left out, and a message waits only while all are full", async (context) => {
+test("a message waits for a full device, and is unsent only while all are full", async (context) => {
   const store = new Store();
   const tab = store.open(context);
   store.refusals.set(PHONE, FULL);
   await tab.attempt("one");
-  assert.equal(store.values.size, 0);
   store.refusals.set(LAPTOP, FULL);
   await tab.attempt("two");
+  assert.deepEqual(
+    (await tab.load()).rows.map(({ status }) => status),
+    ["certified", "waiting"],
+  );
   assert.deepEqual(store.texts(MY_PHONE), ["one"], "no copy of a message that nobody has");
 
   store.devices["user:lee"].push("agent:lee-new");
+  store.ageLists();
+  await tab.attempt("three");
+  assert.deepEqual(store.texts("agent:lee-new"), ["two", "three"]);
+  store.refusals.clear();
   store.open(context);
   await emptied(store);
-  assert.deepEqual(store.texts("agent:lee-new"), ["two"]);
+  assert.deepEqual(store.texts(PHONE), ["one", "two", "three"]);
 });
 
-test("a thread names a device as left out while it has 1,024 unfinished posts", async (context) => {
+test("a device that stays full keeps only the latest messages", async (context) => {
+  const store = new Store();
+  store.limits = { ...LIMITS, messagesPerDevice: 2 };
+  const tab = store.open(context);
+  store.refusals.set(PHONE, FULL);
+  for (const text of ["one", "two", "three", "four"]) await tab.attempt(text);
+  store.refusals.clear();
+  store.open(context);
+  await emptied(store);
+  assert.deepEqual(store.texts(PHONE), ["three", "four"]);
+});
+
+test("a thread names a device as left out while it has 768 unfinished posts", async (context) => {
   const store = new Store();
   const tab = store.open(context);
   await tab.attempt("one");
-  store.unfinished = { [LAPTOP]: 1_023, [PHONE]: 1_024 };
+  store.unfinished = { [LAPTOP]: 767, [PHONE]: 768 };
   assert.deepEqual((await tab.load()).leftOut, [PHONE]);
   store.unfinished[PHONE] -= 1;
   assert.deepEqual((await tab.load()).leftOut, []);

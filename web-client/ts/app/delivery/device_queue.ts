@@ -98,17 +98,17 @@ export class DeviceQueue {
     this.#target = target;
   }
 
-  /** Never rejects. */
+  /** @throws if the store fails. */
   async post(): Promise<QueueResult> {
     const { box, device, state, isPresent, batch } = this.#target;
     try {
       const { done: isEmpty } = await scan(this.#endpoint, INDEX.queue(box, device)).next();
       for (const kind of isEmpty ? [] : KINDS) await this.#postAll(kind);
-      if (this.#wait !== undefined) await this.#dropOldestMessages();
     } catch (thrown) {
       this.#endpoint.log.failed("posting from the outbox", thrown, { conversation: device });
       this.#fail(thrown);
     }
+    if (this.#wait !== undefined) await this.#dropOldestMessages();
     const hasMore = this.#posted.length === batch;
     const wait = hasMore ? "pending" : this.#wait;
     const isGone = (state === "retired" && wait === undefined) || (state === "idle" && wait === "away" && !isPresent);

@@ -1,0 +1,99 @@
+// How requests reach devices, and what an asker can see of that. tests/rules/delivery_rules.test.mjs has the rules.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import {
+  acceptDevice,
+  findApproval,
+  listApprovals,
+  listDevices,
+  requestApproval,
+  submitApproval,
+  withdrawApproval,
+} from "../../target/client-package/dist/app.js";
+import { leave, ORDER, parties, requestOn } from "../support/approval_parties.mjs";
+import { until } from "../support/until.mjs";
+
+const { program, device } = parties();
+
+/** Each addressee's state, or the reason why it waits. */
+const statesOf = async (asker, key = ORDER.key) =>
+  (await findApproval(asker, key)).addressees.map((one) => ("reason" in one ? one.reason : one.state));
+
+const reaches = (asker, states) =>
+  until(`the states ${states}`, async () => (assert.deepEqual(await statesOf(asker), states), true));
+
+test("a request to a mistyped user has no device at once, and the log says so", async (t) => {
+  const warnings = [];
+  const shop = await program(t, "typo", { logger: { warn: (line) => warnings.push(line) } });
+  await device(t, "dana");
+  await submitApproval(shop, "user:Dana", ORDER);
+  assert.deepEqual((await findApproval(shop, ORDER.key)).addressees, [{ address: "user:Dana", state: "no-device" }]);
+  assert.deepEqual(warnings, ["conclave[typo] user has no device to=user:Dana"]);
+  await withdrawApproval(shop, ORDER.key);
+  assert.deepEqual(await statesOf(shop), ["no-device"]);
+});
+
+test("an addressee's state follows its furthest device, and the list filters by addressee", async (t) => {
+  const desk = await program(t, "desk");
+  const team = /** @type {const} */ (["user:ann", "user:ben", "user:cem", "user:dev"]);
+  const [ann, dev] = [await device(t, "ann"), await device(t, "dev")];
+  await leave(await device(t, "ben"));
+  await desk.block(dev.address);
+  await submitApproval(desk, team, { ...ORDER, need: 2 });
+  await reaches(desk, ["stored", "sent", "no-device", "blocked"]);
+  await (await requestOn(ann, desk)).approve();
+  await reaches(desk, ["decided", "sent", "no-device", "blocked"]);
+  await withdrawApproval(desk, ORDER.key);
+  assert.deepEqual(await statesOf(desk), ["decided", "sent", "no-device", "not-sent"]);
+
+  await submitApproval(desk, "user:ann", { ...ORDER, key: "alone" });
+  const keys = async (options) => (await Array.fromAsync(listApprovals(desk, options))).map(({ key }) => key);
+  assert.deepEqual(await keys({ to: "user:ann" }), [ORDER.key, "alone"]);
+  assert.deepEqual(await keys({ to: "user:ben" }), [ORDER.key]);
+  assert.deepEqual(await keys({ to: "user:ben", status: "open" }), []);
+  await assert.rejects(keys({ to: "ben" }), { code: "invalid-address" });
+});
+
+test("a device that waits to be accepted is not asked, and gets the open request when it is accepted", async (t) => {
+  const bank = await program(t, "bank", { newDevices: "ask" });
+  const laptop = await device(t, "lars");
+  await listDevices(bank, "user:lars");
+  const added = await device(t, "lars", "added");
+  const asked = requestApproval(bank, "user:lars", ORDER);
+  await requestOn(laptop, bank);
+  assert.deepEqual(
+    (await bank.conversations()).map(({ address }) => address),
+    [laptop.address],
+  );
+
+  await acceptDevice(bank, added.address);
+  await (await requestOn(added, bank)).approve();
+  assert.partialDeepStrictEqual(await asked, { outcome: "approved", decisions: [{ device: added.address }] });
+});
+
+test("a user's own tab gets the open request, although five private windows have pushed it out", async (t) => {
+  const shop = await program(t, "windows");
+  const own = await device(t, "wim");
+  await submitApproval(shop, "user:wim", { ...ORDER, key: "first" });
+  await (await requestOn(own, shop)).approve();
+  await requestApproval(shop, "user:wim", { ...ORDER, key: "first" });
+  for (const number of [1, 2, 3, 4, 5]) await (await device(t, "wim", `private-${number}`)).close();
+  assert.equal((await listDevices(shop, "user:wim", { maxAgeMs: 0 }))[0].state, "idle");
+  await submitApproval(shop, "user:wim", ORDER);
+  assert.equal((await requestOn(own, shop)).key, ORDER.key);
+});
+
+test("an asker whose values are full refuses new requests, and still ends an open one", async (t) => {
+  const shop = await program(t, "full");
+  const asked = requestApproval(shop, "user:fay", ORDER);
+  await until("the request", () => findApproval(shop, ORDER.key));
+  for (let [size, count] = [131_000, 0]; size > 0; count += 1)
+    await shop.values.put(`${count}`, "x".repeat(size)).catch((error) => {
+      assert.equal(error.code, "quota-exceeded");
+      size >>= 1;
+    });
+  await assert.rejects(submitApproval(shop, "user:fay", { ...ORDER, key: "new" }), { code: "quota-exceeded" });
+  await (await requestOn(await device(t, "fay"), shop)).approve();
+  assert.equal((await asked).outcome, "approved");
+});

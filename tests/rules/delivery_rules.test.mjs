@@ -1,0 +1,128 @@
+// The rules of the outbox, without a store or a network. The simulated year runs them together.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import {
+  isExpired,
+  KEEP_MS,
+  newEntry,
+  withDevices,
+  withoutDevice,
+  withPost,
+  withRefusal,
+} from "../../target/client-package/dist/rules/delivery/entry.js";
+import {
+  chooseDevices,
+  emptied,
+  indexesOfMailbox,
+  newMailbox,
+  obstacleOf,
+  withAttempt,
+  withLookup,
+} from "../../target/client-package/dist/rules/delivery/mailbox.js";
+import { obstacleTo } from "../../target/client-package/dist/rules/delivery/window.js";
+import { allowsPost, REPLY_BYTES } from "../../target/client-package/dist/rules/object/reply_budget.js";
+
+const [BEN, KIM] = ["user:ben", "user:kim"];
+const [LAPTOP, PHONE, TABLET] = ["agent:laptop", "agent:phone", "agent:tablet"];
+const [HOUR_MS, DAY_MS] = [3_600_000, 86_400_000];
+
+const entryFor = (audience) =>
+  newEntry(
+    { to: BEN, key: "k", payload: { kind: "request", approval: "a" }, until: 9, audience, payer: KIM },
+    "box",
+    1,
+  );
+
+test("a request's causer pays for the devices that it finds, and the addressee for a limited number of later ones", () => {
+  const first = withDevices(withDevices(entryFor("all"), [], 2), [LAPTOP], 2);
+  assert.deepEqual(withDevices(first, [LAPTOP, PHONE, TABLET], 2).waiting, { [LAPTOP]: KIM, [PHONE]: BEN });
+  assert.deepEqual(withDevices(withPost(first, LAPTOP, 0), [LAPTOP, PHONE], 2).waiting, { [PHONE]: BEN });
+});
+
+test("a message goes to a later device, and lasts, only while no device has it", () => {
+  const unsent = withDevices(withDevices(entryFor("first"), [LAPTOP], 9), [PHONE], 9);
+  assert.equal(isExpired(unsent, 9 * KEEP_MS), false);
+  const sent = withDevices(withPost(unsent, PHONE, 5), [TABLET], 9);
+  assert.deepEqual(Object.keys(sent.waiting), [LAPTOP]);
+  assert.deepEqual([isExpired(sent, 5 + KEEP_MS), isExpired(sent, 6 + KEEP_MS)], [false, true]);
+  assert.equal(withoutDevice(sent, LAPTOP), undefined);
+  assert.equal(withDevices(entryFor("current"), [], 9), undefined);
+});
+
+test("a message has failed only when its last device has refused it", () => {
+  const refusal = /** @type {const} */ ({ code: "blocked", message: "blocked" });
+  const once = withRefusal(withDevices(entryFor("first"), [LAPTOP, PHONE], 9), LAPTOP, refusal);
+  assert.deepEqual([once.refusal, withRefusal(once, PHONE, refusal).refusal], [undefined, refusal]);
+});
+
+test("a device that is away keeps room for the outcomes of its requests, and for the requests that are open on its return", () => {
+  const room = (kind, facts) =>
+    Array.from({ length: 999 }).findIndex((_, unfinished) =>
+      obstacleTo(kind, { state: "active", isPresent: false, readState: "behind", unfinished, ...facts }, 256),
+    );
+  const rooms = (facts) => ["request", "outcome", "message"].map((kind) => room(kind, facts));
+  assert.deepEqual(rooms({}), [64, 192, 192]);
+  assert.deepEqual(rooms({ isPresent: true }), [224, 256, 192]);
+  assert.deepEqual(rooms({ state: "idle" }), [1, 192, 192]);
+  assert.deepEqual(rooms({ state: "suspended" }), [0, 192, 0]);
+  for (const readState of ["blocked", "over-quota", "notices-full"]) assert.equal(room("request", { readState }), 0);
+});
+
+test("a lookup chooses the active devices and the idle ones that answer, and says why there is none", () => {
+  const choose = (state, isAccepted = true, answering = []) =>
+    chooseDevices([{ agent: LAPTOP, user: BEN, state, isAccepted, isNew: true, registeredAt: 0 }], answering);
+  assert.deepEqual([choose("active").devices, choose("idle", true, [LAPTOP]).devices], [[LAPTOP], [LAPTOP]]);
+  const none = [choose("idle"), choose("active", false), choose("suspended"), choose("retired", true, [LAPTOP])];
+  assert.deepEqual(
+    none.map((found) => obstacleOf(withLookup(newMailbox(BEN, "box"), found, 0))),
+    ["away", "unaccepted", "suspended", "no-device"],
+  );
+});
+
+/** Ben's mailbox, with one device. */
+class Ben {
+  mailbox = withLookup(newMailbox(BEN, "box"), { devices: [LAPTOP] }, 0);
+
+  attempt(now, wait, { isReached = false, ...others } = {}) {
+    const results = [{ device: LAPTOP, wait, isReached, isGone: false }];
+    this.mailbox = withAttempt(this.mailbox, { results, has: "requests", pollers: 0, isOnline: true, now, ...others });
+    return this.mailbox;
+  }
+}
+
+test("an absence is reported once, when a device that is there would have answered, and needs no timer afterwards", () => {
+  const ben = new Ben();
+  assert.equal(ben.attempt(0, "away", { isOnline: false }).stall, undefined);
+  assert.partialDeepStrictEqual(ben.attempt(1_000, "away"), { stall: { isReported: false }, retry: { at: 9_000 } });
+  assert.partialDeepStrictEqual(ben.attempt(9_000, "away"), { stall: { isReported: true }, retry: undefined });
+  assert.equal(ben.attempt(10_000, undefined, { has: "nothing" }).stall.isReported, true);
+  assert.equal(ben.attempt(11_000, undefined, { isReached: true }).stall, undefined);
+});
+
+test("only a failure, a suspension and a budget have a timer, and a burst of entries does not lengthen its backoff", () => {
+  const retryAt = (wait) => new Ben().attempt(0, wait, { has: "entries" }).retry?.at;
+  const waits = ["network", "suspended", "budget", "away", "blocked", undefined];
+  assert.deepEqual(waits.map(retryAt), [1_000, HOUR_MS, DAY_MS, undefined, undefined, undefined]);
+  const ben = new Ben();
+  const times = [0, 1, 2, 1_000, 3_000].map((now) => ben.attempt(now, "network").retry.at);
+  assert.deepEqual(times, [1_000, 1_000, 1_000, 3_000, 7_000]);
+});
+
+test("a mailbox without entries causes no work after its last review", () => {
+  const mailbox = new Ben().attempt(0, "away", { has: "entries" });
+  assert.equal(indexesOfMailbox(emptied(mailbox, DAY_MS - 1)).length, 1);
+  assert.deepEqual(indexesOfMailbox(emptied(mailbox, DAY_MS)), []);
+  assert.equal(emptied(newMailbox(LAPTOP, "box"), 0), undefined);
+});
+
+test("a budget that is used up still pays for outcomes, but not without end", () => {
+  const allows = (bytes, kind, isOwn = false) => allowsPost({ day: 0, bytes }, { kind, isOwn }, 0);
+  const { party, own } = REPLY_BYTES;
+  assert.deepEqual(
+    [allows(party - 1, "request"), allows(party, "request"), allows(party, "message")],
+    [true, false, false],
+  );
+  assert.deepEqual([allows(party, "outcome"), allows(2 * party, "outcome")], [true, false]);
+  assert.deepEqual([allows(own - 1, "request", true), allows(own, "request", true)], [true, false]);
+});
