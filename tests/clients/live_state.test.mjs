@@ -6,6 +6,7 @@ import { fileURLToPath } from "node:url";
 
 const dist = fileURLToPath(new URL("../../target/client-package/dist/", import.meta.url));
 const { BEGIN, LiveState } = await import(`${dist}endpoint/owner/live_state.js`);
+const { Events } = await import(`${dist}endpoint/events.js`);
 const { StorageUse } = await import(`${dist}endpoint/owner/storage_use.js`);
 const { ConclaveError } = await import(`${dist}rules/errors.js`);
 
@@ -87,5 +88,29 @@ describe("the use of the storage", () => {
     use.failed(refused);
     use.failed(new ConclaveError("persistence-failed", "not stored", { cause: refused }));
     assert.deepEqual(pressures, ["full", "full"]);
+  });
+});
+
+describe("the content of an uncertified post", () => {
+  const content = [{ type: "data", value: { "": { "": 0 } } }];
+
+  /** The post as a reader of events gets it, and as the state has it. */
+  async function reported(isLazy) {
+    const watch = (watcher) => watcher([{ ...post("sent"), content: JSON.stringify(content) }]);
+    const client = { watch, log: { isEnabled: () => false }, closed: new Promise(() => {}) };
+    const events = new Events(client, ADDRESS, isLazy);
+    const posts = [(await events.read().next()).value, ...events.state().posts];
+    const expected = { ...post("sent"), content };
+    assert.deepEqual(posts, [expected, expected]);
+    return posts;
+  }
+
+  test("is never kept parsed in a Durable Object", async () => {
+    for (const event of await reported(true)) assert.notEqual(event.content, event.content);
+  });
+
+  test("is parsed once anywhere else", async () => {
+    const [event, kept] = await reported(false);
+    assert.equal(event.content, kept.content);
   });
 });

@@ -2,7 +2,6 @@
 //!
 //! `ts/rules/events.ts` explains each field, and has the events that TypeScript makes itself. A test compares the two files.
 
-use conclave_conversation::values::Content;
 use serde::Serialize;
 
 /// An `EndpointEvent`. Each `address` is a conversation's canonical address, and members are written as `agent:NAME`.
@@ -44,7 +43,8 @@ pub(crate) enum Event {
         hash: String,
         post_id: String,
         author: String,
-        content: Content,
+        /// Canonical JSON. `ts/endpoint/events.ts` parses it.
+        content: String,
         stage: PostStage,
         signed_by: Vec<String>,
         stored_by: Vec<String>,

@@ -60,7 +60,8 @@ fn samples(union: &str) -> Vec<Value> {
             "number" => vec![json!(1)],
             "string" | "Address" | "AgentAddress" => vec![json!("agent:bob")],
             "readonly AgentAddress[]" => vec![json!(["agent:bob"])],
-            "Content" => vec![json!([{ "type": "text", "text": "hello" }])],
+            // The module sends it as JSON text.
+            "Content" => vec![json!(r#"[{"text":"hello","type":"text"}]"#)],
             _ => match fields(name) {
                 Some(fields) => objects(&fields),
                 None => samples(&declaration(&format!("export type {name} ="), ';').expect(name)),

@@ -5,6 +5,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::address::{agent_address, canonical_address};
 use crate::membership::Membership;
+use crate::values::splice::{self, HasContent};
 use crate::values::{
     ClosedValue, Content, GROUP_MEMBERS_MIN, PostId, PostIntent, Versions, kind_literal, kind_union,
 };
@@ -72,6 +73,16 @@ kind_union! {
         Direct(DirectMessage),
         /// A post in a group.
         Group(GroupMessage),
+    }
+    encode_with = splice::encode;
+}
+
+impl HasContent for Message {
+    fn content_mut(&mut self) -> Option<&mut Content> {
+        Some(match self {
+            Self::Direct(message) => &mut message.content,
+            Self::Group(message) => &mut message.content,
+        })
     }
 }
 

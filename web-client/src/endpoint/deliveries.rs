@@ -1,9 +1,11 @@
 //! Queues unacknowledged deliveries for the endpoint's single subscriber. Does no I/O.
 //!
+//! In a Durable Object a delivery has only ids. `Handle` reads its message from the store each time that the host asks for it.
+//!
 //! Deliveries arrive from the engine in commit order and stay until the host acknowledges them. A new subscriber starts
 //! at the oldest, so it gets the backlog and then new deliveries, without gaps or duplicates.
 
-use std::collections::VecDeque;
+use std::collections::vec_deque::{Iter, VecDeque};
 use std::task::{Poll, Waker};
 
 use conclave_conversation::engine::Delivery;
@@ -67,7 +69,7 @@ impl Deliveries {
         let Some(reader) = self.reader.as_mut().filter(|reader| reader.id == id) else {
             return Poll::Ready(None);
         };
-        if let Some(delivery) = first_from(&self.unacknowledged, reader.next) {
+        if let Some(delivery) = starting_at(&self.unacknowledged, reader.next).next() {
             reader.next = delivery.delivery_sequence + 1;
             return Poll::Ready(Some(delivery.clone()));
         }
@@ -78,9 +80,11 @@ impl Deliveries {
         Poll::Pending
     }
 
-    /// The oldest delivery with at least this sequence. The subscriber is not affected.
-    pub(crate) fn peek(&self, from: u64) -> Option<Delivery> {
-        first_from(&self.unacknowledged, from).cloned()
+    /// The oldest delivery with at least this sequence that is `wanted`. The subscriber is not affected.
+    pub(crate) fn peek(&self, from: u64, wanted: impl Fn(&Delivery) -> bool) -> Option<Delivery> {
+        starting_at(&self.unacknowledged, from)
+            .find(|delivery| wanted(delivery))
+            .cloned()
     }
 
     /// Queues another member's post and wakes the reader.
@@ -126,8 +130,8 @@ impl Deliveries {
     }
 }
 
-fn first_from(deliveries: &VecDeque<Delivery>, sequence: u64) -> Option<&Delivery> {
-    deliveries.get(deliveries.partition_point(|delivery| delivery.delivery_sequence < sequence))
+fn starting_at(deliveries: &VecDeque<Delivery>, sequence: u64) -> Iter<'_, Delivery> {
+    deliveries.range(deliveries.partition_point(|delivery| delivery.delivery_sequence < sequence)..)
 }
 
 #[cfg(test)]

@@ -1,3 +1,4 @@
+use conclave_conversation::engine::DeliveredMessage;
 use conclave_conversation::values::{ConversationId, PostIntentHash, RecordHash};
 
 use super::*;
@@ -9,8 +10,9 @@ fn delivery(sequence: u64) -> Delivery {
         conversation_id: ConversationId::from_bytes([1; 32]),
         record_hash: RecordHash::from_bytes([2; 32]),
         author_agent_id: conclave_crypto::AgentId::from_bytes([3; 16]),
+        author_name: "bob".parse().expect("a name"),
         post_intent_hash: PostIntentHash::from_bytes([4; 32]),
-        canonical_message: String::new(),
+        message: DeliveredMessage::Text(String::new()),
     }
 }
 

@@ -155,7 +155,7 @@ impl Driver {
                     }
                     return Ok(());
                 }
-                if now_ms().abs_diff(started_ms) >= SLICE_MS {
+                if now_ms().abs_diff(started_ms) >= SLICE_MS || self.engine.is_cache_overfull() {
                     break;
                 }
             }
@@ -167,6 +167,7 @@ impl Driver {
                 0
             };
             self.carry_out(step).await?;
+            self.evict_overflow().await?;
             if busy_ms >= SLICE_MS {
                 busy_ms = 0;
                 self.observer.next_task().await;

@@ -1,10 +1,11 @@
 //! The methods that JavaScript calls on an open endpoint. Most of them send a message to the driver and wait for its answer.
 
 use std::cell::{Cell, RefCell};
+use std::collections::HashSet;
 use std::future::poll_fn;
 use std::rc::Rc;
 
-use conclave_conversation::address::{AddressError, AddressRefusal, Destination};
+use conclave_conversation::address::{AddressError, AddressRefusal, Destination, agent_address};
 use conclave_conversation::engine::{Delivery, RequestId, SendKey, SendRequest, Standing};
 use conclave_conversation::membership::Membership;
 use conclave_conversation::values::{Content, ContentPart, PostId};
@@ -18,6 +19,7 @@ use web_sys::AbortSignal;
 use super::deliveries::{Deliveries, SubscriptionId};
 use super::driver::{Driver, Inbox, Message};
 use super::invitations::standing_name;
+use super::opening::refusal;
 use super::pending::{PendingSend, Until, interrupted, send_failure};
 use super::registry::{Registry, RegistryError};
 use super::send_keys::parse_key;
@@ -38,23 +40,6 @@ pub(super) struct Shared {
     pub(super) standings: RefCell<Vec<(AgentId, Standing)>>,
     /// The failure that ended the endpoint.
     pub(super) failure: RefCell<Option<Failure>>,
-}
-
-impl Shared {
-    /// `RawDelivery` in `ts/endpoint/owner/messages.ts`.
-    fn raw(&self, delivery: Delivery) -> Vec<String> {
-        let standings = self.standings.borrow();
-        let contact = standings
-            .iter()
-            .find(|(agent, _)| *agent == delivery.author_agent_id);
-        vec![
-            delivery.delivery_token.to_string(),
-            delivery.canonical_message,
-            standing_name(contact.map_or(Standing::Stranger, |(_, standing)| *standing)).to_owned(),
-            delivery.delivery_sequence.to_string(),
-            delivery.post_intent_hash.to_string(),
-        ]
-    }
 }
 
 /// A send that waits for its members' cards.
@@ -135,17 +120,21 @@ impl Handle {
 
     /// Waits for the next delivery. `None` when the subscription has ended.
     #[wasm_bindgen(unchecked_return_type = "import('./endpoint/owner/messages.js').RawDelivery | undefined")]
-    pub async fn next_delivery(&self, subscription: u32) -> Option<Vec<String>> {
+    pub async fn next_delivery(&self, subscription: u32) -> Result<Option<Vec<String>>, Failure> {
         let (deliveries, id) = (&self.shared.deliveries, SubscriptionId(subscription));
-        let next = poll_fn(|context| deliveries.borrow_mut().poll_next(id, context.waker())).await?;
-        Some(self.shared.raw(next))
+        let next = poll_fn(|context| deliveries.borrow_mut().poll_next(id, context.waker())).await;
+        self.raw(next)
     }
 
-    /// The oldest unacknowledged delivery with at least this sequence.
+    /// The oldest unacknowledged delivery with at least this sequence. Unless `authors` is empty, it has the author's address.
     #[wasm_bindgen(unchecked_return_type = "import('./endpoint/owner/messages.js').RawDelivery | undefined")]
-    pub fn peek(&self, from: f64) -> Option<Vec<String>> {
-        let delivery = self.shared.deliveries.borrow().peek(from as u64)?;
-        Some(self.shared.raw(delivery))
+    pub fn peek(&self, from: f64, authors: Vec<String>) -> Result<Option<Vec<String>>, Failure> {
+        let authors: HashSet<String> = authors.into_iter().collect();
+        let is_wanted = |delivery: &Delivery| {
+            authors.is_empty() || authors.contains(&agent_address(&delivery.author_name))
+        };
+        let delivery = self.shared.deliveries.borrow().peek(from as u64, is_wanted);
+        self.raw(delivery)
     }
 
     /// Ends the subscription with this id.
@@ -259,6 +248,31 @@ impl Handle {
             requests: Cell::new(0),
             sends: RefCell::new(SendQueue::new()),
         }
+    }
+
+    /// `RawDelivery` in `ts/endpoint/owner/messages.ts`. In a Durable Object, this reads the message from the store.
+    fn raw(&self, delivery: Option<Delivery>) -> Result<Option<Vec<String>>, Failure> {
+        let Some(delivery) = delivery else {
+            return Ok(None);
+        };
+        let message = delivery.canonical_message(&*self.store).map_err(|error| {
+            if self.inbox.0.is_closed() {
+                self.ended()
+            } else {
+                refusal(&error)
+            }
+        })?;
+        let standings = self.shared.standings.borrow();
+        let contact = standings
+            .iter()
+            .find(|(agent, _)| *agent == delivery.author_agent_id);
+        Ok(Some(vec![
+            delivery.delivery_token.to_string(),
+            message,
+            standing_name(contact.map_or(Standing::Stranger, |(_, standing)| *standing)).to_owned(),
+            delivery.delivery_sequence.to_string(),
+            delivery.post_intent_hash.to_string(),
+        ]))
     }
 
     /// Runs `read` in the driver's loop and returns its result.

@@ -136,6 +136,15 @@ impl Driver {
             .add(self.engine.tick_cache(&shell, context(&mut BrowserRandomness)));
     }
 
+    /// Call it between two batches, so that the host has been told what the evicted conversations have read.
+    pub(super) async fn evict_overflow(&mut self) -> Result<(), Failure> {
+        if self.engine.is_cache_overfull() {
+            self.tick_cache();
+            self.commit().await?;
+        }
+        Ok(())
+    }
+
     pub(super) fn on_cache_event(&mut self, event: CacheEvent) {
         match event {
             CacheEvent::Loaded(id) => {

@@ -137,7 +137,7 @@ impl ProgressTracker {
             hash: tracked.hash.to_string(),
             post_id: post_id.to_string(),
             author: agent_address(membership.card(author)?.agent_name()),
-            content: tracked.content,
+            content: tracked.content.as_str().to_owned(),
             stage: tracked.stage,
             signed_by: addresses(membership, &tracked.signed_by),
             stored_by: addresses(membership, &tracked.stored_by),

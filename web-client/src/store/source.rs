@@ -45,16 +45,23 @@ impl HostStore {
 
 impl Source for HostSource {
     fn read(&self, reads: &[Read]) -> Result<Snapshot, Unreadable> {
-        let found = self.0.read_now(reads).map_err(unreadable)?;
-        Ok(self.0.live.borrow().journal().overlay(reads, found))
+        Source::read(&*self.0, reads)
     }
 
     fn page(&self, table: Table, after: &Key, rows_max: u32) -> Result<Page, Unreadable> {
-        let rows = self
-            .0
-            .rows_now(Lookup::Page(table.name(), Some(after.clone()), rows_max));
+        self.0.page(table, after, rows_max)
+    }
+}
+
+impl Source for HostStore {
+    fn read(&self, reads: &[Read]) -> Result<Snapshot, Unreadable> {
+        let found = self.read_now(reads).map_err(unreadable)?;
+        Ok(self.live.borrow().journal().overlay(reads, found))
+    }
+
+    fn page(&self, table: Table, after: &Key, rows_max: u32) -> Result<Page, Unreadable> {
+        let rows = self.rows_now(Lookup::Page(table.name(), Some(after.clone()), rows_max));
         Ok(self
-            .0
             .live
             .borrow()
             .journal()

@@ -114,7 +114,7 @@ export class Endpoint extends EndpointBase {
     this.conversationCache = host.lazy && new ConversationCache(client);
     this.#client = client;
     this.#files = new Files(host, settings.store, client, connection);
-    this.#events = new Events(client, this.address);
+    this.#events = new Events(client, this.address, host.lazy !== undefined);
     if (isPlatform(host)) watchForWaking(client);
   }
 

@@ -1,11 +1,12 @@
 /** Follows the events of the store's owner in one tab, for `Endpoint.events`, `Endpoint.state` and the log. */
-import type { EndpointEvent, EndpointState } from "../rules/events.js";
+import type { EndpointEvent, EndpointState, PostEvent } from "../rules/events.js";
 import { logEvent } from "../rules/log/events.js";
 import { errorFields } from "../rules/log/line.js";
-import type { AgentAddress } from "../rules/types.js";
+import type { AgentAddress, Content } from "../rules/types.js";
 import type { AsyncReader } from "../rules/util/async_reader.js";
 import { Broadcast } from "../rules/util/broadcast.js";
 import { LiveState, MISSED } from "./owner/live_state.js";
+import type { RawPostEvent } from "./owner/messages.js";
 import type { EndpointClient } from "./tabs/endpoint_client.js";
 
 /** @internal */
@@ -13,12 +14,13 @@ export class Events {
   readonly #live = new LiveState();
   readonly #readers = new Broadcast<EndpointEvent>(MISSED);
 
-  /** Watches until the endpoint ends, and then ends every reader. `own` is the endpoint's agent. */
-  constructor(client: EndpointClient, own: AgentAddress) {
+  /** Watches until the endpoint ends, and then ends every reader. `own` is the endpoint's agent. `isLazy` is true in a Durable Object. */
+  constructor(client: EndpointClient, own: AgentAddress, isLazy: boolean) {
     const { log } = client;
     const stopWatching = client.watch((events) => {
-      // Copied, so that a reader who changes an event can not change what other tabs get.
-      for (const event of structuredClone(events)) {
+      for (const raw of events) {
+        // Copied, so that a reader who changes an event can not change what other tabs get.
+        const event = raw.kind === "post" ? toPostEvent(raw, isLazy) : structuredClone(raw);
         if (event.kind === "log") {
           log.forward(event);
           continue;
@@ -44,4 +46,18 @@ export class Events {
   state(): EndpointState {
     return this.#live.state();
   }
+}
+
+/**
+ * Parsed, 32 KB of nested objects take 600 KB. A Durable Object has no room for that, so its events keep the text, and parse it at
+ * each use. Elsewhere the content keeps its identity, by which a thread caches its rows.
+ */
+function toPostEvent({ content: json, ...rest }: RawPostEvent, isLazy: boolean): PostEvent {
+  const event = {
+    ...structuredClone(rest),
+    get content() {
+      return JSON.parse(json) as Content;
+    },
+  };
+  return isLazy ? event : { ...event };
 }

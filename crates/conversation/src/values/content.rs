@@ -90,7 +90,8 @@ impl Content {
         Self(Self::PLACEHOLDER.into())
     }
 
-    pub(super) fn as_str(&self) -> &str {
+    /// The canonical JSON of the parts.
+    pub fn as_str(&self) -> &str {
         &self.0
     }
 

@@ -21,7 +21,7 @@ mod membership_descriptor;
 mod packet;
 mod post_intent;
 mod record;
-mod splice;
+pub(crate) mod splice;
 mod statement;
 mod versions;
 

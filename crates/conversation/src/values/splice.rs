@@ -15,7 +15,7 @@ use super::{
 const CONTENT_MEMBER: &str = r#""content":"#;
 
 /// Returns the same bytes as [`canonical_json::encode`].
-pub(super) fn encode<V: HasContent + Clone + Serialize>(value: &V) -> Vec<u8> {
+pub(crate) fn encode<V: HasContent + Clone + Serialize>(value: &V) -> Vec<u8> {
     let mut value = value.clone();
     let Some(content) = value.content_mut() else {
         return canonical_json::encode(&value);
@@ -36,7 +36,7 @@ fn splice(encoded: &[u8], content: &Content) -> Vec<u8> {
 }
 
 /// A value with at most one post.
-pub(super) trait HasContent {
+pub(crate) trait HasContent {
     fn content_mut(&mut self) -> Option<&mut Content>;
 }
 

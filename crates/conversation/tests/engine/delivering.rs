@@ -139,12 +139,17 @@ fn a_delivery_shows_the_direct_or_the_complete_group_address() {
     world.send(0, &everyone, "group");
     world.settle();
     let of = |text: &str| -> serde_json::Value {
-        let delivery = world.members[1]
+        let member = &world.members[1];
+        let mut messages = member
             .delivered
             .iter()
-            .find(|delivery| super::world::text_of(&delivery.canonical_message) == text)
-            .unwrap();
-        serde_json::from_str(&delivery.canonical_message).unwrap()
+            .map(|delivery| delivery.canonical_message(&member.store).unwrap());
+        serde_json::from_str(
+            &messages
+                .find(|message| super::world::text_of(message) == text)
+                .unwrap(),
+        )
+        .unwrap()
     };
     let sender = format!("agent:{}", world.members[0].agent.card.agent_name());
     let direct = of("direct");

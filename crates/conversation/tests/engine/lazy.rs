@@ -21,12 +21,12 @@ fn lazy(mut world: World) -> World {
     world
 }
 
-fn tell(world: &mut World, input: CacheInput) {
+pub(crate) fn tell(world: &mut World, input: CacheInput) {
     world.handle(0, Input::Cache(input));
 }
 
 /// Lets time pass as a host does, which subscribes to every loaded topic.
-fn run(world: &mut World, duration_ms: u64) {
+pub(crate) fn run(world: &mut World, duration_ms: u64) {
     for _ in 0..duration_ms.div_ceil(TICK_MS) {
         world.settle();
         let topics = world.members[0]
@@ -51,14 +51,14 @@ fn acknowledge_all(world: &mut World) {
 }
 
 /// Finishes the work, and closes. Returns when the agent is due.
-fn sleep(world: &mut World) -> Option<u64> {
+pub(crate) fn sleep(world: &mut World) -> Option<u64> {
     world.settle();
     acknowledge_all(world);
     run(world, QUIET_MS + 2 * TICK_MS);
     world.unload_all(0)
 }
 
-fn wake(world: &mut World) {
+pub(crate) fn wake(world: &mut World) {
     world.members[0].cache_events.clear();
     world.restart(0);
     run(world, TICK_MS);
@@ -70,7 +70,7 @@ fn summary(world: &World, membership: &Membership) -> SummaryRow {
 }
 
 /// A webhook for a conversation's topic.
-fn webhook(world: &mut World, membership: &Membership) {
+pub(crate) fn webhook(world: &mut World, membership: &Membership) {
     let (topic, position) = (summary(world, membership).topic.unwrap(), 0);
     tell(world, CacheInput::NewEnvelope { topic, position });
 }
@@ -83,7 +83,7 @@ fn loads(world: &World) -> usize {
 }
 
 /// An agent that has written to each of `peers` other members, and sleeps.
-fn acquainted(peers: usize) -> (World, Vec<Membership>) {
+pub(crate) fn acquainted(peers: usize) -> (World, Vec<Membership>) {
     let mut world = lazy(World::new(peers + 1));
     let directs: Vec<_> = (1..=peers).map(|peer| world.membership(&[0, peer])).collect();
     for direct in &directs {

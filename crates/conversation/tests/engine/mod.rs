@@ -22,6 +22,7 @@ mod heads;
 mod hints;
 mod judging;
 mod lazy;
+mod lazy_memory;
 mod notices;
 mod nudges;
 mod pacing;

@@ -5,8 +5,8 @@ use super::world::{Future, MS, SECOND, World};
 use super::{absence::Waiting, bugs::Bug, crowd::Call, faults::Fault, history::Event};
 use conclave_conversation::{
     engine::{
-        Batch, Choice, Context, ConversationStatus, Effect, Engine, Fatal, Ignored, Input, OpenError,
-        RequestId, SendRequest, Step,
+        Batch, Choice, Context, ConversationStatus, DeliveredMessage, Effect, Engine, Fatal, Ignored, Input,
+        OpenError, RequestId, SendRequest, Step,
     },
     store::{MemoryStore, Transition, rows::StagedRecordRow},
     values::{Content, ConversationId, PostId},
@@ -328,7 +328,9 @@ impl World {
                 self.record(member, Event::Sent { request, result });
             }
             Effect::Deliver(delivery) if self.drops_delivery(member, &delivery) => {}
-            Effect::Deliver(delivery) => {
+            Effect::Deliver(mut delivery) => {
+                let message = delivery.canonical_message(&self.members[member].store);
+                delivery.message = DeliveredMessage::Text(message.expect("a delivery's message is stored"));
                 let token = delivery.delivery_token;
                 self.record(member, Event::Delivered(delivery));
                 if self.random.chance(750) {

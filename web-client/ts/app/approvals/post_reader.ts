@@ -106,23 +106,24 @@ export class PostReader {
   /** The same for the certified posts of some agents. */
   async takeCertified(agents: readonly AgentAddress[]): Promise<boolean> {
     const { conversationCache, values } = this.#endpoint;
-    if (conversationCache) return this.#readInbox((address) => agents.includes(address as AgentAddress));
+    if (conversationCache) return agents.length === 0 || this.#readInbox(agents);
     let isDone = true;
     for (const agent of agents)
       isDone &&= await this.#readHistory(agent, (await values.get<number>(this.#consumer.cursors + agent)) ?? 0);
     return isDone;
   }
 
-  async #readInbox(wanted: (conversation: Address) => boolean): Promise<boolean> {
+  /** Without `authors`, it reads every message. */
+  async #readInbox(authors: readonly AgentAddress[] = []): Promise<boolean> {
     let isDone = true;
-    for await (const { message } of this.#endpoint.inbox())
-      if (wanted(message.address) && !(await this.#takeStatement(message, true))) isDone = false;
+    for await (const { message } of this.#endpoint.inbox({ authors }))
+      if (!(await this.#takeStatement(message, true))) isDone = false;
     return isDone;
   }
 
   async #readStore(): Promise<void> {
     await this.takeUncertified(() => true);
-    if (this.#endpoint.conversationCache) return void (await this.#readInbox(() => true));
+    if (this.#endpoint.conversationCache) return void (await this.#readInbox());
     const [endpoint, { cursors, readsNewHistories }] = [this.#endpoint, this.#consumer];
     const [conversations, stored] = await Promise.all([
       endpoint.conversations(),

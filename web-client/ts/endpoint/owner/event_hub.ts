@@ -1,12 +1,12 @@
 /** Receives the wasm module's callbacks, which `src/observer.rs` declares, and passes its events to the tabs and the log. */
-import type { ConnectionEvent, EndpointEvent, StoreChange } from "../../rules/events.js";
+import type { ConnectionEvent, StoreChange } from "../../rules/events.js";
 import { withoutQuotation } from "../../rules/log/line.js";
 import type { Log } from "../../rules/log/log.js";
 import { fromCore } from "../module/core_errors.js";
 import { ConclaveError } from "../../rules/errors.js";
 import type { Host } from "../host/host.js";
 import { KnownKeys } from "../host/keys/known_keys.js";
-import type { Watcher } from "./messages.js";
+import type { RawEvent, RawPostEvent, Watcher } from "./messages.js";
 import { LiveState } from "./live_state.js";
 import type { AgentAddress, OpeningProgress } from "../../rules/types.js";
 import type { OpenOptions } from "../deployment/open_options.js";
@@ -20,7 +20,7 @@ import type { Check, CheckerPool } from "./stored_records/pool.js";
 export class EventHub {
   readonly watchers = new Set<Watcher>();
   readonly ended = new Deferred<ConclaveError | undefined>();
-  readonly live = new LiveState();
+  readonly live = new LiveState<RawPostEvent>();
   readonly storage: StorageUse;
   /** The log of the store's owner. Each tab subscribes to it. */
   readonly log: Log;
@@ -47,7 +47,7 @@ export class EventHub {
     void this.storage.refresh();
   }
 
-  progress(event: EndpointEvent): void {
+  progress(event: RawEvent): void {
     this.#emit(event);
     if (event.kind !== "post" || event.stage !== "certified") return;
     for (const full of this.live.current()) {
@@ -135,7 +135,7 @@ export class EventHub {
     this.#emit(this.#connection);
   }
 
-  #emit(event: EndpointEvent): void {
+  #emit(event: RawEvent): void {
     const events = this.live.take(event);
     for (const watcher of this.watchers) watcher(events);
   }

@@ -4,10 +4,18 @@
  */
 import type { EndpointEvent, EndpointState, PostEvent } from "../../rules/events.js";
 
+/** The state never looks at a post's content, which the owner keeps as text. */
+type AnyPostEvent = Omit<PostEvent, "content">;
+
+type OtherEvent = Exclude<EndpointEvent, PostEvent>;
+
+/** An `EndpointEvent` whose posts have the type `P`. */
+export type EventWith<P> = OtherEvent | P;
+
 const CONNECTING = { kind: "connection", state: "connecting", since: 0, detail: null, nextAttemptAt: null } as const;
 
 /** Returns the event's subject. An event replaces the previous event with the same subject. */
-function subject(event: EndpointEvent): string {
+function subject(event: EventWith<AnyPostEvent>): string {
   if (event.kind === "limit") return `limit ${event.category}`;
   const { kind, address, author, postId } = event as Partial<PostEvent>;
   return [kind, address, author, postId, event.kind === "member-full" ? event.member : ""].join(" ");
@@ -17,7 +25,7 @@ function subject(event: EndpointEvent): string {
 const PASSING: readonly EndpointEvent["kind"][] = ["refusal", "value", "acknowledgment", "contacts", "missed"];
 
 /** Whether the event's subject is finished and can be dropped. */
-function isAtRest(event: EndpointEvent): boolean {
+function isAtRest(event: EventWith<AnyPostEvent>): boolean {
   return (
     PASSING.includes(event.kind) ||
     (event.kind === "conversation" && event.state === "ready") ||
@@ -32,7 +40,7 @@ function isAtRest(event: EndpointEvent): boolean {
 }
 
 /** Returns the event that ends the wait which `event` reports, if it reports one. */
-function endOf(event: EndpointEvent): EndpointEvent[] {
+function endOf(event: EventWith<AnyPostEvent>): OtherEvent[] {
   if (event.kind === "recovery" || event.kind === "stall") return [{ ...event, waits: null }];
   if (event.kind === "limit") return [{ ...event, retryAt: null }];
   if (event.kind === "invitation") return [{ ...event, isWaiting: false }];
@@ -52,11 +60,11 @@ export interface Unloaded {
 /** Tells a reader that it may have missed events. */
 export const MISSED = Object.freeze({ kind: "missed" } as const);
 
-export class LiveState {
-  readonly #latest = new Map<string, EndpointEvent>();
+export class LiveState<P extends AnyPostEvent = PostEvent> {
+  readonly #latest = new Map<string, EventWith<P>>();
 
   /** Applies an event and returns the events to pass on to readers. */
-  take(event: EndpointEvent | typeof BEGIN | Unloaded): readonly EndpointEvent[] {
+  take(event: EventWith<P> | typeof BEGIN | Unloaded): readonly EventWith<P>[] {
     if (event.kind === "unloaded") {
       // A second key is a fact about a name, and not about its conversation.
       for (const [name, kept] of this.#latest)
@@ -79,17 +87,17 @@ export class LiveState {
   }
 
   /** The current event about the same subject as `event`. */
-  latestLike(event: EndpointEvent): EndpointEvent | undefined {
+  latestLike(event: EventWith<P>): EventWith<P> | undefined {
     return this.#latest.get(subject(event));
   }
 
   /** Returns the events that a new reader gets first. */
-  current(): readonly EndpointEvent[] {
+  current(): readonly EventWith<P>[] {
     return [...this.#latest.values()];
   }
 
   /** Returns the current events as one object. */
-  state(): EndpointState {
+  state(): Omit<EndpointState, "posts"> & { readonly posts: readonly P[] } {
     return {
       connection: this.#of("connection")[0] ?? CONNECTING,
       role: this.#of("role")[0]?.role ?? "waiting",
@@ -102,12 +110,12 @@ export class LiveState {
       invitations: this.#of("invitation"),
       quotas: this.#of("quota", "member-full"),
       stalls: this.#of("stall"),
-      posts: this.#of("post"),
+      posts: this.current().filter((event): event is P => event.kind === "post"),
     };
   }
 
-  #of<K extends EndpointEvent["kind"]>(...kinds: readonly K[]): Extract<EndpointEvent, { readonly kind: K }>[] {
-    const ofKind = (event: EndpointEvent): event is Extract<EndpointEvent, { readonly kind: K }> =>
+  #of<K extends OtherEvent["kind"]>(...kinds: readonly K[]): Extract<OtherEvent, { readonly kind: K }>[] {
+    const ofKind = (event: EventWith<P>): event is Extract<OtherEvent, { readonly kind: K }> =>
       (kinds as readonly string[]).includes(event.kind);
     return this.current().filter(ofKind);
   }

@@ -101,8 +101,8 @@ const OPERATIONS = {
   send: operation([String, String, String, flag], (context, ...post) => send(context, ...post, undefined)),
   sendOnce: operation([String, String, String, flag, String], send),
   findSent: operation([String, String], ({ handle }, to, key) => handle.find_sent(to, key)),
-  peek: operation([Number, flag], (context, from, waits) =>
-    waits ? awaitDelivery(context, from) : context.handle.peek(from),
+  peek: operation([Number, flag, strings], (context, from, waits, authors) =>
+    waits ? awaitDelivery(context, from, authors) : context.handle.peek(from, authors),
   ),
   agents: operation([String], ({ connection, signal }, after) => listAgents(connection, after, signal)),
   userId: operation([String], ({ connection, signal }, agent) => askForUserId(connection, agent, signal)),
@@ -314,9 +314,10 @@ async function send(
 async function awaitDelivery(
   { handle, events, signal }: Context,
   from: number,
+  authors: string[],
 ): Promise<RawDelivery | typeof OWNER_ENDED | undefined> {
   for await (const _ of events.deliveries.subscribe([true], signal)) {
-    const delivery = handle.peek(from);
+    const delivery = handle.peek(from, authors);
     if (delivery !== undefined) return delivery;
   }
   return signal?.aborted ? undefined : OWNER_ENDED;

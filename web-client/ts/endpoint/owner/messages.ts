@@ -1,8 +1,8 @@
 /** What the owner of a store hands to the tabs. */
-import type { EndpointEvent } from "../../rules/events.js";
+import type { PostEvent } from "../../rules/events.js";
 import type { LogRecord } from "../../rules/log/logger.js";
 import type { Standing } from "../../rules/types.js";
-import type { BEGIN, Unloaded } from "./live_state.js";
+import type { BEGIN, EventWith, Unloaded } from "./live_state.js";
 
 /** A delivery as the store has it. Only the tab that reads the message parses it. */
 export type RawDelivery = readonly [
@@ -13,6 +13,11 @@ export type RawDelivery = readonly [
   hash: string,
 ];
 
+/** A post's event as the module reports it: its content is JSON. */
+export type RawPostEvent = Omit<PostEvent, "content"> & { readonly content: string };
+
+export type RawEvent = EventWith<RawPostEvent>;
+
 /**
  * The result of a waiting call whose endpoint has ended. It is never sent. The call stays open, so its tab repeats it at the next
  * owner, or fails it when the tab ends too.
@@ -20,4 +25,4 @@ export type RawDelivery = readonly [
 export const OWNER_ENDED = Symbol("the owner's endpoint has ended");
 
 /** Receives `BEGIN` and the current state, then every event, and the log lines that it asked for. */
-export type Watcher = (events: readonly (EndpointEvent | typeof BEGIN | Unloaded | LogRecord)[]) => void;
+export type Watcher = (events: readonly (RawEvent | typeof BEGIN | Unloaded | LogRecord)[]) => void;

@@ -97,7 +97,7 @@ pub fn read(
     }
     walk.finish(&foundations)?;
     Ok(Some(History {
-        membership: foundations.membership,
+        membership: Membership::clone(&foundations.membership),
         entries,
     }))
 }

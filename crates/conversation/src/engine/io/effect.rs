@@ -1,11 +1,14 @@
 //! The engine's output: the transitions and effects that the shell must carry out. Start at `Step` and `Effect`.
 
-use conclave_crypto::{AgentId, EncodedSignedMessage, RouterInstanceId};
+use std::sync::Arc;
+
+use conclave_crypto::{AgentId, AgentName, EncodedSignedMessage, RouterInstanceId};
 
 use super::error::{AcknowledgeError, Fatal, SendError};
 use super::ignored::Ignored;
 use super::input::{AttemptId, Feed, ReadId, RequestId, SendOutcome, TimerId};
 use crate::binding::Publication;
+use crate::membership::Membership;
 use crate::store::{Read, Transition};
 use crate::values::{ConversationId, DeliveryToken, PostId, PostIntent, PostIntentHash, RecordHash};
 
@@ -90,10 +93,28 @@ pub struct Delivery {
     pub record_hash: RecordHash,
     /// The post's author.
     pub author_agent_id: AgentId,
+    /// The author's name.
+    pub author_name: AgentName,
     /// The hash by which other posts name this one.
     pub post_intent_hash: PostIntentHash,
-    /// The canonical JSON of the message projection ([`Message`](crate::projection::Message)).
-    pub canonical_message: String,
+    /// Read it with [`canonical_message`](Self::canonical_message).
+    pub message: DeliveredMessage,
+}
+
+/// Where a delivery's message is.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum DeliveredMessage {
+    /// In memory, as canonical JSON.
+    Text(String),
+    /// In its record's row. A lazy engine leaves it there, so that a long queue of deliveries takes little memory.
+    Stored {
+        /// The members, which the row omits. The conversation may be unloaded when the message is read.
+        membership: Arc<Membership>,
+        /// The local agent.
+        recipient: AgentId,
+        /// The record's index in the chain.
+        ordinal: u64,
+    },
 }
 
 /// The stage that a post has reached, for progress reports.

@@ -207,5 +207,11 @@ pub const PARTIES_TO_FILL_CACHE: usize = 8;
 /// A conversation takes one more cache slot for this many posts. So a full cache has about 24 MiB.
 pub const RECORDS_PER_CACHE_SLOT: u64 = 750;
 
+/// It also takes one more for this many estimated bytes of open notices. One party's notices fill that party's slots.
+pub const NOTICE_BYTES_PER_CACHE_SLOT: u64 = NOTICE_BYTES_PER_PARTY_MAX / PARTIES_TO_FILL_CACHE as u64;
+
+/// The estimated bytes of open notices in all loaded conversations of a lazy engine. The last one that stays may pass it.
+pub const CACHED_NOTICE_BYTES_MAX: u64 = NOTICE_BYTES_PER_PARTY_MAX * PARTIES_TO_FILL_CACHE as u64;
+
 /// Maximum bytes of an outer message: a complete signed message with a body of 262,144 bytes.
 pub const OUTER_MESSAGE_BYTES_MAX: usize = 471_676;

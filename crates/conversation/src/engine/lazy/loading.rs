@@ -32,6 +32,7 @@ impl Engine {
             self.shared.local().policy.cache_slots,
             builder,
         ));
+        self.shared.deliveries_mut().leave_messages_in_store();
         self.read_usage(vec![None])
     }
 

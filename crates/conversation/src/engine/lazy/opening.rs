@@ -45,8 +45,9 @@ impl Engine {
     /// Opens a *lazy* engine. It reads only the agent's own rows now, and each conversation when an input needs it or when
     /// it is due. The store must never have been written by another kind of engine.
     ///
-    /// The shell has three more duties: it calls [`tick_cache`](Self::tick_cache) for that timer, passes on [webhooks and
-    /// subscriptions](crate::engine::CacheInput), and calls [`unload_all`](Self::unload_all) before it closes.
+    /// The shell has three more duties: it calls [`tick_cache`](Self::tick_cache) for that timer and for an [overfull
+    /// cache](Self::is_cache_overfull), passes on [webhooks and subscriptions](crate::engine::CacheInput), and
+    /// calls [`unload_all`](Self::unload_all) before it closes.
     ///
     /// # Errors
     /// [`OpenError`] if the agent's own rows are refused, or cannot be read.
@@ -116,7 +117,7 @@ impl VerifiedRows {
         require_no_orphans(&rows, &ids)?;
         let (mut memory, mut conversations) = (EvidenceMemory::new(0), LiteMap::new());
         let mut trust = Trust::new(local, &mut memory);
-        let mut completions = Completions::new(local.card.agent_id());
+        let mut completions = Completions::without_messages(local.card.agent_id());
         let posts = rows.rows::<PostIntentRow>()?;
         require(
             summary,

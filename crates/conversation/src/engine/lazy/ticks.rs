@@ -6,7 +6,7 @@
 //!
 //! A *batch* is the inputs that share one commit. The *shell* is the engine's caller, which does the I/O.
 
-use super::cache::{ConversationCache, ConversationFacts};
+use super::cache::{ConversationCache, ConversationFacts, Pressure};
 use crate::engine::Engine;
 use crate::engine::io::{Context, Feed, ShellState, Step, StepBuilder};
 use crate::engine::run::Touched;
@@ -28,6 +28,14 @@ impl Engine {
                 engine.load_if_possible(&id, builder);
             }
         })
+    }
+
+    /// Whether the loaded conversations have too many notices. The shell then ends its batch, and calls
+    /// [`tick_cache`](Self::tick_cache) without waiting for the timer.
+    pub fn is_cache_overfull(&self) -> bool {
+        self.cache
+            .as_ref()
+            .is_some_and(|cache| !cache.overflow().is_empty())
     }
 
     /// Stops reading, and evicts every conversation at the end of the batch. When that is committed,
@@ -78,10 +86,14 @@ impl Engine {
         let Some(mut cache) = self.cache.take() else {
             return;
         };
-        let taken = cache.slots_needed();
+        let (taken, overflow) = (cache.slots_needed(), cache.overflow());
         for id in cache.ids() {
             let facts = self.topics.get(&id).map(|watched| self.facts(watched, shell));
-            let pressure = cache.pressure(&id, taken);
+            let pressure = if overflow.contains(&id) && !cache.is_closing() {
+                Pressure::Overflow
+            } else {
+                cache.pressure(&id, taken)
+            };
             if let Some(entry) = cache.get_mut(&id) {
                 entry.plan_eviction(facts.unwrap_or_default(), pressure, now_ms);
             }

@@ -165,6 +165,13 @@ impl SummaryRow {
         Self::prefix().with(conversation_id)
     }
 
+    /// The estimated bytes of the other members' open notices.
+    pub fn notice_bytes(&self) -> u64 {
+        // The charge of all strangers repeats that of the author.
+        let of_authors = self.charges.iter().filter(|charge| charge.party.is_some());
+        of_authors.map(|charge| charge.notice_bytes).sum()
+    }
+
     /// The keys of its index rows.
     pub fn index_keys(&self) -> Vec<Key> {
         let id = self.conversation_id;

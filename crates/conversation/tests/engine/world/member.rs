@@ -206,7 +206,7 @@ impl Member {
     pub(crate) fn texts(&self) -> Vec<String> {
         self.delivered
             .iter()
-            .map(|delivery| text_of(&delivery.canonical_message))
+            .map(|delivery| text_of(&delivery.canonical_message(&self.store).expect("a message")))
             .collect()
     }
 }

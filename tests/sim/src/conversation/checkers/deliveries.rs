@@ -7,7 +7,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use conclave_conversation::values::{ConversationId, DeliveryToken, RecordHash};
-use conclave_conversation::{engine::Delivery, store::Transition};
+use conclave_conversation::{
+    engine::{DeliveredMessage, Delivery},
+    store::Transition,
+};
 
 use crate::conversation::history::{Event, History, short};
 
@@ -92,10 +95,8 @@ pub(super) fn check(history: &History) -> Vec<String> {
                 None => found.push(format!("{member} is never given {name}")),
                 Some(_) if is_own => found.push(format!("{member} is given its own {name}")),
                 Some(delivery) => {
-                    if !delivery
-                        .canonical_message
-                        .contains(&format!("\"{}\"", certified.text))
-                    {
+                    let quoted = format!("\"{}\"", certified.text);
+                    if !matches!(&delivery.message, DeliveredMessage::Text(text) if text.contains(&quoted)) {
                         found.push(format!("{member} is given {name} with another content"));
                     }
                     if last.is_some_and(|last| last >= delivery.delivery_sequence) {

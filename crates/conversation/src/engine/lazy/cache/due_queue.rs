@@ -4,11 +4,14 @@
 //! free cache slots to the due rows. For fairness, each party (a user, or an agent without one) may take only a fraction of
 //! the slots, and all strangers count as one party. The rows of a party at its limit wait for a later scan.
 
+use std::iter::repeat_n;
+
+use super::weight;
 use crate::engine::io::OpenError;
 use crate::engine::io::limits::PARTIES_TO_FILL_CACHE;
 use crate::engine::io::timing::CONTENDED_TICK_MS;
-use crate::store::rows::{Index, IndexRow, Party};
-use crate::store::{Key, Source, Table};
+use crate::store::rows::{Due, Index, IndexRow, Party, SummaryRow};
+use crate::store::{Corruption, Key, Read, Source, Table};
 use crate::values::ConversationId;
 
 /// The sizes of the pages that one tick reads. Most ticks need only the first few rows of the queue.
@@ -64,7 +67,7 @@ impl DueQueue {
         self.is_full || self.waiting.iter().any(counts) || self.next_ms.is_some_and(|at_ms| at_ms <= now_ms)
     }
 
-    /// Returns the due conversations that get one of the `slots`. `taken` has the party of each slot that is in use.
+    /// Returns the due conversations that get some of the `slots`. `taken` has the party of each slot that is in use.
     /// `is_skipped` names the conversations whose rows are out of date: the loaded ones, and those that this batch has
     /// changed.
     pub(super) fn choose(
@@ -74,7 +77,7 @@ impl DueQueue {
         mut taken: Vec<Option<Party>>,
         is_skipped: &dyn Fn(&ConversationId) -> bool,
         now_ms: u64,
-    ) -> Result<Vec<ConversationId>, OpenError> {
+    ) -> Result<Vec<(Due, SummaryRow)>, OpenError> {
         let mut chosen = Vec::new();
         if self.next_ms.take_if(|at_ms| *at_ms <= now_ms).is_none() {
             return Ok(chosen);
@@ -99,8 +102,9 @@ impl DueQueue {
                     self.on_due(now_ms + CONTENDED_TICK_MS);
                     return Ok(chosen);
                 } else if taken.iter().filter(|payer| **payer == row.party).count() < per_party {
-                    taken.push(row.party);
-                    chosen.push(row.conversation_id);
+                    let (due, summary) = read_due(source, row.conversation_id)?;
+                    taken.extend(repeat_n(row.party, weight::slots(&summary, slots)));
+                    chosen.push((due, summary));
                 } else if !self.scan.at_limit.contains(&row.party) {
                     self.scan.at_limit.push(row.party);
                 }
@@ -123,4 +127,16 @@ impl DueQueue {
             self.on_due(now_ms + CONTENDED_TICK_MS);
         }
     }
+}
+
+/// Reads the summary that a row of the queue points to.
+fn read_due(source: &dyn Source, id: ConversationId) -> Result<(Due, SummaryRow), OpenError> {
+    let key = SummaryRow::key_of(id);
+    let summary: Option<SummaryRow> = source
+        .read(&[Read::Row(Table::Summaries, key.clone())])?
+        .row(&key)?;
+    let problem = "the due queue names a conversation that is not due";
+    summary
+        .and_then(|summary| Some((summary.due?, summary)))
+        .ok_or_else(|| Corruption::at(Table::Summaries, &key, problem).into())
 }

@@ -26,6 +26,8 @@ pub(crate) enum Pressure {
     None,
     /// Another conversation waits for the slot, or the cache is over its capacity.
     Contended,
+    /// The loaded conversations have too many notices, and this one must give way at once.
+    Overflow,
     /// The engine is about to close.
     Closing,
 }
@@ -116,6 +118,10 @@ impl CacheEntry {
 
     pub(crate) fn summary(&self) -> Option<&SummaryRow> {
         self.summary.as_ref()
+    }
+
+    pub(super) fn loaded_ms(&self) -> u64 {
+        self.loaded_ms
     }
 
     /// Copies this entry's read position and due time into the new summary. Returns the old summary and the new one.
@@ -232,6 +238,7 @@ impl CacheEntry {
         let is_quiet = !(self.read_to.active_ms..quiet_at_ms).contains(&now_ms);
         let evicts = match pressure {
             Pressure::Closing => true,
+            Pressure::Overflow => !facts.is_pinned,
             _ if facts.is_pinned || self.phase == Phase::JustLoaded => false,
             Pressure::Contended => (is_done && unused_ms >= UNUSED_MS) || cached_ms >= TIME_SLICE_MS,
             Pressure::None => is_done && is_quiet && !facts.has_deliveries && unused_ms >= QUIET_MS,

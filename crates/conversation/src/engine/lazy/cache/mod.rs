@@ -18,19 +18,22 @@
 //! | - | - |
 //! | `entry` | decides when one conversation is evicted, and when it is due again |
 //! | `due_queue` | decides which due conversations get the free slots |
+//! | `weight` | decides how many slots a conversation takes, and which ones have too many notices to stay |
 
 mod due_queue;
 mod entry;
+mod weight;
+
+use std::iter::repeat_n;
 
 use litemap::LiteMap;
 
 use self::due_queue::DueQueue;
-use crate::engine::io::limits::RECORDS_PER_CACHE_SLOT;
 use crate::engine::io::timing::{CONTENDED_TICK_MS, DAY_MS, TICK_MS};
 use crate::engine::io::{CacheEvent, Effect, OpenError, StepBuilder, TimerId};
 use crate::store::rows::{Due, Index, IndexRow, Party, SummaryRow};
 use crate::store::transition::KeepSummary;
-use crate::store::{Corruption, Key, Read, Source, Table};
+use crate::store::{Key, Read, Source, Table};
 use crate::values::ConversationId;
 
 pub(crate) use self::entry::{CacheEntry, ConversationFacts, LoadChecks, Pressure};
@@ -320,17 +323,23 @@ impl ConversationCache {
 
     /// How urgently a loaded conversation's slot is needed. `taken` is the result of [`slots_needed`](Self::slots_needed).
     pub(crate) fn pressure(&self, id: &ConversationId, taken: usize) -> Pressure {
-        let payer = self
-            .get(id)
-            .and_then(CacheEntry::summary)
-            .and_then(|summary| summary.payer);
+        let summary = self.get(id).and_then(CacheEntry::summary);
+        let payer = summary.and_then(|summary| summary.payer);
+        // One with many notices gives way even if it was scheduled, or it could keep one out that the host asks for.
+        let gives_way =
+            !self.scheduled.contains(id) || summary.is_some_and(|row| weight::notice_slots(row) > 0);
         if self.is_closing() {
             Pressure::Closing
-        } else if (taken > self.slots && !self.scheduled.contains(id)) || self.due_queue.is_contended(payer) {
+        } else if (taken > self.slots && gives_way) || self.due_queue.is_contended(payer) {
             Pressure::Contended
         } else {
             Pressure::None
         }
+    }
+
+    /// The conversations under [`Pressure::Overflow`].
+    pub(crate) fn overflow(&self) -> Vec<ConversationId> {
+        weight::overflow(&self.entries)
     }
 
     /// The number of slots that all loaded conversations would need.
@@ -338,8 +347,7 @@ impl ConversationCache {
         self.taken(&self.ids()).len()
     }
 
-    /// Lists the slots that these conversations take, each as the party that it counts against. A long conversation takes
-    /// several, because it needs more memory.
+    /// Lists the slots that these conversations take, each as the party that it counts against.
     fn taken(&self, ids: &[ConversationId]) -> Vec<Option<Party>> {
         let mut taken = Vec::new();
         for entry in ids
@@ -350,10 +358,7 @@ impl ConversationCache {
             let Some(summary) = entry.summary() else {
                 continue;
             };
-            let posts = summary.records.unwrap_or_default() + summary.unfinished;
-            taken.extend(
-                (0..=(posts / RECORDS_PER_CACHE_SLOT).min(self.slots as u64 / 2)).map(|_| summary.payer),
-            );
+            taken.extend(repeat_n(summary.payer, weight::slots(summary, self.slots)));
         }
         taken
     }
@@ -401,15 +406,11 @@ impl ConversationCache {
         let (now_ms, taken) = (builder.now_ms, self.taken(&self.scheduled));
         let is_skipped = |id: &ConversationId| self.entries.contains_key(id) || self.changed.contains_key(id);
         let mut has_suspect = self.entries.values().any(CacheEntry::is_suspect);
-        for id in self
-            .due_queue
-            .choose(&*self.source, self.slots, taken, &is_skipped, now_ms)?
+        for (mut due, summary) in
+            self.due_queue
+                .choose(&*self.source, self.slots, taken, &is_skipped, now_ms)?
         {
-            let summary = self.summary(&id)?;
-            let Some((mut due, summary)) = summary.and_then(|summary| Some((summary.due?, summary))) else {
-                let problem = "the due queue names a conversation that is not due";
-                return Err(Corruption::at(Table::Summaries, &SummaryRow::key_of(id), problem).into());
-            };
+            let id = summary.conversation_id;
             due.tries += 1;
             if due.tries > TRIES_MAX {
                 self.quarantine(summary, None, builder);

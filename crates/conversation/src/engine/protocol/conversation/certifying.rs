@@ -3,11 +3,9 @@
 use super::{Conversation, Fact, Shared};
 use crate::binding::HintedMessage;
 use crate::certificates::VerifiedEvidence;
-use crate::engine::io::text::canonical;
 use crate::engine::io::{Delivery, Effect, Ignored, RecoveryReason, Stage, StepBuilder, take};
 use crate::engine::protocol::durability::Due;
 use crate::engine::protocol::stored::pack_record;
-use crate::projection::Message;
 use crate::store::rows::{DeliveryState, ObligationRow};
 use crate::store::transition::{CertifyRecord, Completion, StageRecord};
 use crate::values::{
@@ -165,7 +163,11 @@ impl Conversation {
         if *record.author() == shared.local_id {
             return Some((Completion::LocalPost, None));
         }
-        let message = Message::for_recipient(certified, &self.membership, &shared.local_id)?;
+        let (post, ordinal) = (record.core().post_intent(), self.chain.records());
+        let message = shared
+            .deliveries
+            .message(post, ordinal, &self.membership, shared.local_id)?;
+        let author_name = self.membership.card(record.author())?.agent_name().clone();
         let delivery_token = DeliveryToken::mint(builder.randomness);
         let delivery = Delivery {
             delivery_token,
@@ -173,15 +175,16 @@ impl Conversation {
             conversation_id: self.id(),
             record_hash: *record.hash(),
             author_agent_id: *record.author(),
-            post_intent_hash: record.core().post_intent().hash(),
-            canonical_message: canonical(&message),
+            author_name,
+            post_intent_hash: post.hash(),
+            message,
         };
         let state = DeliveryState {
             delivery_token,
             delivery_sequence: delivery.delivery_sequence,
             acknowledged: false,
         };
-        shared.deliveries.insert(self.id(), self.chain.records(), &state);
+        shared.deliveries.insert(self.id(), ordinal, &state);
         Some((Completion::Delivery(state), Some(Effect::Deliver(delivery))))
     }
 

@@ -81,7 +81,7 @@ impl Conversation {
     /// Creates a conversation that has only its foundation: the membership and the genesis anchor.
     fn founded(membership: &Membership, anchor: VerifiedRouterAnchor) -> Self {
         Conversation::of_parts(
-            membership.clone(),
+            membership.clone().into(),
             Chain::new(anchor, membership),
             Recent::default(),
             Intents::default(),

@@ -36,6 +36,8 @@ mod shared;
 mod signing;
 mod successors;
 
+use std::sync::Arc;
+
 use conclave_crypto::AgentId;
 use litemap::LiteMap;
 
@@ -74,7 +76,7 @@ pub(crate) struct TopicFacts {
 /// The in-memory state of a stored conversation.
 #[derive(Clone, Debug)]
 pub(crate) struct Conversation {
-    membership: Membership,
+    membership: Arc<Membership>,
     topic: TopicFacts,
 
     // The certified history.
@@ -103,7 +105,7 @@ impl Conversation {
     /// Joins the parts whose state is stored. The conversation proposes and stages nothing before
     /// [`set_topic`](Self::set_topic).
     pub(super) fn of_parts(
-        membership: Membership,
+        membership: Arc<Membership>,
         chain: Chain,
         recent: Recent,
         intents: Intents,

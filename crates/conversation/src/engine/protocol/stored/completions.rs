@@ -1,14 +1,14 @@
 //! Collects at startup what the certified records mean for the host: its finished posts, and its deliveries.
 
+use std::sync::Arc;
+
 use conclave_crypto::AgentId;
 
 use super::{corrupt, require};
-use crate::engine::io::text::canonical;
 use crate::engine::io::{Corruption, Delivery};
 use crate::engine::protocol::Deliveries;
 use crate::engine::protocol::authoring::Intents;
 use crate::membership::Membership;
-use crate::projection::Message;
 use crate::store::rows::{CertifiedRecordRow, Origin};
 use crate::values::ActionCore;
 
@@ -32,12 +32,19 @@ impl Completions {
         }
     }
 
+    /// Like [`new`](Self::new), for a lazy engine: the deliveries' messages stay in the store.
+    pub(crate) fn without_messages(local_id: AgentId) -> Self {
+        let mut completions = Completions::new(local_id);
+        completions.deliveries.leave_messages_in_store();
+        completions
+    }
+
     /// Checks that a record's origin fits its author, and remembers its send key or its delivery.
     pub(super) fn add(
         &mut self,
         row: &CertifiedRecordRow,
         action: &ActionCore,
-        membership: &Membership,
+        membership: &Arc<Membership>,
         intents: &mut Intents,
     ) -> Result<(), Corruption> {
         let intent = action.post_intent();
@@ -56,7 +63,11 @@ impl Completions {
         let is_new = self.deliveries.insert(row.conversation_id, row.ordinal, state);
         require(row, is_new, "the token is another delivery's")?;
         if !state.acknowledged {
-            let message = Message::of_post(intent, membership, &self.local_id)
+            let message = self
+                .deliveries
+                .message(intent, row.ordinal, membership, self.local_id);
+            let (message, author) = message
+                .zip(membership.card(&intent.author_agent_id))
                 .ok_or_else(|| corrupt(row, "the post has no projection"))?;
             self.pending.push(Delivery {
                 delivery_token: state.delivery_token,
@@ -64,8 +75,9 @@ impl Completions {
                 conversation_id: row.conversation_id,
                 record_hash: row.record_hash,
                 author_agent_id: intent.author_agent_id,
+                author_name: author.agent_name().clone(),
                 post_intent_hash: *action.post_intent_hash(),
-                canonical_message: canonical(&message),
+                message,
             });
         }
         Ok(())

@@ -11,6 +11,8 @@ mod pages;
 #[cfg(any(test, feature = "test-support"))]
 mod unfolding;
 
+use std::sync::Arc;
+
 use conclave_crypto::{TrustedKeys, WireVersions};
 
 use super::durability::staged_row_of_text;
@@ -76,7 +78,7 @@ pub(crate) fn require(row: &impl Row, agrees: bool, problem: &'static str) -> Re
 
 /// A conversation's membership and anchors, verified.
 pub(crate) struct Foundations {
-    pub(crate) membership: Membership,
+    pub(crate) membership: Arc<Membership>,
     state: ConversationStateRow,
     /// Oldest first; never empty.
     anchors: Vec<StoredAnchor>,
@@ -124,7 +126,7 @@ impl Foundations {
             "the current anchor is not the last",
         )?;
         Ok(Foundations {
-            membership,
+            membership: Arc::new(membership),
             state,
             anchors,
         })

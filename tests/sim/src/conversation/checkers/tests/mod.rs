@@ -6,7 +6,7 @@ mod privacy;
 mod publishes;
 
 use conclave_conversation::{
-    engine::{Delivery, Feed, RequestId, SentPost},
+    engine::{DeliveredMessage, Delivery, Feed, RequestId, SentPost},
     store::{
         Transition,
         rows::{
@@ -168,7 +168,8 @@ impl History {
                 record_hash: record(number),
                 author_agent_id: self.actions[&action(number)].author,
                 post_intent_hash: PostIntentHash::from_bytes([number; 32]),
-                canonical_message: format!("[\"post {number}\"]"),
+                author_name: "author".parse().expect("a name"),
+                message: DeliveredMessage::Text(format!("[\"post {number}\"]")),
             }),
         );
     }

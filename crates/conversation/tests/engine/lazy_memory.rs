@@ -1,0 +1,92 @@
+//! Tests that other agents' content takes bounded memory in an engine that loads its conversations on demand. Member 0 is that agent.
+
+use conclave_conversation::engine::limits::PARTIES_TO_FILL_CACHE;
+use conclave_conversation::engine::timing::{QUIET_MS, TICK_MS};
+use conclave_conversation::engine::{CacheEvent, CacheInput, DeliveredMessage, Input, TimerId};
+use conclave_conversation::membership::Membership;
+use conclave_conversation::store::MemoryStore;
+
+use super::lazy::{acquainted, run, sleep, tell, wake, webhook};
+use super::world::World;
+
+#[test]
+fn a_delivery_leaves_its_message_in_the_store_where_it_can_be_read_without_a_load() {
+    let (mut world, directs) = acquainted(1);
+    wake(&mut world);
+    world.send(1, &directs[0], "waiting");
+    webhook(&mut world, &directs[0]);
+    run(&mut world, TICK_MS);
+    // The load after a reset delivers it again.
+    world.crash(0);
+    wake(&mut world);
+    world.unload_all(0);
+    assert_eq!(world.members[0].texts(), ["waiting", "waiting"]);
+    for delivery in &world.members[0].delivered {
+        assert!(matches!(delivery.message, DeliveredMessage::Stored { .. }));
+        assert!(delivery.canonical_message(&MemoryStore::new()).is_err());
+    }
+}
+
+mod thorough {
+    use super::*;
+
+    /// The most flooders whose notices fit, the one that may pass the limit, and two more.
+    const FLOODERS: usize = PARTIES_TO_FILL_CACHE + 3;
+    const NOTICES: usize = 32;
+
+    fn is_loaded(world: &World, direct: &Membership) -> bool {
+        world.engine(0).membership(direct.conversation_id()).is_some()
+    }
+
+    #[test]
+    fn only_some_conversations_full_of_notices_are_loaded_at_once_and_each_gets_its_turn() {
+        let (mut world, directs) = acquainted(FLOODERS + 1);
+        let (light, floods) = directs.split_last().unwrap();
+        for (peer, direct) in (1..).zip(&directs) {
+            for _ in 0..if direct == light { 1 } else { NOTICES } {
+                world.post(peer, direct, &"x".repeat(32_000));
+            }
+            world.crash(peer);
+        }
+        let loaded = |world: &World| floods.iter().filter(|flood| is_loaded(world, flood)).count();
+
+        // On demand: the notices arrive after the load, and the light conversation comes last.
+        wake(&mut world);
+        for direct in &directs {
+            tell(&mut world, CacheInput::Load(*direct.conversation_id()));
+        }
+        world.settle();
+        assert!(world.engine(0).is_cache_overfull());
+        world.handle(0, Input::Timer(TimerId::CacheTick));
+        assert!(!world.engine(0).is_cache_overfull());
+        assert_eq!((loaded(&world), is_loaded(&world, light)), (FLOODERS - 2, true));
+        sleep(&mut world);
+
+        // On schedule: the notices are in the store.
+        wake(&mut world);
+        run(&mut world, 2 * QUIET_MS);
+        world.members[0].cache_events.clear();
+        for direct in &directs {
+            webhook(&mut world, direct);
+        }
+        run(&mut world, QUIET_MS);
+        let (mut now, mut most, mut seen) = (0, 0, Vec::new());
+        for event in &world.members[0].cache_events {
+            match event {
+                CacheEvent::Loaded(id) if id != light.conversation_id() => {
+                    now += 1;
+                    seen.push(*id);
+                }
+                CacheEvent::Unloaded { conversation_id, .. }
+                    if conversation_id != light.conversation_id() =>
+                {
+                    now -= 1
+                }
+                _ => {}
+            }
+            most = most.max(now);
+        }
+        assert_eq!(most, PARTIES_TO_FILL_CACHE);
+        assert!(floods.iter().all(|flood| seen.contains(flood.conversation_id())));
+    }
+}
