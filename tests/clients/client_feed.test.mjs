@@ -163,6 +163,14 @@ test("topics take turns, and many flooded topics together fill a limited queue",
   assert.deepEqual([hasRoom.lastIndexOf(true), backlog.isFull], [14, true]);
 });
 
+test("a smaller backlog has smaller limits for one topic and for all", () => {
+  const [backlog, payload] = [new Backlog(4 * 1024 * 1024), new Uint8Array(512 * 1024)];
+  const push = (reading) => backlog.push({ reading, payload });
+  assert.deepEqual([push(0n), push(0n)], [true, false]);
+  const hasRoom = Array.from({ length: 14 }, (_, at) => push(BigInt(at + 1)));
+  assert.deepEqual([hasRoom.lastIndexOf(true), backlog.isFull], [4, true]);
+});
+
 test("a look at the envelope after a position takes nothing, and stays within its topic", () => {
   const backlog = new Backlog();
   const payload = new Uint8Array();

@@ -3,12 +3,12 @@
  * flooded topic delays another by one envelope. Does no I/O.
  */
 
-/** A topic with this many bytes queued accepts no more. */
-const TOPIC_BYTES_MAX = 4 * 1024 * 1024;
-/** With this many bytes queued in all, only a topic with an empty queue accepts more. */
-const SHARED_BYTES_MAX = 16 * 1024 * 1024;
-/** With this many bytes queued in all, the caller must stop reading. */
-const BYTES_MAX = 2 * SHARED_BYTES_MAX;
+/** The capacity of a backlog, unless its host has little memory. */
+const BACKLOG_BYTES = 16 * 1024 * 1024;
+/** The capacity in a Durable Object. */
+export const OBJECT_BACKLOG_BYTES = 4 * 1024 * 1024;
+/** It takes this many topics to fill the capacity. */
+const TOPICS_TO_FILL = 4;
 /** Counted for each envelope besides its payload. It limits the number of small envelopes. */
 const OVERHEAD_BYTES = 1024;
 
@@ -32,14 +32,20 @@ const bytesOf = ({ payload }: FeedEnvelope): number => payload.length + OVERHEAD
 export class Backlog {
   /** The queues by reading, in round-robin order. None is empty. */
   readonly #queues = new Map<bigint, { readonly envelopes: FeedEnvelope[]; bytes: number }>();
+  readonly #capacityBytes: number;
   #bytes = 0;
+
+  /** Beyond the capacity, only a topic with an empty queue accepts more. At twice the capacity, the caller must stop reading. */
+  constructor(capacityBytes = BACKLOG_BYTES) {
+    this.#capacityBytes = capacityBytes;
+  }
 
   get isEmpty(): boolean {
     return this.#bytes === 0;
   }
 
   get isFull(): boolean {
-    return this.#bytes >= BYTES_MAX;
+    return this.#bytes >= 2 * this.#capacityBytes;
   }
 
   /** Whether any envelope of this reading is queued. */
@@ -54,7 +60,7 @@ export class Backlog {
     queue.envelopes.push(envelope);
     queue.bytes += bytesOf(envelope);
     this.#bytes += bytesOf(envelope);
-    return queue.bytes < TOPIC_BYTES_MAX && this.#bytes < SHARED_BYTES_MAX;
+    return queue.bytes < this.#capacityBytes / TOPICS_TO_FILL && this.#bytes < this.#capacityBytes;
   }
 
   /** Removes the oldest envelope of the next topic. */

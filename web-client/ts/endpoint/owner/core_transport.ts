@@ -49,9 +49,11 @@ export class CoreTransport {
   readonly #closed = new AbortController();
   readonly #limitWaits: LimitWaits;
   #routerInstance: string | undefined;
+  readonly #backlogBytes: number | undefined;
   #feed: Feed | undefined;
 
-  constructor(connection: Connection, onLimit: (event: LimitEvent) => void = () => undefined) {
+  constructor(connection: Connection, onLimit: (event: LimitEvent) => void = () => undefined, backlogBytes?: number) {
+    this.#backlogBytes = backlogBytes;
     this.#limitWaits = new LimitWaits(onLimit);
     this.connection = connection.forAgent(this.#proofs);
   }
@@ -108,7 +110,7 @@ export class CoreTransport {
       if (event.kind === "online") this.#routerInstance = event.instance;
       listener(event);
     };
-    this.#feed = new Feed(this.connection, noting, this.#early);
+    this.#feed = new Feed(this.connection, noting, this.#early, this.#backlogBytes);
     return this.#feed;
   }
 

@@ -50,7 +50,7 @@ export class Feed {
   readonly #interest = new Interest();
   readonly #readings = new Map<Topic, bigint>();
   readonly #topics = new Map<bigint, Topic>();
-  readonly #backlog = new Backlog();
+  readonly #backlog: Backlog;
   /** Wakes the topic reader when it waits for room. */
   #onRoom: (() => void) | undefined;
   #envelopesSinceYield = 0;
@@ -60,7 +60,13 @@ export class Feed {
   /** Empty until the deployment has been reached. */
   #instance = "";
 
-  constructor(connection: Connection, listener: (event: FeedEvent) => void, early: EarlyAnswers = new Map()) {
+  constructor(
+    connection: Connection,
+    listener: (event: FeedEvent) => void,
+    early: EarlyAnswers = new Map(),
+    backlogBytes?: number,
+  ) {
+    this.#backlog = new Backlog(backlogBytes);
     this.#early = early;
     this.#connection = connection;
     this.#listener = listener;

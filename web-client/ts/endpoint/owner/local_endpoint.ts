@@ -22,6 +22,7 @@ import { abortable, linkedController, whenAborted } from "../../rules/util/abort
 import { CoreTransport } from "./core_transport.js";
 import { createUpload } from "./create_upload.js";
 import { askForUserId, listAgents } from "./directory.js";
+import { OBJECT_BACKLOG_BYTES } from "./backlog.js";
 import { EventHub } from "./event_hub.js";
 import { withStoreNamed } from "./name_taken.js";
 import { listValues, type RawValue, readValue, writeValue } from "./value_rows.js";
@@ -209,7 +210,8 @@ export async function openLocalEndpoint(
   const log = connection.log.child(settings.user ?? name);
   const pool = new CheckerPool(startThreads, log);
   const events = new EventHub(host, store, onOpening, pool, log);
-  const transport = new CoreTransport(connection.withLog(log), (event) => events.progress(event));
+  const backlogBytes = host.lazy && OBJECT_BACKLOG_BYTES;
+  const transport = new CoreTransport(connection.withLog(log), (event) => events.progress(event), backlogBytes);
   // Not raced against the signal: the module stops itself, and has closed the store when this rejects.
   const opening = core.open({ ...settings, vault: host.vault(store) }, transport, events, whenAborted(signal));
   opening.then(() => events.ended.promise).then(transport.close, transport.close);
