@@ -14,6 +14,7 @@
 import { closingOf, type Endpoint } from "../../endpoint/index.js";
 import { type Asked, INDEX, withDecision } from "../../rules/approvals/asked.js";
 import { decisionProblem } from "../../rules/approvals/outcome.js";
+import { readContent } from "../../rules/content/read.js";
 import { parseStatement } from "../../rules/content/statement.js";
 import type { Address, AgentAddress, Post } from "../../rules/types.js";
 import { abortable, linkedController } from "../../rules/util/abort.js";
@@ -26,7 +27,7 @@ import { DueTimer } from "../tables/due_timer.js";
 import { catchUp } from "./catching_up.js";
 import { SentRequests } from "./sent_requests.js";
 import { Reconciler, type PassResult, type DecisionSource } from "./reconciler.js";
-import { idsOfPost, PostReader, type ReadPost } from "./post_reader.js";
+import { idsOfPost, PostReader } from "./post_reader.js";
 import { isPostedToAny, statementSource } from "./sending.js";
 
 /** The results of `decisionProblem`, for the log. */
@@ -68,7 +69,7 @@ export class Asker {
       readsNewHistories: false,
       includes: () => true,
       wants: ({ signal, approval }) => signal?.kind === "hello" || approval?.statement.payload.kind === "decision",
-      take: (post) => (post.reading.approval ? this.#takeDecision(post) : this.#handleHello(post.author)),
+      take: ({ reading, author }, post) => (reading.approval ? this.#takeDecision(post) : this.#handleHello(author)),
     });
     this.#decisions = {
       catchUp: (devices, signal) => catchUp(endpoint, this.#reader, devices, signal),
@@ -165,10 +166,10 @@ export class Asker {
    * Verifies a decision, and stores it in its device's `Recipient`. Only a device that was asked has one, so a stranger can store
    * nothing.
    */
-  #takeDecision(post: ReadPost): Promise<void> {
-    const { author, hash, reading } = post;
+  #takeDecision(post: Post): Promise<void> {
+    const { author, hash } = post;
     return this.#decisionWrites.run(author, async () => {
-      const statement = parseStatement(reading.approval?.statement, "decision");
+      const statement = parseStatement(readContent(post.content).approval?.statement, "decision");
       const recipient = statement && (await this.#sentRequests.findRecipient(statement.payload.request, author));
       const ids = { key: recipient?.key, approval: statement?.payload.request, ...idsOfPost(post) };
       const ignore = (reason: string) => this.#endpoint.log.debug("decision ignored", { ...ids, reason });

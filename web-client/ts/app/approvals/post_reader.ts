@@ -32,9 +32,15 @@ export interface PostConsumer {
   readonly readsNewHistories: boolean;
   includes(author: AgentAddress): boolean;
   wants(reading: ContentReading): boolean;
-  /** Stores what the post says. It may get a post more than once, and gets it again later if it throws. */
-  take(post: ReadPost): Promise<void>;
+  /**
+   * Stores what the post says. It may get a post more than once, and gets it again later if it throws. `unparsed` is the same post,
+   * for a queue: in a Durable Object, an event's content takes little memory until it is used.
+   */
+  take(post: ReadPost, unparsed: Post): Promise<void>;
 }
+
+const isStatement = (post: Post & { readonly address: Address }): boolean =>
+  post.author === post.address && readContent(post.content).approval !== undefined;
 
 export class PostReader {
   readonly #endpoint: Endpoint;
@@ -56,10 +62,8 @@ export class PostReader {
 
   /** Passes a post to the consumer if the consumer wants it. Resolves with whether it did. */
   async take(post: Post & { readonly address: Address }, isCertified: boolean): Promise<boolean> {
-    const { address, author, hash, content } = post;
-    const reading = address === author && this.#consumer.includes(author) ? readContent(content) : undefined;
-    if (reading === undefined || !this.#consumer.wants(reading)) return false;
-    const taking = this.#taken.get(hash) ?? this.#consumer.take({ ...post, reading });
+    const [{ hash }, taking] = [post, this.#startTaking(post)];
+    if (taking === undefined) return false;
     this.#taken.set(hash, taking);
     const [oldest = hash] = this.#taken.keys();
     if (this.#taken.size > TAKEN_MAX) this.#taken.delete(oldest);
@@ -71,6 +75,15 @@ export class PostReader {
     }
     if (isCertified) this.#taken.delete(hash);
     return true;
+  }
+
+  /** Not async, so that the parsed content is not kept while the consumer's work waits. */
+  #startTaking(post: Post & { readonly address: Address }): Promise<void> | undefined {
+    const { address, author, hash } = post;
+    if (address !== author || !this.#consumer.includes(author)) return undefined;
+    const reading = readContent(post.content);
+    if (!this.#consumer.wants(reading)) return undefined;
+    return this.#taken.get(hash) ?? this.#consumer.take({ ...post, reading }, post);
   }
 
   /** Like {@link take}, but logs a failure, and then resolves with `undefined`. */
@@ -155,7 +168,6 @@ export class PostReader {
 
   /** Skips a hello: handling one waits until this reader has caught up, which would deadlock. Resolves with `false` after a failure. */
   async #takeStatement(post: Post & { readonly address: Address }, isCertified: boolean): Promise<boolean> {
-    const isStatement = post.author === post.address && readContent(post.content).approval !== undefined;
-    return !isStatement || (await this.tryTake(post, isCertified)) !== undefined;
+    return !isStatement(post) || (await this.tryTake(post, isCertified)) !== undefined;
   }
 }
