@@ -4,7 +4,7 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
 import { Webhook } from "standardwebhooks";
-import { approvals } from "../../target/client-package/dist/app.js";
+import { approvals, retireDevice } from "../../target/client-package/dist/app.js";
 import { contentText, Endpoint } from "../../target/client-package/dist/node.js";
 import { AgentObjects } from "../support/agent_objects.mjs";
 import { Deployment, temporaryFolder } from "../support/deployment.mjs";
@@ -14,13 +14,22 @@ import { loginOf, PROGRAM_KEY, WITH_USERS } from "../support/users.mjs";
 
 const eventually = (what, probe) => until(what, probe, 6 * SOON_MS, 250);
 
+/** Of one agent: its invitations, and four conversations. */
+const SUBSCRIPTIONS_MAX = 5;
+
 const objects = Object.assign(new AgentObjects(), { credential: PROGRAM_KEY });
 const backup = temporaryFolder();
 let deployment;
 
 before(async () => {
   const { url } = await objects.listen();
-  const variables = { ...WITH_USERS, ...OPERATOR, CONCLAVE_PUSH_LOCAL_ORIGINS: url, CONCLAVE_LIMITS_FACTOR: 100 };
+  const variables = {
+    ...WITH_USERS,
+    ...OPERATOR,
+    CONCLAVE_PUSH_LOCAL_ORIGINS: url,
+    CONCLAVE_LIMITS_FACTOR: 100,
+    CONCLAVE_MAX_PUSH_TOPICS: SUBSCRIPTIONS_MAX,
+  };
   deployment = await Deployment.start({ shards: 1, variables });
   await objects.start(deployment.url);
 });
@@ -105,6 +114,38 @@ describe("a wake", { concurrency: true, timeout: 12 * SOON_MS }, () => {
     await approved.approve();
     const results = async () => (await objects.call("bank", "log")).results[0];
     assert.equal(await eventually("the result", results), "loan rejected");
+  });
+
+  test("comes for a new user's decision at the limit of subscriptions, which is reported once", async (t) => {
+    await objects.call("full", "start");
+    const old = await Promise.all(
+      Array.from({ length: SUBSCRIPTIONS_MAX - 1 }, (_, at) => device(t, "otto", `old-${at}`)),
+    );
+    await Promise.all(old.map((one, at) => talk(one, "full", `from ${at}`)));
+    for (const one of old.slice(1)) await retireDevice(old[0], one.address);
+    await Promise.all(old.map((one) => one.close()));
+    await asleep("full");
+
+    const requests = {};
+    for (const user of ["nina", "noah"]) {
+      const list = approvals(await device(t, user));
+      await objects.call("full", "order", `user:${user}`, user);
+      requests[user] = await list.next();
+      await asleep("full");
+    }
+    const log = () => objects.call("full", "log");
+    const approve = async (user) => {
+      await requests[user].approve();
+      await eventually(`${user}'s result`, async () => (await log()).results.includes(`${user} approved`));
+    };
+    await approve("noah");
+    // Neither the second user nor the sweep may take the first user's subscription.
+    await objects.call("full", "maintain");
+    await asleep("full");
+    await approve("nina");
+    const { errors } = await log();
+    assert.equal(errors.length, 1, errors.join("\n"));
+    assert.match(errors[0], /no more push subscriptions/);
   });
 
   test("does not touch an idle damaged conversation, and then names it and serves the others", async (t) => {

@@ -10,9 +10,9 @@ import type { StoreOptions } from "./opening/store.js";
 export function openInObject(
   storage: ObjectStorage,
   options: OpenOptions,
-  onQuarantine: (error: Error) => void,
+  onError: (error: Error) => void,
 ): Promise<Endpoint> {
-  const own = { sleeps: true, [HOST]: objectHost(storage, onQuarantine) };
+  const own = { sleeps: true, [HOST]: objectHost(storage, onError) };
   return Endpoint.open({ ...options, ...own });
 }
 

@@ -20,9 +20,9 @@ const NO_PEERS: Peers = {
   flush: async () => undefined,
 };
 
-export function objectHost(storage: ObjectStorage, onQuarantine: (error: Error) => void): Host {
+export function objectHost(storage: ObjectStorage, onError: (error: Error) => void): Host {
   return {
-    lazy: { onQuarantine },
+    lazy: { onError },
     valuesBytesMax: VALUES_BYTES_MAX,
     describe: () => "this Durable Object",
     fileBytesMax: OBJECT_FILE_BYTES_MAX,

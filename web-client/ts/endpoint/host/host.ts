@@ -72,8 +72,8 @@ export interface Peers {
 
 /** Keeps stores, and connects their users. A caller can pass its own; see `HOST` in `select.ts`. */
 export interface Host extends Databases {
-  /** Present if its databases have `readNow`. `onQuarantine` learns of each conversation that the endpoint quarantines for a day. */
-  readonly lazy?: { onQuarantine(error: ConclaveError): void };
+  /** Present if its databases have `readNow`. `onError` learns of each quarantined conversation, and of the limit on subscriptions. */
+  readonly lazy?: { onError(error: ConclaveError): void };
   /** The most bytes of an agent's values, if it is not the default. */
   readonly valuesBytesMax?: number;
   /** Where a store is, in words for an error message. */

@@ -93,7 +93,7 @@ export class EventHub {
   quarantined(address: string, damage: string | undefined): void {
     const why = damage ?? "the object was reset each time that it was loaded";
     const code = damage === undefined ? "resource-exhausted" : "corrupt";
-    this.#lazy?.onQuarantine(new ConclaveError(code, `the conversation ${address} is quarantined for a day: ${why}`));
+    this.#lazy?.onError(new ConclaveError(code, `the conversation ${address} is quarantined for a day: ${why}`));
   }
 
   logsIgnored(): boolean {

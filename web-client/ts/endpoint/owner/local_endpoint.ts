@@ -218,7 +218,7 @@ export async function openLocalEndpoint(
   const handle = await opening
     .finally(() => pool.close())
     .catch((thrown: unknown) => Promise.reject(withStoreNamed(fromCore(thrown), name, host, store)));
-  const push = new PushReconciler(handle, transport, events, host.lazy !== undefined);
+  const push = new PushReconciler(handle, transport, events, host.lazy);
   const { retired } = transport;
   void whenAborted(retired).then(() => events.retired());
   const reporting = linkedController(retired);

@@ -8,6 +8,8 @@ import type { Rpc } from "../../backend/calls.js";
 import { ConclaveError, type ErrorCode } from "../../../rules/errors.js";
 import { fromBase64url, toBase64url } from "../../../rules/util/base64url.js";
 import { DAY_MS, HOUR_MS } from "../../../rules/util/time.js";
+import { limitDelayOf } from "../../transport/details.js";
+import { unexpectedEnd } from "../../transport/status.js";
 import { pushError, REGISTER_BROWSER, REGISTER_WEBHOOK, statusOf, UNREGISTER, UPDATE } from "./calls.js";
 
 /** The most adds and removes in one call (PUSH-264). */
@@ -277,7 +279,9 @@ export class Recipient {
       answer = await this.#call(UPDATE, { adds: subscriptions, removes: removes.map(fromBase64url) });
     } catch (thrown) {
       if (statusOf(thrown) === "not-found") return "dropped";
-      if (statusOf(thrown) !== "resource-exhausted" || adds.length === 0) throw pushError(thrown);
+      // A rate limit passes, so no subscription must give way to it.
+      const isFull = statusOf(thrown) === "resource-exhausted" && limitDelayOf(unexpectedEnd(thrown)) === undefined;
+      if (!isFull || adds.length === 0) throw pushError(thrown);
       // A refused update changes nothing (PUSH-253).
       await this.#save(before);
       return "full";

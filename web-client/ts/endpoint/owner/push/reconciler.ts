@@ -11,13 +11,17 @@ import { fromCore } from "../../module/core_errors.js";
 import type { Handle } from "../../../conclave_web_client.js";
 import { type ConclaveError, hasCode } from "../../../rules/errors.js";
 import type { PushStateEvent } from "../../../rules/events.js";
+import { newestFirst } from "../../../rules/object/subscriptions.js";
+import type { ReadSoFar } from "../../../rules/object/sweep.js";
+import type { Host } from "../../host/host.js";
 import { sleep } from "../../time/timer.js";
 import type { Connection } from "../../transport/connection.js";
 import { delayAfter } from "../../transport/retry.js";
 import type { CoreTransport } from "../core_transport.js";
 import type { EventHub } from "../event_hub.js";
 import { callPush, GET_KEY, pushError } from "./calls.js";
-import { type Listed, Recipient, RENEW_MS, type Target, type View } from "./recipient.js";
+import { SubscriptionEviction } from "./eviction.js";
+import { type Listed, type ReadView, Recipient, RENEW_MS, type Rounds, type Target, type View } from "./recipient.js";
 import { PushRows } from "./rows.js";
 
 /** The least time between two updates in the background, so that a flood of invitations shares its calls and its writes. */
@@ -32,7 +36,7 @@ const OFF: PushStateEvent = { kind: "push", state: "off", code: null, detail: nu
 
 /** Some stored topics in their order, and the last of them if more follow. */
 interface Page {
-  readonly topics: readonly { readonly topic: string; readonly key: string }[];
+  readonly topics: readonly (ReadSoFar & { readonly topic: string; readonly key: string })[];
   readonly next: string | null;
 }
 
@@ -44,6 +48,8 @@ export class PushReconciler {
   readonly #rows: PushRows;
   /** A lazy engine lists only the topics that it has loaded. So only `renew` can tell that a subscription is not needed. */
   readonly #isLazy: boolean;
+  /** Only a lazy engine has one. Any other lists all its topics, the most important first. */
+  readonly #eviction: SubscriptionEviction | undefined;
   readonly #connection: Connection;
   readonly #events: EventHub;
   readonly #closed = new AbortController();
@@ -53,11 +59,12 @@ export class PushReconciler {
   #free: Promise<unknown>;
   #reported = OFF;
 
-  constructor(handle: Handle, transport: CoreTransport, events: EventHub, isLazy: boolean) {
+  constructor(handle: Handle, transport: CoreTransport, events: EventHub, lazy: Host["lazy"]) {
     const [{ connection }, rows] = [transport, new PushRows(handle.database())];
     this.#handle = handle;
     this.#rows = rows;
-    this.#isLazy = isLazy;
+    this.#isLazy = lazy !== undefined;
+    this.#eviction = lazy && new SubscriptionEviction(handle, rows, lazy.onError);
     this.#connection = connection;
     this.#events = events;
     this.#recipient = rows.recipient().then((stored) => {
@@ -129,7 +136,8 @@ export class PushReconciler {
     let page: Read | undefined;
     await this.#update(undefined, async () => {
       page = await readPage();
-      const listed = page.topics.map(({ topic, key }): Listed => [topic, key]);
+      // At the deployment's limit, the end of the list gets no subscriptions.
+      const listed = newestFirst(page.topics).map(({ topic, key }): Listed => [topic, key]);
       const last = page.next ?? undefined;
       const covers = (topic: string): boolean => topic > after && topic <= (last ?? topic);
       return { listed, covers, stored: await this.#rows.between(after, last) };
@@ -176,11 +184,16 @@ export class PushReconciler {
         const covers = others?.covers ?? (() => !this.#isLazy);
         return { listed: [...new Map([...own, ...(others?.listed ?? [])])], covers, stored };
       };
-      const problem = await recipient.update(readView).catch((thrown: unknown) => {
-        // A failure of the store has an event of its own.
-        if (hasCode(thrown, ...REPORTED_CODES)) this.#report(true, thrown);
-        throw thrown;
-      });
+      let problem = await this.#send(recipient, readView);
+      if (this.#eviction !== undefined && problem?.code === "resource-exhausted") {
+        const replace = async (stored: Rounds) =>
+          !(await this.#send(recipient, async () => ({ listed: own, covers: () => false, stored })));
+        await this.#eviction.makeRoom(
+          own.map(([topic]) => topic),
+          replace,
+        );
+        problem = recipient.problem;
+      }
       if (problem && own.length === 0 && recipient.target) own = await this.#listed(recipient.target);
       // A topic that cannot have a subscription is left to the sweep. Otherwise its conversation would never be evicted.
       if (this.#isLazy) await this.#handle.subscribed(own.map(([topic]) => topic));
@@ -189,6 +202,14 @@ export class PushReconciler {
     });
     this.#free = settlementOf(result);
     return result;
+  }
+
+  #send(recipient: Recipient, readView: ReadView): Promise<ConclaveError | undefined> {
+    return recipient.update(readView).catch((thrown: unknown) => {
+      // A failure of the store has an event of its own.
+      if (hasCode(thrown, ...REPORTED_CODES)) this.#report(true, thrown);
+      throw thrown;
+    });
   }
 
   async #listed(target: Target): Promise<Listed[]> {

@@ -1,4 +1,5 @@
 /** The stored rows of a `Recipient`. They are local values of the store, so they move and are deleted with it. */
+import type { Shortage } from "../../../rules/object/subscriptions.js";
 import type { Change, Database, Lookup, Row } from "../../host/host.js";
 import { readRows } from "../../host/rows.js";
 import type { Rounds, Dependencies } from "./recipient.js";
@@ -6,6 +7,7 @@ import type { Rounds, Dependencies } from "./recipient.js";
 /** See `src/store/mod.rs`. */
 const TABLE = "local";
 const RECIPIENT = ["push"];
+const SHORTAGE = ["push-shortage"];
 const SCOPE = "push-topic";
 const PAGE_ROWS = 1_000;
 
@@ -44,6 +46,24 @@ export class PushRows {
       await this.#database.transact(false, [TABLE], lookups, (found) => void (rows = found.flat()));
     return roundsOf(rows);
   };
+
+  /** The last shortage of subscriptions that was reported. */
+  async reportedShortage(): Promise<Shortage | undefined> {
+    const [row] = await readRows(this.#database, [TABLE, "at", SHORTAGE, 1]);
+    return row && JSON.parse(textOf(row));
+  }
+
+  storeReportedShortage(shortage: Shortage): Promise<void> {
+    return this.#database.transact(true, [TABLE], [], () => [[TABLE, SHORTAGE, bytesOf(JSON.stringify(shortage))]]);
+  }
+
+  /** At most `count` subscriptions after a topic. After the last one, it goes on with the first. */
+  async following(topic: string, count: number): Promise<Rounds> {
+    const read = (after: string, end: string, limit: number) =>
+      readRows(this.#database, [TABLE, "after", [SCOPE, after], limit, [SCOPE, end]]);
+    const rows = await read(topic, AFTER_ALL, count);
+    return roundsOf(rows.length < count ? [...rows, ...(await read("", topic, count - rows.length))] : rows);
+  }
 
   /** The subscriptions after one topic, up to and including another. By default all. */
   async between(after = "", last = AFTER_ALL): Promise<Rounds> {
