@@ -4,7 +4,7 @@
 import assert from "node:assert/strict";
 import path from "node:path";
 import { after, before, describe, test } from "node:test";
-import { approvals, retireDevice, verifyApproval } from "../../target/client-package/dist/app.js";
+import { approvals, requestApproval, retireDevice, verifyApproval } from "../../target/client-package/dist/app.js";
 import { contentText, Endpoint } from "../../target/client-package/dist/node.js";
 import { AgentObjects } from "../support/agent_objects.mjs";
 import { DELAYED, Deployment, temporaryFolder } from "../support/deployment.mjs";
@@ -107,6 +107,22 @@ describe("approvals in a Durable Object", { concurrency: true, timeout: 8 * SOON
       const texts = () => Array.fromAsync(one.history("agent:desk"), ({ content }) => contentText(content));
       await eventually("the reply", async () => (await texts()).includes("re: hello"));
     }
+  });
+
+  test("an object that is asked for an approval rejects it with a note, reports that once, and has no list", async (t) => {
+    const desk = await open(t, { name: "asking-desk", credential: PROGRAM_KEY });
+    await objects.call("mute", "start");
+    for (const key of ["as a stranger", "as a known agent"]) {
+      const signal = AbortSignal.timeout(4 * SOON_MS);
+      const { outcome, decisions } = await requestApproval(desk, "agent:mute", { key, text: "Buy?", signal });
+      assert.equal(outcome, "rejected");
+      assert.match(decisions[0].note, /cannot decide approvals/);
+    }
+    const { errors, handled } = await objects.call("mute", "log");
+    const report = `${desk.address} has asked for an approval, but an AgentObject cannot decide approvals`;
+    assert.deepEqual([errors, handled], [[report], []]);
+    assert.deepEqual(await objects.call("mute", "keys", "local", "approvals/"), []);
+    await assert.rejects(objects.call("mute", "received"), /has no list/);
   });
 
   test("a result gets its turn between two messages of a flood", async (t) => {

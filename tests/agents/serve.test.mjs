@@ -3,7 +3,16 @@
 import assert from "node:assert/strict";
 import fs from "node:fs";
 import { after, afterEach, before, test } from "node:test";
-import { ask, judgePost, listDevices, retireDevice, serve } from "../../target/client-package/dist/app.js";
+import {
+  approvals,
+  ask,
+  judgePost,
+  listDevices,
+  requestApproval,
+  retireDevice,
+  serve,
+  withdrawApproval,
+} from "../../target/client-package/dist/app.js";
 import { contentText, Endpoint, readContent, readQuestion } from "../../target/client-package/dist/node.js";
 import { DELAYED } from "../support/deployment.mjs";
 import { AGENT, Machine } from "../support/machine.mjs";
@@ -87,6 +96,24 @@ test("after a crash that left one device with the reply, the others get the same
   void serve(shop, () => "no");
   await until("the reply", async () => (await texts(phone, shop.address)).length > 0);
   for (const one of [laptop, phone]) assert.deepEqual(await texts(one, shop.address), ["yes"]);
+});
+
+test("requests and outcomes that `serve` has acknowledged are still listed", async (t) => {
+  const [clerk, desk, acknowledged] = [await program(t, "clerk"), await program(t, "desk"), []];
+  const serving = serve(clerk, () => assert.fail("it is no message"), {
+    onEvent: ({ kind }) => acknowledged.push(kind),
+  });
+  const [open, ended] = ["open", "ended"].map((key) => requestApproval(desk, clerk.address, { key, text: key }));
+  await until("both requests", () => acknowledged.length === 2);
+  await Promise.all([withdrawApproval(desk, "ended"), ended]);
+  await until("the outcome", () => acknowledged.length === 3);
+  assert.deepEqual(acknowledged, Array(3).fill("acknowledged"));
+
+  const { requests } = await approvals(clerk).load();
+  assert.deepEqual(requests.map(({ text, status }) => `${text} ${status}`).sort(), ["ended withdrawn", "open open"]);
+  await (await approvals(clerk).next()).approve();
+  assert.equal((await open).outcome, "approved");
+  await Promise.all([clerk.close(), serving]);
 });
 
 test("a known sender is served while the lookup of a stranger's device hangs", async (t) => {

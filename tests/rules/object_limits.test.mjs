@@ -3,8 +3,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { LimitReports } from "../../target/client-package/dist/rules/object/limits.js";
+import { NO_REFUSALS, planRefusal } from "../../target/client-package/dist/rules/object/refusals.js";
 import { charged, REPLY_BYTES, usedUpBudget } from "../../target/client-package/dist/rules/object/reply_budget.js";
 import { RoundRobin } from "../../target/client-package/dist/rules/object/round_robin.js";
+import { isLive, isReportDue, newestFirst } from "../../target/client-package/dist/rules/object/subscriptions.js";
 
 const DAY_MS = 86_400_000;
 
@@ -43,4 +45,38 @@ test("each limit is reported once, its end and a short wait are not, and strange
   const flood = Array.from({ length: 200 }, (_, from) => ({ kind: "invitation", address, from, isWaiting: true }));
   assert.equal(flood.map(codeOf).at(-1), undefined);
   assert.equal(codeOf({ kind: "storage", pressure: "high" }), "quota-exceeded");
+});
+
+test("a topic that is not read, and then the quietest one, gives up its subscription first", () => {
+  const [busy, quiet, blocked] = [
+    [9, true],
+    [1, true],
+    [10, false],
+  ].map(([day, isRead]) => ({ readMs: day * DAY_MS, isRead }));
+  assert.deepEqual(newestFirst([blocked, quiet, busy]), [busy, quiet, blocked]);
+  assert.deepEqual(
+    [busy, quiet, blocked].map((topic) => isLive(topic, 10 * DAY_MS)),
+    [true, false, false],
+  );
+});
+
+test("the limit of subscriptions is reported once, and again once a day while live topics lose theirs", () => {
+  const reports = [];
+  for (let hour = 0; hour < 240; hour += 1) {
+    const shortage = { at: (hour * DAY_MS) / 24, isLive: hour >= 2 && hour < 40 };
+    if (isReportDue(shortage, reports.at(-1))) reports.push({ ...shortage, hour });
+  }
+  assert.deepEqual(
+    reports.map(({ hour }) => hour),
+    [0, 2, 26],
+  );
+});
+
+test("strangers' requests make four of them known and cause one report a day, and a known asker is always answered", () => {
+  let [refusals, answers, reports] = [NO_REFUSALS, 0, 0];
+  for (let hour = 24; hour < 96; hour += 1) {
+    const { isAnswered, isReported, after } = planRefusal(refusals, true, (hour * DAY_MS) / 24);
+    [refusals, answers, reports] = [after, answers + isAnswered, reports + isReported];
+  }
+  assert.deepEqual([answers, reports, planRefusal(refusals, false, 4 * DAY_MS).isAnswered], [4, 3, true]);
 });

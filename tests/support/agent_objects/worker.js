@@ -3,7 +3,7 @@
 
 import { contentText, Endpoint } from "@conclave/client";
 import { AgentObject } from "@conclave/client/cloudflare";
-import { acceptDevice, listDevices } from "@conclave/client/app";
+import { acceptDevice, approvals, listDevices } from "@conclave/client/app";
 
 /** The memory of the latest wasm instance. */
 let memory;
@@ -103,6 +103,10 @@ export class Agent extends AgentObject {
 
   async cancel(key) {
     return (await this.withdrawApproval(key)).outcome;
+  }
+
+  received() {
+    return this.use(async (endpoint) => (await approvals(endpoint).load()).requests.length);
   }
 
   receipts() {

@@ -1,6 +1,6 @@
 /** The public function `approvals`, with which an approver lists received requests. It memoizes one `ApprovalList` for each `from`. */
 import type { Endpoint } from "../../endpoint/index.js";
-import { invalidOptions } from "../../rules/errors.js";
+import { ConclaveError, invalidOptions } from "../../rules/errors.js";
 import type { AgentAddress } from "../../rules/types.js";
 import { isAgent } from "../../rules/addresses.js";
 import { optionCheck } from "../../rules/util/options.js";
@@ -44,10 +44,13 @@ class Lists {
  * list.subscribe(() => render(list.get().requests));
  * ```
  *
- * @throws {@link client!ConclaveError ConclaveError} `invalid-options`
+ * @throws {@link client!ConclaveError ConclaveError} `invalid-options`, or `unimplemented` in an `AgentObject`, which rejects
+ * the requests that it gets.
  */
 export function approvals(endpoint: Endpoint, options: ApprovalsOptions = {}): Approvals {
   checkOptions(options);
+  if (endpoint.conversationCache !== undefined)
+    throw new ConclaveError("unimplemented", "an AgentObject cannot decide approvals, so it has no list of them");
   const { from } = options;
   if (from !== undefined && !(Array.isArray(from) && from.every(isAgent)))
     throw invalidOptions("`from` is not a list of addresses such as `agent:shop`");

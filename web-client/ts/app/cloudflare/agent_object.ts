@@ -155,8 +155,9 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
   protected approvalCallback?(): ApprovalCallback | undefined;
 
   /**
-   * Called when an opening or a message fails, which an alarm tries again, when a reply can never be sent, and when a limit keeps the
-   * agent from working. By default the error goes to the `logger` of {@link AgentObject.options}.
+   * Called when an opening or a message fails, which an alarm tries again, when a reply can never be sent, when a limit keeps the
+   * agent from working, and when it is asked for an approval, which it cannot decide. By default the error goes to the `logger` of
+   * {@link AgentObject.options}.
    *
    * `ids` name the message or the approval that has failed. Pass them on if you call `super.onError`.
    */

@@ -25,6 +25,7 @@ import { CrashLoopGuard } from "./crash_loop_guard.js";
 import { PendingWebhooks } from "./pending_webhooks.js";
 import { MaintenanceRunner } from "./maintenance.js";
 import { ReplyBudget } from "./reply_budget.js";
+import { RequestRefuser } from "./request_refuser.js";
 import type { Schedule } from "./schedule.js";
 
 /** The idle timeout, counted from the last envelope. For half of this time, other members assume that the agent is awake. */
@@ -188,9 +189,14 @@ export class AwakeAgent {
 
   #serverFor(endpoint: Endpoint, app: App, signal: AbortSignal): Server {
     const guard = new CrashLoopGuard(this.#storage);
-    const handler: MessageHandler = (message, context) => guard.run(context.id, () => app.onMessage(message, context));
+    const refuser = new RequestRefuser(endpoint, this.#storage, app.onError);
+    const handler: MessageHandler = (message, context) =>
+      refuser.wants(message)
+        ? refuser.refuse(message, context)
+        : guard.run(context.id, () => app.onMessage(message, context));
     return new Server(endpoint, handler, {
       signal,
+      alsoHandles: (message) => refuser.wants(message),
       firstRetryMs: FIRST_RETRY_MS,
       runExclusive: (work) => this.#runExclusive(work),
       replies: new ReplyBudget(this.#storage, endpoint.address),
@@ -239,7 +245,7 @@ export class AwakeAgent {
     if (!this.#isIdle()) return "maybe";
     // Waits until every topic that is read has its subscription.
     await endpoint.enablePush(webhook).catch((thrown: unknown) => {
-      // The periodic sweep (`maintenance.ts`) still finds the new envelopes of a topic without a subscription.
+      // The deployment has no room for the webhook itself. The periodic sweep (`maintenance.ts`) still finds new envelopes.
       if (!hasCode(thrown, "resource-exhausted")) throw thrown;
       this.#app.onError(thrown);
     });

@@ -43,6 +43,8 @@ interface Hosting {
   readonly runExclusive?: RunExclusive;
   /** Gets the error of each event but `dropped`, with the ids for the log. */
   readonly onError?: (error: unknown, ids: Fields) => void;
+  /** Selects steps of approvals that the handler gets too. */
+  readonly alsoHandles?: (message: Delivery["message"]) => boolean;
   /** Limits the replies that one party can cause. */
   readonly replies?: {
     /** Why the party's messages must wait, if they must. */
@@ -188,7 +190,7 @@ export class Server {
     const { kind, from, device } = await judgePost(endpoint, message.address, message, { signal: this.#ending.signal });
     work.from = from;
     await this.#asker.take(message);
-    if (!FOR_THE_HANDLER.includes(kind)) return end(work, { acknowledge });
+    if (!FOR_THE_HANDLER.includes(kind) && !this.#options.alsoHandles?.(message)) return end(work, { acknowledge });
     if (device === "unaccepted") return this.#hold(work, `${sender} is held back until that device is accepted`);
     if (device === "ok") {
       const refusal = this.#options.replies?.refusal(from);

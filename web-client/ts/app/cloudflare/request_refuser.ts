@@ -1,0 +1,63 @@
+/**
+ * Refuses the approval requests that others send to an `AgentObject`, which asks for approvals but decides none (decision 0063).
+ *
+ * The answer is an ordinary rejection with a note, so the asker's call settles at once. It is sent as the reply to the request's post,
+ * and nothing is stored in the endpoint's values.
+ */
+import type { Endpoint, ObjectStorage } from "../../endpoint/index.js";
+import { approvalContent } from "../../rules/approvals/format.js";
+import { readContent } from "../../rules/content/read.js";
+import { isoTime, parseStatement } from "../../rules/content/statement.js";
+import { ConclaveError } from "../../rules/errors.js";
+import { NO_REFUSALS, planRefusal, type Refusals } from "../../rules/object/refusals.js";
+import type { Content, Message } from "../../rules/types.js";
+import { checkAuthored, signStatement } from "../receipt/statements.js";
+import type { MessageContext } from "../serve/types.js";
+
+const KEY = "conclave.refusals";
+
+const REASON = "an AgentObject cannot decide approvals";
+
+export class RequestRefuser {
+  readonly #endpoint: Endpoint;
+  readonly #kv: ObjectStorage["kv"];
+  readonly #onError: (error: unknown) => void;
+
+  constructor(endpoint: Endpoint, { kv }: ObjectStorage, onError: (error: unknown) => void) {
+    this.#endpoint = endpoint;
+    this.#kv = kv;
+    this.#onError = onError;
+  }
+
+  /** Whether a message asks this agent for an approval. */
+  wants(message: Message): boolean {
+    return this.#requestIn(message) !== undefined;
+  }
+
+  /** Returns the reply to such a message, if it gets one. */
+  async refuse(message: Message, { from, standing }: MessageContext): Promise<Content | undefined> {
+    const [endpoint, statement] = [this.#endpoint, this.#requestIn(message)];
+    const request = statement && (await checkAuthored(endpoint, statement, message.author));
+    const ids = { conversation: message.address, post: message.postId };
+    if (request === undefined)
+      return void endpoint.log.debug("request ignored", { ...ids, reason: "the post's author has not signed it" });
+
+    const [before, at] = [this.#kv.get<Refusals>(KEY) ?? NO_REFUSALS, endpoint.now()];
+    const { isAnswered, isReported, after } = planRefusal(before, standing === "stranger", at);
+    if (isAnswered || isReported) this.#kv.put(KEY, after);
+    if (isReported)
+      this.#onError(new ConclaveError("unimplemented", `${from} has asked for an approval, but ${REASON}`));
+    endpoint.log.debug("request refused", { approval: request.hash, ...ids, isAnswered });
+    if (!isAnswered) return undefined;
+
+    const rejection = { verdict: "reject", edit: null, note: `Rejected unread: ${REASON}.` } as const;
+    const fields = { kind: "decision", at: isoTime(at), request: request.hash, ...rejection } as const;
+    return approvalContent([(await signStatement(endpoint, fields)).statement], [], { at, after: message.hash });
+  }
+
+  #requestIn({ kind, content }: Message) {
+    const statement = parseStatement(readContent(content).approval?.statement, "request");
+    const { user, address } = this.#endpoint;
+    return kind === "direct" && statement?.payload.to.includes(user ?? address) ? statement : undefined;
+  }
+}
