@@ -50,6 +50,10 @@ export class Limits {
   #passed = new Map();
   #limits = { ...CLOUDFLARE };
   #takers = 0;
+  /** @type {Promise<void> | undefined} */
+  #paused;
+  /** The report that each runtime is working on. @type {Map<number, Promise<unknown>>} */
+  #asking = new Map();
 
   /** A probe listens on the Unix socket `PID.sock` in this folder, where `PID` is its workerd's. */
   get folder() {
@@ -68,6 +72,14 @@ export class Limits {
     const counts = this.#counts;
     this.#counts = { ...NOTHING, ...NO_SUMS };
     return counts;
+  }
+
+  /** Stops the probes' timers and samples of memory, which cost more CPU time than a short event. Rows are still counted. Returns a function that resumes them. */
+  async pause() {
+    let resume = () => {};
+    this.#paused = new Promise((resolve) => (resume = resolve));
+    await Promise.all(this.#asking.values());
+    return resume;
   }
 
   /** Throws if a limit was passed since the last call. `stop` runs before that, after the last count. */
@@ -101,7 +113,10 @@ export class Limits {
   async #follow(pid, socketPath) {
     for (let count = 0; ; count += 1) {
       this.#reports.set(pid, count);
-      const report = await ask(socketPath, `/?cpuMs=${threadCpuMs(pid)}${this.#takers > 0 ? "&collect" : ""}`);
+      await this.#paused;
+      const asking = ask(socketPath, `/?cpuMs=${threadCpuMs(pid)}${this.#takers > 0 ? "&collect" : ""}`);
+      this.#asking.set(pid, asking);
+      const report = await asking;
       if (report === undefined) break;
       this.#add(report);
     }

@@ -44,18 +44,18 @@ export class Stage {
     return this.#machine.member(undefined, { store: ":memory:", credential: await loginOf(user) });
   }
 
-  /** Makes an agent ask a device's user. Returns the request's key. */
-  async order(agent, { user }) {
+  /** Makes an agent ask a device's user, or any of `others`. Returns the request's key. */
+  async order(agent, { user }, others = []) {
     const key = `${user.slice("user:".length)} ${(this.#orders += 1)}`;
-    await this.objects.call(agent, "order", user, key);
+    await this.objects.call(agent, "order", [user, ...others], key);
     return key;
   }
 
   /** Asks and approves, and resolves when the agent's reply is certified. */
-  async approval(agent, device) {
+  async approval(agent, device, others) {
     const posts = async () => (await device.conversations()).find(({ address }) => address === `agent:${agent}`)?.posts;
     const before = (await posts()) ?? 0;
-    await this.order(agent, device);
+    await this.order(agent, device, others);
     await (await approvals(device).next()).approve();
     // The request, the decision, the outcome and the reply.
     await eventually("the reply", async () => (await posts()) >= before + 4, 50);
@@ -71,16 +71,24 @@ export class Stage {
     await eventually(`${agent} to sleep`, isAsleep, 1_000);
   }
 
-  /** What a sleeping agent spends from the start of `work` until it sleeps again. No other agent may be awake. */
-  async cost(agent, work) {
+  /**
+   * What a sleeping agent spends from the start of `work` until it sleeps again. No other agent may be awake.
+   *
+   * `pausesProbe` leaves the probe's own work out of `cpuMs`, and makes `eventMs` and `isolateMiB` meaningless. An error that contains
+   * the text `expects` counts in `reports`, and is no failure.
+   */
+  async cost(agent, work, { pausesProbe = false, expects } = {}) {
     const { objects } = this;
     await objects.limits.take();
+    const resume = pausesProbe ? await objects.limits.pause() : undefined;
     const [before, cpuBefore] = [await objects.call(agent, "log"), cpuMs(objects.pid)];
-    await work();
-    await this.asleep(agent, before.openings);
+    await work()
+      .then(() => this.asleep(agent, before.openings))
+      .finally(resume);
     const [spentMs, log] = [cpuMs(objects.pid) - cpuBefore, await objects.call(agent, "log")];
     const { rowsRead, rowsWritten, memoryBytes, cpuMs: eventMs } = await objects.limits.take();
-    const errors = log.errors.slice(before.errors.length);
+    const reported = log.errors.slice(before.errors.length);
+    const errors = reported.filter((error) => expects === undefined || !error.includes(expects));
     if (errors.length > 0) {
       console.error(`${agent} has failed: ${errors.slice(0, 3).join("; ")}`);
       reportValue(`errors of the agent \`${agent}\` during a measurement`, errors.length, "errors", 0);
@@ -94,6 +102,7 @@ export class Stage {
       isolateMiB: memoryBytes / MIB,
       publishes: log.publishes - before.publishes,
       openings: log.openings - before.openings,
+      reports: reported.length - errors.length,
     };
   }
 

@@ -82,7 +82,7 @@ export async function measure(stage, scaled) {
   await Promise.all(["new", "large"].map((agent) => stage.asleep(agent)));
   const costs = [];
   for (const [agent, device] of cases)
-    costs.push(await stage.cost(agent, async () => (await approvals(device).next()).approve()));
+    costs.push(await stage.cost(agent, async () => (await approvals(device).next()).approve(), { pausesProbe: true }));
   const [young, large, longest] = costs;
   const size = `${counted(users)} users and ${counted(users * APPROVALS_EACH)} approvals`;
   for (const [name, field, unit, goal] of MEASURES)

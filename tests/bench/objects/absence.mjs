@@ -1,0 +1,55 @@
+// Runs approvals for a team of two while one member is away, and then measures his return.
+
+import { approvals } from "../../../target/client-package/dist/app.js";
+import { reportTurns, reportValue } from "../support/figures.mjs";
+import { counted, eventually } from "./stage.mjs";
+
+const DAY_MS = 86_400_000;
+
+/** Fewer would not fill the absent device. */
+const APPROVALS_MIN = 100;
+
+export async function measure(stage, scaled) {
+  const total = Math.max(scaled(1_000), APPROVALS_MIN);
+  await stage.start();
+  const { objects } = stage;
+  const [ann, ben, cem] = await Promise.all(["ann", "ben", "cem"].map((user) => stage.device(user)));
+  for (const device of [ann, ben, cem]) await stage.approval("shop", device);
+  await Promise.all([ben, cem].map((device) => device.settled().then(device.close)));
+  await stage.asleep("shop");
+
+  const work = async () => {
+    for (let done = 0; done < total; done += 1) await stage.approval("shop", ann, [ben.user]);
+  };
+  const { reports, openings } = await stage.cost("shop", work, { expects: ben.user });
+  if (reports === 0) throw new Error("no report names the member who is away");
+  const { alarm, sweptAt } = await objects.call("shop", "stored");
+  // The approvals follow each other without a pause, so they need one opening. The next one is that of the daily sweep.
+  const extra = openings - 1 + Number(alarm < sweptAt + DAY_MS);
+  reportValue(`${counted(total)} approvals with one member away: reports`, reports, "reports", 1);
+  reportValue("the same: extra openings, past or scheduled", extra, "openings", 0);
+
+  await ann.close();
+  const times = {};
+  for (const user of ["cem", "dana", "ben"]) times[user] = await timeReturn(stage, user);
+  reportTurns("on his return, an open request shows: over a new device", [[times.dana, times.ben]], "ms", 2);
+  reportTurns("the same, over a device that has missed only that request", [[times.cem, times.ben]], "ms", 2);
+}
+
+/** Asks a user who is away, or has no device yet. Returns the time from the opening of the user's device until its list has that request. */
+async function timeReturn(stage, user) {
+  const askedAt = Date.now();
+  await stage.order("shop", { user: `user:${user}` });
+  await stage.asleep("shop");
+  const startMs = performance.now();
+  const device = await stage.device(user);
+  const list = approvals(device, { from: ["agent:shop"] });
+  const unsubscribe = list.subscribe(() => undefined);
+  // All earlier requests are older by the agent's ten quiet seconds.
+  const isShown = () => list.get().requests.some((one) => one.status === "open" && one.askedAt > askedAt - 5_000);
+  await eventually("the open request", isShown, 10);
+  const tookMs = performance.now() - startMs;
+  unsubscribe();
+  await device.close();
+  return tookMs;
+}
