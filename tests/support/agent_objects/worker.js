@@ -101,6 +101,11 @@ export class Agent extends AgentObject {
     return this.requestApproval(to, { key, text: "Buy?", expiresAt: openMs && Date.now() + openMs });
   }
 
+  /** Asks for a refund that a customer has caused. Its input has about `bytes`. */
+  refund(to, key, causedBy, bytes = 0) {
+    return this.requestApproval(to, { key, text: "Refund?", input: { reason: "x".repeat(bytes) }, causedBy });
+  }
+
   async cancel(key) {
     return (await this.withdrawApproval(key)).outcome;
   }
