@@ -93,6 +93,17 @@ test("full values refuse only a write that needs more room", async () => {
   assert.deepEqual(await write("b", "123456789"), ["", "123456789"]);
 });
 
+test("a store that knows its size is limited by it, and a write changes only its own row", async () => {
+  const changed = [];
+  const database = {
+    transact: async (_isWrite, _tables, lookups, decide) => changed.push(...decide(lookups.map(() => []))),
+  };
+  const write = (storeBytes) => writeValue(database, ["a", "1"], ANY, [], 10, () => storeBytes);
+  await assert.rejects(write(9), { code: "quota-exceeded" });
+  await write(8);
+  assert.equal(changed.length, 1);
+});
+
 test("a list reads no row that lacks its prefix", async () => {
   const database = await memory.upgrade("memory:ranges", 1, ["local"], () => []);
   for (const key of ["a/1", "a/2", "a0", "b"]) await writeValue(database, [key, "1"], ANY);

@@ -11,8 +11,9 @@ const ATTEMPTS_MAX = 1_000;
  * JSON values under text keys, in the agent's store. All tabs see the same values, and no other agent sees them. A write is on disk
  * when it resolves. Values move with the agent, and `Endpoint.reset` deletes them.
  *
- * A key has 1 to 1,024 characters, and a value at most 131,072 as JSON. All values together may have 256 MiB, and 4 GiB in an
- * `AgentObject`. This package uses the keys that begin with `threads/`, `users/`, `notifications/`, `delivery/` and `approvals/`.
+ * A key has 1 to 1,024 characters, and a value at most 131,072 as JSON. All values together may have 256 MiB. In an
+ * `AgentObject`, they may grow until its storage has 9 GB.
+ * This package uses the keys that begin with `threads/`, `users/`, `notifications/`, `delivery/` and `approvals/`.
  *
  * Every method throws {@link ConclaveError} if the store fails, for an invalid key or value and if the endpoint is closed.
  */

@@ -7,8 +7,8 @@ import type { ObjectStorage } from "./storage.js";
 /** The most that an object stores on Cloudflare. */
 const QUOTA_BYTES = 10e9;
 
-/** About a million approvals. Their posts need the rest of the storage. */
-const VALUES_BYTES_MAX = 4 * 2 ** 30;
+/** An object of this size takes no new values. The rest of its storage is for ending the open approvals. */
+const NEARLY_FULL_BYTES = 9e9;
 
 const nothing = (): void => undefined;
 
@@ -23,7 +23,7 @@ const NO_PEERS: Peers = {
 export function objectHost(storage: ObjectStorage, onError: (error: Error) => void): Host {
   return {
     lazy: { onError },
-    valuesBytesMax: VALUES_BYTES_MAX,
+    valuesQuota: { bytesMax: NEARLY_FULL_BYTES, storeBytes: () => storage.sql.databaseSize },
     describe: () => "this Durable Object",
     fileBytesMax: OBJECT_FILE_BYTES_MAX,
     peers: () => NO_PEERS,

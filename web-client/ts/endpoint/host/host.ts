@@ -74,8 +74,8 @@ export interface Peers {
 export interface Host extends Databases {
   /** Present if its databases have `readNow`. `onError` learns of each quarantined conversation, and of the limit on subscriptions. */
   readonly lazy?: { onError(error: ConclaveError): void };
-  /** The most bytes of an agent's values, if it is not the default. */
-  readonly valuesBytesMax?: number;
+  /** In place of the default quota, an agent's values may grow until the whole store has `bytesMax`. */
+  readonly valuesQuota?: { readonly bytesMax: number; readonly storeBytes: () => number };
   /** Where a store is, in words for an error message. */
   describe?(store: string): string;
   /** The absolute path of a store that is a file. */

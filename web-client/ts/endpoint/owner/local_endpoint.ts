@@ -135,8 +135,15 @@ const OPERATIONS = {
     [String, String, String, String, flag],
     async ({ handle, events, host }, key, json, expected, othersJson, isExempt) => {
       const others = JSON.parse(othersJson) as RawValue[];
-      const bytesMax = isExempt ? Infinity : host.valuesBytesMax;
-      const values = await writeValue(handle.database(), [key, json], expected, others, bytesMax);
+      const bytesMax = isExempt ? Infinity : host.valuesQuota?.bytesMax;
+      const values = await writeValue(
+        handle.database(),
+        [key, json],
+        expected,
+        others,
+        bytesMax,
+        host.valuesQuota?.storeBytes,
+      );
       if (values[0] !== values[1]) events.changed({ kind: "value", key });
       return values;
     },

@@ -2,7 +2,7 @@
 import { ConclaveError } from "../../rules/errors.js";
 import type { Change, Database, Key, Lookup, Row } from "../host/host.js";
 
-/** The bytes of all values' keys and values, unless the host allows more. */
+/** The bytes of all values' keys and values, unless the host has a quota of its own. */
 const VALUES_BYTES_MAX = 256 << 20;
 
 /** The most values in one page. */
@@ -61,6 +61,7 @@ export async function listValues(
 /**
  * Writes a value if it has the `expected` value, and then the `others` in the same commit. Returns its values before and after.
  *
+ * @param storeBytes Measures the whole store. `bytesMax` then limits that size, which saves a row for the counter in each commit.
  * @throws {@link ConclaveError}
  */
 export async function writeValue(
@@ -69,6 +70,7 @@ export async function writeValue(
   expected: string,
   others: readonly RawValue[] = [],
   bytesMax = VALUES_BYTES_MAX,
+  storeBytes?: () => number,
 ): Promise<[before: string, after: string]> {
   const sizeOf = (key: string, value: string): number => (value ? bytesOf(key + value).length : 0);
   const writes = [[key, json] as const, ...others];
@@ -78,14 +80,14 @@ export async function writeValue(
     before = after = stored[0] ?? "";
     if (before === json || (expected !== ANY && expected !== before)) return [];
     const growth = writes.reduce((sum, [key, json], at) => sum + sizeOf(key, json) - sizeOf(key, stored[at] ?? ""), 0);
-    const total = Number(textOf(used?.[0])) + growth;
-    if (growth > 0 && total > bytesMax)
-      throw new ConclaveError("quota-exceeded", `the values may have ${bytesMax} bytes in all: delete some`);
+    const total = (storeBytes?.() ?? Number(textOf(used?.[0]))) + growth;
+    if (growth > 0 && total > bytesMax) {
+      const limited = storeBytes ? "the store" : "the values";
+      throw new ConclaveError("quota-exceeded", `${limited} may have ${bytesMax} bytes in all: delete some values`);
+    }
     after = json;
-    return [
-      ...writes.map(([key, json]): Change => [TABLE, [SCOPE, key], json ? bytesOf(json) : undefined]),
-      [TABLE, USED[2], bytesOf(String(total))],
-    ];
+    const changes = writes.map(([key, json]): Change => [TABLE, [SCOPE, key], json ? bytesOf(json) : undefined]);
+    return storeBytes ? changes : [...changes, [TABLE, USED[2], bytesOf(String(total))]];
   });
   return [before, after];
 }
