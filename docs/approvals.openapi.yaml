@@ -5,7 +5,8 @@ info:
   license: { name: Apache-2.0, identifier: Apache-2.0 }
   description: |
     The calls that `routeApprovals` serves for one agent. The secret decides which agent; a call cannot name one.
-    A call reaches only the requests that came over HTTP, and none of the agent's own code.
+    A caller reaches only the requests that came over HTTP, and none of the agent's own code.
+    The operator's secret finds and lists all of them, and can neither ask nor withdraw.
 
     **Believe only the receipt.** Check it as `receipt-format.md` says, and compare its request with your own call.
 
@@ -51,13 +52,16 @@ paths:
       summary: Lists the caller's approvals, oldest first
       parameters:
         - { name: status, in: query, schema: { $ref: "#/components/schemas/Status" } }
+        - { name: to, in: query, description: Only those with this addressee., schema: { $ref: "#/components/schemas/Party" } }
         - { name: since, in: query, description: Asked at or after this time., schema: { $ref: "#/components/schemas/Time" } }
         - { name: until, in: query, description: Asked before this time., schema: { $ref: "#/components/schemas/Time" } }
         - { name: limit, in: query, schema: { type: integer, minimum: 1, maximum: 100, default: 100 } }
         - { name: after, in: query, description: The `next` of the previous page., schema: { type: string } }
       responses:
         "200":
-          description: One page. It may be short or empty; only a `next` of `null` ends the list. Nothing in it is signed.
+          description: |
+            One page. It may be short or empty; only a `next` of `null` ends the list. A page ends early once it has 131,072 characters,
+            and an agent reads 8 pages at a time. Nothing in it is signed.
           content:
             application/json:
               schema: { $ref: "#/components/schemas/Page" }
@@ -149,7 +153,7 @@ components:
         |---|---|
         | 400 | `invalid-options`, `invalid-address`, `content-invalid`, `unknown-agent`, `blocked` |
         | 401 | `unauthenticated`: the secret is wrong or missing |
-        | 403 | `permission-denied`: a browser or a user has called |
+        | 403 | `permission-denied`: a browser or a user has called, or the operator has asked or withdrawn |
         | 404 | `not-found`: the caller has no approval with this key |
         | 405 | `unimplemented` |
         | 409 | `idempotency-conflict`: the key was used for another request, or by the agent's own code |
@@ -200,6 +204,9 @@ components:
         expiresAt:
           type: [integer, "null"]
           description: The deadline. The default is in seven days. Only the first call with a key sets it, so do not compare it.
+        causedBy:
+          description: The user or agent whose limits the request counts against, such as the customer who wants a refund. It is not signed.
+          oneOf: [{ $ref: "#/components/schemas/Party" }, { type: "null" }]
         files:
           type: [array, "null"]
           description: The name and the type of each `file` part. They are signed as they are.
@@ -216,24 +223,62 @@ components:
           description: Asks for the callback, which returns this text. It is not signed. A later `state` for the same key replaces it.
 
     Approval:
+      description: An approval that has ended has a `receipt`. Nothing else in it is signed.
+      type: object
+      allOf: [{ $ref: "#/components/schemas/ListedApproval" }]
+      unevaluatedProperties: false
+      properties:
+        receipt:
+          type: string
+          description: The text of the receipt's file. Each answer dates it anew, so its bytes may differ.
       oneOf:
-        - type: object
-          required: [id, key, status]
-          additionalProperties: false
-          properties:
-            id: { $ref: "#/components/schemas/Id" }
-            key: { $ref: "#/components/schemas/Key" }
-            status: { const: open }
-        - type: object
-          required: [id, key, status, receipt]
-          additionalProperties: false
-          properties:
-            id: { $ref: "#/components/schemas/Id" }
-            key: { $ref: "#/components/schemas/Key" }
-            status: { enum: [approved, edited, rejected, withdrawn, expired] }
-            receipt:
-              type: string
-              description: The text of the receipt's file. Every outcome has one. Each answer dates it anew, so its bytes may differ.
+        - { required: [receipt] }
+        - { properties: { status: { const: open } } }
+
+    ListedApproval:
+      type: object
+      required: [id, key, status, to, need, text, input, askedAt, expiresAt, addressees, decisions]
+      properties:
+        id: { $ref: "#/components/schemas/Id" }
+        key: { $ref: "#/components/schemas/Key" }
+        status: { $ref: "#/components/schemas/Status" }
+        to: { type: array, items: { $ref: "#/components/schemas/Party" } }
+        need: { type: integer }
+        text: { type: string }
+        input: { description: "The input as it was asked, without any edit, or `null`." }
+        askedAt: { $ref: "#/components/schemas/Time" }
+        expiresAt: { $ref: "#/components/schemas/Time" }
+        addressees:
+          type: array
+          description: How far the request has come for each addressee, in the order of `to`.
+          items: { $ref: "#/components/schemas/AddresseeState" }
+        decisions:
+          type: array
+          description: While it is open, the decisions so far, which may turn out not to count. Then those that counted.
+          items: { $ref: "#/components/schemas/Decision" }
+
+    AddresseeState:
+      type: object
+      description: "`troubleshooting.md` explains each state and reason. None says that a person has read the request."
+      required: [address, state]
+      additionalProperties: false
+      properties:
+        address: { $ref: "#/components/schemas/Party" }
+        state: { enum: [no-device, waiting, not-sent, sent, stored, decided] }
+        reason:
+          description: Only with the state `waiting`.
+          enum: [pending, away, unaccepted, suspended, blocked, unreadable, budget, refused, network]
+
+    Decision:
+      type: object
+      required: [by, verdict, edit, note, at]
+      additionalProperties: false
+      properties:
+        by: { $ref: "#/components/schemas/Party" }
+        verdict: { enum: [approve, reject] }
+        edit: { type: [object, "null"], description: "The keys of `input` that it changes, with their new values." }
+        note: { type: [string, "null"] }
+        at: { $ref: "#/components/schemas/Time" }
 
     Page:
       type: object
@@ -245,13 +290,5 @@ components:
           type: array
           items:
             type: object
-            required: [id, key, status, to, text, askedAt, expiresAt]
-            additionalProperties: false
-            properties:
-              id: { $ref: "#/components/schemas/Id" }
-              key: { $ref: "#/components/schemas/Key" }
-              status: { $ref: "#/components/schemas/Status" }
-              to: { type: array, items: { $ref: "#/components/schemas/Party" } }
-              text: { type: string }
-              askedAt: { $ref: "#/components/schemas/Time" }
-              expiresAt: { $ref: "#/components/schemas/Time" }
+            allOf: [{ $ref: "#/components/schemas/ListedApproval" }]
+            unevaluatedProperties: false

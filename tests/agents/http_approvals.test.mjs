@@ -278,6 +278,51 @@ describe("approvals over HTTP, one test at a time", { timeout: 8 * SOON_MS }, ()
     await lost;
     await eventually("the second attempt", () => got.length === 2);
     assert.equal(await askOwn("phoenix", "waited for"), "idempotency-conflict");
-    assert.deepEqual(await call("phoenix", "", requestOf("waited for")), { id, key: "waited for", status: "open" });
+    assert.partialDeepStrictEqual(await call("phoenix", "", requestOf("waited for")), { id, status: "open" });
+  });
+
+  test("the operator reads the requests of both sides, and can neither ask nor withdraw", async () => {
+    await askOwn("mine", "own");
+    await call("mine", "", requestOf("caller's"));
+    await assertRefused(call("operator.mine", "", requestOf("operator's")), 403, "permission-denied");
+    for (const key of ["own", "caller's"]) {
+      await assertRefused(call("operator.mine", "/withdraw", { key }), 403, "permission-denied");
+      assert.equal((await call("operator.mine", `/find?key=${key}`)).status, "open");
+    }
+    assert.deepEqual(keysOf(await call("operator.mine", "")), ["own", "caller's"]);
+    const authorization = `Bearer ${secretOf("operator.mine")}x`;
+    await assertRefused(call(undefined, "", undefined, { authorization }), 401, "unauthenticated");
+  });
+
+  test("find and list give each addressee's state with the decisions so far, and the list filters by addressee", async () => {
+    const { next } = await stage.device("gil", "forge");
+    const terms = { to: ["user:Gil", "user:gil"], need: 2, input: { euros: 80 } };
+    await call("forge", "", requestOf("team", { ...terms, causedBy: "user:kim" }));
+    await call("forge", "", requestOf("other"));
+    await (await next()).approve({ note: "Fine" });
+    const found = await eventually("the decision", async () => {
+      const answer = await call("forge", "/find?key=team");
+      return answer.decisions.length > 0 && answer;
+    });
+    assert.partialDeepStrictEqual(found, {
+      ...terms,
+      addressees: [
+        { address: "user:Gil", state: "no-device" },
+        { address: "user:gil", state: "decided" },
+      ],
+      decisions: [{ by: "user:gil", verdict: "approve", edit: null, note: "Fine" }],
+    });
+    assert.deepEqual((await call("forge", "?to=user:gil")).approvals, [found]);
+    await assertRefused(call("forge", "", requestOf("wrong", { causedBy: "kim" })), 400, "invalid-address");
+  });
+
+  test("a page ends early if its inputs are large, and the next one continues there", async () => {
+    const keys = [..."abcdef"];
+    for (const key of keys) await call("barn", "", requestOf(key, { input: "x".repeat(28_000) }));
+    for (const filter of ["", "&to=user:nobody"]) {
+      const first = await call("barn", `?limit=100${filter}`);
+      const second = await call("barn", `?after=${first.next}${filter}`);
+      assert.deepEqual([keysOf(first), keysOf(second), second.next], [keys.slice(0, 5), ["f"], null]);
+    }
   });
 });

@@ -25,6 +25,7 @@ test("a wrong parameter, type or length is refused before the body is read", () 
     ["invalid-options", "GET", "/find?key=a&key=b"],
     ["invalid-options", "GET", "/find?key=a&agent=other"],
     ["invalid-options", "GET", "?status=done"],
+    ["invalid-address", "GET", "?to=dana"],
     ["invalid-options", "GET", "?limit=0"],
     ["invalid-options", "GET", "?after=%00"],
     ["invalid-options", "POST", "", { "content-type": "text/plain" }],
@@ -56,8 +57,9 @@ test("a body that would be signed differently than it was sent is refused", () =
     ["invalid-options", '{"files":[{"name":"","type":"text/plain"}]}', [file]],
   ])
     assert.throws(() => asking(json, files), { code }, String(json));
-  assert.deepEqual(asking('{"key":"k","need":null,"input":{"a":null}}').options, {
+  assert.deepEqual(asking('{"key":"k","need":null,"causedBy":"user:kim","input":{"a":null}}').options, {
     key: "k",
+    causedBy: "user:kim",
     input: { a: null },
     files: [],
   });

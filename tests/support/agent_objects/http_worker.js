@@ -67,9 +67,15 @@ function authenticate(request) {
   return agentWithSecret(name, `${name}.has-this-secret-in-the-tests-only`)(request);
 }
 
+/** The operator of the agent NAME has the secret of `operator.NAME`. */
+function authenticateOperator(request) {
+  const [, name] = /^Bearer operator\.([\w-]+)/.exec(request.headers.get("authorization")) ?? [];
+  return agentWithSecret(name, `operator.${name}.has-this-secret-in-the-tests-only`)(request);
+}
+
 export default {
   async fetch(request, env) {
-    const answer = await routeApprovals(request, env.AGENT, { authenticate });
+    const answer = await routeApprovals(request, env.AGENT, { authenticate, authenticateOperator });
     if (answer) return answer;
     const [, name, method] = new URL(request.url).pathname.split("/");
     const agent = env.AGENT.getByName(name);

@@ -19,7 +19,6 @@ import {
 } from "../approvals/request.js";
 import type { ApprovalResult, AskedApproval } from "../approvals/result.js";
 import type { ApprovalOptions } from "../approvals/terms.js";
-import type { Owner } from "../../rules/approvals/asked.js";
 import type { Party } from "../../rules/content/statement.js";
 import wasm from "../../conclave_web_client_bg.wasm";
 import {
@@ -32,14 +31,14 @@ import {
   sleepOrThrow,
 } from "../../endpoint/index.js";
 import type { Answer } from "../../rules/http/answer.js";
-import type { Call } from "../../rules/http/call.js";
+import type { Call, Role } from "../../rules/http/call.js";
 import type { AgentAddress, Message } from "../../rules/types.js";
 import { isUrl } from "../../rules/util/kinds.js";
 import type { Reply } from "../serve/reply.js";
 import type { MessageContext } from "../serve/types.js";
 import { AwakeAgent } from "./awake_agent.js";
 import type { ApprovalCallback } from "./callbacks.js";
-import { HttpApprovals } from "./http_approvals.js";
+import { ALL_OWNERS, HttpApprovals } from "./http_approvals.js";
 import { PendingWebhooks } from "./pending_webhooks.js";
 import { ownBackend } from "./own_backend.js";
 import { Schedule } from "./schedule.js";
@@ -56,8 +55,6 @@ const POLL_MS = 10_000;
 
 /** The page size of `listApprovals`. The agent may close between two pages. */
 const LIST_PAGE = 32;
-
-const ALL_OWNERS: readonly Owner[] = ["app", "http"];
 
 /** Stored at the first opening. */
 interface Identity {
@@ -253,8 +250,8 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
   }
 
   /** @internal A call that `routeApprovals` has admitted. */
-  conclaveApprovals(call: Call, body: ReadableStream | null): Promise<Answer> {
-    return this.#http.answer(call, body);
+  conclaveApprovals(call: Call, body: ReadableStream | null, role: Role): Promise<Answer> {
+    return this.#http.answer(call, body, role);
   }
 
   async #answerWebhook(request: Request): Promise<Response> {

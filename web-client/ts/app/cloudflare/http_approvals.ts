@@ -2,18 +2,19 @@
  * The handlers of the approvals' HTTP API, inside the agent's Durable Object: request, find, withdraw and list. `route.ts` has
  * already authenticated and parsed each call. Start at `#perform`.
  *
- * A caller learns the outcome by long polling, or from a callback. Three bulkheads limit the concurrent calls, the long polls, and
- * the bytes of bodies in memory. Decision 0075 gives the reasons.
+ * A caller learns the outcome by long polling, or from a callback. Four bulkheads limit the concurrent calls, the long polls, the
+ * lists, and the bytes of bodies in memory. Decision 0075 gives the reasons.
  */
 import type { Endpoint, ObjectStorage } from "../../endpoint/index.js";
+import type { Owner } from "../../rules/approvals/asked.js";
 import { ConclaveError, invalidOptions } from "../../rules/errors.js";
 import { Bulkhead } from "../../rules/http/bulkhead.js";
 import { type Answer, failure } from "../../rules/http/answer.js";
 import { parseAsking, type Parts, partsOf, parseWithdrawal } from "../../rules/http/body.js";
-import { type BodyLabel, type Call, type ListCall, tooLarge } from "../../rules/http/call.js";
+import { type BodyLabel, type Call, type ListCall, type Role, tooLarge } from "../../rules/http/call.js";
 import { SentRequests } from "../approvals/sent_requests.js";
 import { findAs, listAs, submitAs, withdrawAs } from "../approvals/request.js";
-import type { ApprovalResult } from "../approvals/result.js";
+import type { AskedApproval } from "../approvals/result.js";
 import type { ApprovalOptions } from "../approvals/terms.js";
 import { type CallbackHandlers, Callbacks } from "./callbacks.js";
 import { readBody } from "./read_body.js";
@@ -24,16 +25,13 @@ const WAITS_MAX = 256;
 const CALLS_MAX = 2 * WAITS_MAX;
 /** An isolate has 128 MB, and a file is in memory several times until it is uploaded. */
 const BODY_BYTES_MAX = 20 * 1_048_576;
+/** A page ends once its JSON is this long. Parsed inputs can take twenty times the memory of their text. */
+const PAGE_LENGTH_MAX = 131_072;
+const LISTS_MAX = 8;
+
+export const ALL_OWNERS: readonly Owner[] = ["app", "http"];
 
 type Body = ReadableStream<Uint8Array> | null;
-
-/** An approval as a caller gets it. */
-interface View {
-  readonly id: string;
-  readonly key: string;
-  readonly status: string;
-  readonly receipt?: string;
-}
 
 interface Host extends CallbackHandlers {
   /** Opens the agent, and keeps it open until `action` ends. */
@@ -46,6 +44,7 @@ export class HttpApprovals {
   readonly #longPolls = new LongPolls();
   readonly #calls = new Bulkhead(CALLS_MAX, `the agent is answering ${CALLS_MAX} calls`);
   readonly #waiting = new Bulkhead(WAITS_MAX, `${WAITS_MAX} calls are waiting: call without \`wait\`, or later`);
+  readonly #lists = new Bulkhead(LISTS_MAX, `the agent is reading ${LISTS_MAX} lists`);
   readonly #bytes = new Bulkhead(BODY_BYTES_MAX, "the agent is busy with the files of other calls");
 
   constructor(storage: ObjectStorage, host: Host) {
@@ -73,17 +72,20 @@ export class HttpApprovals {
     this.callbacks.ended(key);
   }
 
-  async answer(call: Call, body: Body): Promise<Answer> {
+  async answer(call: Call, body: Body, role: Role): Promise<Answer> {
+    const owners = role === "operator" ? ALL_OWNERS : (["http"] as const);
     try {
-      return { status: 200, body: await this.#calls.run(1, () => this.#perform(call, body)) };
+      return { status: 200, body: await this.#calls.run(1, () => this.#perform(call, body, owners)) };
     } catch (thrown) {
       if (thrown instanceof ConclaveError) return failure(thrown);
       throw thrown;
     }
   }
 
-  #perform(call: Call, body: Body): Promise<object> {
-    if (call.kind === "list") return this.#host.use((endpoint) => pageOf(endpoint, call));
+  /** `owners` are those whose requests the call may read. Asking and withdrawing always act for `http`. */
+  #perform(call: Call, body: Body, owners: readonly Owner[]): Promise<object> {
+    if (call.kind === "list")
+      return this.#lists.run(1, () => this.#host.use((endpoint) => pageOf(endpoint, owners, call)));
     if (call.kind === "withdraw") return this.#withParts(call.body, body, (parts) => this.#withdraw(parts));
     // A Worker of a later version may have made the call.
     if (!["find", "request"].includes(call.kind))
@@ -92,8 +94,9 @@ export class HttpApprovals {
     return this.#waiting.run(call.waitMs > 0 ? 1 : 0, async () => {
       const key = call.kind === "find" ? call.key : await this.#withParts(call.body, body, (parts) => this.#ask(parts));
       return this.#longPolls.during(key, call.waitMs, async (isEnded) => {
-        const view = await this.#view(key);
-        return view.status === "open" && (await isEnded) ? this.#view(key) : view;
+        // No approval stays in memory during the wait, and its addressees' states change meanwhile.
+        if (call.waitMs > 0 && (await this.#isOpen(owners, key))) await isEnded;
+        return this.#view(owners, key);
       });
     });
   }
@@ -120,35 +123,50 @@ export class HttpApprovals {
     });
   }
 
-  #withdraw(parts: Parts): Promise<View> {
+  async #withdraw(parts: Parts): Promise<object> {
     const { key, ...options } = parseWithdrawal(parts);
-    return this.#host.use(async (endpoint) => endedView(await withdrawAs(endpoint, "http", key as string, options)));
+    await this.#host.use((endpoint) => withdrawAs(endpoint, "http", key as string, options));
+    return this.#view(["http"], key as string);
   }
 
-  #view(key: string): Promise<View> {
+  #isOpen(owners: readonly Owner[], key: string): Promise<boolean> {
+    return this.#host.use(async (endpoint) => (await findAs(endpoint, owners, key))?.status === "open");
+  }
+
+  #view(owners: readonly Owner[], key: string): Promise<object> {
     return this.#host.use(async (endpoint) => {
-      const found = await findAs(endpoint, ["http"], key);
+      const found = await findAs(endpoint, owners, key);
       if (found === undefined) throw new ConclaveError("not-found", "you have asked for no approval with this key");
-      return found.result ? endedView(found.result) : { id: found.id, key, status: "open" };
+      return { ...viewOf(found), receipt: await (await found.result?.receipt())?.text() };
     });
   }
 }
 
-async function endedView(result: ApprovalResult): Promise<View> {
-  const { id, key, outcome } = result;
-  return { id, key, status: outcome, receipt: await (await result.receipt()).text() };
+/** An approval as a caller gets it, without its receipt. As in a receipt, `null` stands for an absent value. */
+function viewOf(approval: AskedApproval): object {
+  const { id, key, status, to, need, text, input = null, askedAt, expiresAt, addressees } = approval;
+  const decisions = approval.decisions.map(({ by, verdict, edit = null, note = null, at }) => ({
+    by,
+    verdict,
+    edit,
+    note,
+    at,
+  }));
+  return { id, key, status, to, need, text, input, askedAt, expiresAt, addressees, decisions };
 }
 
-/** Reads at most `limit` approvals, also if few of them are the caller's and have the status. Only `open` has an index. */
-async function pageOf(endpoint: Endpoint, { status: wanted, since, until, limit, after }: ListCall): Promise<object> {
+/** Reads at most `limit` approvals, also if few of them are the caller's and pass the filters. */
+async function pageOf(endpoint: Endpoint, owners: readonly Owner[], call: ListCall): Promise<object> {
+  const { status, to, since, until, limit, after } = call;
   const approvals = [];
-  let left = limit;
-  for await (const [cursor, found] of listAs(endpoint, ["http"], { since, until, status: wanted }, after)) {
+  let [left, length] = [limit, 0];
+  for await (const [cursor, found] of listAs(endpoint, owners, { since, until, status, to }, after)) {
     if (found !== undefined) {
-      const { id, key, status, to, text, askedAt, expiresAt } = found;
-      approvals.push({ id, key, status, to, text, askedAt, expiresAt });
+      const view = viewOf(found);
+      approvals.push(view);
+      length += JSON.stringify(view).length;
     }
-    if ((left -= 1) === 0) return { approvals, next: cursor };
+    if ((left -= 1) === 0 || length >= PAGE_LENGTH_MAX) return { approvals, next: cursor };
   }
   return { approvals, next: null };
 }

@@ -5,7 +5,7 @@
 import { createLog } from "../../endpoint/index.js";
 import { ConclaveError, hasCode } from "../../rules/errors.js";
 import { type Answer, failure } from "../../rules/http/answer.js";
-import { type Call, parseCall, resourceOf } from "../../rules/http/call.js";
+import { type Call, onlyReads, parseCall, resourceOf, type Role } from "../../rules/http/call.js";
 import { errorFields } from "../../rules/log/line.js";
 
 const SECRET_LENGTH_MIN = 32;
@@ -22,11 +22,16 @@ export interface RouteApprovalsOptions {
    * Returns the agent as which the caller may ask, or `null`. `agent` is the object's name for `getByName`: never take it from the
    * request unchecked. The request has no body and no cookies. A `user` is refused. See {@link agentWithSecret}.
    */
-  readonly authenticate: (request: Request) => Caller | Promise<Caller>;
+  readonly authenticate?: ((request: Request) => Caller | Promise<Caller>) | undefined;
+  /**
+   * Like `authenticate`, for `conclave approvals`. The operator can find and list **all** requests of the agent, also those of its
+   * own code, and can neither ask nor withdraw. It is called first, so give the operator another secret than the programs.
+   */
+  readonly authenticateOperator?: ((request: Request) => Caller | Promise<Caller>) | undefined;
 }
 
 interface Agents {
-  getByName(name: string): { conclaveApprovals(call: Call, body: ReadableStream | null): Promise<Answer> };
+  getByName(name: string): { conclaveApprovals(call: Call, body: ReadableStream | null, role: Role): Promise<Answer> };
 }
 
 /**
@@ -55,7 +60,7 @@ export async function routeApprovals(
   return Response.json(body, { status, headers });
 }
 
-async function answer(request: Request, agents: Agents, { authenticate }: RouteApprovalsOptions): Promise<Answer> {
+async function answer(request: Request, agents: Agents, options: RouteApprovalsOptions): Promise<Answer> {
   const { method, url } = request;
   const headers = new Headers(request.headers);
   const forbidden = (who: string) =>
@@ -63,7 +68,10 @@ async function answer(request: Request, agents: Agents, { authenticate }: RouteA
   if (headers.has("origin")) return forbidden("pages");
   // A browser adds cookies by itself. They are no reason to refuse, because some programs return those of a proxy.
   headers.delete("cookie");
-  const login = (await authenticate(new Request(url, { method, headers }))) ?? {};
+  const bare = new Request(url, { method, headers });
+  const operator = await options.authenticateOperator?.(bare);
+  const role = operator ? "operator" : "caller";
+  const login = (operator || (await options.authenticate?.(bare))) ?? {};
   if ("user" in login) return forbidden("users");
   if (!("agent" in login) || typeof login.agent !== "string")
     return failure(
@@ -71,8 +79,10 @@ async function answer(request: Request, agents: Agents, { authenticate }: RouteA
       401,
     );
   const call = parseCall(method, new URL(url), headers);
+  if (role === "operator" && !onlyReads(call))
+    return failure(new ConclaveError("permission-denied", "the operator's secret can only find and list"), 403);
   try {
-    return await agents.getByName(login.agent).conclaveApprovals(call, request.body);
+    return await agents.getByName(login.agent).conclaveApprovals(call, request.body, role);
   } catch (thrown) {
     // Usually the object was reset. Strangers cannot use up the rate limit of this message.
     return answerError("call for approvals failed", thrown);
@@ -87,8 +97,9 @@ function answerError(message: string, thrown: unknown): Answer {
 }
 
 /**
- * Makes an `authenticate` for {@link routeApprovals}: a request with `Authorization: Bearer SECRET` may ask as `agent`. The time that
- * the comparison takes tells nothing about the secret. **If `secret` is missing or has under 32 characters, every caller is refused.**
+ * Makes an `authenticate` or an `authenticateOperator` for {@link routeApprovals}: a request with `Authorization: Bearer SECRET` reaches
+ * `agent`. The time that the comparison takes tells nothing about the secret.
+ * **If `secret` is missing or has under 32 characters, every caller is refused.**
  */
 export function agentWithSecret(
   agent: string,

@@ -5,7 +5,7 @@ import { isObject } from "../content/schema.js";
 import { ConclaveError, invalidOptions } from "../errors.js";
 import { JSON_BYTES_MAX, tooLarge } from "./call.js";
 
-const REQUEST_FIELDS = ["to", "key", "text", "input", "need", "editable", "expiresAt", "files", "state"];
+const REQUEST_FIELDS = ["to", "key", "text", "input", "need", "editable", "expiresAt", "causedBy", "files", "state"];
 const STATE = /^\P{Cs}{0,1024}$/u;
 const FILE_LABEL = { name: FILE_FACTS.name, type: FILE_FACTS.type } as Form;
 

@@ -1,6 +1,6 @@
 /** Parses the method, the address and the headers of a call for approvals. `docs/approvals.openapi.yaml` describes the calls. */
 import { OBJECT_FILE_BYTES_MAX } from "../content/fields.js";
-import { type ApprovalOutcome, OUTCOMES } from "../content/statement.js";
+import { type ApprovalOutcome, isParty, OUTCOMES, type Party } from "../content/statement.js";
 import { ConclaveError, invalidOptions } from "../errors.js";
 
 /** More than a request can hold, also as indented JSON. */
@@ -25,6 +25,7 @@ export interface BodyLabel {
 export interface ListCall {
   readonly kind: "list";
   readonly status: "open" | ApprovalOutcome | undefined;
+  readonly to: Party | undefined;
   readonly since: number | undefined;
   readonly until: number | undefined;
   readonly limit: number;
@@ -36,6 +37,11 @@ export type Call =
   | { readonly kind: "find"; readonly waitMs: number; readonly key: string }
   | { readonly kind: "withdraw"; readonly body: BodyLabel }
   | ListCall;
+
+/** A `caller` reaches only the requests that came over HTTP. The `operator` reads all requests of the agent, and changes none. */
+export type Role = "caller" | "operator";
+
+export const onlyReads = ({ kind }: Call): boolean => kind === "find" || kind === "list";
 
 export const tooLarge = (what: string, bytesMax: number) =>
   new ConclaveError("too-large", `${what} has more than ${bytesMax} bytes`);
@@ -66,14 +72,16 @@ export function parseCall(method: string, url: URL, headers: Headers): Call {
 }
 
 function parseList(url: URL): ListCall {
-  const { after, ...given } = parametersOf(url, "status", "since", "until", "limit", "after");
+  const { to, after, ...given } = parametersOf(url, "status", "to", "since", "until", "limit", "after");
   const statuses = ["open", ...OUTCOMES] as const;
   const status = statuses.find((one) => one === given.status);
   if (status !== given.status) throw invalidOptions(`\`status\` is one of: ${statuses.join(", ")}`);
+  if (to !== undefined && !isParty(to)) throw new ConclaveError("invalid-address", "`to` is `user:ID` or `agent:NAME`");
   if (after !== undefined && !CURSOR.test(after)) throw invalidOptions("`after` is the `next` of the previous page");
   return {
     kind: "list",
     status,
+    to,
     since: wholeNumber("since", given.since, 0, Number.MAX_SAFE_INTEGER),
     until: wholeNumber("until", given.until, 0, Number.MAX_SAFE_INTEGER),
     limit: wholeNumber("limit", given.limit, 1, PAGE_MAX) ?? PAGE_MAX,
