@@ -179,13 +179,21 @@ test("the guide's check runs no Python file that came with the receipt", async (
 test("Python lists and withdraws a request, and gets the server's errors with their codes", async () => {
   const child = program(`
 conclave = Conclave()
-print(conclave.submit_approval("${DANA}", key="unwanted", text="Buy one?"))
-print(*(row.key for row in conclave.list_approvals(status="open")))
-print(conclave.withdraw_approval("unwanted", note="Cancelled").outcome)
+print(conclave.submit_approval("${DANA}", key="unwanted", text="Buy one?", caused_by="user:kim"))
+print(*(row.key for row in conclave.list_approvals(status="open", to="${DANA}")))
+print(*(one.address for one in conclave.find_approval("unwanted").addressees))
+print(conclave.withdraw_approval("unwanted", note="Cancelled").outcome, conclave.find_approval("unwanted").result.note)
 for client in (conclave, Conclave(credential="wrong")):
     try: client.${ask("unwanted")}
     except ConclaveError as error: print(error.code)`);
-  assert.deepEqual(await linesOf(child), ["None", "unwanted", "withdrawn", "idempotency-conflict", "unauthenticated"]);
+  assert.deepEqual(await linesOf(child), [
+    "None",
+    "unwanted",
+    DANA,
+    "withdrawn Cancelled",
+    "idempotency-conflict",
+    "unauthenticated",
+  ]);
 });
 
 test("a server that calls a rejection approved, or returns another request's receipt, approves nothing", async (t) => {

@@ -11,11 +11,25 @@ import httpx
 import pytest
 from fake_worker import DANA, SECRET, SETTINGS, FakeWorker, read_request, receipt_of
 
-from conclave import AsyncConclave, Conclave, ConclaveError, File, InvalidReceiptError
+from conclave import AddresseeState, AsyncConclave, Conclave, ConclaveError, File, InvalidReceiptError
 from conclave._attempt import Attempt
 
 ORDER: dict[str, Any] = {"key": "order-7", "text": "Buy?"}
-ROW = {"key": "a", "status": "open", "to": [DANA], "text": "Buy?", "askedAt": 1500, "expiresAt": 2000}
+ROW: dict[str, Any] = {
+    "key": "a",
+    "status": "open",
+    "to": ["user:ben", DANA],
+    "need": 2,
+    "text": "Buy?",
+    "input": {"euros": 80},
+    "askedAt": 1500,
+    "expiresAt": 2000,
+    "addressees": [
+        {"address": "user:ben", "state": "waiting", "reason": "away"},
+        {"address": DANA, "state": "decided"},
+    ],
+    "decisions": [{"by": DANA, "verdict": "approve", "edit": None, "note": "Fine", "at": 1750}],
+}
 
 
 class Blocking:
@@ -208,12 +222,39 @@ def test_a_withdrawal_needs_the_receipt_for_its_key(conclave: Conclave, worker: 
 
 def test_the_list_follows_its_pages_past_an_empty_one(conclave: Conclave, worker: FakeWorker) -> None:
     worker.faults = [ok(approvals=[], next="1"), ok(approvals=[ROW], next=None)]
-    [row] = conclave.list_approvals(status="open")
+    [row] = conclave.list_approvals(status="open", to="user:ben")
     assert (row.key, row.asked_at.timestamp()) == ("a", 1.5)
-    assert [request.url.query for request in worker.received] == [b"status=open", b"status=open&after=1"]
+    assert (row.need, row.input) == (2, {"euros": 80})
+    assert row.addressees == (AddresseeState("user:ben", "waiting", "away"), AddresseeState(DANA, "decided"))
+    assert [(one.by, one.note, one.at.timestamp()) for one in row.decisions] == [(DANA, "Fine", 1.75)]
+    filters = {"status": "open", "to": "user:ben"}
+    assert [dict(request.url.params) for request in worker.received] == [filters, filters | {"after": "1"}]
 
 
-@pytest.mark.parametrize("rows", [[], [ROW | {"askedAt": 10**400}], [ROW | {"status": "paid"}], [None]])
+def test_a_found_approval_has_its_states_and_ends_only_by_its_receipt(conclave: Conclave, worker: FakeWorker) -> None:
+    assert conclave.find_approval("a") is None
+    rejection = receipt_of({"key": "a"}, "rejected")
+    worker.faults = [ok(**ROW), ok(**ROW | {"status": "rejected", "receipt": rejection})]
+    waiting, ended = conclave.find_approval("a"), conclave.find_approval("a")
+    assert waiting is not None
+    assert (waiting.addressees[0].reason, waiting.result) == ("away", None)
+    assert ended is not None
+    assert ended.result is not None
+    assert ended.result.outcome == "rejected"
+    for lie in ({}, {"receipt": rejection}, {"receipt": receipt_of({"key": "b"}, "approved")}):
+        worker.faults = [ok(**ROW | {"status": "approved"} | lie)]
+        with pytest.raises(ConclaveError, match="unexpected-receipt" if lie else "unknown"):
+            conclave.find_approval("a")
+
+
+def test_a_request_names_who_caused_it(conclave: Conclave, worker: FakeWorker) -> None:
+    conclave.submit_approval(DANA, **ORDER, caused_by="user:kim")
+    assert read_request(worker.received[0])[0]["causedBy"] == "user:kim"
+
+
+@pytest.mark.parametrize(
+    "rows", [[], [ROW | {"askedAt": 10**400}], [ROW | {"status": "paid"}], [ROW | {"addressees": [1]}], [None]]
+)
 def test_a_list_that_stands_still_or_has_a_bad_row_fails(conclave: Conclave, worker: FakeWorker, rows: Any) -> None:
     worker.faults = [ok(approvals=rows, next="1"), ok(approvals=[], next=None if rows else "1")]
     with pytest.raises(ConclaveError, match="unknown"):

@@ -94,6 +94,12 @@ def test_the_policy_chooses_the_request_or_none(shop: Host, worker: FakeWorker) 
     assert before <= datetime.fromtimestamp(sent["expiresAt"] // 1000) - hour <= datetime.now() + timedelta(seconds=1)
 
 
+def test_the_policy_names_who_caused_the_request(shop: Host, worker: FakeWorker) -> None:
+    shop.policy = lambda **_: Ask(DANA, "Buy?", caused_by="user:kim")
+    asked(shop, worker)
+    assert json.loads(worker.received[0].content)["causedBy"] == "user:kim"
+
+
 def test_a_policy_that_returns_false_permits_nothing(shop: Host) -> None:
     shop.policy = lambda **_: False
     with pytest.raises(TypeError, match="must return an `Ask`"):

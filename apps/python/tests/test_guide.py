@@ -6,12 +6,14 @@ import re
 from pathlib import Path
 from typing import Any
 
+import httpx
 import pytest
 from fake_worker import DANA, FakeWorker
 from hosts import PydanticShop, ScriptedModel, Shop
 from langgraph.checkpoint.memory import InMemorySaver
 from pydantic_ai.models.function import FunctionModel
 from test_callback import signed
+from test_client import ROW
 
 GUIDE = (Path(__file__).parents[3] / "docs/python.md").read_text(encoding="utf-8")
 
@@ -64,6 +66,12 @@ def test_the_pydantic_agent_resumes(worker: FakeWorker) -> None:
     worker.end(key := stopped.output.metadata["call_0"]["conclave_key"])
     sample.names["resume"](stopped.all_messages())
     assert sample.paid == [key]
+
+
+def test_the_list_prints_each_addressee(worker: FakeWorker, capsys: pytest.CaptureFixture[str]) -> None:
+    worker.faults = [httpx.Response(200, json={"approvals": [ROW], "next": None})]
+    Sample("arrived", worker)
+    assert capsys.readouterr().out == f"a user:ben waiting away\na {DANA} decided None\n"
 
 
 def test_the_logging_block_turns_on_the_debug_lines(worker: FakeWorker, caplog: pytest.LogCaptureFixture) -> None:

@@ -7,15 +7,17 @@ The clients and the adapters log to `logging.getLogger("conclave")`.
 """
 
 from ._callback import Callback
-from ._calls import ListedApproval, RequestOptions
+from ._calls import RequestOptions
 from ._client import AsyncConclave, Conclave
 from ._errors import ConclaveError, InvalidReceiptError
 from ._guard.call import Ask, current_approval
+from ._listed import AddresseeState, FoundApproval, ListedApproval
 from ._receipt.approval import Approval, Decision, File, SignedFile
 from ._receipt.expected import Expected, verify_approval
 from ._receipt.form import Outcome
 
 __all__ = [
+    "AddresseeState",
     "Approval",
     "Ask",
     "AsyncConclave",
@@ -25,6 +27,7 @@ __all__ = [
     "Decision",
     "Expected",
     "File",
+    "FoundApproval",
     "InvalidReceiptError",
     "ListedApproval",
     "Outcome",

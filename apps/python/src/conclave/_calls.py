@@ -3,19 +3,17 @@
 import math
 import os
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
-from datetime import datetime, timezone
-from typing import Any, Literal, TypeAlias, TypedDict, cast, get_args
+from datetime import datetime
+from typing import Any, TypedDict, get_args
 
 from ._errors import ConclaveError
 from ._exchange import Call, Deadline, Send, Sleep, exchange, unexpected_response
+from ._listed import FoundApproval, ListedApproval, Status, read_listed
 from ._log import Log, logged_call
 from ._receipt.approval import Approval, File
 from ._receipt.check import check_receipt
 from ._receipt.expected import Expected, as_list, encode_content, require_expected
 from ._receipt.form import Outcome
-
-Status: TypeAlias = Literal["open"] | Outcome
 
 _OUTCOMES: tuple[Outcome, ...] = get_args(Outcome)
 _MAX_WAIT_SECONDS = 50
@@ -31,6 +29,7 @@ class RequestOptions(TypedDict, total=False):
         editable: The keys of `input` that the approver may change, each with a JSON Schema. `need` must be 1.
         files: Paths or `File`s for the approver to read, of up to 8 MiB each and 9 MiB together.
         expires_at: The deadline, with a time zone. The default is in seven days. Only the first call sets it.
+        caused_by: The user whose limits the request counts against, such as the customer who wants a refund.
         state: Asks for a callback when the request ends, which returns this text of up to 1,024 characters.
     """
 
@@ -39,19 +38,8 @@ class RequestOptions(TypedDict, total=False):
     editable: Mapping[str, Mapping[str, Any]] | None
     files: Sequence[File | str | os.PathLike[str]]
     expires_at: datetime | None
+    caused_by: str | None
     state: str | None
-
-
-@dataclass(frozen=True)
-class ListedApproval:
-    """A row of the list. It is the server's word, and nobody has signed it: never act on its `status`."""
-
-    key: str
-    status: Status
-    to: tuple[str, ...]
-    text: str
-    asked_at: datetime
-    expires_at: datetime
 
 
 class Request:
@@ -72,6 +60,7 @@ class Request:
             "editable": editable or None,
             "files": [{"name": file.name, "type": file.type} for file in files] or None,
             "expiresAt": _milliseconds("expires_at", options.get("expires_at")),
+            "causedBy": options.get("caused_by"),
             "state": options.get("state"),
         }
         json = encode_content(fields)
@@ -104,9 +93,9 @@ class Calls:
             request = Request(self._asker, to, key, text, options)
             return self._read_for(request, (yield from exchange(request.send, Deadline(), log)), log)
 
-    def find(self, to: str | Sequence[str], key: str, text: str, options: RequestOptions) -> Call[Approval | None]:
+    def resume(self, to: str | Sequence[str], key: str, text: str, options: RequestOptions) -> Call[Approval | None]:
         """Resumes a request like `submit`, but raises `not-found` instead of making it."""
-        with logged_call("find_approval", key) as log:
+        with logged_call("resume_approval", key) as log:
             request, find = Request(self._asker, to, key, text, options), Send("GET", "/find", {"key": key})
             return self._read_for(request, (yield from exchange(find, Deadline(), log)), log)
 
@@ -130,15 +119,36 @@ class Calls:
             return approval
 
     def withdraw(self, key: str, note: str | None) -> Call[Approval]:
-        """Ends a request. Only its asker and its key can be compared, because the caller gives no more."""
+        """Ends a request."""
         with logged_call("withdraw_approval", key) as log:
             send = Send("POST", "/withdraw", json=encode_content({"key": key, "note": note}))
-            approval = self._read((yield from exchange(send, Deadline(), log)), log)
+            approval = self._read_for_key(key, (yield from exchange(send, Deadline(), log)), log)
             if approval is None:
                 raise unexpected_response()
+            return approval
+
+    def find(self, key: str) -> Call[FoundApproval | None]:
+        """Returns the approval that has a key, or `None`. Its status must be that of its receipt."""
+        with logged_call("find_approval", key) as log:
+            try:
+                response = yield from exchange(Send("GET", "/find", {"key": key}), Deadline(), log)
+            except ConclaveError as error:
+                if error.code != "not-found":
+                    raise
+                log.debug("approval not found")
+                return None
+            listed, result = read_listed(response), self._read_for_key(key, response, log)
+            if result is not None and result.outcome != listed.status:
+                raise ConclaveError("unexpected-receipt", f"The receipt has another outcome: {result.outcome}.")
+            return FoundApproval(**vars(listed), result=result)
+
+    def _read_for_key(self, key: str, response: object, log: Log) -> Approval | None:
+        """Compares only the receipt's asker and key, because the caller gives no more."""
+        approval = self._read(response, log)
+        if approval is not None:
             require_expected(approval, Expected(asker=self._asker, to=approval.to, key=key, outcome=_OUTCOMES))
             log.debug("approval ended", outcome=approval.outcome)
-            return approval
+        return approval
 
     def _read_for(self, request: Request, response: object, log: Log) -> Approval | None:
         approval = self._read(response, log)
@@ -164,8 +174,9 @@ class Calls:
 class Paginator:
     """A cursor in the list of an agent's approvals."""
 
-    def __init__(self, status: Status | None, since: datetime | None, until: datetime | None) -> None:
-        query = {"status": status, "since": _milliseconds("since", since), "until": _milliseconds("until", until)}
+    def __init__(self, status: Status | None, to: str | None, since: datetime | None, until: datetime | None) -> None:
+        times = {"since": _milliseconds("since", since), "until": _milliseconds("until", until)}
+        query = {"status": status, "to": to, **times}
         self._query: dict[str, str | int] = {name: value for name, value in query.items() if value is not None}
         self.has_more = True
 
@@ -179,28 +190,7 @@ class Paginator:
                     self._query = self._query | {"after": after}
                 case _:
                     raise unexpected_response()
-            return [_read_row(row) for row in rows]
-
-
-def _read_row(row: object) -> ListedApproval:
-    match row:
-        case {
-            "key": str(key),
-            "status": str(status),
-            "to": list(to),
-            "text": str(text),
-            "askedAt": int(asked_at),
-            "expiresAt": int(expires_at),
-        } if status in ("open", *_OUTCOMES) and all(isinstance(party, str) for party in to):
-            return ListedApproval(key, cast(Status, status), tuple(to), text, _time(asked_at), _time(expires_at))
-    raise unexpected_response()
-
-
-def _time(milliseconds: int) -> datetime:
-    try:
-        return datetime.fromtimestamp(milliseconds / 1000, timezone.utc)
-    except (OverflowError, OSError, ValueError):
-        raise unexpected_response() from None
+            return [read_listed(row) for row in rows]
 
 
 def _milliseconds(name: str, time: datetime | None) -> int | None:

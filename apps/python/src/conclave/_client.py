@@ -15,9 +15,10 @@ import httpx
 from ._address import is_loopback, parse_address
 from ._attempt import Attempt
 from ._callback import Callback, Headers, read_callback
-from ._calls import Calls, ListedApproval, Paginator, RequestOptions, Status
+from ._calls import Calls, Paginator, RequestOptions
 from ._errors import ConclaveError
 from ._exchange import Call, Response, Send, Sleep
+from ._listed import FoundApproval, ListedApproval, Status
 from ._receipt.approval import Approval
 from ._receipt.check import parse_fingerprint
 
@@ -135,7 +136,8 @@ class Conclave(_Client[httpx.Client]):
             text: What the person is asked.
             timeout: The most seconds for the whole call, with its upload and its retries. If the request has arrived
                 by then, it stays open. By default, wait for its end.
-            **options: `input`, `need`, `editable`, `files`, `expires_at` and `state`. See `RequestOptions`.
+            **options: `input`, `need`, `editable`, `files`, `expires_at`, `caused_by` and `state`.
+                See `RequestOptions`.
 
         Raises:
             ConclaveError: `idempotency-conflict` if the key was used for another request, `content-invalid` if a value
@@ -166,15 +168,32 @@ class Conclave(_Client[httpx.Client]):
         """
         return self._run(self._calls.withdraw(key, note))
 
+    def find_approval(self, key: str) -> FoundApproval | None:
+        """Returns the approval that has a key, with each addressee's state, or `None`. It does not wait.
+
+        Only the receipt's asker and key are compared. Before you act on an approval, repeat the call that asked.
+
+        Raises:
+            ConclaveError: As `request_approval`.
+        """
+        return self._run(self._calls.find(key))
+
     def list_approvals(
-        self, *, status: Status | None = None, since: datetime | None = None, until: datetime | None = None
+        self,
+        *,
+        status: Status | None = None,
+        to: str | None = None,
+        since: datetime | None = None,
+        until: datetime | None = None,
     ) -> Iterator[ListedApproval]:
         """Yields the agent's approvals with `since <= asked_at < until`, oldest first. Nothing in them is signed.
+
+        With `to`, such as `user:dana@example.org`, it yields only those with that addressee.
 
         Raises:
             ConclaveError: `unauthenticated`, `unavailable`, or `invalid-options` for a time without a time zone.
         """
-        pages = Paginator(status, since, until)
+        pages = Paginator(status, to, since, until)
         while pages.has_more:
             yield from self._run(pages.next())
 
@@ -237,11 +256,20 @@ class AsyncConclave(_Client[httpx.AsyncClient]):
         """Ends an open request. See `Conclave.withdraw_approval`."""
         return await self._run(self._calls.withdraw(key, note))
 
+    async def find_approval(self, key: str) -> FoundApproval | None:
+        """Returns the approval that has a key, or `None`. See `Conclave.find_approval`."""
+        return await self._run(self._calls.find(key))
+
     async def list_approvals(
-        self, *, status: Status | None = None, since: datetime | None = None, until: datetime | None = None
+        self,
+        *,
+        status: Status | None = None,
+        to: str | None = None,
+        since: datetime | None = None,
+        until: datetime | None = None,
     ) -> AsyncIterator[ListedApproval]:
         """Yields the agent's approvals. See `Conclave.list_approvals`."""
-        pages = Paginator(status, since, until)
+        pages = Paginator(status, to, since, until)
         while pages.has_more:
             for row in await self._run(pages.next()):
                 yield row

@@ -21,7 +21,7 @@ _BACKOFF_SECONDS = (0.5, 1, 2, 4, 8, 15, 15, 15)
 _RESPONSE_TIMEOUT_SECONDS = 30
 # Enough to upload 9 MiB of files at 300 kbit/s.
 _MAX_ATTEMPT_SECONDS = 300
-# A full page of the list has about 3 MiB.
+# Far more than a page of the list, or an approval with its receipt.
 _MAX_RESPONSE_BYTES = 8 * 2**20
 
 

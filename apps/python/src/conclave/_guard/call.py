@@ -38,6 +38,7 @@ class Ask:
         need: How many addressees must approve, from 1 to 6.
         editable: The arguments that the approver may change, each with a JSON Schema. `need` must be 1.
         expires_in: How long the request stays open.
+        caused_by: The user whose limits the request counts against, such as the one who chats with the model.
     """
 
     to: str | Sequence[str]
@@ -46,6 +47,7 @@ class Ask:
     need: int = 1
     editable: Mapping[str, Mapping[str, Any]] = field(default_factory=dict)
     expires_in: timedelta = timedelta(days=7)
+    caused_by: str | None = None
 
 
 Policy: TypeAlias = Callable[..., Ask | None]
@@ -112,7 +114,7 @@ class GuardedCall:
             Log(self._key).warning("tool call cannot be asked", tool=self._tool)
             raise RefusedError(f"Nobody can be asked to approve it: {error}") from None
         encode_content(editable := dict(ask.editable))
-        options = {"input": value, "need": ask.need, "editable": editable}
+        options = {"input": value, "need": ask.need, "editable": editable, "caused_by": ask.caused_by}
         return json.dumps([as_list(ask.to), ask.text, options, ask.expires_in.total_seconds()])
 
     def submit(self, request: str, state: str | None) -> Approval | None:
@@ -130,7 +132,7 @@ class GuardedCall:
     def find(self, request: str) -> Approval | None:
         """Resumes the request, but never makes it. So a forged copy cannot ask the forger's friend."""
         to, text, options, _ = json.loads(request)
-        return self._logged(self._conclave._run(self._conclave._calls.find(to, self._key, text, options)))
+        return self._logged(self._conclave._run(self._conclave._calls.resume(to, self._key, text, options)))
 
     def permit(self, approval: Approval) -> Permit:
         """Returns the arguments that were approved."""

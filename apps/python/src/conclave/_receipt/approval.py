@@ -13,7 +13,7 @@ from .form import Outcome
 
 @dataclass(frozen=True)
 class Decision:
-    """A decision that counted.
+    """What one addressee has decided.
 
     Attributes:
         by: The addressee who signed it, such as `user:dana@example.org`.
