@@ -104,7 +104,12 @@ test("the commands ask a team, withdraw and list, and show nothing of addressees
   assert.deepEqual([exit, decisions.map(({ by }) => by).sort()], [0, ["user:ann", "user:ben"]]);
   assert.partialDeepStrictEqual(await desk("withdraw-approval", "both"), { exit: 6, status: "approved" });
 
-  assert.equal((await ask("cancelled", "--timeout", "0")).exit, 3);
+  assert.partialDeepStrictEqual(await desk("find-approval", "both", "--name", "agent:desk"), {
+    addressees: ["user:ann", "user:ben"].map((address) => ({ address, state: "decided" })),
+  });
+
+  assert.equal((await ask("unpaid", "--caused-by", "group:a,b")).error.code, "invalid-address");
+  assert.equal((await ask("cancelled", "--timeout", "0", "--caused-by", "user:kim")).exit, 3);
   for (const verb of ["find-approval", "withdraw-approval"])
     assert.equal((await desk(verb, "cancelled", ...onlyAnn)).error.code, "not-accepted");
   const withdrawn = await desk("withdraw-approval", "cancelled", "--note", "Cancelled");
@@ -121,6 +126,16 @@ test("the commands ask a team, withdraw and list, and show nothing of addressees
   assert.deepEqual(await list(), ["both", "cancelled"]);
   assert.deepEqual(await list("--since", withdrawn.askedAt), ["cancelled"]);
   assert.deepEqual(await list(...onlyAnn), []);
+  const typo = await desk("request-approval", "user:Ann", "Refund?", "--key", "typo", "--timeout", "0");
+  assert.deepEqual(typo.addressees, [{ address: "user:Ann", state: "no-device" }]);
+  assert.deepEqual(await list("--to", "user:Ann"), ["typo"]);
+});
+
+test("a reader can wait for the messages of one user", async (t) => {
+  await machine.command("porter", "status");
+  const waiting = machine.command("porter", "wait", "--from", "user:ivo", "--timeout", "60");
+  for (const user of ["hal", "ivo"]) await (await device(t, user)).send("agent:porter", `I am ${user}`);
+  assert.equal((await waiting).text, "I am ivo");
 });
 
 test("a text that looks like the option for help or for the version does not give 0", async () => {
@@ -172,7 +187,9 @@ test("a model asks only the users on its allowlist, shows only the files of its 
   assert.partialDeepStrictEqual(await call("find_approval", { key: "order-1" }), {
     status: "approved",
     wasStored: true,
+    addressees: [{ address: "user:erin", state: "decided" }],
   });
+  assert.deepEqual((await call("list_approvals", { to: "user:eve" })).approvals, []);
   const page = await call("list_approvals", { limit: 1 });
   const rest = await call("list_approvals", { since: page.next, status: null });
   assert.deepEqual(

@@ -1,6 +1,6 @@
 /** The commands that ask for approvals, and those that decide them. */
 import process from "node:process";
-import type { ApprovalOptions, AskedApproval, ListApprovalsOptions } from "@conclave/client/app";
+import type { ApprovalOptions, AskedApproval } from "@conclave/client/app";
 import { type Command, Option } from "commander";
 import {
   type AskedView,
@@ -9,6 +9,7 @@ import {
   EXPIRY_SECONDS,
   findAsked,
   listAsked,
+  type ListFilter,
   STATUSES,
   withdrawAsked,
 } from "./approvals.js";
@@ -35,6 +36,7 @@ interface RequestOptions {
   readonly key: string;
   readonly also?: string[];
   readonly need?: number;
+  readonly causedBy?: string;
   readonly input?: string;
   readonly editable?: string;
   readonly file?: string[];
@@ -50,6 +52,7 @@ function askedLines({
   askedAt,
   warning,
   input,
+  addressees,
   decisions,
   note,
   wasStored,
@@ -57,6 +60,9 @@ function askedLines({
 }: AskedView): string[] {
   const details = [
     warning && `${warning} It is: ${JSON.stringify(input)}`,
+    ...addressees.map(
+      (one) => `to ${JSON.stringify(one.address)}: ${one.state}${"reason" in one ? ` (${one.reason})` : ""}`,
+    ),
     ...decisions.map(({ by, verdict, note }) => `${verdict} by ${JSON.stringify(by)} ${JSON.stringify(note) ?? ""}`),
     note && `note: ${JSON.stringify(note)}`,
     receipt && `receipt: ${receipt}`,
@@ -81,6 +87,7 @@ export function addAsking(program: Command, { signal, options, allowlist, print,
     // A user's id may have a comma, so a list in one word would let it add an approver.
     .option("--also <to>", "another addressee; repeatable", each)
     .option("--need <approvals>", "how many addressees must approve; by default 1", integer(1, 6))
+    .option("--caused-by <who>", "the user:ID or agent whose limits the request counts against", once)
     .option("--input <json>", "the data that is approved", once)
     .option("--editable <json>", "the keys of --input that the approver may change, each with a JSON Schema", once)
     .option("--file <path>", "a file to show, of up to 25 MiB; repeatable", each)
@@ -99,6 +106,7 @@ export function addAsking(program: Command, { signal, options, allowlist, print,
           key: given.key,
           text,
           need: given.need,
+          causedBy: given.causedBy,
           input: parseJson("--input", given.input),
           editable: parseObject("--editable", given.editable) as ApprovalOptions["editable"],
           files: given.file ?? [],
@@ -125,7 +133,7 @@ export function addAsking(program: Command, { signal, options, allowlist, print,
 
   program
     .command("find-approval <key>")
-    .description("print a request as it stands in the store, with the exit status of request-approval")
+    .description("print a request and how far it has come for each addressee, with the exit status of request-approval")
     .option("--receipt", RECEIPT)
     .action(
       withAgent(async (endpoint, key: string, { receipt }: { receipt?: true }) => {
@@ -139,11 +147,12 @@ export function addAsking(program: Command, { signal, options, allowlist, print,
     .command("list-approvals")
     .description("print the requests that this agent has made, oldest first")
     .addOption(new Option("--status <status>", "only these").choices(STATUSES))
+    .option("--to <to>", "only those to this user:ID or agent", once)
     .option("--since <time>", "only those asked at or after this time, such as 2026-11-01", time)
     .option("--until <time>", "only those asked before this time", time)
     .option("--receipt", `for each that has ended, ${RECEIPT}`)
     .action(
-      withAgent(async (endpoint, { receipt, ...filter }: ListApprovalsOptions & { receipt?: true }) => {
+      withAgent(async (endpoint, { receipt, ...filter }: ListFilter & { receipt?: true }) => {
         for await (const asked of listAsked(endpoint, allowlist(), filter)) await printAsked(asked, receipt);
       }),
     );

@@ -3,7 +3,6 @@ import type { Endpoint, JsonValue } from "@conclave/client";
 import {
   type ApprovalDecision,
   type ApprovalOptions,
-  type ApprovalResult,
   type ApprovalTerms,
   type AskedApproval,
   findApproval,
@@ -30,6 +29,7 @@ const EDITED = "NOT approved as asked. Only the changed `input` of this result i
 /** What to ask. Only `expiresInMs` and `waitMs` may differ when a call is repeated. */
 export interface Asking extends Pick<ApprovalOptions, "key" | "text" | "need" | "editable"> {
   readonly to: readonly string[];
+  readonly causedBy?: string | undefined;
   /** `null` means that there is none. */
   readonly input: JsonValue | undefined;
   /** The names of files in the folder. */
@@ -50,11 +50,12 @@ export function termsView({ id, key, to, need, text, input, askedAt, expiresAt }
 const decisionView = ({ by, verdict, edit, note }: ApprovalDecision) => ({ by, verdict, edit, note });
 
 /** An approval as plain JSON. With `receipts`, one that has ended saves its receipt there. */
-export async function askedView({ status, decisions, result, ...terms }: AskedApproval, receipts?: Folder) {
+export async function askedView({ status, addressees, decisions, result, ...terms }: AskedApproval, receipts?: Folder) {
   return {
     status,
     warning: status === "edited" ? EDITED : undefined,
     ...termsView(result ?? terms),
+    addressees,
     decisions: decisions.map(decisionView),
     note: result?.note,
     decidedAt: result && isoTime(result.decidedAt),
@@ -65,30 +66,33 @@ export async function askedView({ status, decisions, result, ...terms }: AskedAp
 
 export type AskedView = Awaited<ReturnType<typeof askedView>>;
 
-const ended = (result: ApprovalResult): AskedApproval => ({ ...result, status: result.outcome, result });
+/** `findApproval` calls every result stored, also one that this command has waited for. */
+const withWasStored = (asked: AskedApproval, wasStored: boolean): AskedApproval => ({
+  ...asked,
+  result: asked.result && { ...asked.result, wasStored },
+});
 
 /** Without a `folder`, no file is read. The status `open` means that the request is stored. */
 export async function askForApproval(
   endpoint: Endpoint,
   allowlist: Allowlist,
   folder: Folder | undefined,
-  { to: named, input, files, expiresInMs, waitMs, ...terms }: Asking,
+  { to: named, causedBy, input, files, expiresInMs, waitMs, ...terms }: Asking,
   signal: AbortSignal,
 ): Promise<AskedApproval> {
   const to = named.map(toParty);
   await allowlist.require(endpoint, to);
   const options: ApprovalOptions = {
     ...terms,
+    ...(causedBy !== undefined && { causedBy: toParty(causedBy) }),
     input: input ?? undefined,
     files: folder && (await readNamedFiles(endpoint, folder, files)),
     expiresAt: Date.now() + expiresInMs,
   };
   const stored = await submitApproval(endpoint, to, { ...options, signal });
-  if (stored !== undefined) return ended(stored);
-  const result = await within(waitMs, signal, (signal) => requestApproval(endpoint, to, { ...options, signal }));
-  const asked = result ? ended(result) : await findAsked(endpoint, allowlist, terms.key);
-  // It was open when this call began.
-  return { ...asked, result: asked.result && { ...asked.result, wasStored: false } };
+  if (stored === undefined)
+    await within(waitMs, signal, (signal) => requestApproval(endpoint, to, { ...options, signal }));
+  return withWasStored(await findAsked(endpoint, allowlist, terms.key), stored?.wasStored ?? false);
 }
 
 /** @throws {@link AgentError} `not-found`, or `not-accepted` if an addressee is outside the allowlist. */
@@ -108,15 +112,19 @@ export async function withdrawAsked(
   note: string | undefined,
 ): Promise<AskedApproval> {
   await findAsked(endpoint, allowlist, key);
-  return ended(await withdrawApproval(endpoint, key, { note }));
+  const { wasStored } = await withdrawApproval(endpoint, key, { note });
+  return withWasStored(await findAsked(endpoint, allowlist, key), wasStored);
 }
+
+export type ListFilter = Omit<ListApprovalsOptions, "to"> & { readonly to?: string | undefined };
 
 /** Leaves out an approval that has an addressee outside the allowlist, because it may have that addressee's words. */
 export async function* listAsked(
   endpoint: Endpoint,
   allowlist: Allowlist,
-  options: ListApprovalsOptions,
+  { to, ...filter }: ListFilter,
 ): AsyncGenerator<AskedApproval> {
+  const options = { ...filter, ...(to !== undefined && { to: toParty(to) }) };
   for await (const asked of listApprovals(endpoint, options)) if (await allowlist.has(endpoint, asked.to)) yield asked;
 }
 

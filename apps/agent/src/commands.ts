@@ -224,7 +224,7 @@ function addMessages(program: Command, { signal, options, allowlist, shown, prin
     .command("wait")
     .description("print the oldest unacknowledged message, known senders first, or wait for one")
     .option("--acknowledge", "acknowledge it once it is printed")
-    .option("--from <address>", "only from this sender or conversation")
+    .option("--from <address>", "only from this sender, user:ID or conversation")
     .option("--known-only", "leave out strangers' messages")
     .option("--timeout <seconds>", "give up after this time", integer(0, SECONDS_MAX))
     .addOption(new Option("--follow", "print every message, and do not end").conflicts("timeout"))

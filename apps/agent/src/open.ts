@@ -46,7 +46,7 @@ export async function openAgent(options: AgentOptions, signal: AbortSignal): Pro
   const showProgress = (text: string): void => void (showsProgress && process.stderr.write(`\r\x1b[K${text}`));
   const endpoint = await Endpoint.open({
     url,
-    name,
+    name: name.replace(/^agent:/, ""),
     accept: accept ?? (isListener ? "all" : "none"),
     signal,
     logger,

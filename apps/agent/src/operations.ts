@@ -16,7 +16,7 @@ import {
   withContext,
 } from "@conclave/client";
 import { ask as askAgents, type AskOptions, judgePost } from "@conclave/client/app";
-import { toAddress, toAgent } from "./addresses.js";
+import { isUser, toAddress, toAgent } from "./addresses.js";
 import type { Allowlist } from "./allowlist.js";
 import { AgentError, report } from "./errors.js";
 import { logFailure } from "./log.js";
@@ -86,7 +86,8 @@ export async function status(endpoint: Endpoint, allowlist: Allowlist) {
     };
   });
   let unacknowledged = 0;
-  for await (const delivery of allowlist.inbox(endpoint)) unacknowledged += Number(isWanted(delivery, {}));
+  for await (const delivery of allowlist.inbox(endpoint))
+    unacknowledged += Number(await isWanted(endpoint, delivery, {}));
   return {
     agent: endpoint.address,
     connection: connection.state,
@@ -141,7 +142,7 @@ async function sendUnder(
 
 /** Selects messages. Those of blocked agents are always left out. */
 export interface Filter {
-  /** Only messages of this sender, or of this conversation. */
+  /** Only messages of this sender, of this user's devices, or of this conversation. */
   readonly from?: string | undefined;
   readonly knownOnly?: boolean | undefined;
 }
@@ -152,9 +153,15 @@ export function isMessage({ content }: Pick<Post, "content">): boolean {
   return approval === undefined && signal === undefined;
 }
 
-function isWanted({ standing, message }: Delivery, { from, knownOnly }: Filter): boolean {
-  const isFrom = from === undefined || [message.sender, message.address].includes(toAddress(from));
-  return isFrom && isMessage(message) && (knownOnly ? standing === "known" : standing !== "blocked");
+async function isWanted(
+  endpoint: Endpoint,
+  { standing, message }: Delivery,
+  { from, knownOnly }: Filter,
+): Promise<boolean> {
+  if (!isMessage(message) || (knownOnly ? standing !== "known" : standing === "blocked")) return false;
+  if (from === undefined) return true;
+  if (isUser(from)) return (await judgePost(endpoint, message.address, message)).from === from;
+  return [message.sender, message.address].includes(toAddress(from));
 }
 
 /** Yields the wanted messages whose device counts. The others are acknowledged, so that no reader meets them again. */
@@ -165,7 +172,7 @@ export async function* counted(
 ): AsyncGenerator<Delivery> {
   for await (const delivery of deliveries) {
     const { message, acknowledge } = delivery;
-    if (!isWanted(delivery, filter)) continue;
+    if (!(await isWanted(endpoint, delivery, filter))) continue;
     const { device } = await judgePost(endpoint, message.address, message);
     if (device === "ok") yield delivery;
     else {
@@ -205,7 +212,7 @@ async function oldestWanted(
   const [first, later]: [Delivery[], Delivery[]] = [[], []];
   const waitingBehindStranger = new Set<Address>();
   for await (const delivery of allowlist.inbox(endpoint)) {
-    if (!isWanted(delivery, filter)) continue;
+    if (!(await isWanted(endpoint, delivery, filter))) continue;
     if (delivery.standing !== "known") waitingBehindStranger.add(delivery.message.address);
     const queue = waitingBehindStranger.has(delivery.message.address) ? later : first;
     if (queue.length < limit) queue.push(delivery);
@@ -213,7 +220,7 @@ async function oldestWanted(
   }
   if (first.length + later.length > 0) return [...first, ...later].slice(0, limit);
   for await (const delivery of allowlist.inbox(endpoint, { follow: true, signal })) {
-    if (isWanted(delivery, filter)) return [delivery];
+    if (await isWanted(endpoint, delivery, filter)) return [delivery];
   }
   return [];
 }

@@ -328,7 +328,8 @@ export function registerTools(
   tool(
     "find_approval",
     folder ? "writes" : "reads",
-    `Returns a request that you have made, as \`request_approval\` does, without waiting. You may have acted on it already. ${NOTES}`,
+    `Returns a request that you have made, as \`request_approval\` does, without waiting. You may have acted on it already. ` +
+      `\`addressees\` says how far it has come for each of them; no state means that a person has read it. ${NOTES}`,
     { key, ...((folder && { save_receipt: saveReceipt }) as { save_receipt: typeof saveReceipt }) },
     async (endpoint, input) =>
       askedView(await findAsked(endpoint, allowlist, input.key), input.save_receipt ? folder : undefined),
@@ -342,14 +343,15 @@ export function registerTools(
     `Lists the requests that you have made, oldest first. If the result has \`next\`, pass it as \`since\` for more. You may have acted on them already. ${NOTES}`,
     {
       status: z.enum(STATUSES).optional(),
+      to: z.string().optional().describe("Only those to this addressee, such as `user:dana`."),
       since: time.describe("Only those asked at or after this time, such as 2026-11-01T00:00:00Z."),
       until: time.describe("Only those asked before this time."),
       limit: count(20, 100),
     },
-    async (endpoint, { status, limit, ...times }) => {
+    async (endpoint, { status, to, limit, ...times }) => {
       const [since, until] = [times.since, times.until].map((text) => (text ? new Date(text) : undefined));
       const found = [];
-      for await (const asked of listAsked(endpoint, allowlist, { status, since, until }))
+      for await (const asked of listAsked(endpoint, allowlist, { status, to: to || undefined, since, until }))
         if (found.push(await askedView(asked)) > limit) break;
       const approvals = fitting(found.slice(0, limit));
       return { approvals, next: found[approvals.length]?.askedAt };
