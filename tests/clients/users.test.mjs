@@ -154,8 +154,11 @@ test("the operator lists and retires devices and suspends a user, and a backup c
     [kept.name, ACTIVE],
     [lost.name, RETIRED],
   ]);
-  const { stdout } = await runOperator(deployment.url, ["devices", "hana"]);
-  assert.match(stdout, new RegExp(`${kept.name} +active +\\d{4}-.*\\n${lost.name} +retired `));
+  for (const user of ["hana", "user:hana"]) {
+    const { stdout } = await runOperator(deployment.url, ["devices", user]);
+    assert.match(stdout, new RegExp(`${kept.name} +active +\\d{4}-.*\\n${lost.name} +retired `), user);
+  }
+  assert.deepEqual(await operate(deployment.url, "retire-device", `agent:${lost.name}`), { changed: false });
 
   await operate(deployment.url, "suspend-caller", "user:hana");
   assert.equal((await failure(() => newDevice("hana"))).code, Code.PermissionDenied);

@@ -124,9 +124,9 @@ describe("the operator's commands", () => {
 
   test("a token registers a reserved name, whose agent is refused while the name is suspended", async () => {
     await assert.rejects(registerAgent(url, "admin", as("app")));
-    const admissionToken = (await runOperator(url, ["token", "admin"])).stdout.trim();
+    const admissionToken = (await runOperator(url, ["token", "agent:admin"])).stdout.trim();
     const { headers } = await registerAgent(url, "admin", { ...as("app"), admissionToken });
-    await operate(url, "suspend-name", "admin");
+    await operate(url, "suspend-name", "agent:admin");
     assert.equal((await failure(() => query(as("app", headers)))).code, Code.PermissionDenied);
     await operate(url, "resume-name", "admin");
     await query(as("app", headers));
@@ -153,6 +153,9 @@ describe("the operator's commands", () => {
       [["status", "--url", "http://example.org"], 2, /must start with https/],
       [["status", "--url", "http://127.0.0.1:2"], 1, /cannot reach/],
       [["suspend-caller", "alice"], 1, /a caller is api_key:/],
+      [["suspend-name", "user:alice"], 2, /is a user/],
+      [["devices", "agent:shop"], 2, /is an agent/],
+      [["devices", `user:~${"a".repeat(43)}`], 1, /is the hash of an id/],
       [["verify", root], 1, /has no manifest.json/],
     ]) {
       const result = await runOperator(url, [...words, "--json"]);

@@ -68,7 +68,7 @@ describe("the release", () => {
     assert.ok(
       (await finished(user.shell("node node_modules/@conclave/agent/dist/main.js --version"))).startsWith(version),
     );
-    for (const name of ["init", "dev", "deploy", "check", "bundle", "operate", "verify"]) {
+    for (const name of ["init", "dev", "deploy", "check", "bundle", "operate", "approvals", "verify"]) {
       assert.ok(
         (await finished(user.start([name, "--help"], [OLDEST_NODE]))).includes(`Usage: conclave ${name}`),
         name,

@@ -2,11 +2,12 @@
 
 /** @import { Result } from "./step.mjs" */
 import { Deployment } from "../operate/deployment.mjs";
+import { agentNameOf } from "../shared/addresses.mjs";
 import { EXIT, defineCommand, wholeNumber } from "../shared/command_line.mjs";
 import { UsageFailure, secureUrl } from "../shared/failure.mjs";
 import { VERBOSE_OPTION, enableVerboseLog } from "../shared/log.mjs";
 import { manifest } from "../shared/package.mjs";
-import { operatorTokenFor, secretFor } from "../shared/secrets.mjs";
+import { secretFor } from "../shared/secrets.mjs";
 import { ConversationSteps } from "./conversations.mjs";
 import { EnvelopeSteps } from "./envelopes.mjs";
 import { Link } from "./link.mjs";
@@ -56,11 +57,12 @@ const check = defineCommand(
       credential: secret("CONCLAVE_CREDENTIAL") ?? secretFor(url, "CONCLAVE_AUTH_API_KEY_app"),
       cookie: secret("CONCLAVE_COOKIE"),
     });
-    const operatorToken = secret("CONCLAVE_OPERATOR_TOKEN") ?? operatorTokenFor(url);
+    // Not the token of .dev.vars: another local backend would reject it, and a step would fail that can be skipped.
+    const operatorToken = secret("CONCLAVE_OPERATOR_TOKEN") ?? secretFor(url, "CONCLAVE_OPERATOR_TOKEN");
     link.hide(operatorToken);
     const envelopes = new EnvelopeSteps(link);
     const conversations = new ConversationSteps(link, {
-      agent: agent ? `agent:${agent.replace(/^agent:/, "")}` : undefined,
+      agent: agent ? `agent:${agentNameOf(agent)}` : undefined,
       ask,
       storesFiles: () => envelopes.configuration?.attachments !== undefined,
       admissionToken: async (name) =>

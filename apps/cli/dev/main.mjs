@@ -10,9 +10,9 @@ import { APP, built, workerConfig } from "../shared/package.mjs";
 import { GATEWAY_PACKAGE, HOST, findGateway } from "../shared/programs.mjs";
 import { keepSecrets, newSecret, secretsFile } from "../shared/secrets.mjs";
 import { table } from "../shared/terminal.mjs";
-import { isOn } from "../shared/variables.mjs";
+import { isOn, VARIABLES_FILE, variablesOfFile } from "../shared/variables.mjs";
 import { Host } from "./host.mjs";
-import { Server, VARIABLES_FILE, variablesOfFile } from "./server.mjs";
+import { Server } from "./server.mjs";
 
 export const main = defineCommand(
   {

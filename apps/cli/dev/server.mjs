@@ -4,8 +4,6 @@
 
 /** @import { Backend } from "./runtime.mjs" */
 import { once } from "node:events";
-import fs from "node:fs";
-import { parseEnv } from "node:util";
 import { Failure } from "../shared/failure.mjs";
 import { Children } from "./children.mjs";
 import { NO_KEYS } from "./health.mjs";
@@ -14,15 +12,8 @@ import { checkPort, holdPort } from "./port.mjs";
 import { Runtime } from "./runtime.mjs";
 import { State } from "./state.mjs";
 
-/** The user's variables and secrets, as lines of `NAME=VALUE`. `wrangler dev` reads the same file. */
-export const VARIABLES_FILE = ".dev.vars";
-
 /** How long the Worker may take to start, in milliseconds. */
 const START_DEADLINE_MS = 60_000;
-
-/** The variables of `.dev.vars`, if it exists. */
-export const variablesOfFile = () =>
-  fs.existsSync(VARIABLES_FILE) ? parseEnv(fs.readFileSync(VARIABLES_FILE, "utf8")) : {};
 
 export class Server {
   #children;

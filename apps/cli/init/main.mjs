@@ -7,6 +7,7 @@ import { defineCommand } from "../shared/command_line.mjs";
 import { Failure, UsageFailure } from "../shared/failure.mjs";
 import { copy, readJson, writeJson } from "../shared/files.mjs";
 import { built, manifest } from "../shared/package.mjs";
+import { newSecret } from "../shared/secrets.mjs";
 import { install, MANAGER } from "./install.mjs";
 import { archiveName, checkArchive, gatewaysIn, ownReleaseFolder } from "./release_folder.mjs";
 
@@ -19,6 +20,8 @@ const TEMPLATES = new Map([
       "STAND_IN_LOGIN=local",
       "# Lets your programs ask for approvals over HTTP. README.md says how to set one when you deploy.",
       `APPROVALS_SECRET=whsec_${randomBytes(32).toString("base64")}`,
+      "# For `conclave approvals` and `conclave operate` on this machine. `conclave deploy` makes another one.",
+      `CONCLAVE_OPERATOR_TOKEN=${newSecret()}`,
     ],
   ],
   ["plain", []],

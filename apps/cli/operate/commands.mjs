@@ -1,6 +1,7 @@
 // The operator's commands and options, with their help texts.
 
 /** @import { Deployment } from "./deployment.mjs" */
+import { agentNameOf, userIdOf } from "../shared/addresses.mjs";
 import { VERBOSE_OPTION } from "../shared/log.mjs";
 import { abortBackup, backUp, restore, verify } from "./backup.mjs";
 import { devices, retireDevice, rotateKey, suspended, suspension, token } from "./registry.mjs";
@@ -46,6 +47,9 @@ export const OPTIONS = /** @type {const} */ ({
 });
 
 export const COMMON_OPTIONS = /** @type {const} */ (["url", "json", "verbose", "yes", "help"]);
+
+/** Reads each kind of argument that has a prefix when it is printed. @type {Record<string, (text: string) => string>} */
+export const ARGUMENT_READERS = { USER: userIdOf, NAME: agentNameOf };
 
 const CALLER =
   "CALLER is api_key:NAME[@ADDRESS], jwt:ISSUER#SUBJECT, user:USER_ID, program:NAME, agent:AGENT_ID or ip:ADDRESS,\nas `callers` prints it.";
@@ -101,7 +105,12 @@ export const COMMANDS = {
   "suspend-name": { argument: "NAME", summary: "Suspend an agent's name", run: suspension("suspend", "name") },
   "resume-name": { argument: "NAME", summary: "End the suspension of a name", run: suspension("resume", "name") },
   suspended: { summary: "List the suspended names and callers", run: suspended },
-  devices: { argument: "USER_ID", summary: "List the devices of a user", run: devices },
+  devices: {
+    argument: "USER",
+    summary: "List the devices of a user",
+    details: "USER is user:ID, or only the id.",
+    run: devices,
+  },
   "retire-device": {
     argument: "NAME",
     summary: "Retire a user's device, for ever",

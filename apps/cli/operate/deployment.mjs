@@ -1,7 +1,7 @@
 // Sends commands to a running deployment. A request or response is one line of JSON, followed by raw bytes.
 
 import { Failure, TemporaryFailure, exchange, httpFailure, secureUrl, withRetries } from "../shared/failure.mjs";
-import { originsWithToken } from "../shared/secrets.mjs";
+import { requireOperatorToken } from "../shared/secrets.mjs";
 
 /** How many objects are worked on at once. */
 const PARALLEL_OBJECTS = 4;
@@ -45,7 +45,7 @@ export class Deployment {
   constructor(url, token) {
     const { origin, pathname } = secureUrl(url, "the deployment's address");
     this.url = origin + pathname.replace(/\/+$/, "");
-    this.#token = token?.trim();
+    this.#token = token;
   }
 
   /**
@@ -77,15 +77,8 @@ export class Deployment {
   }
 
   async #send(/** @type {string} */ command, /** @type {Buffer<ArrayBuffer>} */ request) {
-    if (!this.#token || !/^[!-~]+$/.test(this.#token)) {
-      const others = originsWithToken()
-        .map((origin) => `\nThis folder has the token for --url ${origin}`)
-        .join("");
-      throw new Failure(
-        `no token for ${this.url}: check the address, or set the environment variable CONCLAVE_OPERATOR_TOKEN${others}`,
-      );
-    }
-    const headers = { authorization: `Bearer ${this.#token}`, "content-type": "application/octet-stream" };
+    const token = requireOperatorToken(this.url, this.#token);
+    const headers = { authorization: `Bearer ${token}`, "content-type": "application/octet-stream" };
     const answer = await exchange(
       new Request(`${this.url}/operator/${command}`, { method: "POST", headers, body: request }),
     );

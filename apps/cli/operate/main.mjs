@@ -5,7 +5,7 @@ import { UsageFailure } from "../shared/failure.mjs";
 import { enableVerboseLog } from "../shared/log.mjs";
 import { operatorTokenFor } from "../shared/secrets.mjs";
 import { confirm, endProgress, table } from "../shared/terminal.mjs";
-import { COMMANDS, COMMON_OPTIONS, OPTIONS } from "./commands.mjs";
+import { ARGUMENT_READERS, COMMANDS, COMMON_OPTIONS, OPTIONS } from "./commands.mjs";
 import { Deployment } from "./deployment.mjs";
 
 /** Runs the command in `words` and returns the exit code. `program` is how the help names this program. */
@@ -34,7 +34,7 @@ async function run(/** @type {string} */ program, /** @type {string[]} */ words)
   const url = values.url ?? process.env.CONCLAVE_URL ?? "http://127.0.0.1:8787";
   const result = await command.run({
     deployment: new Deployment(url, process.env.CONCLAVE_OPERATOR_TOKEN ?? operatorTokenFor(url)),
-    argument: rest[0],
+    argument: ARGUMENT_READERS[command.argument ?? ""]?.(rest[0]) ?? rest[0],
     allArguments: rest,
     keepRegistry: values["keep-registry"] ?? false,
     limit: wholeNumber("--limit", values.limit ?? "20", 1_000),
@@ -62,7 +62,7 @@ function overview(/** @type {string} */ program) {
     )}`,
     describe(COMMON_OPTIONS),
     "Set the environment variable CONCLAVE_OPERATOR_TOKEN to the deployment's secret of that name.\n" +
-      "If `conclave dev` or `conclave deploy` made the token in this folder, the command finds it by the address.",
+      "If `conclave init`, `dev` or `deploy` made the token in this folder, the command finds it by the address.",
     `Examples:\n  ${program} status --url https://conclave.example.workers.dev\n  ${program} backup backups/monday`,
   ].join("\n\n");
 }

@@ -1,7 +1,8 @@
 // The commands that the Registry runs: suspensions, devices, registration tokens and key rotation.
 
 /** @import { Context } from "./commands.mjs" */
-import { table } from "../shared/terminal.mjs";
+import { Failure } from "../shared/failure.mjs";
+import { minuteOf, table } from "../shared/terminal.mjs";
 
 const DAY_SECONDS = 24 * 60 * 60;
 
@@ -24,8 +25,11 @@ export async function suspended(/** @type {Context} */ { deployment }) {
 /** The command `devices`. */
 export async function devices(/** @type {Context} */ { deployment, argument: user }) {
   const json = await deployment.call("devices", { user });
-  if (json.devices.length === 0) return { json, text: `The user ${user} has no device.` };
-  const time = (/** @type {number | null} */ ms) => (ms === null ? "" : `${new Date(ms).toISOString().slice(0, 16)}Z`);
+  // `callers` prints a long or unusual id as its hash, by which the Registry cannot find the user.
+  if (json.devices.length === 0 && /^~[\w-]{43}$/.test(user))
+    throw new Failure(`user:${user} is the hash of an id; give the id as your login has it`);
+  if (json.devices.length === 0) return { json, text: `user:${user} has no device.` };
+  const time = (/** @type {number | null} */ ms) => (ms === null ? "" : minuteOf(ms));
   const rows = json.devices.map(({ name, state, registeredMs, openedMs, retiredMs }) => [
     name,
     state,

@@ -3,11 +3,15 @@
 import { randomBytes } from "node:crypto";
 import fs from "node:fs";
 import path from "node:path";
+import { cleartextProblem } from "./cleartext.mjs";
+import { Failure } from "./failure.mjs";
 import { PRIVATE_FOLDER, privateFolder, readJson, writeJson, writePrivately } from "./files.mjs";
+import { variablesOfFile } from "./variables.mjs";
 
 /** @typedef {{ origins: string[], secrets: Record<string, string>, owner?: string }} Kept `owner` is the account and the identifier. */
 
 const FOLDER = path.join(PRIVATE_FOLDER, "secrets");
+const OPERATOR_TOKEN = "CONCLAVE_OPERATOR_TOKEN";
 
 /** A new secret of 256 bits. */
 export const newSecret = () => randomBytes(32).toString("base64url");
@@ -32,11 +36,24 @@ export function secretFor(/** @type {string} */ url, /** @type {string} */ name)
   return keptWith(name).find(({ origins }) => origins.includes(new URL(url).origin))?.secrets[name];
 }
 
-/** The operator's token for an address, if it is kept in this folder. */
-export const operatorTokenFor = (/** @type {string} */ url) => secretFor(url, "CONCLAVE_OPERATOR_TOKEN");
+/** The operator's token for an address, if it is kept in this folder. The one in `.dev.vars` goes only to this machine. */
+export function operatorTokenFor(/** @type {string} */ url) {
+  const isLocal = url.startsWith("http:") && URL.canParse(url) && cleartextProblem(new URL(url)) === undefined;
+  return secretFor(url, OPERATOR_TOKEN) ?? (isLocal ? variablesOfFile()[OPERATOR_TOKEN] : undefined);
+}
 
-/** The addresses whose operator token is kept in this folder. */
-export const originsWithToken = () => keptWith("CONCLAVE_OPERATOR_TOKEN").flatMap(({ origins }) => origins);
+/** Returns a token that fits into a header. Otherwise fails, and names the addresses whose token is kept in this folder. */
+export function requireOperatorToken(/** @type {string} */ url, /** @type {string | undefined} */ given) {
+  const token = given?.trim() ?? "";
+  if (/^[!-~]+$/.test(token)) return token;
+  const others = keptWith(OPERATOR_TOKEN)
+    .flatMap(({ origins }) => origins)
+    .map((origin) => `\nThis folder has the token for --url ${origin}`)
+    .join("");
+  throw new Failure(
+    `no token for ${url}: check the address, or set the environment variable ${OPERATOR_TOKEN}${others}`,
+  );
+}
 
 function keptWith(/** @type {string} */ name) {
   const files = fs.existsSync(FOLDER) ? fs.readdirSync(FOLDER) : [];

@@ -49,6 +49,9 @@ export function size(/** @type {number} */ bytes) {
   return `${(bytes / 1024 ** power).toFixed(power === 0 ? 0 : 1)} ${units[power]}`;
 }
 
+/** A time in UTC, such as `2026-11-01T09:00Z`. */
+export const minuteOf = (/** @type {number} */ ms) => `${new Date(ms).toISOString().slice(0, 16)}Z`;
+
 /** Aligns rows in columns. The first `textColumns` are aligned left, and the others right. */
 export function table(/** @type {(string | number)[][]} */ rows, /** @type {number} */ textColumns) {
   const cells = rows.map((row) => row.map((cell) => cell.toLocaleString("en")));

@@ -9,7 +9,8 @@
 import path from "node:path";
 import { createInterface } from "node:readline";
 import { parseArgs } from "node:util";
-import { Server, variablesOfFile } from "../dev/server.mjs";
+import { Server } from "../dev/server.mjs";
+import { variablesOfFile } from "../shared/variables.mjs";
 import { EXIT, assignments, reportFailures } from "../shared/command_line.mjs";
 import { messageOf } from "../shared/failure.mjs";
 import { scratchFolder } from "../shared/files.mjs";

@@ -4,6 +4,7 @@ declare namespace Cloudflare {
     Shop: DurableObjectNamespace<import("./shop.ts").Shop>;
     APPROVALS_SECRET?: string;
     APPROVALS_CALLBACK?: string;
+    CONCLAVE_OPERATOR_TOKEN?: string;
     OrderRate: RateLimit;
     STAND_IN_LOGIN?: string;
   }

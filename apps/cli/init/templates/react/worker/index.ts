@@ -9,9 +9,14 @@ export { Shop } from "./shop.ts";
 
 export default {
   async fetch(request, env, ctx) {
+    const callers = {
+      authenticate: agentWithSecret("shop", env.APPROVALS_SECRET),
+      // For `npx conclave approvals`, which reads all of the shop's requests.
+      authenticateOperator: agentWithSecret("shop", env.CONCLAVE_OPERATOR_TOKEN),
+    };
     return (
       (await routeConclave(request, env, ctx, { authenticate })) ??
-      (await routeApprovals(request, env.Shop, { authenticate: agentWithSecret("shop", env.APPROVALS_SECRET) })) ??
+      (await routeApprovals(request, env.Shop, callers)) ??
       routeApp(request, env)
     );
   },

@@ -28,10 +28,12 @@ export class Shop extends AgentObject<Env> {
 
   async #ask(user: string, orderId: string): Promise<void> {
     const quote = makePdf(["Quote from Oak & Iron", "Office chairs: 410 EUR each", `Order ${orderId}`]);
+    // `causedBy` counts the request against the buyer's limits, so that one buyer cannot block the others.
     // To ask a team, pass a list such as ["user:ann@example.org", "user:ben@example.org"]. With `need: 2` in place
     // of `editable`, two of them must approve. If you change `input`, change `onApproval` too.
     await this.requestApproval(`user:${user}`, {
       key: orderId,
+      causedBy: `user:${user}`,
       text: "Buy up to 3 office chairs for 410 EUR each?",
       input: { supplier: "Oak & Iron", quantity: 3 },
       editable: { quantity: { type: "integer", minimum: 1, maximum: 3 } },
