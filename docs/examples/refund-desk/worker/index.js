@@ -7,7 +7,7 @@ export { ConclaveEntrypoint, ConclaveRegistry, ConclaveSequencer, ConclaveShard 
 const TEAM = ["user:ann@example.org", "user:ben@example.org", "user:cem@example.org"];
 const [MANAGER, DEPUTY, AUDITOR] = ["user:mia@example.org", "user:max@example.org", "user:aud@example.org"];
 const STATUS_OF_ERROR = { "not-found": 404, "idempotency-conflict": 409 };
-const forManager = ({ key, text, input }) => ({ key: `${key}/manager`, text, input });
+const forManager = ({ key, text, input }) => ({ key: `${key}/manager`, text, input, causedBy: customerOf(key) });
 
 // Nobody is asked about their own refund.
 const customerOf = (key) => `user:${key.split("/")[0]}`;
@@ -30,7 +30,8 @@ export class Desk extends AgentObject {
   refund(key, euros) {
     const rule = euros < 100 ? { editable: { euros: { type: "number", minimum: 0.01, maximum: euros } } } : { need: 2 };
     const expiresAt = Date.now() + env.TEAM_SECONDS * 1000;
-    return this.#ask(teamFor(key), { key, text: `Refund the order ${key}?`, input: { euros }, expiresAt, ...rule });
+    const request = { key, text: `Refund the order ${key}?`, input: { euros }, causedBy: customerOf(key), expiresAt };
+    return this.#ask(teamFor(key), { ...request, ...rule });
   }
 
   async cancel(key) {
