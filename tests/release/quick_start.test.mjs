@@ -217,6 +217,8 @@ describe("the quick start", () => {
 
   // A busy machine may need more than 100 ms to sign. So the tab closes at the first fact: its link has got a call that publishes.
   test("on a link of 100 ms, a tab that closes as soon as its decision leaves has approved, with a whole receipt", async (t) => {
+    // Only a device that was sent the request gets its outcome.
+    const other = await app.signIn(await app.newDevice(), "hasty@example.org");
     const slow = await appBehindLink(100);
     const tab = await slow.signIn(await slow.newDevice(), "hasty@example.org");
     await slow.ask(tab.context());
@@ -235,7 +237,6 @@ describe("the quick start", () => {
     await tab.context().close();
     t.diagnostic(`the decision left ${Math.round(atMs - clickMs)} ms after the click`);
 
-    const other = await app.signIn(await app.newDevice(), "hasty@example.org");
     await app.showsApproved(other);
     const files = await app.saveEvidence(other, user.file("closed-tab"));
     assert.match(await user.run(0, "verify", ...files, "--key", await app.serverKey()), /hasty@example.org approved/);
