@@ -6,6 +6,7 @@
  * runs next. A message that may not be handled yet is *held*: it stays unacknowledged, and is checked again later.
  */
 import { type Endpoint, HandedOut } from "../../endpoint/index.js";
+import { failureReason } from "../../rules/delivery/wait.js";
 import { hasCode } from "../../rules/errors.js";
 import { errorFields, type Fields } from "../../rules/log/line.js";
 import type { Level } from "../../rules/log/logger.js";
@@ -65,10 +66,12 @@ interface Work extends Job {
   ending?: { readonly acknowledge: () => Promise<void>; readonly replier?: Replier };
 }
 
-type Next = Step | "hold" | "done";
+type Next = Step | "hold" | "hold-for-device" | "done";
 
 export class Server {
   readonly #endpoint: Endpoint;
+  /** The conversations in which a reply waits, because they have too many uncertified posts. */
+  readonly #full = new Set<string>();
   /** Gets the decisions among the messages. Creating it also resumes the endpoint's open approvals. */
   readonly #asker: Asker;
   readonly #handler: MessageHandler;
@@ -115,11 +118,12 @@ export class Server {
     }
   }
 
-  /** A held message may pass after its sender or its device has been accepted. */
+  /** A held message may pass after its sender or its device has been accepted, or when its conversation has room for the reply. */
   async #releaseOnChanges(): Promise<void> {
     for await (const event of this.#endpoint.events({ signal: this.#ending.signal })) {
       const isAboutDevices = event.kind === "value" && userOfKey(event.key) !== undefined;
-      if (!isAboutDevices && event.kind !== "contacts" && event.kind !== "missed") continue;
+      const hasRoom = event.kind === "post" && event.stage === "certified" && this.#full.delete(event.address);
+      if (!isAboutDevices && !hasRoom && event.kind !== "contacts" && event.kind !== "missed") continue;
       this.#scheduler.release();
       this.#startSteps();
     }
@@ -163,6 +167,7 @@ export class Server {
           ? this.#handle(work)
           : this.#finish(work));
       if (next === "hold") return this.#scheduler.hold(work, this.#endpoint.clock.now());
+      if (next === "hold-for-device") return this.#scheduler.holdForDevice(work, this.#endpoint.clock.now());
       if (next !== "done") return this.#scheduler.advance(work, next, isUser(work.from) ? work.from : undefined);
       this.#scheduler.done(work);
       this.#emit(work, { kind: "acknowledged", id, sender });
@@ -191,7 +196,7 @@ export class Server {
     work.from = from;
     await this.#asker.take(message);
     if (!FOR_THE_HANDLER.includes(kind) && !this.#options.alsoHandles?.(message)) return end(work, { acknowledge });
-    if (device === "unaccepted") return this.#hold(work, `${sender} is held back until that device is accepted`);
+    if (device === "unaccepted") return this.#hold(work, `${sender} is held back until that device is accepted`, "hold-for-device");
     if (device === "ok") {
       const refusal = this.#options.replies?.refusal(from);
       return refusal === undefined ? "handle" : this.#hold(work, refusal);
@@ -227,11 +232,17 @@ export class Server {
 
   async #finish(work: Work): Promise<Next> {
     const { id, sender, from, ending } = work;
+    try {
     await ending?.replier?.send({
       signal: this.#ending.signal,
       onStored: (content) => this.#options.replies?.charge(from, "message", content),
       onDropped: (error) => this.#emit(work, { kind: "reply-dropped", id, sender, error }),
     });
+    } catch (thrown) {
+      if (failureReason(thrown) !== "away") throw thrown;
+      this.#full.add(work.conversation);
+      return this.#hold(work, `the reply to ${sender} waits until it has answered the earlier posts`, "hold-for-device");
+    }
     await ending?.acknowledge().catch((thrown: unknown) => {
       // Another process has already acknowledged it.
       if (!hasCode(thrown, "not-found")) throw thrown;
@@ -245,10 +256,10 @@ export class Server {
     return done || value.id !== id ? undefined : value;
   }
 
-  #hold(work: Work, reason: string): Next {
+  #hold(work: Work, reason: string, next: Next = "hold"): Next {
     if (!work.wasHeld) this.#emit(work, { kind: "held", id: work.id, sender: work.sender, error: new Error(reason) });
     work.wasHeld = true;
-    return "hold";
+    return next;
   }
 
   /** An error in the listener must not stop the loop. */

@@ -9,7 +9,7 @@
  * - The steps that may wait for the network take no handler's slot, and each rank has its own slots for them.
  */
 import { SortedSet } from "../util/sorted_set.js";
-import { backoffMs } from "../util/time.js";
+import { backoffMs, DAY_MS } from "../util/time.js";
 
 /** A message is checked, then handled, and then finished: its reply is stored, and it is acknowledged. */
 export type Step = "check" | "handle" | "finish";
@@ -79,7 +79,7 @@ function lowest<T>(items: readonly T[], keyOf: (item: T) => readonly number[]): 
 }
 
 /**
- * Times are in milliseconds, on any one clock. After `start` has returned a job, call one of `advance`, `done`, `fail` and `hold`.
+ * Times are in milliseconds, on any one clock. After `start` has returned a job, call one of `advance`, `done`, `fail` and the two holds.
  * A step looks only at its own conversation and at the heads of the run queues, however many messages wait.
  */
 export class FairScheduler<T extends Job> {
@@ -180,6 +180,11 @@ export class FairScheduler<T extends Job> {
     this.#delay(job, "held", now);
   }
 
+  /** Like `hold`, for an obstacle whose end causes a `release`. A device may never return, so the backoff grows to a day. */
+  holdForDevice(job: T, now: number): void {
+    this.#delay(job, "held", now, DAY_MS);
+  }
+
   /** Something has changed that may let the held messages pass. */
   release(): void {
     for (const flow of this.#delayed.items()) if (flow.phase.kind === "held") this.#resume(flow);
@@ -246,9 +251,9 @@ export class FairScheduler<T extends Job> {
     return flow;
   }
 
-  #delay(job: T, kind: "failed" | "held", now: number): number {
+  #delay(job: T, kind: "failed" | "held", now: number, longest = RETRY_MS_MAX): number {
     const flow = this.#toBack(this.#stop(job));
-    const waitMs = backoffMs({ first: this.#firstRetryMs, longest: RETRY_MS_MAX }, ++flow.failures);
+    const waitMs = backoffMs({ first: this.#firstRetryMs, longest }, ++flow.failures);
     flow.phase = { kind };
     this.#delayed.set(flow, now + waitMs);
     // The sender may be blocked or retired by then.
