@@ -251,14 +251,14 @@ export class Outbox implements QueueOwner {
         }).post();
       }),
     );
-    await this.#record(mailbox, results);
+    await this.#record(mailbox, results, fresh.length > 0);
     // Last, so that a crash leaves them due.
     for (const entry of fresh) await store.change(entry, (stored) => ({ ...stored, stage: "settled" }));
     if (results.some(({ hasMore }) => hasMore)) this.#inBackground(this.#post(to));
     return results.find(({ error }) => error !== undefined)?.error;
   }
 
-  async #record(mailbox: Mailbox, results: Attempt["results"]): Promise<void> {
+  async #record(mailbox: Mailbox, results: Attempt["results"], hasNewEntries: boolean): Promise<void> {
     const [{ log, state, now }, { to }] = [this.#endpoint, mailbox];
     const has = await this.store.contentsOf(mailbox);
     if (has === "messages-without-device") this.#pollers.add(to);
@@ -266,6 +266,7 @@ export class Outbox implements QueueOwner {
     const attempt = {
       results,
       has,
+      hasNewEntries,
       pollers: this.#pollers.size,
       isOnline: state.connection.state === "online",
       now: now(),

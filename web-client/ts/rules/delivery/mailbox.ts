@@ -13,6 +13,8 @@ const RETRY_MS = { first: 1_000, longest: DAY_MS };
 
 /** A user's first device tells nobody of itself, so a message that waits for it polls the Registry. */
 const POLL_MS_MAX = 60_000;
+/** The user may never come. So after twice this many polls, each delay is longer by this fraction: about an hour after a day. */
+const QUICK_POLLS = 24;
 /** With more polling mailboxes, the longest delay grows, so that their lookups stay within the Registry's limits. */
 const POLLERS_AT_FULL_PACE = 10;
 
@@ -101,6 +103,8 @@ export interface Attempt {
   readonly results: readonly DeviceResult[];
   /** The most urgent thing that the mailbox still has. */
   readonly has: "requests" | "messages-without-device" | "entries" | "nothing";
+  /** Whether an entry has had its first attempt. */
+  readonly hasNewEntries: boolean;
   /** How many mailboxes wait for a first device. */
   readonly pollers: number;
   readonly isOnline: boolean;
@@ -150,16 +154,22 @@ export const reasonsIn = ({ waits, lookup }: Mailbox): Obstacle[] => [
   ...new Set([...Object.values(waits), lookup].filter((reason) => reason !== undefined)),
 ];
 
+function pollMsMax(polls: number, pollers: number): number {
+  const slowdown = Math.max(1, pollers / POLLERS_AT_FULL_PACE, (1 + 1 / QUICK_POLLS) ** (polls - 2 * QUICK_POLLS));
+  return Math.min(Math.round(POLL_MS_MAX * slowdown), RETRY_MS.longest);
+}
+
 /** The timer is for the obstacles whose end causes no event. */
 function retryAfter(mailbox: Mailbox, attempt: Attempt): Due | undefined {
   const [{ retry, stall }, { now, has, pollers }] = [mailbox, attempt];
   const reasons = reasonsIn(mailbox);
   // Only the timer's own attempts lengthen the backoff. Otherwise a burst of entries would.
   const isDue = retry === undefined || retry.at <= now;
-  const attempts = (retry?.attempts ?? 0) + (isDue ? 1 : 0);
+  const earlier = Math.min(retry?.attempts ?? 0, attempt.hasNewEntries ? QUICK_POLLS : Infinity);
+  const attempts = earlier + (isDue ? 1 : 0);
   const isFailing = reasons.includes("network") || reasons.includes("refused");
   const isPolling = has === "messages-without-device";
-  const longest = isPolling ? POLL_MS_MAX * Math.max(1, pollers / POLLERS_AT_FULL_PACE) : RETRY_MS.longest;
+  const longest = isPolling ? pollMsMax(attempts, pollers) : RETRY_MS.longest;
   const at = Math.min(
     isFailing || isPolling ? now + backoffMs({ ...RETRY_MS, longest }, Math.max(attempts, 1)) : Infinity,
     reasons.includes("suspended") ? now + HOUR_MS : Infinity,
