@@ -6,10 +6,12 @@ import type { Endpoint } from "../../endpoint/index.js";
 import { isUser } from "../../rules/addresses.js";
 import { type Destination, type Entry, isExpired, withDevices } from "../../rules/delivery/entry.js";
 import {
+  activeIn,
   chooseDevices,
   type Found,
   hasFailed,
   isReviewDue,
+  joinedIn,
   type Mailbox,
   withLookup,
 } from "../../rules/delivery/mailbox.js";
@@ -31,8 +33,6 @@ export interface Lookup {
 
 /** The result of a lookup. After a failure, it has the devices of an earlier one. */
 interface Answer extends Found {
-  /** The devices that get requests, but no new messages. */
-  readonly idle: readonly Address[];
   readonly error?: unknown;
 }
 
@@ -66,10 +66,10 @@ export class FanOut {
     ];
     const answer: Answer = isUser(to)
       ? await this.#lookUp(to, mailbox, { since: Math.max(...times), heard })
-      : { devices: [to], idle: [] };
+      : { devices: [to] };
 
     const now = this.#endpoint.now();
-    const hasJoined = answer.devices.some((device) => !mailbox.devices.includes(device));
+    const hasJoined = joinedIn(answer, mailbox).length > 0;
     // First, so that a crash leaves no chosen device without its entries.
     if (hasJoined || (hasFailed(mailbox) && !hasFailed(answer)) || isReviewDue(mailbox, now))
       for await (const entry of store.entries.scan(`${mailbox.box}/`))
@@ -94,18 +94,18 @@ export class FanOut {
       endpoint.log.failed("looking up devices", error, { user });
       return {
         devices: mailbox.devices,
-        idle: [],
+        idle: mailbox.idle,
         lookup: failureReason(error) === "network" ? "network" : "refused",
         error,
       };
     }
   }
 
-  #assign(entry: Entry, { devices, idle, error }: Answer, now: number): Promise<void> {
-    const wanted = devices.filter((device) => entry.payload.kind === "request" || !idle.includes(device));
+  #assign(entry: Entry, answer: Answer, now: number): Promise<void> {
+    const wanted = entry.payload.kind === "request" ? answer.devices : activeIn(answer);
     return this.#store.change(entry, (stored) => {
       if (isExpired(stored, now)) return undefined;
-      if (error === undefined) return withDevices(stored, wanted, this.#endpoint.limits.devicesPerRequest);
+      if (answer.error === undefined) return withDevices(stored, wanted, this.#endpoint.limits.devicesPerRequest);
       return stored.stage === "unassigned" ? { ...stored, stage: "assigned" } : stored;
     });
   }

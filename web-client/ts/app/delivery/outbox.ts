@@ -19,7 +19,14 @@ import {
   newEntry,
   waitingDevices,
 } from "../../rules/delivery/entry.js";
-import { type Attempt, type Mailbox, type Obstacle, obstacleOf, withAttempt } from "../../rules/delivery/mailbox.js";
+import {
+  activeIn,
+  type Attempt,
+  type Mailbox,
+  type Obstacle,
+  obstacleOf,
+  withAttempt,
+} from "../../rules/delivery/mailbox.js";
 import { Presence } from "../../rules/delivery/presence.js";
 import { WAIT_TEXTS } from "../../rules/delivery/wait.js";
 import { ConclaveError } from "../../rules/errors.js";
@@ -179,10 +186,10 @@ export class Outbox implements QueueOwner {
   }
 
   async #heardFrom(user: UserAddress, device: Address, since: number): Promise<void> {
-    const { box, devices } = await this.store.mailboxOf(user);
-    if ((await this.store.someEntryIn(box)) === undefined) return;
+    const mailbox = await this.store.mailboxOf(user);
+    if ((await this.store.someEntryIn(mailbox.box)) === undefined) return;
     // So a device that repeats its hello causes no lookup.
-    await (devices.includes(device) ? this.#post(user) : this.#deliver(user, { since, heard: [device] }));
+    await (activeIn(mailbox).includes(device) ? this.#post(user) : this.#deliver(user, { since, heard: [device] }));
   }
 
   /** Tries the mailboxes again that wait for one of these reasons. */

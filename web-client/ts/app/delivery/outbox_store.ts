@@ -1,7 +1,7 @@
 /** The repository of the outbox. It has two tables: the entries, and one mailbox for each destination. `rules/delivery/` defines both. */
 import type { Endpoint } from "../../endpoint/index.js";
 import { type Destination, type Entry, INDEX, indexesOfEntry, type Kind, nameOf } from "../../rules/delivery/entry.js";
-import { type Attempt, indexesOfMailbox, type Mailbox, newMailbox } from "../../rules/delivery/mailbox.js";
+import { activeIn, type Attempt, indexesOfMailbox, type Mailbox, newMailbox } from "../../rules/delivery/mailbox.js";
 import { toBase64url } from "../../rules/util/base64url.js";
 import { scan, Table } from "../tables/table.js";
 
@@ -73,9 +73,10 @@ export class OutboxStore {
     return entries;
   }
 
-  async contentsOf({ box, devices }: Mailbox): Promise<Attempt["has"]> {
+  async contentsOf(mailbox: Mailbox): Promise<Attempt["has"]> {
+    const { box } = mailbox;
     if ((await this.someEntryIn(box, "request")) !== undefined) return "requests";
-    if (devices.length === 0)
+    if (activeIn(mailbox).length === 0)
       for await (const { audience, refusal } of this.entries.scan(nameOf(box, "message", "")))
         if (audience === "first" && refusal === undefined) return "messages-without-device";
     return (await this.someEntryIn(box)) === undefined ? "nothing" : "entries";

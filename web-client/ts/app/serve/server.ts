@@ -196,7 +196,8 @@ export class Server {
     work.from = from;
     await this.#asker.take(message);
     if (!FOR_THE_HANDLER.includes(kind) && !this.#options.alsoHandles?.(message)) return end(work, { acknowledge });
-    if (device === "unaccepted") return this.#hold(work, `${sender} is held back until that device is accepted`, "hold-for-device");
+    if (device === "unaccepted")
+      return this.#hold(work, `${sender} is held back until that device is accepted`, "hold-for-device");
     if (device === "ok") {
       const refusal = this.#options.replies?.refusal(from);
       return refusal === undefined ? "handle" : this.#hold(work, refusal);
@@ -233,15 +234,19 @@ export class Server {
   async #finish(work: Work): Promise<Next> {
     const { id, sender, from, ending } = work;
     try {
-    await ending?.replier?.send({
-      signal: this.#ending.signal,
-      onStored: (content) => this.#options.replies?.charge(from, "message", content),
-      onDropped: (error) => this.#emit(work, { kind: "reply-dropped", id, sender, error }),
-    });
+      await ending?.replier?.send({
+        signal: this.#ending.signal,
+        onStored: (content) => this.#options.replies?.charge(from, "message", content),
+        onDropped: (error) => this.#emit(work, { kind: "reply-dropped", id, sender, error }),
+      });
     } catch (thrown) {
       if (failureReason(thrown) !== "away") throw thrown;
       this.#full.add(work.conversation);
-      return this.#hold(work, `the reply to ${sender} waits until it has answered the earlier posts`, "hold-for-device");
+      return this.#hold(
+        work,
+        `the reply to ${sender} waits until it has answered the earlier posts`,
+        "hold-for-device",
+      );
     }
     await ending?.acknowledge().catch((thrown: unknown) => {
       // Another process has already acknowledged it.

@@ -28,6 +28,8 @@ export interface Mailbox {
   readonly box: string;
   /** The devices that get new entries, by the last lookup. */
   readonly devices: readonly Address[];
+  /** Those of them that are idle. They get requests, but no new messages. */
+  readonly idle?: readonly Address[] | undefined;
   /** Why that lookup may have missed a device. */
   readonly lookup?: Obstacle | undefined;
   /** The devices for which something waits, and why. */
@@ -50,7 +52,16 @@ export const newMailbox = (to: Destination, box: string): Mailbox => ({
 const nextMidnight = (now: number): number => (Math.floor(now / DAY_MS) + 1) * DAY_MS;
 
 /** The result of a lookup. */
-export type Found = Pick<Mailbox, "devices" | "lookup">;
+export type Found = Pick<Mailbox, "devices" | "idle" | "lookup">;
+
+/** The devices that get new entries of every kind. */
+export const activeIn = ({ devices, idle }: Found): Address[] => devices.filter((device) => !idle?.includes(device));
+
+/** The devices that may lack older entries: those that are newly chosen, or no longer idle. */
+export const joinedIn = (found: Found, before: Found): Address[] =>
+  found.devices.filter(
+    (device) => !(found.idle?.includes(device) ? before.devices : activeIn(before)).includes(device),
+  );
 
 /**
  * Chooses the devices that get new entries: the active ones, and the idle ones that have not stopped answering.
@@ -71,10 +82,10 @@ export function chooseDevices(listed: readonly Device[], answering: readonly Add
 export const hasFailed = ({ lookup }: Found): boolean => lookup === "network" || lookup === "refused";
 
 /** Records a lookup. A device that has joined is `pending`, so its entries are posted also after a crash. */
-export function withLookup(mailbox: Mailbox, { devices, lookup }: Found, now: number): Mailbox {
-  const joined = devices.filter((device) => !mailbox.devices.includes(device));
+export function withLookup(mailbox: Mailbox, found: Found, now: number): Mailbox {
+  const [{ devices, idle, lookup }, joined] = [found, joinedIn(found, mailbox)];
   const waits = { ...mailbox.waits, ...Object.fromEntries(joined.map((device) => [device, "pending" as const])) };
-  return { ...mailbox, devices, lookup, waits, reviewAt: nextMidnight(now) };
+  return { ...mailbox, devices, idle, lookup, waits, reviewAt: nextMidnight(now) };
 }
 
 export const isReviewDue = ({ reviewAt = Infinity }: Mailbox, now: number): boolean => reviewAt <= now;
