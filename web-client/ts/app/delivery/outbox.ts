@@ -186,6 +186,8 @@ export class Outbox implements QueueOwner {
   }
 
   async #heardFrom(user: UserAddress, device: Address, since: number): Promise<void> {
+    // An attempt that has begun before this sign of life may still drop the device from the mailbox.
+    await this.#attempts.drained([user]);
     const mailbox = await this.store.mailboxOf(user);
     if ((await this.store.someEntryIn(mailbox.box)) === undefined) return;
     // So a device that repeats its hello causes no lookup.
