@@ -112,7 +112,9 @@ export class DeviceQueue {
     const hasMore = this.#posted.length === batch;
     const wait = hasMore ? "pending" : this.#wait;
     const isGone = (state === "retired" && wait === undefined) || (state === "idle" && wait === "away" && !isPresent);
-    const isReached = (isPresent && state !== "suspended" && wait !== "unreadable") || this.#posted.includes("request");
+    // An idle device gets a request only to find out whether it is there.
+    const takesRequests = state !== "idle" && this.#posted.includes("request");
+    const isReached = takesRequests || (isPresent && state !== "suspended" && wait !== "unreadable");
     return { device, wait, isGone, isReached, hasMore, error: this.#error };
   }
 
