@@ -1,7 +1,7 @@
 /** Posts `hello` to a device's askers when `needsHello` says so. An asker then looks the user up, and sends the open requests. */
 import type { Endpoint } from "../../endpoint/index.js";
 import { helloContent } from "../../rules/approvals/format.js";
-import { needsHello } from "../../rules/approvals/hello.js";
+import { needsHello, nextLook } from "../../rules/approvals/hello.js";
 import { errorFields } from "../../rules/log/line.js";
 import type { AgentAddress } from "../../rules/types.js";
 import { storeOnce } from "../posts/store_once.js";
@@ -17,6 +17,8 @@ export class Greeter {
   readonly #greeting = new Set<AgentAddress>();
   /** The id of the last hello to each asker. */
   readonly #hellos = new Map<AgentAddress, string>();
+  #cancelLook: (() => void) | undefined;
+  #isStopped = false;
 
   constructor(endpoint: Endpoint, askers: Iterable<AgentAddress>, signal: AbortSignal) {
     this.#endpoint = endpoint;
@@ -34,11 +36,11 @@ export class Greeter {
   }
 
   /** An agent that is not registered has asked nothing yet, and finds this device when it does. */
-  greet(): void {
+  greet(looks = 1): void {
     for (const asker of this.#askers) {
       if (this.#greeting.has(asker)) continue;
       this.#greeting.add(asker);
-      void this.#greet(asker)
+      void this.#greet(asker, looks)
         .catch((error: unknown) =>
           this.#endpoint.log.debug("hello not sent", { conversation: asker, ...errorFields(error) }),
         )
@@ -46,11 +48,26 @@ export class Greeter {
     }
   }
 
-  async #greet(asker: AgentAddress): Promise<void> {
+  stop(): void {
+    this.#isStopped = true;
+    this.#cancelLook?.();
+  }
+
+  /** A tab that stays open reports once a day, and that may make it active again. `looks` counts the looks for that report. */
+  #lookAgain(openedAt: number, looks: number): void {
+    const endpoint = this.#endpoint;
+    this.#cancelLook?.();
+    if (this.#isStopped || endpoint.state.connection.isRetired) return;
+    const { delayMs, isOverdue } = nextLook(endpoint.now() - openedAt, looks);
+    this.#cancelLook = endpoint.clock.startTimer(() => this.greet(isOverdue ? looks + 1 : 1), delayMs);
+  }
+
+  async #greet(asker: AgentAddress, looks: number): Promise<void> {
     const endpoint = this.#endpoint;
     // The hello must follow this report. Otherwise the asker's lookup could still find this device idle.
     const devices = await endpoint.userRegistry.reportedOpen(this.#signal);
     const openedAt = devices.find(({ agent }) => agent === endpoint.address)?.openedAt ?? endpoint.now();
+    this.#lookAgain(openedAt, looks);
     if (!needsHello(openedAt, await endpoint.values.get<number>(GREETED + asker), devices)) return;
     // All tabs get the same `openedAt`, so they post one hello.
     const { postId } = await storeOnce(endpoint, asker, `approvals hello ${openedAt}`, helloContent(endpoint.now()));

@@ -98,6 +98,7 @@ export class RequestReceiver {
           .accept(event.address)
           .catch(endpoint.log.onFailure("accepting an asker", { conversation: event.address }));
     }
+    greeter.stop();
   }
 
   /** Takes the posts that arrived while `watch` was not running. */

@@ -3,7 +3,7 @@
  * ones, so a device that may have dropped out announces itself again. Other visits do not, because a hello wakes the asker. Does no I/O.
  */
 import type { Listed } from "../users/device_list.js";
-import { DAY_MS } from "../util/time.js";
+import { backoffMs, DAY_MS, HOUR_MS } from "../util/time.js";
 
 /** `ACTIVE_DEVICES_MAX` and `ACTIVE_MS` of the Registry. */
 const ACTIVE = { devices: 5, ms: 30 * DAY_MS };
@@ -17,4 +17,13 @@ export function needsHello(openedAt: number, greetedAt: number | undefined, devi
   // A device that is retired now may have taken a slot before.
   const since = devices.filter((other) => greetedAt < (other.openedAt ?? 0) && (other.openedAt ?? 0) < openedAt);
   return since.length >= ACTIVE.devices;
+}
+
+/** The exponential backoff while a daily report is overdue. */
+const OVERDUE_MS = { first: 2_000, longest: HOUR_MS };
+
+/** When to look for the device's next report. The last one is `ageMs` old, and this is look number `looks`. */
+export function nextLook(ageMs: number, looks: number): { delayMs: number; isOverdue: boolean } {
+  const isOverdue = ageMs >= DAY_MS;
+  return { isOverdue, delayMs: isOverdue ? backoffMs(OVERDUE_MS, looks) : DAY_MS - ageMs + OVERDUE_MS.first };
 }
