@@ -196,7 +196,8 @@ export class Asker {
 
   #handleHello(device: AgentAddress): Promise<void> {
     return this.#hellos.join(device, async () => {
-      if (!(await this.#sentRequests.isEmpty())) await this.#endpoint.part(Outbox).welcome(device);
+      const outbox = this.#endpoint.part(Outbox);
+      if (!(await this.#sentRequests.isEmpty()) || (await outbox.hasUnsent())) await outbox.welcome(device);
     });
   }
 }

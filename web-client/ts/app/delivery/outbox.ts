@@ -137,6 +137,11 @@ export class Outbox implements QueueOwner {
     await this.#heardFrom(user, device, since);
   }
 
+  /** Whether there is a message that no device has yet. */
+  async hasUnsent(): Promise<boolean> {
+    return (await firstTime(this.#endpoint, INDEX.unsent)) < Infinity;
+  }
+
   /** Why the entries for a destination wait. */
   async obstacleFor(to: Destination): Promise<Obstacle> {
     return obstacleOf(await this.store.mailboxOf(to));
