@@ -109,6 +109,25 @@ test("only a failure, a suspension and a budget have a timer, and a burst of ent
   assert.deepEqual(times, [1_000, 1_000, 1_000, 3_000, 7_000]);
 });
 
+test("the polls for a first device slow down, until a new message waits", () => {
+  const ben = new Ben();
+  const poll = (now, hasNewEntries = false) =>
+    ben.attempt(now, undefined, { has: "messages-without-device", hasNewEntries }).retry.at - now;
+  const delays = [];
+  for (let now = 0; now < 365 * DAY_MS; now += delays.at(-1)) delays.push(poll(now));
+  assert.deepEqual([delays[0], delays[40], delays.at(-1), delays.length < 600], [1_000, 60_000, DAY_MS, true]);
+  assert.equal(poll(ben.mailbox.retry.at - HOUR_MS, true), 60_000);
+});
+
+test("an idle device that becomes active is given the entries that it lacks", () => {
+  const lookUp = (mailbox, idle) => withLookup({ ...mailbox, waits: {} }, { devices: [LAPTOP], idle }, 0);
+  const idle = lookUp(new Ben().mailbox, [LAPTOP]);
+  assert.deepEqual(
+    [idle.waits, lookUp(idle, [LAPTOP]).waits, lookUp(idle, []).waits],
+    [{}, {}, { [LAPTOP]: "pending" }],
+  );
+});
+
 test("a mailbox without entries causes no work after its last review", () => {
   const mailbox = new Ben().attempt(0, "away", { has: "entries" });
   assert.equal(indexesOfMailbox(emptied(mailbox, DAY_MS - 1)).length, 1);

@@ -126,6 +126,18 @@ test("a release ends the wait of a held message, and not that of a failed one", 
   assert.deepEqual(driver.order(), ["ann 1"]);
 });
 
+test("a message that waits for a device is tried once a day in the end, and at once after a release", () => {
+  const driver = new Driver().add("known", "ann 1");
+  for (let count = 0; count < 20; count++) {
+    driver.now = count === 0 ? 0 : driver.scheduler.dueAt;
+    driver.settle(/./);
+    driver.end("ann 1", "holdForDevice", driver.now);
+  }
+  assert.equal(driver.scheduler.dueAt - driver.now, 86_400_000);
+  driver.scheduler.release();
+  assert.deepEqual(driver.order(), ["ann 1"]);
+});
+
 test("a message that is read twice is handled once", () => {
   const driver = new Driver().add("known", "ann 1");
   driver.scheduler.add({ name: "again", sender: "ann", conversation: "ann", sequence: 0 }, "known");

@@ -27,7 +27,8 @@ export type ServeEvent = {
   /** The handler or a later step has failed, and is tried again. */
   | { readonly kind: "failed"; readonly error: unknown; readonly retryInMs: number }
   /**
-   * - `held`: it waits, because its device is not accepted yet, or its sender's name has appeared with a second key.
+   * - `held`: it waits, because its device is not accepted yet, its sender's name has appeared with a second key, or its conversation
+   *   has no room for the reply until the sender returns.
    * - `dropped`: it is acknowledged without the handler, because its device is retired or suspended.
    * - `reply-dropped`: the reply can never be sent, to the sender or to one device of its user. The message is acknowledged.
    */
