@@ -1,0 +1,53 @@
+// @ts-nocheck
+// A `Database` in memory, with the one table and the two kinds of lookup that `value_rows.ts` uses.
+
+/** No part of a key has a zero, so the joined keys sort like the keys. */
+const textOf = (key) => key.join("\0");
+
+export class MemoryDatabase {
+  #rows = new Map();
+  #sorted = [];
+
+  async transact(_isWrite, _tables, lookups, decide) {
+    for (const [, key, value] of decide(lookups.map((lookup) => this.#find(lookup))) ?? []) this.#write(key, value);
+  }
+
+  /** Returns a value of `Endpoint.values` at once, so that a checker can look without a trace. */
+  peek(key) {
+    const row = this.#rows.get(textOf(["note", key]));
+    return row && JSON.parse(Buffer.from(row[1]));
+  }
+
+  /** The keys of `Endpoint.values`. */
+  keys() {
+    return this.#sorted.flatMap((text) => text.split("\0")[1] ?? []);
+  }
+
+  #find([, kind, key, limit, end]) {
+    const text = textOf(key);
+    if (kind === "at") return this.#rows.has(text) ? [this.#rows.get(text)] : [];
+    const start = this.#indexAfter(text);
+    const texts = this.#sorted.slice(start, start + limit).filter((one) => !end || one < textOf(end));
+    return texts.map((one) => this.#rows.get(one));
+  }
+
+  #write(key, value) {
+    const text = textOf(key);
+    if (value === undefined) {
+      if (this.#rows.delete(text)) this.#sorted.splice(this.#indexAfter(text) - 1, 1);
+      return;
+    }
+    if (!this.#rows.has(text)) this.#sorted.splice(this.#indexAfter(text), 0, text);
+    this.#rows.set(text, [key, value]);
+  }
+
+  #indexAfter(text) {
+    let [low, high] = [0, this.#sorted.length];
+    while (low < high) {
+      const middle = (low + high) >>> 1;
+      if (this.#sorted[middle] > text) high = middle;
+      else low = middle + 1;
+    }
+    return low;
+  }
+}

@@ -1,0 +1,68 @@
+// @ts-nocheck
+// Lives the year of one seed, with fast-check's model-based testing. Start at `live`.
+
+import * as fc from "fast-check";
+import { SOON } from "./checkers.mjs";
+import { command } from "./events.mjs";
+import { DAY } from "./scheduler.mjs";
+import { USERS, World } from "./world.mjs";
+
+const QUARTER = { eventsMax: 30, ms: 91 * DAY };
+
+/** After this time, the shortest failing year so far is good enough. */
+const SHRINKING_MS = 20_000;
+
+const quarter = fc.commands([command], { maxCommands: QUARTER.eventsMax, size: "max" });
+const year = fc.noBias(
+  fc.record({
+    seed: fc.noShrink(fc.nat()),
+    asksAboutNewDevices: fc.constantFrom(false, false, true),
+    quarters: fc.tuple(quarter, quarter, quarter, quarter),
+  }),
+);
+
+let world;
+process.on("unhandledRejection", (error) => world.fail(error));
+
+async function live({ quarters, ...setup }, options) {
+  world = new World(setup, options);
+  // The other users have never opened the app.
+  for (const user of USERS.slice(0, 2)) world.addDevice(user);
+  await world.pass(SOON);
+  for (const commands of quarters) {
+    const end = world.time.now + QUARTER.ms;
+    await fc.asyncModelRun(() => ({ model: world, real: world }), commands);
+    await world.pass(Math.max(end - world.time.now, 0));
+  }
+  world.trace?.("> everybody returns");
+  for (const device of world.devices) device.open();
+  await world.pass(2 * SOON);
+}
+
+/** An error of a checker begins with the checker's name. */
+const kindOf = ({ message }) => message.split(":")[0];
+
+/**
+ * Returns the `outcomes` of the year's requests, and the `error` if the year has failed. With `explains`, fast-check shrinks a failing
+ * year, and `trace` has everything that happened in the shortest one that fails in the same way. `only` names the one checker
+ * that looks.
+ */
+export async function liveYear(seed, { explains = false, only } = {}) {
+  const shrinksUntil = Date.now() + SHRINKING_MS;
+  let last;
+  const property = fc.asyncProperty(year, async (drawn) => {
+    if (last !== undefined && Date.now() > shrinksUntil) return true;
+    const trace = [];
+    const error = await live(drawn, { only, trace: explains ? (line) => trace.push(line) : undefined }).catch(
+      (error) => error,
+    );
+    if (last !== undefined && (error === undefined || kindOf(error) !== kindOf(last.error))) return true;
+    const outcomes = [...world.shop.requests.values()].flatMap(({ endings }) => endings[0]?.outcome ?? []);
+    last = { error, trace, outcomes };
+    return error === undefined;
+  });
+  await fc.assert(property, { seed, numRuns: 1, endOnFailure: !explains }).catch((error) => {
+    if (last?.error === undefined) throw error;
+  });
+  return last;
+}

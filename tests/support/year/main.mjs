@@ -1,0 +1,37 @@
+// @ts-nocheck
+// The simulated year of an app (decision 0005). The real `app/` runs on stand-ins for the engine and the Registry, in virtual time.
+// Start at `events.mjs` and `checkers.mjs`.
+//
+//   node tests/support/year/main.mjs 1 200              # these seeds, until one fails
+//   node tests/support/year/main.mjs 42 --explain       # everything that happened, after shrinking if the year fails
+//   node tests/support/year/main.mjs 1 200 --mistake X  # with a mistake of `mistakes.mjs`
+//
+// It is a program of its own, because it replaces Web Crypto and may change the modules that it loads.
+
+import { parseArgs } from "node:util";
+import { MISTAKES, plant } from "./mistakes.mjs";
+
+const options = { explain: { type: "boolean" }, mistake: { type: "string" } };
+const { values, positionals } = parseArgs({ options, allowPositionals: true });
+const [first = 1, last = first] = positionals.map(Number);
+
+// The stacks of aborted signals would take a twentieth of the time.
+if (!values.explain) Error.stackTraceLimit = 0;
+if (values.mistake !== undefined) plant(values.mistake);
+const { liveYear } = await import("./life.mjs");
+
+const counts = {};
+for (let seed = first; seed <= last && !process.exitCode; seed++) {
+  const { error, trace, outcomes } = await liveYear(seed, {
+    explains: values.explain,
+    only: MISTAKES[values.mistake]?.foundBy,
+  });
+  for (const outcome of outcomes) counts[outcome] = (counts[outcome] ?? 0) + 1;
+  for (const line of trace) console.error(line);
+  if (error === undefined) continue;
+  console.error(
+    `Seed ${seed} fails. To see why, run: node tests/support/year/main.mjs ${seed} --explain\n${error.stack}`,
+  );
+  process.exitCode = 1;
+}
+console.log(JSON.stringify(counts));

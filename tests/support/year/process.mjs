@@ -1,0 +1,129 @@
+// @ts-nocheck
+// One process or tab of an agent: a real `Endpoint`, for which this class is the `EndpointClient`.
+
+import { Clock, Endpoint } from "../../../target/client-package/dist/endpoint/index.js";
+import { BEGIN } from "../../../target/client-package/dist/endpoint/owner/live_state.js";
+import { ConclaveError } from "../../../target/client-package/dist/rules/errors.js";
+import { Log } from "../../../target/client-package/dist/rules/log/log.js";
+import { abortable } from "../../../target/client-package/dist/rules/util/abort.js";
+import { OPERATIONS } from "./engine.mjs";
+
+/** These wait for the disk. */
+const WRITES = new Set(["writeValue", "send", "sendOnce", "acknowledge"]);
+/** These touch neither the store nor the network, so their order does not matter. */
+const PURE = new Set(["registryKey", "isSigned", "signStatement"]);
+
+export class Process {
+  /** `running`, `closed` or `crashed`. */
+  phase = "running";
+  /** The process crashes after this many more writes, before it learns the result of the last one. */
+  writesLeft = Infinity;
+  /** The functions that cancel its timers. */
+  timers = new Set();
+  #engine;
+  #time;
+  #watchers = new Set();
+  #pending = new Set();
+  #ended = Promise.withResolvers();
+  /** When the last call runs. The store's owner takes a tab's calls in order. */
+  #busyUntil = 0;
+
+  constructor(engine, { asksAboutNewDevices = false } = {}) {
+    const { world, identity } = engine;
+    [this.#engine, this.#time] = [engine, world.time];
+    this.closed = this.#ended.promise;
+    this.log = new Log({});
+    // In place of the real method, whose rate limit would hide a flood.
+    this.log.write = (level, message, fields = {}) => world.noteLog(this, identity, level, message, fields);
+    engine.attach(this);
+
+    const settings = { name: identity.agentName, user: identity.user, policy: {}, asksAboutNewDevices };
+    this.endpoint = new Endpoint({}, settings, this, {});
+    const now = () => world.time.now;
+    const clock = new Clock({ now, monotonic: now, startTimer: (run, ms) => this.#startTimer(run, ms) });
+    Object.assign(this.endpoint, { now, clock, limits: world.limits });
+    const ask = (answer, signal) => this.#answer(() => engine.askRegistry(answer), 0, signal);
+    Object.assign(this.endpoint.userRegistry, {
+      lookUp: (by, signal) => ask(() => world.registry.lookUp(by, identity.user), signal),
+      retire: (agent, signal) => ask(() => world.retire(agent), signal),
+    });
+  }
+
+  get isRunning() {
+    return this.phase === "running";
+  }
+
+  call(operation, args, signal) {
+    const run = OPERATIONS[operation];
+    if (run === undefined) this.#engine.world.fail(new Error(`the simulated engine lacks the operation ${operation}`));
+    if (PURE.has(operation)) return Promise.resolve(run(this.#engine, ...args));
+    this.#engine.calls += 1;
+    const [{ now }, isWrite] = [this.#time, WRITES.has(operation)];
+    this.#busyUntil = Math.max(this.#busyUntil, now) + (isWrite ? 1 + this.#time.draw(8) : 0);
+    const work = () => {
+      const result = run(this.#engine, ...args);
+      if (isWrite && (this.writesLeft -= 1) === 0) this.crash();
+      return result;
+    };
+    return this.#answer(work, this.#busyUntil - now, signal);
+  }
+
+  /** Runs `work` after a delay. A process that has crashed by its end gets no answer. */
+  #answer(work, delayMs, signal) {
+    if (this.phase === "closed") return Promise.reject(closedError());
+    const call = Promise.withResolvers();
+    this.#pending.add(call);
+    const settle = (how) => (result) => this.isRunning && this.#pending.delete(call) && how(result);
+    this.#time.after(
+      delayMs,
+      () => this.isRunning && Promise.try(work).then(settle(call.resolve), settle(call.reject)),
+    );
+    return signal ? abortable(call.promise, signal) : call.promise;
+  }
+
+  #startTimer(run, delayMs) {
+    const cancel = this.#time.after(delayMs, () => this.timers.delete(cancel) && this.phase !== "crashed" && run());
+    this.timers.add(cancel);
+    return () => void (this.timers.delete(cancel) && cancel());
+  }
+
+  watch(watcher) {
+    watcher([BEGIN, { kind: "role", role: "owner" }, ...this.#engine.live.current()]);
+    this.#watchers.add(watcher);
+    return () => this.#watchers.delete(watcher);
+  }
+
+  notify(events) {
+    for (const watcher of this.#watchers) watcher(events);
+  }
+
+  subscribe() {
+    const cancelled = Promise.withResolvers();
+    let from = 0;
+    const next = async () => {
+      const delivery = await this.call("peek", [from, true]).catch(() => undefined);
+      from = Number(delivery?.[3]) + 1;
+      return delivery;
+    };
+    return { next: () => Promise.race([next(), cancelled.promise]), cancel: async () => cancelled.resolve() };
+  }
+
+  crash() {
+    this.#stop("crashed");
+  }
+
+  async close() {
+    if (!this.isRunning) return;
+    this.#stop("closed");
+    for (const { reject } of this.#pending) reject(closedError());
+    this.#ended.resolve(undefined);
+  }
+
+  #stop(phase) {
+    this.phase = phase;
+    this.#engine.detach(this);
+    this.onStop?.();
+  }
+}
+
+const closedError = () => new ConclaveError("closed", "the endpoint is closed");

@@ -1,0 +1,18 @@
+// Runs `main.mjs` for a test.
+
+import { execFile } from "node:child_process";
+import { fileURLToPath } from "node:url";
+import { promisify } from "node:util";
+
+const MAIN = fileURLToPath(new URL("main.mjs", import.meta.url));
+
+/**
+ * Lives the years of these seeds, and returns how many requests had each outcome. The first year that fails makes it throw.
+ * @param {number} first @param {number} last @param {{ mistake?: string, signal?: AbortSignal }} options
+ * @returns {Promise<Record<string, number>>}
+ */
+export async function liveYears(first, last, { mistake, signal }) {
+  const args = [MAIN, String(first), String(last), ...(mistake ? ["--mistake", mistake] : [])];
+  const { stdout } = await promisify(execFile)(process.execPath, args, { signal });
+  return JSON.parse(stdout);
+}

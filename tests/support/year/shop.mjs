@@ -1,0 +1,152 @@
+// @ts-nocheck
+// The app of the simulated year: an agent that asks for approvals, writes in threads and answers messages, in one or two processes.
+// It uses only the public API. The record of its requests comes from its store, so that the checkers need no call.
+
+import * as app from "../../../target/client-package/dist/app.js";
+import { readContent } from "../../../target/client-package/dist/rules/content/read.js";
+import { Engine } from "./engine.mjs";
+import { identityOf } from "./identity.mjs";
+import { Process } from "./process.mjs";
+
+const ASKED = "approvals/asked/";
+
+export class Shop {
+  /** By key. `id` and `storedAt` are set when a request is stored, and `endings` has each outcome that was stored for it. */
+  requests = new Map();
+  /** The calls that were refused, and that no checker has seen yet. */
+  refusals = [];
+  /** The texts that the handler has got, in order. It may get one again after a crash. */
+  handled = [];
+  /** The messages that `thread.send` has taken. */
+  notes = [];
+  /** The first one runs `serve`. */
+  processes = [];
+  /** How long a process stays down after it has stopped. */
+  downMs = 0;
+  #world;
+  #changedAt = 0;
+  #noteCount = 0;
+
+  constructor(world, options) {
+    [this.#world, this.options] = [world, options];
+    this.engine = new Engine(world, identityOf("shop"));
+    this.address = this.engine.address;
+    this.engine.onValue = (key, json) => key.startsWith(ASKED) && this.#noteStored(JSON.parse(json));
+    this.start(0);
+  }
+
+  /** Since when it is online, and no process has stopped or started. */
+  get steadySince() {
+    return this.processes[0].isRunning ? Math.max(this.engine.onlineSince, this.#changedAt) : Infinity;
+  }
+
+  get running() {
+    return this.processes.filter(({ isRunning }) => isRunning);
+  }
+
+  get openRequests() {
+    return [...this.requests.values()].filter(({ id, endings }) => id !== undefined && endings.length === 0);
+  }
+
+  requestWithId(id) {
+    return this.requests.values().find((request) => request.id === id);
+  }
+
+  /** Whether a device's posts count. With `newDevices: "ask"`, that holds for those of the first lookup, and for the accepted ones. */
+  accepts({ user, address }) {
+    const list = this.engine.database.peek(`users/list/${user.slice("user:".length)}`);
+    const standing = list?.devices.find(({ agent }) => agent === address)?.standing;
+    return !this.options.asksAboutNewDevices || !list?.hasBegun || (standing ?? "new") !== "new";
+  }
+
+  start(slot) {
+    const { time } = this.#world;
+    const process = new Process(this.engine, this.options);
+    [this.processes[slot], this.#changedAt] = [process, time.now];
+    process.onStop = () => {
+      this.#world.trace?.(`the shop's process ${slot} has ${process.phase}`);
+      this.#changedAt = time.now;
+      time.after(this.downMs, () => this.start(slot));
+    };
+    const { endpoint } = process;
+    app.threads(endpoint);
+    if (slot === 0) app.serve(endpoint, (message) => this.#answer(message)).catch((error) => this.#world.fail(error));
+    // The others must end without a call.
+    for (const request of this.openRequests) if (request.isAwaited) this.#call(process, request);
+  }
+
+  #answer({ content }) {
+    const { text } = readContent(content);
+    this.handled.push(text);
+    return `re ${text}`;
+  }
+
+  /** `terms` has `to`, `need`, `causedBy`, `openMs` and `isAwaited`. */
+  ask(process, terms) {
+    const { now } = this.#world.time;
+    const key = `r${this.requests.size}`;
+    const request = { ...terms, key, calledAt: now, expiresAt: now + terms.openMs, endings: [], results: [] };
+    this.requests.set(key, request);
+    this.#call(process, request);
+  }
+
+  #call(process, request) {
+    const { key, to, need, causedBy, expiresAt, isAwaited } = request;
+    const options = { key, text: "Refund?", need, expiresAt, ...(causedBy && { causedBy }) };
+    const calling = (isAwaited ? app.requestApproval : app.submitApproval)(process.endpoint, to, options);
+    const dueFrom = () => (isAwaited && request.id !== undefined ? (request.endings[0]?.at ?? Infinity) : 0);
+    void this.#follow(process, `the call for ${key}`, calling, request, dueFrom);
+  }
+
+  withdraw(process, request) {
+    const { key } = request;
+    void this.#follow(process, `the withdrawal of ${key}`, app.withdrawApproval(process.endpoint, key), request);
+  }
+
+  async write(process, user) {
+    const text = `note ${(this.#noteCount += 1)}`;
+    // Two processes have no common order.
+    const note = { user, text: `${this.processes.indexOf(process)} ${text}`, at: this.#world.time.now };
+    const { error } = await this.#follow(process, note.text, app.thread(process.endpoint, user).send(note.text));
+    if (error === undefined) this.notes.push(note);
+  }
+
+  async accept(process, device) {
+    device.acceptedAt = this.#world.time.now;
+    await this.#follow(process, `accepting ${device.label}`, app.acceptDevice(process.endpoint, device.address));
+  }
+
+  /** Uses up the values with the app's own data, and deletes that after `ms`. */
+  async fill(process, ms) {
+    let size = 100_000;
+    this.#world.time.after(ms, () => {
+      size = 0;
+      void this.engine.deleteValues("shop/");
+    });
+    while (size >= 1) {
+      const key = `shop/${this.#world.time.tick()}`;
+      await process.endpoint.values.put(key, "x".repeat(size)).catch(() => (size = Math.floor(size / 10)));
+    }
+  }
+
+  async #follow(process, name, promise, request, dueFrom) {
+    const result = await this.#world.follow(process, name, promise, dueFrom);
+    const { value, error } = result;
+    if (value?.outcome) request.results.push(value.outcome);
+    if (error && error.code !== "closed") this.refusals.push({ name, error, request, at: this.#world.time.now });
+    if (error && request) request.refusedAt = this.#world.time.now;
+    return result;
+  }
+
+  #noteStored({ request: { statement, hash }, ending }) {
+    const { time } = this.#world;
+    const request = this.requests.get(statement.payload.key);
+    request.id ??= hash;
+    request.storedAt ??= time.now;
+    if (ending?.outcome.hash === request.endings.at(-1)?.hash) return;
+    const { outcome } = ending?.outcome.statement.payload ?? {};
+    const signers = ending?.decisions.map(({ agent }) => this.#world.deviceAt(agent));
+    request.endings.push({ outcome, signers, hash: ending?.outcome.hash, at: time.now });
+    this.#world.trace?.(`${request.key} is ${outcome}`);
+  }
+}
