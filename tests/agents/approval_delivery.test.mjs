@@ -8,6 +8,7 @@ import {
   listApprovals,
   listDevices,
   requestApproval,
+  retireDevice,
   submitApproval,
   withdrawApproval,
 } from "../../target/client-package/dist/app.js";
@@ -44,6 +45,9 @@ test("an addressee's state follows its furthest device, and the list filters by 
   await reaches(desk, ["stored", "sent", "no-device", "blocked"]);
   await (await requestOn(ann, desk)).approve();
   await reaches(desk, ["decided", "sent", "no-device", "blocked"]);
+  await retireDevice(ann);
+  await listDevices(desk, "user:ann", { maxAgeMs: 0 });
+  await reaches(desk, ["no-device", "sent", "no-device", "blocked"]);
   await withdrawApproval(desk, ORDER.key);
   assert.deepEqual(await statesOf(desk), ["decided", "sent", "no-device", "not-sent"]);
 

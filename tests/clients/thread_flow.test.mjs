@@ -216,11 +216,11 @@ test("a device that stays full keeps only the latest messages", async (context) 
   assert.deepEqual(store.texts(PHONE), ["three", "four"]);
 });
 
-test("a thread names a device as left out while it has 768 unfinished posts", async (context) => {
+test("a thread names a device as left out while it has 640 unfinished posts", async (context) => {
   const store = new Store();
   const tab = store.open(context);
   await tab.attempt("one");
-  store.unfinished = { [LAPTOP]: 767, [PHONE]: 768 };
+  store.unfinished = { [LAPTOP]: 639, [PHONE]: 640 };
   assert.deepEqual((await tab.load()).leftOut, [PHONE]);
   store.unfinished[PHONE] -= 1;
   assert.deepEqual((await tab.load()).leftOut, []);

@@ -24,6 +24,7 @@ import { obstacleTo } from "../../target/client-package/dist/rules/delivery/wind
 import { allowsPost, REPLY_BYTES } from "../../target/client-package/dist/rules/object/reply_budget.js";
 
 const [BEN, KIM] = ["user:ben", "user:kim"];
+const EXTRA = `devices of ${BEN}`;
 const [LAPTOP, PHONE, TABLET] = ["agent:laptop", "agent:phone", "agent:tablet"];
 const [HOUR_MS, DAY_MS] = [3_600_000, 86_400_000];
 
@@ -34,10 +35,13 @@ const entryFor = (audience) =>
     1,
   );
 
-test("a request's causer pays for the devices that it finds, and the addressee for a limited number of later ones", () => {
+test("a request's causer pays for the active devices that it finds, and the addressee for a limited number of others", () => {
   const first = withDevices(withDevices(entryFor("all"), [], 2), [LAPTOP], 2);
-  assert.deepEqual(withDevices(first, [LAPTOP, PHONE, TABLET], 2).waiting, { [LAPTOP]: KIM, [PHONE]: BEN });
-  assert.deepEqual(withDevices(withPost(first, LAPTOP, 0), [LAPTOP, PHONE], 2).waiting, { [PHONE]: BEN });
+  assert.deepEqual(withDevices(first, [LAPTOP, PHONE, TABLET], 2).waiting, { [LAPTOP]: KIM, [PHONE]: EXTRA });
+  assert.deepEqual(withDevices(withPost(first, LAPTOP, 0), [LAPTOP, PHONE], 2).waiting, { [PHONE]: EXTRA });
+  const withIdle = withDevices(entryFor("all"), [LAPTOP, PHONE], 2, [PHONE]);
+  assert.deepEqual(withIdle.waiting, { [LAPTOP]: KIM, [PHONE]: EXTRA });
+  assert.equal(withDevices({ ...first, payer: BEN }, [PHONE], 2).waiting[PHONE], BEN, "his own request");
 });
 
 test("a message goes to a later device, and lasts, only while no device has it", () => {
@@ -62,9 +66,9 @@ test("a device that is away keeps room for the outcomes of its requests, and for
       obstacleTo(kind, { state: "active", isPresent: false, readState: "behind", unfinished, ...facts }, 256),
     );
   const rooms = (facts) => ["request", "outcome", "message"].map((kind) => room(kind, facts));
-  assert.deepEqual(rooms({}), [64, 192, 192]);
-  assert.deepEqual(rooms({ isPresent: true }), [224, 256, 192]);
-  assert.deepEqual(rooms({ state: "idle" }), [1, 192, 192]);
+  assert.deepEqual(rooms({}), [64, 192, 128]);
+  assert.deepEqual(rooms({ isPresent: true }), [224, 256, 128]);
+  assert.deepEqual(rooms({ state: "idle" }), [1, 192, 128]);
   assert.deepEqual(rooms({ state: "suspended" }), [0, 192, 0]);
   for (const readState of ["blocked", "over-quota", "notices-full"]) assert.equal(room("request", { readState }), 0);
 });

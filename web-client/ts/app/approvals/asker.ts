@@ -195,9 +195,6 @@ export class Asker {
   }
 
   #handleHello(device: AgentAddress): Promise<void> {
-    return this.#hellos.join(device, async () => {
-      const outbox = this.#endpoint.part(Outbox);
-      if (!(await this.#sentRequests.isEmpty()) || (await outbox.hasUnsent())) await outbox.welcome(device);
-    });
+    return this.#hellos.join(device, () => this.#endpoint.part(Outbox).welcome(device));
   }
 }

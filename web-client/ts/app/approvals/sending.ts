@@ -119,15 +119,16 @@ export function addresseesOf(endpoint: Endpoint, { asked, recipients }: Stored):
   const stateOf = async (to: Party): Promise<AddresseeState> => {
     const own = recipients.filter(({ addressee }) => addressee === to);
     const devices = await Promise.all(own.map((recipient) => progressOf(endpoint, asked, recipient)));
-    return addresseeState(to, devices, await obstacleFor(endpoint, asked, to));
+    const isUsedUp = asked.ending === undefined && own.length >= endpoint.limits.devicesPerRequest;
+    return addresseeState(to, devices, isUsedUp ? "refused" : await obstacleFor(endpoint, asked, to));
   };
   return Promise.all(asked.request.statement.payload.to.map(stateOf));
 }
 
 async function progressOf(endpoint: Endpoint, asked: Asked, recipient: Recipient): Promise<Progress | undefined> {
-  if (decisionIn(recipient) !== undefined) return "decided";
-  // Nobody can answer an open request on a retired device.
+  // Nobody can answer an open request on a retired device, and its approval will not count.
   if (asked.ending === undefined && (await Directory.of(endpoint).findRetired(recipient.device))) return undefined;
+  if (decisionIn(recipient) !== undefined) return "decided";
   const post = await endpoint.findSent(recipient.device, postKey("request", asked));
   return post && (post.isCertified ? "stored" : "sent");
 }

@@ -21,7 +21,7 @@ import type { AgentAddress } from "../../rules/types.js";
 import { KeyedQueue } from "../../rules/util/keyed_queue.js";
 import { sortable } from "../../rules/util/time.js";
 import { Outbox } from "../delivery/outbox.js";
-import { firstTime, scan, Table } from "../tables/table.js";
+import { scan, Table } from "../tables/table.js";
 
 type Listener = (key: string | undefined) => void;
 
@@ -180,10 +180,6 @@ export class SentRequests {
   /** An upsert: applies `change` to the stored recipient, or else to the given one. */
   changeRecipient(recipient: Recipient, change: (recipient: Recipient) => Recipient): Promise<Recipient> {
     return this.#recipients.change(`${recipient.id}/${recipient.device}`, (stored = recipient) => change(stored));
-  }
-
-  async isEmpty(): Promise<boolean> {
-    return (await firstTime(this.#endpoint, INDEX.all)) === Infinity;
   }
 }
 

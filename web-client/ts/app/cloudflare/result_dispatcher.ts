@@ -95,8 +95,8 @@ export class ResultDispatcher {
   }
 
   async #handle(key: string): Promise<void> {
-    // Tells the approvers' devices how the approval has ended, so that they learn it before the handler's reply.
-    const asked = await this.#endpoint.part(Asker).reconcileAndPost(key);
+    // Gives the outbox the outcome before the handler's reply. It does not wait for the posts, so no addressee delays another's result.
+    const { asked } = await this.#endpoint.part(Asker).reconcile(key);
     if (belongsTo(asked, "http")) this.#handlers.onHttpResult(key);
     if (belongsTo(asked, "app")) await this.#callApp(key, asked);
     await this.#sentRequests.change(key, (stored) => ({ ...stored, handOver: undefined }));

@@ -1,7 +1,6 @@
 /** Posts what waits for one device, as far as its window allows. One instance makes one attempt. Start at `DeviceQueue.post`. */
 import type { Endpoint } from "../../endpoint/index.js";
 import { isAgent } from "../../rules/addresses.js";
-import type { Party } from "../../rules/content/statement.js";
 import {
   type Entry,
   INDEX,
@@ -10,6 +9,7 @@ import {
   type Kind,
   KINDS,
   type NewEntry,
+  type Payer,
   queueOf,
   type StatementPayload,
   withoutDevice,
@@ -36,9 +36,9 @@ const POST_LIMIT = {
 
 /** A daily quota for the bytes that each payer causes. */
 export interface Budget {
-  allows(payer: Party, kind: Kind): boolean;
+  allows(payer: Payer, kind: Kind): boolean;
   /** Counts a post that is stored. */
-  charge(payer: Party, kind: Kind, content: Content): void;
+  charge(payer: Payer, kind: Kind, content: Content): void;
 }
 
 /** An approval's post for one device, with the fields by which the log names it. */
@@ -51,7 +51,7 @@ export interface StatementPost {
 export type StatementSource = (
   entry: Entry & { readonly payload: StatementPayload },
   device: Address,
-  payer: Party,
+  payer: Payer,
 ) => Promise<StatementPost | undefined>;
 
 /** What a queue needs of the outbox. */
@@ -108,10 +108,10 @@ export class DeviceQueue {
       this.#endpoint.log.failed("posting from the outbox", thrown, { conversation: device });
       this.#fail(thrown);
     }
-    if (this.#wait !== undefined) await this.#dropOldestMessages();
     const hasMore = this.#posted.length === batch;
     const wait = hasMore ? "pending" : this.#wait;
     const isGone = (state === "retired" && wait === undefined) || (state === "idle" && wait === "away" && !isPresent);
+    if (this.#wait !== undefined) await this.#keepMessages(isGone ? 0 : this.#endpoint.limits.messagesPerDevice);
     // An idle device gets a request only to find out whether it is there.
     const takesRequests = state !== "idle" && this.#posted.includes("request");
     const isReached = takesRequests || (isPresent && state !== "suspended" && wait !== "unreadable");
@@ -159,7 +159,7 @@ export class DeviceQueue {
   }
 
   /** Each step is idempotent, so a later attempt completes it after a crash. */
-  async #postOne(entry: Entry, payer: Party): Promise<void> {
+  async #postOne(entry: Entry, payer: Payer): Promise<void> {
     const [endpoint, store, { device }] = [this.#endpoint, this.#store, this.#target];
     try {
       const isPosted = (await endpoint.findSent(device, entry.key)) !== undefined || (await this.#send(entry, payer));
@@ -176,7 +176,7 @@ export class DeviceQueue {
   }
 
   /** Returns `false` if no device needs the entry any more. */
-  async #send(entry: Entry, payer: Party): Promise<boolean> {
+  async #send(entry: Entry, payer: Payer): Promise<boolean> {
     const [endpoint, { device }, { key, payload }] = [this.#endpoint, this.#target, entry];
     const post =
       payload.kind === "message"
@@ -206,12 +206,12 @@ export class DeviceQueue {
     });
   }
 
-  /** Bounds what a device that never returns costs. A message that no device has is bounded by its thread. */
-  async #dropOldestMessages(): Promise<void> {
+  /** Drops all but the latest messages, which bounds what a device that never returns costs. A message that no device has is bounded by its thread. */
+  async #keepMessages(count: number): Promise<void> {
     const [endpoint, { box, device }] = [this.#endpoint, this.#target];
     const names = [];
     for await (const { target } of scan(endpoint, queueOf(box, device, "message"))) names.push(target);
-    for (const name of names.slice(0, -endpoint.limits.messagesPerDevice)) {
+    for (const name of names.slice(0, Math.max(names.length - count, 0))) {
       const entry = await this.#store.entries.find(name);
       if (entry?.audience !== "fixed") continue;
       await this.#store.change(entry, (stored) => withoutDevice(stored, device));

@@ -105,7 +105,8 @@ export class FanOut {
     const wanted = entry.payload.kind === "request" ? answer.devices : activeIn(answer);
     return this.#store.change(entry, (stored) => {
       if (isExpired(stored, now)) return undefined;
-      if (answer.error === undefined) return withDevices(stored, wanted, this.#endpoint.limits.devicesPerRequest);
+      if (answer.error === undefined)
+        return withDevices(stored, wanted, this.#endpoint.limits.devicesPerRequest, answer.idle);
       return stored.stage === "unassigned" ? { ...stored, stage: "assigned" } : stored;
     });
   }

@@ -9,7 +9,7 @@
  * covers failures, and the changes that cause no event. No lock is needed, because every tab makes the same posts with the same keys.
  */
 import type { Endpoint } from "../../endpoint/index.js";
-import { isUser } from "../../rules/addresses.js";
+import { isAgent, isUser } from "../../rules/addresses.js";
 import {
   type Destination,
   INDEX,
@@ -27,14 +27,14 @@ import {
   obstacleOf,
   withAttempt,
 } from "../../rules/delivery/mailbox.js";
-import { Presence } from "../../rules/delivery/presence.js";
 import { WAIT_TEXTS } from "../../rules/delivery/wait.js";
+import { PRESENT_MS } from "../../rules/delivery/window.js";
 import { ConclaveError } from "../../rules/errors.js";
 import type { EndpointEvent } from "../../rules/events.js";
 import type { Fields } from "../../rules/log/line.js";
 import type { Address, AgentAddress, UserAddress } from "../../rules/types.js";
-import { looksLikeDevice, userKey } from "../../rules/users/principal.js";
 import { KeyedQueue } from "../../rules/util/keyed_queue.js";
+import { RecentSet } from "../../rules/util/recent_set.js";
 import { DueTimer, inParallel } from "../tables/due_timer.js";
 import { firstTime, scan } from "../tables/table.js";
 import { userOf } from "../users/devices.js";
@@ -45,6 +45,9 @@ import { boxOf, OUTBOX_PREFIX, OutboxStore } from "./outbox_store.js";
 
 /** How many older entries a device gets in one attempt. A new entry then waits for few posts, however long the queue is. */
 const BATCH = 16;
+
+/** A device can cause one fresh lookup in this time, however often it says hello. */
+const HELLO_PAUSE_MS = 10_000;
 
 /** Any stored device list will do. */
 const STORED: Lookup = { since: -Infinity, heard: [] };
@@ -75,7 +78,8 @@ export class Outbox implements QueueOwner {
   readonly #endpoint: Endpoint;
   readonly #fanOut: FanOut;
   readonly #timer: DueTimer;
-  readonly #presence = new Presence();
+  readonly #present = new RecentSet<Address>(PRESENT_MS);
+  readonly #welcomed = new RecentSet<Address>(HELLO_PAUSE_MS);
   /** Each stage runs once at a time for a destination, and the triggers that arrive meanwhile share one further run. */
   readonly #lookups = new KeyedQueue<Destination>();
   readonly #attempts = new KeyedQueue<Destination>();
@@ -94,7 +98,7 @@ export class Outbox implements QueueOwner {
     this.store = new OutboxStore(endpoint);
     this.#fanOut = new FanOut(endpoint, this.store);
     this.#timer = new DueTimer(endpoint, [INDEX.due, INDEX.review], (target) => this.#runDue(target));
-    this.#inBackground(this.#timer.run());
+    void this.#inBackground(this.#timer.run());
     if (endpoint.conversationCache === undefined) this.#resume(ENDED_BY.missed);
     void this.#follow();
   }
@@ -131,15 +135,13 @@ export class Outbox implements QueueOwner {
 
   /** A device has said hello. It gets its user's entries if the Registry lists it for that user. */
   async welcome(device: AgentAddress): Promise<void> {
-    const [endpoint, since] = [this.#endpoint, this.#endpoint.clock.now()];
+    const [endpoint, { clock }] = [this.#endpoint, this.#endpoint];
+    const isRepeated = this.#welcomed.has(device, clock.monotonic());
+    if (!isRepeated) this.#welcomed.add(device, clock.monotonic());
+    const since = clock.now() - (isRepeated ? HELLO_PAUSE_MS : 0);
     const user = await userOf(endpoint, device);
     if (user === undefined || (await Directory.of(endpoint).findRetired(device)) !== undefined) return;
     await this.#heardFrom(user, device, since);
-  }
-
-  /** Whether there is a message that no device has yet. */
-  async hasUnsent(): Promise<boolean> {
-    return (await firstTime(this.#endpoint, INDEX.unsent)) < Infinity;
   }
 
   /** Why the entries for a destination wait. */
@@ -163,7 +165,7 @@ export class Outbox implements QueueOwner {
   }
 
   #take(event: EndpointEvent): void {
-    if (event.kind === "post" && event.stage === "certified") this.#inBackground(this.#certifiedBy(event.address));
+    if (event.kind === "post" && event.stage === "certified") void this.#inBackground(this.#certifiedBy(event.address));
     if (event.kind === "connection" && event.state === "online") this.#resume(ENDED_BY.connection);
     if (event.kind === "contacts" || (event.kind === "quota" && event.usedUpBy === null))
       this.#resume(ENDED_BY.contacts);
@@ -171,7 +173,7 @@ export class Outbox implements QueueOwner {
     if (event.kind === "missed" || (event.kind === "value" && event.key.startsWith(OUTBOX_PREFIX)))
       this.#timer.update();
     const user = event.kind === "value" ? userOfKey(event.key) : undefined;
-    if (user !== undefined) this.#inBackground(this.#listChanged(user));
+    if (user !== undefined) void this.#inBackground(this.#listChanged(user));
   }
 
   /** Any code may have looked the user up, or accepted a device. */
@@ -182,9 +184,10 @@ export class Outbox implements QueueOwner {
 
   /** A direct conversation certifies a post only while its other member is there. So that device is back, and has room. */
   async #certifiedBy(device: Address): Promise<void> {
-    const { clock, values } = this.#endpoint;
-    this.#presence.hear(device, clock.monotonic());
-    const user = looksLikeDevice(device) ? await values.get<UserAddress>(userKey(device)) : undefined;
+    const [endpoint, { clock }] = [this.#endpoint, this.#endpoint];
+    this.#present.add(device, clock.monotonic());
+    // For a new device this looks its user up, so the next message does not go by an old list.
+    const user = isAgent(device) ? await userOf(endpoint, device) : undefined;
     if (user !== undefined) await this.#heardFrom(user, device, clock.now() - LIST_AGE_MS_MAX);
     // A device can also be written to by its own address.
     if ((await this.store.someEntryIn(await boxOf(device))) !== undefined) await this.#post(device);
@@ -195,7 +198,6 @@ export class Outbox implements QueueOwner {
     await this.#attempts.drained([user]);
     const mailbox = await this.store.mailboxOf(user);
     if ((await this.store.someEntryIn(mailbox.box)) === undefined) return;
-    // So a device that repeats its hello causes no lookup.
     await (activeIn(mailbox).includes(device) ? this.#post(user) : this.#deliver(user, { since, heard: [device] }));
   }
 
@@ -210,7 +212,7 @@ export class Outbox implements QueueOwner {
         });
       }
     };
-    this.#inBackground(resumeAll());
+    void this.#inBackground(resumeAll());
   }
 
   /** `target` names a mailbox, or an entry that has had no attempt. An earlier target's work may have served it already. */
@@ -255,7 +257,7 @@ export class Outbox implements QueueOwner {
     const results = await Promise.all(
       [...new Set(devices)].map((device) => {
         const state = listed.find(({ agent }) => agent === device)?.state ?? "retired";
-        const isPresent = this.#presence.has(device, endpoint.clock.monotonic());
+        const isPresent = this.#present.has(device, endpoint.clock.monotonic());
         return new DeviceQueue(endpoint, store, this, {
           box,
           device,
@@ -268,7 +270,7 @@ export class Outbox implements QueueOwner {
     await this.#record(mailbox, results, fresh.length > 0);
     // Last, so that a crash leaves them due.
     for (const entry of fresh) await store.change(entry, (stored) => ({ ...stored, stage: "settled" }));
-    if (results.some(({ hasMore }) => hasMore)) this.#inBackground(this.#post(to));
+    if (results.some(({ hasMore }) => hasMore)) void this.#inBackground(this.#post(to));
     return results.find(({ error }) => error !== undefined)?.error;
   }
 

@@ -6,6 +6,7 @@
  */
 import type { FilePart } from "../content/read.js";
 import type { DecisionPayload, OutcomePayload, Party, RequestPayload } from "../content/statement.js";
+import type { Payer } from "../delivery/entry.js";
 import type { AgentAddress } from "../types.js";
 import { backoffMs, DAY_MS, type Due, sortable } from "../util/time.js";
 import type { Checked } from "./check.js";
@@ -46,7 +47,7 @@ export interface Recipient {
   readonly addressee: Party;
   readonly device: AgentAddress;
   /** Who has paid for the request's post, and so pays for the outcome's. Absent if an earlier release has stored it. */
-  readonly payer?: Party;
+  readonly payer?: Payer;
   /** The `hash` of the post with its decision, for the context of a reply. */
   readonly heard?: string;
   /**

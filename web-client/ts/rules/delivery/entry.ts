@@ -14,6 +14,9 @@ import type { OutboxMessage } from "./message.js";
 /** Whom an entry is for. */
 export type Destination = Address | UserAddress;
 
+/** Whose budget pays for a post. A user has a second budget, for the devices that others need not pay for. */
+export type Payer = Party | `devices of ${UserAddress}`;
+
 /** What an entry can be, in the order in which a device gets it. */
 export const KINDS = ["request", "outcome", "message"] as const;
 export type Kind = (typeof KINDS)[number];
@@ -56,7 +59,7 @@ export interface NewEntry {
   /** Whose budget pays for the posts. */
   readonly payer: Party;
   /** The devices that lack it, each with the payer of its post. */
-  readonly waiting?: Readonly<Partial<Record<Address, Party>>>;
+  readonly waiting?: Readonly<Partial<Record<Address, Payer>>>;
   /** The devices that have it. */
   readonly posted?: readonly Address[];
 }
@@ -98,17 +101,25 @@ function unlessDone(entry: Entry): Entry | undefined {
   return entry.audience === "fixed" ? undefined : { ...entry, stage: "settled" };
 }
 
-/** Adds the devices that a lookup has found, up to `devicesMax` in all. */
-export function withDevices(entry: Entry, devices: readonly Address[], devicesMax: number): Entry | undefined {
-  if (entry.audience === "fixed" || entry.refusal !== undefined) return entry;
+/** Adds the devices that a lookup has found, up to `devicesMax` in all. `idle` are those of them that are not active. */
+export function withDevices(
+  entry: Entry,
+  devices: readonly Address[],
+  devicesMax: number,
+  idle: readonly Address[] = [],
+): Entry | undefined {
+  const { to, payer, audience } = entry;
+  if (audience === "fixed" || entry.refusal !== undefined) return entry;
   const known = [...entry.posted, ...waitingDevices(entry)];
   const added = devices.filter((device) => !known.includes(device)).slice(0, Math.max(devicesMax - known.length, 0));
-  // A user who adds devices must not use up the budget of whoever has caused the entry.
-  const payer = entry.audience === "all" && known.length > 0 && isUser(entry.to) ? entry.to : entry.payer;
+  // A causer pays for the active devices that the first lookup finds, so no addressee can use up her budget.
+  const isExtra = (device: Address) => audience === "all" && (known.length > 0 || idle.includes(device));
+  const payerOf = (device: Address): Payer =>
+    isExtra(device) && isUser(to) && payer !== to ? `devices of ${to}` : payer;
   return unlessDone({
     ...entry,
-    waiting: { ...entry.waiting, ...Object.fromEntries(added.map((device) => [device, payer])) },
-    audience: entry.audience === "current" ? "fixed" : entry.audience,
+    waiting: { ...entry.waiting, ...Object.fromEntries(added.map((device) => [device, payerOf(device)])) },
+    audience: audience === "current" ? "fixed" : audience,
     stage: entry.stage === "unassigned" ? "assigned" : entry.stage,
   });
 }

@@ -124,6 +124,7 @@ export interface Attempt {
 
 /** Why no device can take an entry now. It is `pending` if one can. */
 export function obstacleOf({ devices, waits, lookup }: Mailbox): Obstacle {
+  if (lookup === "network" || lookup === "refused") return lookup;
   const reasons = devices.map((device) => waits[device] ?? "pending");
   return reasons.includes("pending") ? "pending" : (reasons[0] ?? lookup ?? "pending");
 }

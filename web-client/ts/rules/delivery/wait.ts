@@ -9,7 +9,7 @@ import { ConclaveError, type ErrorCode, hasCode } from "../errors.js";
  * - `blocked`: this agent has blocked it.
  * - `unreadable`: this agent could not read an answer, because the conversation is damaged or its quota is used up.
  * - `budget`: whoever pays for the post has used up today's budget.
- * - `refused`: the post has failed for another reason, which the log names.
+ * - `refused`: the post has failed for another reason, which the log names, or the request has gone to 100 devices.
  * - `network`: the deployment or the store has failed, and it is tried again.
  */
 export type WaitReason =

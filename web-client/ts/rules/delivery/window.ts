@@ -13,10 +13,15 @@ import type { WaitReason } from "./wait.js";
 /** The most requests that a device finds on its return, before the ones that are open then. */
 const AWAY_REQUESTS_MAX = 128;
 
+/**
+ * A device is *present* for this long after it has certified a post. It is short, because a device that has left must not get more
+ * requests than can be followed by their outcomes.
+ */
+export const PRESENT_MS = 2_000;
+
 export interface DeviceFacts {
   /** An agent that is no device is `active`. */
   readonly state: Exclude<Device["state"], "retired">;
-  /** Whether it has just certified a post. */
   readonly isPresent: boolean;
   /** The uncertified posts for it. */
   readonly unfinished: number;
@@ -24,15 +29,18 @@ export interface DeviceFacts {
   readonly readState: ReadState | undefined;
 }
 
+const awayRequestWindow = (capacity: number): number => Math.min(capacity / 4, AWAY_REQUESTS_MAX);
+const awayOutcomeWindow = (capacity: number): number => (3 * capacity) / 4;
+
 /** A device with this many uncertified posts gets no more messages from the outbox. `capacity` is `Limits.unfinishedPosts`. */
-export const messageWindow = (capacity: number): number => (3 * capacity) / 4;
+export const messageWindow = (capacity: number): number => awayOutcomeWindow(capacity) - awayRequestWindow(capacity);
 
 function windowOf(kind: Kind, { state, isPresent }: DeviceFacts, capacity: number): number {
   if (kind === "message") return messageWindow(capacity);
-  if (kind === "outcome") return isPresent ? capacity : messageWindow(capacity);
+  if (kind === "outcome") return isPresent ? capacity : awayOutcomeWindow(capacity);
   if (isPresent) return (7 * capacity) / 8;
   // A tab may still be open although five other devices were opened since. One request finds that out.
-  return state === "idle" ? 1 : Math.min(capacity / 4, AWAY_REQUESTS_MAX);
+  return state === "idle" ? 1 : awayRequestWindow(capacity);
 }
 
 /** Why a device cannot take an entry now; `undefined` if it can. */

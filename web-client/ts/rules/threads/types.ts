@@ -100,7 +100,7 @@ export interface ThreadState {
   readonly unread: number;
   /** Who must open the app before the thread can go on: absent members, or a user without a device. */
   readonly waitingFor: readonly Party[];
-  /** The user's devices that have 768 posts to certify. On its return, such a device gets only the latest 256 of the later messages. */
+  /** The user's devices that have 640 posts to certify. On its return, such a device gets only the latest 256 of the later messages. */
   readonly leftOut: readonly AgentAddress[];
   /** With `newDevices: "ask"`: the devices that get nothing, and whose posts are hidden, until {@link Thread.acceptDevice}. */
   readonly heldDevices: readonly AgentAddress[];
