@@ -169,7 +169,8 @@ export const CHECKERS = {
       for (const { slot, message, fields, line, at } of world.reports.splice(0)) {
         if (ABOUT_ONE_POST.includes(message) || at <= world.recoveredAt(["outage", "quota", "registry", "full"]) + SOON)
           continue;
-        if (fields.code === "device-retired") continue;
+        // A process that ends reports the work that was cut off.
+        if (fields.code === "device-retired" || fields.code === "closed") continue;
         if (fields.to === undefined) yield `a report names nobody: ${line}`;
         // Two processes may both notice an absence.
         const key = `${slot} ${line}`;

@@ -293,7 +293,9 @@ class Command {
 
   async run(world) {
     world.trace?.(`> ${this}`);
-    await EVENTS[this.name][2](world, this.args);
+    const [, , happen] = EVENTS[this.name];
+    world.lastEventAt = Infinity;
+    await happen(world, this.args);
     world.lastEventAt = world.time.now;
     await world.pass(this.pauseMs);
   }

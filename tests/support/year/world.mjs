@@ -25,6 +25,7 @@ const SMALL_LIMITS = {
 export class World {
   limits = { ...LIMITS, ...SMALL_LIMITS };
   users = USERS;
+  /** When the last event has ended. It is `Infinity` during one. */
   lastEventAt = 0;
   /** By address. */
   engines = new Map();
