@@ -14,7 +14,7 @@ const DIST = new URL("../../../target/client-package/dist/", import.meta.url);
 export const MISTAKES = {
   "a-full-device-gets-nothing-on-its-return": {
     file: "app/delivery/outbox.js",
-    right: "await this.#heardFrom(user, device, clock.now() - LIST_AGE_MS_MAX);",
+    right: "await this.#heardFrom(user, device, endpoint.clock.now() - LIST_AGE_MS_MAX);",
     wrong: "await this.#post(device);",
     foundBy: "a device has every open request",
   },

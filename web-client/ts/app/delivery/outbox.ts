@@ -2,34 +2,16 @@
  * The one outbox for everything that goes to a user: requests, outcomes, chat messages and replies (decision 0079). Start at
  * `Outbox.add`, and then at `#follow`.
  *
- * An entry passes two stages. `FanOut` looks up the user's devices, and queues the entry for each. `DeviceQueue` posts what a device
+ * An entry passes two stages. `FanOut` looks up the user's devices, and queues the entry for each. `Sender` posts what each device
  * can take. The second stage needs no lookup, so an outcome never waits for the Registry.
  *
  * This file decides when a stage runs: when an entry is added, and when a device appears, returns, is accepted or has room. A timer
  * covers failures, and the changes that cause no event. No lock is needed, because every tab makes the same posts with the same keys.
  */
 import type { Endpoint } from "../../endpoint/index.js";
-import { isAgent, isUser } from "../../rules/addresses.js";
-import {
-  type Destination,
-  INDEX,
-  type Kind,
-  nameOf,
-  type NewEntry,
-  newEntry,
-  waitingDevices,
-} from "../../rules/delivery/entry.js";
-import {
-  activeIn,
-  type Attempt,
-  type Mailbox,
-  type Obstacle,
-  obstacleOf,
-  withAttempt,
-} from "../../rules/delivery/mailbox.js";
-import { WAIT_TEXTS } from "../../rules/delivery/wait.js";
-import { PRESENT_MS } from "../../rules/delivery/window.js";
-import { ConclaveError } from "../../rules/errors.js";
+import { isAgent } from "../../rules/addresses.js";
+import { type Destination, INDEX, type Kind, nameOf, type NewEntry, newEntry } from "../../rules/delivery/entry.js";
+import { activeIn, type Obstacle, obstacleOf } from "../../rules/delivery/mailbox.js";
 import type { EndpointEvent } from "../../rules/events.js";
 import type { Fields } from "../../rules/log/line.js";
 import type { Address, AgentAddress, UserAddress } from "../../rules/types.js";
@@ -39,12 +21,10 @@ import { DueTimer, inParallel } from "../tables/due_timer.js";
 import { firstTime, scan } from "../tables/table.js";
 import { userOf } from "../users/devices.js";
 import { Directory, userOfKey } from "../users/directory.js";
-import { type Budget, DeviceQueue, type QueueOwner, type StatementSource } from "./device_queue.js";
+import type { Budget, QueueOwner, StatementSource } from "./device_queue.js";
 import { FanOut, LIST_AGE_MS_MAX, type Lookup } from "./fan_out.js";
 import { boxOf, OUTBOX_PREFIX, OutboxStore } from "./outbox_store.js";
-
-/** How many older entries a device gets in one attempt. A new entry then waits for few posts, however long the queue is. */
-const BATCH = 16;
+import { Sender } from "./sender.js";
 
 /** A device can cause one fresh lookup in this time, however often it says hello. */
 const HELLO_PAUSE_MS = 10_000;
@@ -77,16 +57,15 @@ export class Outbox implements QueueOwner {
 
   readonly #endpoint: Endpoint;
   readonly #fanOut: FanOut;
+  readonly #sender: Sender;
   readonly #timer: DueTimer;
-  readonly #present = new RecentSet<Address>(PRESENT_MS);
   readonly #welcomed = new RecentSet<Address>(HELLO_PAUSE_MS);
   /** Each stage runs once at a time for a destination, and the triggers that arrive meanwhile share one further run. */
   readonly #lookups = new KeyedQueue<Destination>();
   readonly #attempts = new KeyedQueue<Destination>();
   /** What the next lookup of each destination must satisfy. */
   readonly #wanted = new Map<Destination, Lookup>();
-  /** The destinations whose messages wait for a first device. */
-  readonly #pollers = new Set<Destination>();
+  readonly #resumptions = new KeyedQueue<Obstacle>();
   readonly #running = new Set<Promise<unknown>>();
   #statements: StatementSource | undefined;
   #lastOrder = 0;
@@ -97,6 +76,7 @@ export class Outbox implements QueueOwner {
     this.report = (error, ids) => endpoint.log.failed("delivery", error, ids);
     this.store = new OutboxStore(endpoint);
     this.#fanOut = new FanOut(endpoint, this.store);
+    this.#sender = new Sender(endpoint, this.store, this);
     this.#timer = new DueTimer(endpoint, [INDEX.due, INDEX.review], (target) => this.#runDue(target));
     void this.#inBackground(this.#timer.run());
     if (endpoint.conversationCache === undefined) this.#resume(ENDED_BY.missed);
@@ -135,7 +115,8 @@ export class Outbox implements QueueOwner {
 
   /** A device has said hello. It gets its user's entries if the Registry lists it for that user. */
   async welcome(device: AgentAddress): Promise<void> {
-    const [endpoint, { clock }] = [this.#endpoint, this.#endpoint];
+    const endpoint = this.#endpoint;
+    const { clock } = endpoint;
     const isRepeated = this.#welcomed.has(device, clock.monotonic());
     if (!isRepeated) this.#welcomed.add(device, clock.monotonic());
     const since = clock.now() - (isRepeated ? HELLO_PAUSE_MS : 0);
@@ -184,11 +165,11 @@ export class Outbox implements QueueOwner {
 
   /** A direct conversation certifies a post only while its other member is there. So that device is back, and has room. */
   async #certifiedBy(device: Address): Promise<void> {
-    const [endpoint, { clock }] = [this.#endpoint, this.#endpoint];
-    this.#present.add(device, clock.monotonic());
+    const endpoint = this.#endpoint;
+    this.#sender.heard(device);
     // For a new device this looks its user up, so the next message does not go by an old list.
     const user = isAgent(device) ? await userOf(endpoint, device) : undefined;
-    if (user !== undefined) await this.#heardFrom(user, device, clock.now() - LIST_AGE_MS_MAX);
+    if (user !== undefined) await this.#heardFrom(user, device, endpoint.clock.now() - LIST_AGE_MS_MAX);
     // A device can also be written to by its own address.
     if ((await this.store.someEntryIn(await boxOf(device))) !== undefined) await this.#post(device);
   }
@@ -204,15 +185,17 @@ export class Outbox implements QueueOwner {
   /** Tries the mailboxes again that wait for one of these reasons. */
   #resume(reasons: readonly Obstacle[]): void {
     const resumeAll = async (): Promise<void> => {
-      for (const reason of reasons) {
-        const since = OF_THE_REGISTRY.includes(reason) ? this.#endpoint.clock.now() : STORED.since;
-        await inParallel(scan(this.#endpoint, INDEX.waiting(reason)), async ({ target }) => {
-          const mailbox = await this.store.mailboxes.find(target);
-          if (mailbox !== undefined) await this.#inBackground(this.#deliver(mailbox.to, { since, heard: [] }));
-        });
-      }
+      for (const reason of reasons) await this.#resumptions.join(reason, () => this.#retryAll(reason));
     };
     void this.#inBackground(resumeAll());
+  }
+
+  async #retryAll(reason: Obstacle): Promise<void> {
+    const since = OF_THE_REGISTRY.includes(reason) ? this.#endpoint.clock.now() : STORED.since;
+    await inParallel(scan(this.#endpoint, INDEX.waiting(reason)), async ({ target }) => {
+      const mailbox = await this.store.mailboxes.find(target);
+      if (mailbox !== undefined) await this.#inBackground(this.#deliver(mailbox.to, { since, heard: [] }));
+    });
   }
 
   /** `target` names a mailbox, or an entry that has had no attempt. An earlier target's work may have served it already. */
@@ -237,67 +220,11 @@ export class Outbox implements QueueOwner {
   }
 
   #post(to: Destination): Promise<unknown> {
-    return this.#attempts.join(to, () => this.#attempt(to));
-  }
-
-  /** Posts a batch to each device, and records what is left. */
-  async #attempt(to: Destination): Promise<unknown> {
-    const [endpoint, store] = [this.#endpoint, this.store];
-    const mailbox = await store.mailboxOf(to);
-    const { box } = mailbox;
-    const fresh = (await store.unsettledIn(box)).filter(({ stage }) => stage === "assigned");
-    const listed = isUser(to)
-      ? ((await Directory.of(endpoint).stored(to)) ?? [])
-      : [{ agent: to, state: "active" } as const];
-    const devices = [
-      ...mailbox.devices,
-      ...(Object.keys(mailbox.waits) as Address[]),
-      ...fresh.flatMap(waitingDevices),
-    ];
-    const results = await Promise.all(
-      [...new Set(devices)].map((device) => {
-        const state = listed.find(({ agent }) => agent === device)?.state ?? "retired";
-        const isPresent = this.#present.has(device, endpoint.clock.monotonic());
-        return new DeviceQueue(endpoint, store, this, {
-          box,
-          device,
-          state,
-          isPresent,
-          batch: BATCH + fresh.length,
-        }).post();
-      }),
-    );
-    await this.#record(mailbox, results, fresh.length > 0);
-    // Last, so that a crash leaves them due.
-    for (const entry of fresh) await store.change(entry, (stored) => ({ ...stored, stage: "settled" }));
-    if (results.some(({ hasMore }) => hasMore)) void this.#inBackground(this.#post(to));
-    return results.find(({ error }) => error !== undefined)?.error;
-  }
-
-  async #record(mailbox: Mailbox, results: Attempt["results"], hasNewEntries: boolean): Promise<void> {
-    const [{ log, state, now }, { to }] = [this.#endpoint, mailbox];
-    const has = await this.store.contentsOf(mailbox);
-    if (has === "messages-without-device") this.#pollers.add(to);
-    else this.#pollers.delete(to);
-    const attempt = {
-      results,
-      has,
-      hasNewEntries,
-      pollers: this.#pollers.size,
-      isOnline: state.connection.state === "online",
-      now: now(),
-    };
-    const after = await this.store.changeMailbox(mailbox, (stored) => withAttempt(stored, attempt));
-
-    for (const { device, wait } of results)
-      if (wait === "budget" && mailbox.waits[device] !== wait)
-        log.warn("posts wait for a budget", { to, conversation: device });
-    if (!after?.stall?.isReported || mailbox.stall?.isReported) return;
-    const obstacle = obstacleOf(after);
-    // Asking a user before her first visit is no error, but a mistyped id looks the same.
-    if (obstacle === "no-device") return log.warn("user has no device", { to });
-    const message = `${to} cannot be sent new requests, because ${WAIT_TEXTS[obstacle]}`;
-    this.report(new ConclaveError("certification-unavailable", message, { retryable: true }), { to });
+    return this.#attempts.join(to, async () => {
+      const { hasMore, error } = await this.#sender.attempt(to);
+      if (hasMore) void this.#inBackground(this.#post(to));
+      return error;
+    });
   }
 
   /** Lets `flush` wait for the work, and logs its failure. What it has left undone is due, so the timer repeats it. */
