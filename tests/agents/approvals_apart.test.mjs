@@ -139,7 +139,7 @@ test("on a new device, a click counts before the 100 requests ahead of it are ce
   const busy = await program(t, "busy");
   const order = (count) => submitApproval(busy, "user:kim", { ...ORDER, key: `order ${count}` });
   for (let count = 0; count < 99; count++) await order(count);
-  // An addressee has at most 100 open requests, also if they are made side by side. A repeated call needs no room.
+  // A causer has at most 100 open requests, also if they are made side by side. A repeated call needs no room.
   const last = await Promise.allSettled([order(99), order(100), order(0)]);
   assert.deepEqual(
     last.map(({ reason }) => reason?.code),

@@ -166,7 +166,7 @@ export class PostReader {
     return isDone;
   }
 
-  /** Skips a hello: handling one waits until this reader has caught up, which would deadlock. Resolves with `false` after a failure. */
+  /** Skips a hello, which needs the network. Resolves with `false` after a failure. */
   async #takeStatement(post: Post & { readonly address: Address }, isCertified: boolean): Promise<boolean> {
     return !isStatement(post) || (await this.tryTake(post, isCertified)) !== undefined;
   }

@@ -55,8 +55,7 @@ export class RequestReceiver {
     const [endpoint, state] = [this.#endpoint, this.#state];
     const { connection } = endpoint.state;
     let isExpecting = this.#greeter?.isWaiting ?? false;
-    // A Durable Object would have to load each conversation.
-    if (state.isUnsettled(connection) && endpoint.conversationCache === undefined)
+    if (state.isUnsettled(connection))
       for (const asker of this.#from ?? new Set(listed)) isExpecting ||= await isBehind(endpoint, asker);
     const backlogs = new Map<string, string[]>();
     for (const { address, author, postId } of endpoint.state.posts) {

@@ -75,12 +75,12 @@ export class Replier {
     return withContext(reply, looksLikeDevice(address) ? { id: hash, ...context } : context);
   }
 
-  /** Posts a direct reply to the other devices of the author's user. A response is only for the device that asked. */
+  /** Posts a direct reply to the other devices of the author's user. A response or a decision is only for the device that asked. */
   async #copyToUser(content: Content, attempt: Attempt): Promise<void> {
     const [endpoint, { kind, author, hash }] = [this.#endpoint, this.#message];
     const { signal, onDropped } = attempt;
-    const { body, context, question, response } = readContent(content);
-    if (kind !== "direct" || (question ?? response) !== undefined) return;
+    const { body, context, question, response, approval } = readContent(content);
+    if (kind !== "direct" || (question ?? response ?? approval) !== undefined) return;
     // Only transient errors are retried. A full store must not block a user's messages for ever.
     const dropUnlessTransient = (error: unknown): undefined => {
       if (signal.aborted || hasCode(error, "network-unavailable", "credential-failed")) throw error;
