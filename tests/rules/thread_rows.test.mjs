@@ -5,7 +5,8 @@ import { test } from "node:test";
 import { readContent, withContext } from "../../target/client-package/dist/index.js";
 import { canonical } from "../../target/client-package/dist/rules/threads/address.js";
 import { keepUnchanged } from "../../target/client-package/dist/app/threads/live.js";
-import { copyOf, outgoingOf, postFor } from "../../target/client-package/dist/rules/threads/outgoing.js";
+import { copyOf, postFor } from "../../target/client-package/dist/rules/delivery/message.js";
+import { outgoingOf } from "../../target/client-package/dist/rules/threads/outgoing.js";
 import { arrange } from "../../target/client-package/dist/rules/threads/rows.js";
 
 const NOW = 1_798_171_200_000;
@@ -163,7 +164,10 @@ test("each post of a message names what was shown from its own conversation", ()
   });
   const draft = { id: "x", thread: "user:lee", at: NOW, content: a.content, shown, replyTo: shown[0] };
   const outgoing = JSON.parse(JSON.stringify(outgoingOf(draft, ME, true)));
-  const made = [...[LAPTOP, PHONE, "agent:lee-new"].map((to) => postFor(outgoing, to)), copyOf(outgoing)];
+  const made = [
+    ...[LAPTOP, PHONE, "agent:lee-new"].map((to) => postFor(outgoing, to)),
+    postFor(copyOf(outgoing, outgoing.thread), LAPTOP),
+  ];
   assert.deepEqual(
     made.map((content) => readContent(content).context),
     [{ after: b.hash, replyTo: a.hash }, { after: c.hash }, { after: null }, { after: null, copyOf: "user:lee" }].map(
