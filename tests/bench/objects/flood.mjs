@@ -8,7 +8,7 @@ import { eventually, MIB } from "./stage.mjs";
 const HANDLER_MS = 1_000;
 
 /** 60 of these are about 2 MiB. Parsed, each is several thousand objects. */
-const NESTED = [{ type: "data", value: Array(100).fill(JSON.parse(`${'{"":'.repeat(58)}0${"}".repeat(58)}`)) }];
+export const NESTED = [{ type: "data", value: Array(100).fill(JSON.parse(`${'{"":'.repeat(58)}0${"}".repeat(58)}`)) }];
 
 const approve = async (endpoint, _, { approvals }) => void (await (await approvals(endpoint).next()).approve());
 const send = (endpoint, [content, options]) => endpoint.send("agent:shop", content, options);

@@ -1,0 +1,41 @@
+// Measures the isolate's memory while the posts of several users wait.
+
+import { reportValue } from "../support/figures.mjs";
+import { NESTED } from "./flood.mjs";
+import { eventually, MIB } from "./stage.mjs";
+
+const MIB_MAX = 64;
+
+/** The large messages of three users, and the nested notices that fill the room of each of eight. */
+const [MESSAGES, NOTICES] = [207, 32];
+
+export async function measure(stage) {
+  await stage.start();
+  const { objects } = stage;
+  const devices = await Promise.all(Array.from({ length: 8 }, (_, index) => stage.device(`user-${index}`)));
+  for (const device of devices) await stage.approval("shop", device);
+  const report = async (what) =>
+    reportValue(`the isolate's memory with ${what}`, (await objects.limits.take()).memoryBytes / MIB, "MiB", MIB_MAX);
+  const sendAll = async (device, count, content, options) => {
+    for (let sent = 0; sent < count; sent += 1) await device.send("agent:shop", content, options);
+  };
+
+  await objects.limits.take();
+  await devices[0].send("agent:shop", "stuck");
+  await Promise.all(devices.slice(0, 3).map((device) => sendAll(device, MESSAGES, `quiet${"x".repeat(32_700)}`)));
+  await report(`${3 * MESSAGES} messages of 32 KB behind a slow handler`);
+  await objects.call("shop", "release");
+  await stage.asleep("shop");
+
+  // The agent must not certify them, so the users leave before it runs.
+  process.kill(objects.pid, "SIGSTOP");
+  for (const device of devices) {
+    await sendAll(device, NOTICES, [{ type: "text", text: "quiet" }, ...NESTED], { until: "stored" });
+    await device.settled({ quietMs: 100 }).then(device.close);
+  }
+  process.kill(objects.pid, "SIGCONT");
+  await objects.limits.take();
+  const stored = async () => (await objects.call("shop", "keys", "notices", "")).length;
+  await eventually("the notices", async () => (await stored()) >= devices.length * NOTICES, 1_000);
+  await report("the nested notices of eight users");
+}
