@@ -64,12 +64,14 @@ test("a device says hello at first, after 30 days, and after five others were op
   assert.ok(needsHello(50 + 30 * DAY_MS, 50, []));
 });
 
-test("a hello waits until the Registry knows that the device is open", async () => {
-  const [report, stored, keys] = [Promise.withResolvers(), Promise.withResolvers(), []];
+test("a hello waits until the Registry knows that the device is open, and the rule is applied again a day later", async () => {
+  const [report, stored, keys, delays] = [Promise.withResolvers(), Promise.withResolvers(), [], []];
   const endpoint = {
     address: "agent:laptop",
     user: "user:dana",
-    now: () => 0,
+    now: () => 7,
+    state: { connection: ONLINE },
+    clock: { startTimer: (_, delayMs) => void delays.push(delayMs) },
     userRegistry: { reportedOpen: () => report.promise },
     values: { get: async () => undefined, put: async () => stored.resolve() },
     sendOnce: async (_, key) => ({ postId: keys.push(key) }),
@@ -80,6 +82,7 @@ test("a hello waits until the Registry knows that the device is open", async () 
   report.resolve([{ agent: "agent:laptop", openedAt: 7 }]);
   await stored.promise;
   assert.deepEqual(keys, ["approvals hello 7"]);
+  assert.deepEqual(delays, [86_402_000]);
 });
 
 test("posts are stored newest first once their conversation is read, and also if it is never read to its end", async () => {
