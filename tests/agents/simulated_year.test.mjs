@@ -7,11 +7,15 @@ import { liveYears } from "../support/year/run.mjs";
 
 const SEEDS = 200;
 
-test(`an app keeps its promises through ${SEEDS} simulated years`, async ({ signal }) => {
-  await Promise.all([liveYears(1, SEEDS / 2, { signal }), liveYears(SEEDS / 2 + 1, SEEDS, { signal })]);
-});
+// In parts, so that each stays far below a test's timeout.
+for (let first = 1; first <= SEEDS; first += 50)
+  test(`an app keeps its promises through the simulated years ${first} to ${first + 49}`, async ({ signal }) => {
+    await Promise.all([liveYears(first, first + 24, { signal }), liveYears(first + 25, first + 49, { signal })]);
+  });
 
-for (const [mistake, { foundBy }] of Object.entries(MISTAKES))
+for (const [mistake, { foundBy, seed }] of Object.entries(MISTAKES))
   test(`the year finds the planted mistake ${mistake}`, async ({ signal }) => {
-    await assert.rejects(liveYears(1, SEEDS, { mistake, signal }), { stderr: new RegExp(`^Error: ${foundBy}: `, "m") });
+    await assert.rejects(liveYears(seed, seed + SEEDS, { mistake, signal }), {
+      stderr: new RegExp(`^Error: ${foundBy}: `, "m"),
+    });
   });

@@ -108,7 +108,15 @@ export class Side {
   #report({ postId, hash, author, content }, stage) {
     const signers = stage === "certified" ? [this.engine.address, this.peer] : [];
     const progress = { stage, signedBy: signers, storedBy: signers, signaturesNeeded: 2, votesNeeded: 2 };
-    this.engine.emit({ kind: "post", address: this.peer, postId, hash, author, content, ...progress });
+    this.engine.emit({
+      kind: "post",
+      address: this.peer,
+      postId,
+      hash,
+      author,
+      content: JSON.stringify(content),
+      ...progress,
+    });
   }
 
   /** A page of the history, in the lines that `history.ts` parses. */

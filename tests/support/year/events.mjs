@@ -266,17 +266,21 @@ export const EVENTS = {
     },
   ],
 
-  /** One user causes more requests than she may, adds devices, and writes more than a conversation takes. */
+  /** One user causes more requests than she may, adds devices, writes more than a conversation takes, and leaves before the replies. */
   flood: [
     1,
-    { to: fc.constantFrom([MAL], [ANN, BEN]), devices: upTo(3), messages: upTo(18) },
-    (world, { to, devices, messages }) => {
+    { to: fc.constantFrom([MAL], [ANN, BEN]), devices: upTo(3), messages: fc.constantFrom(3, 18) },
+    async (world, { to, devices, messages }) => {
       for (let which = 0; which < world.limits.openPerCauser + 2; which++)
         ask(world, { to, need: 1, causedBy: MAL, openMs: DAY, isAwaited: false, which });
       for (let count = 0; count < devices; count++) world.addDevice(MAL).clear();
+      // Her messages then pile up, because the shop cannot check who sends them.
+      if (devices === 0) stopRegistry(world, 15 * SECOND);
       const device = world.addDevice(MAL);
       for (let count = 0; count < messages; count++) void device.write();
-      world.time.after(MINUTE, () => device.clear());
+      const { unfinished } = device.engine.sideWith(world.shop.address);
+      for (let ms = 0; ms < SECOND || (unfinished.size > 0 && ms < SOON); ms += 100) await world.pass(100);
+      device.clear();
     },
   ],
 };
