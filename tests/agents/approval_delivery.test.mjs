@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import {
   acceptDevice,
+  approvals,
   findApproval,
   listApprovals,
   listDevices,
@@ -86,6 +87,19 @@ test("a user's own tab gets the open request, although five private windows have
   assert.equal((await listDevices(shop, "user:wim", { maxAgeMs: 0 }))[0].state, "idle");
   await submitApproval(shop, "user:wim", ORDER);
   assert.equal((await requestOn(own, shop)).key, ORDER.key);
+});
+
+test("a tab that is opened again after five private windows gets the request that it has missed", async (t) => {
+  const shop = await program(t, "reopened");
+  await findApproval(shop, "starts the asker");
+  const first = await device(t, "una");
+  await approvals(first, { from: [shop.address] }).load();
+  await until("the hello", async () => (await first.conversations())[0]?.posts === 1);
+  await first.close();
+  for (const number of [1, 2, 3, 4, 5]) await (await device(t, "una", `private-${number}`)).close();
+  await submitApproval(shop, "user:una", ORDER);
+  assert.equal((await shop.history(first.address)).total, 1, "an idle device is not asked");
+  assert.equal((await requestOn(await device(t, "una"), shop)).key, ORDER.key);
 });
 
 test("an asker whose values are full refuses new requests, and still ends an open one", async (t) => {
