@@ -93,7 +93,7 @@ test("a tab that is opened again after five private windows gets the request tha
   const shop = await program(t, "reopened");
   await findApproval(shop, "starts the asker");
   const first = await device(t, "una");
-  await approvals(first, { from: [shop.address] }).load();
+  approvals(first, { from: [shop.address] }).subscribe(() => undefined);
   await until("the hello", async () => (await first.conversations())[0]?.posts === 1);
   await first.close();
   for (const number of [1, 2, 3, 4, 5]) await (await device(t, "una", `private-${number}`)).close();

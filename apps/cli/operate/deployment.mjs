@@ -89,7 +89,7 @@ export class Deployment {
         `a proxy or another server at ${this.url} answered ${command} with HTTP ${status}, in place of the deployment; ` +
           (status === 413
             ? "raise its limit for request bodies"
-            : "check the address and its path, the proxy and the deployment's log"),
+            : "check the address and its path, the proxy and the deployment's log. An app's backend is at /conclave"),
       );
     }
     if (status === 401) throw new Failure(`${this.url} rejects the token in CONCLAVE_OPERATOR_TOKEN`);
