@@ -46,6 +46,7 @@ test("a user who has never opened the app gets the request on the first device, 
   await submitApproval(shop, "user:dana", { key: "later", text: "Another?" });
   const list = approvals(phone, { from: [shop.address] });
   assert.equal(list.get().isLoading, true);
+  t.after(list.subscribe(() => undefined));
   await list.next();
   assert.deepEqual(
     list.get().requests.map(({ key }) => key),
