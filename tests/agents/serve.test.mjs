@@ -99,7 +99,7 @@ test("after a crash that left one device with the reply, the others get the same
 });
 
 test("requests and outcomes that `serve` has acknowledged are still listed", async (t) => {
-  const [clerk, desk, acknowledged] = [await program(t, "clerk"), await program(t, "desk"), []];
+  const [clerk, desk, acknowledged] = [await program(t, "clerk"), await program(t, "front"), []];
   const serving = serve(clerk, () => assert.fail("it is no message"), {
     onEvent: ({ kind }) => acknowledged.push(kind),
   });
