@@ -35,7 +35,9 @@ export async function measure(stage) {
   }
   process.kill(objects.pid, "SIGCONT");
   await objects.limits.take();
-  const stored = async () => (await objects.call("shop", "keys", "notices", "")).length;
-  await eventually("the notices", async () => (await stored()) >= devices.length * NOTICES, 1_000);
+  // `keys` finds one for each conversation that has notices.
+  const begun = async () => (await objects.call("shop", "keys", "notices", "")).length;
+  await eventually("the notices", async () => (await begun()) === devices.length, 1_000);
+  await stage.asleep("shop");
   await report("the nested notices of eight users");
 }
