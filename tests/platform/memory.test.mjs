@@ -70,7 +70,7 @@ test("the isolate stays under 128 MB while four callers take all the memory they
 });
 
 test("a topic of a stream takes less than 100 bytes, in the session and the shard together", async (t) => {
-  const [TOPICS, WARM_STREAMS, STREAMS] = [5_000, 4, 16];
+  const [TOPICS, WARM_STREAMS, STREAMS] = [5_000, 4, 32];
   const { url } = await start(t, { variables: { CONCLAVE_LIMITS_FACTOR: "10" } });
   const open = async (count) => {
     for (let number = 0; number < count; number += 1) {
