@@ -19,6 +19,7 @@ import {
   type Statement,
 } from "../../rules/content/statement.js";
 import { ConclaveError } from "../../rules/errors.js";
+import type { EntryTrust } from "../../rules/receipts/entry.js";
 import type { AgentAddress } from "../../rules/types.js";
 import { abortable } from "../../rules/util/abort.js";
 
@@ -28,6 +29,12 @@ export type Unsigned<Kind extends Payload["kind"]> = { readonly kind: Kind } & O
 async function trustOf(endpoint: Endpoint): Promise<Trust> {
   const { x, rotations = "" } = await endpoint.registryKey();
   return { keys: keysOf(x, rotations), isSigned: (...signed) => endpoint.signatures.isSigned(...signed) };
+}
+
+/** What this endpoint relies on when it verifies an entry of these askers' receipt store. */
+export async function entryTrustOf(endpoint: Endpoint, askers: readonly AgentAddress[]): Promise<EntryTrust> {
+  const { x: registryKey, rotations = "" } = await endpoint.registryKey();
+  return { registryKey, rotations, askers, isSigned: (...signed) => endpoint.signatures.isSigned(...signed) };
 }
 
 /**
