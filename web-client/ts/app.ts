@@ -12,20 +12,26 @@ export { ConclaveError } from "./rules/errors.js";
 export { verifyApproval } from "./app/evidence/verify_approval.js";
 export type { VerifiedApproval } from "./app/receipt/approval.js";
 export type { Live } from "./app/threads/live.js";
-export type { Approval, ApprovalFile, ApproveOptions, RejectOptions } from "./app/approvals/approval.js";
+export type { Approval, ApproveOptions, RejectOptions } from "./app/approvals/approval.js";
 export { ask, type AskOptions, type AskOutcome } from "./app/approvals/ask.js";
 export { approvals, type ApprovalsOptions } from "./app/approvals/approvals.js";
 export type { Approvals, ApprovalsState } from "./app/approvals/list.js";
 export {
   findApproval,
   listApprovals,
-  type ListApprovalsOptions,
   requestApproval,
   submitApproval,
   withdrawApproval,
   type WithdrawOptions,
 } from "./app/approvals/request.js";
-export type { ApprovalDecision, ApprovalResult, ApprovalTerms, AskedApproval } from "./app/approvals/result.js";
+export type { ListApprovalsOptions } from "./app/approvals/filter.js";
+export type {
+  ApprovalFile,
+  ApprovalDecision,
+  ApprovalResult,
+  ApprovalTerms,
+  AskedApproval,
+} from "./app/approvals/result.js";
 export type { ApprovalOptions } from "./app/approvals/terms.js";
 export type { AddresseeState } from "./rules/approvals/addressee.js";
 export type { WaitReason } from "./rules/delivery/wait.js";

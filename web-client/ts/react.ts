@@ -4,7 +4,8 @@
  *
  * @module react
  */
-export type { Approval, ApprovalFile } from "./app/approvals/approval.js";
+export type { Approval } from "./app/approvals/approval.js";
+export type { ApprovalFile } from "./app/approvals/result.js";
 export type { ApprovalsState } from "./app/approvals/list.js";
 export { ApprovalCard, type ApprovalCardProps } from "./app/card/approval_card.js";
 export type { CardWords } from "./app/card/words.js";

@@ -6,13 +6,14 @@ import { Endpoint } from "./endpoint.js";
 import { HOST } from "./host/select.js";
 import type { StoreOptions } from "./opening/store.js";
 
-/** Opens the agent whose store is a Durable Object's storage. */
+/** Opens an agent whose store is in a Durable Object's storage. The names of its databases begin with `prefix`. */
 export function openInObject(
   storage: ObjectStorage,
   options: OpenOptions,
   onError: (error: Error) => void,
+  prefix: string,
 ): Promise<Endpoint> {
-  const own = { sleeps: true, [HOST]: objectHost(storage, onError) };
+  const own = { sleeps: true, [HOST]: objectHost(storage, onError, prefix) };
   return Endpoint.open({ ...options, ...own });
 }
 

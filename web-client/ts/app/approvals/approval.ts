@@ -4,31 +4,18 @@
  * `shownOf` derives its fields from the stored record, and makes hidden characters visible. `functionsOf` builds its methods, which
  * validate their options and then call back into `list.ts`.
  */
-import type { DownloadOptions, Endpoint } from "../../endpoint/index.js";
+import type { Endpoint } from "../../endpoint/index.js";
 import { changesIn, marked } from "../../rules/approvals/marked.js";
 import type { ApprovalStatus, Listed } from "../../rules/approvals/received.js";
 import { requestDisguises, requestWarning } from "../../rules/approvals/warnings.js";
 import type { Disguise } from "../../rules/content/disguised_text.js";
-import type { FilePart } from "../../rules/content/read.js";
 import { type AnswerSchema, isObject } from "../../rules/content/schema.js";
 import type { Edit, RequestPayload, Verdict } from "../../rules/content/statement.js";
 import { invalidOptions } from "../../rules/errors.js";
 import type { AgentAddress } from "../../rules/types.js";
 import { optionCheck } from "../../rules/util/options.js";
 import type { Choice } from "./received_requests.js";
-import { type ApprovalDecision, type ApprovalTerms, decisionOf, termsOf } from "./result.js";
-
-/** A file of a request. */
-export interface ApprovalFile {
-  /** The asker's word. Save the file under `safeFileName(name)`. */
-  readonly name: string;
-  /** The media type, by the asker's word. */
-  readonly type: string;
-  /** In bytes. */
-  readonly size: number;
-  /** Downloads and checks the file, like `Endpoint.download`. */
-  blob(options?: DownloadOptions): Promise<Blob>;
-}
+import { type ApprovalDecision, type ApprovalFile, type ApprovalTerms, decisionOf, fileOf, termsOf } from "./result.js";
 
 /** How to reject. */
 export interface RejectOptions {
@@ -117,12 +104,6 @@ const CHECKS = {
 
 export function shownOf(endpoint: Endpoint, { asker, delivered, own, endings: [ending] }: Listed): Shown {
   const [terms, { payload }] = [termsOf(delivered.request), delivered.request.statement];
-  const fileOf = (file: FilePart): ApprovalFile => ({
-    name: file.name,
-    type: file.type,
-    size: file.size,
-    blob: (options) => endpoint.download(file, options),
-  });
   const outcome = ending?.outcome.statement.payload;
   const disguises = requestDisguises(payload);
   const signed = {
@@ -131,7 +112,7 @@ export function shownOf(endpoint: Endpoint, { asker, delivered, own, endings: [e
     decisions: ending?.decisions.map(decisionOf) ?? [],
     note: outcome?.note ?? undefined,
     editable: payload.editable ?? {},
-    files: delivered.files.map(fileOf),
+    files: delivered.files.map((file) => fileOf(endpoint, file)),
   };
   return {
     ...marked(signed),

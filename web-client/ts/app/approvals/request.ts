@@ -10,18 +10,20 @@ import type { Endpoint } from "../../endpoint/index.js";
 import { type Asked, idsOf, INDEX, type Owner } from "../../rules/approvals/asked.js";
 import { withdrawal } from "../../rules/approvals/planner.js";
 import { deadlineOf } from "../../rules/approvals/times.js";
-import { OUTCOMES, type Party } from "../../rules/content/statement.js";
+import type { Party } from "../../rules/content/statement.js";
 import { invalidOptions } from "../../rules/errors.js";
 import { abortable } from "../../rules/util/abort.js";
 import { optionCheck } from "../../rules/util/options.js";
-import { END_OF_TIME, sortable } from "../../rules/util/time.js";
+import { sortable } from "../../rules/util/time.js";
 import { scan, timeIn } from "../tables/table.js";
+import type { Listing } from "./archive.js";
 import { Asker } from "./asker.js";
+import { Filter, type ListApprovalsOptions } from "./filter.js";
 import { SentRequests } from "./sent_requests.js";
 import { storeOutcome } from "./reconciler.js";
-import { type ApprovalResult, type AskedApproval, askedApprovalOf, resultOf } from "./result.js";
+import { type ApprovalResult, type AskedApproval, askedApprovalOf, resultOf, sourceOf } from "./result.js";
 import { parseKey } from "./subject.js";
-import { type ApprovalOptions, parseParty, parseTime, Terms } from "./terms.js";
+import { type ApprovalOptions, Terms } from "./terms.js";
 
 /** How long a new request waits for an endpoint that is connecting, to learn the deployment's time. */
 const CONNECTING_MS_MAX = 5_000;
@@ -35,24 +37,7 @@ export interface WithdrawOptions {
   readonly note?: string | undefined;
 }
 
-/** Which approvals to list. A time is a `Date`, or milliseconds since the epoch. */
-export interface ListApprovalsOptions {
-  /** Only those that were asked at or after this time. */
-  readonly since?: number | Date | undefined;
-  /** Only those that were asked before this time. */
-  readonly until?: number | Date | undefined;
-  readonly status?: AskedApproval["status"] | undefined;
-  /** Only those that have this addressee. */
-  readonly to?: Party | undefined;
-}
-
 const checkWithdraw = /* @__PURE__ */ optionCheck<WithdrawOptions>({ note: true });
-const checkList = /* @__PURE__ */ optionCheck<ListApprovalsOptions>({
-  since: true,
-  until: true,
-  status: true,
-  to: true,
-});
 
 /**
  * Asks one or several users, on all their devices, or programs for approval. Resolves when the request has ended.
@@ -87,7 +72,11 @@ export async function requestApproval(
 ): Promise<ApprovalResult> {
   const result = await submitApproval(endpoint, to, options);
   if (result !== undefined) return result;
-  return resultOf(endpoint, await endpoint.part(Asker).ended(options.key, options.signal), false) as ApprovalResult;
+  return resultOf(
+    sourceOf(endpoint),
+    await endpoint.part(Asker).ended(options.key, options.signal),
+    false,
+  ) as ApprovalResult;
 }
 
 /**
@@ -130,7 +119,7 @@ export async function submitAs(
   await terms.requireSame(found);
   endpoint.log.debug("approval stored", { ...idsOf(found), outcome: found.ending?.outcome.statement.payload.outcome });
   const asked = await abortable(asker.reconcileAndPost(terms.key), signal);
-  return resultOf(endpoint, asked, found.ending !== undefined);
+  return resultOf(sourceOf(endpoint), asked, found.ending !== undefined);
 }
 
 /**
@@ -164,7 +153,7 @@ export async function withdrawAs(
     await storeOutcome(endpoint, found, conclusion, (conclusion.outcome === "withdrawn" && note) || null);
   }
   const asked = await endpoint.part(Asker).reconcileAndPost(key);
-  return resultOf(endpoint, asked, found.ending !== undefined) as ApprovalResult;
+  return resultOf(sourceOf(endpoint), asked, found.ending !== undefined) as ApprovalResult;
 }
 
 /**
@@ -173,7 +162,7 @@ export async function withdrawAs(
  * @throws {@link client!ConclaveError ConclaveError} for an invalid key, or if the endpoint is closed.
  */
 export function findApproval(endpoint: Endpoint, key: string): Promise<AskedApproval | undefined> {
-  return findAs(endpoint, ["app"], key);
+  return endpoint.part(SentRequests).archive?.find(["app"], key) ?? findAs(endpoint, ["app"], key);
 }
 
 /** @internal */
@@ -202,36 +191,18 @@ export async function* listApprovals(
   endpoint: Endpoint,
   options: ListApprovalsOptions = {},
 ): AsyncIterableIterator<AskedApproval> {
-  for await (const [, approval] of listAs(endpoint, ["app"], options)) if (approval) yield approval;
+  const listing = endpoint.part(SentRequests).archive?.list(["app"], options) ?? listOfValues(endpoint, options);
+  for await (const [, approval] of listing) if (approval) yield approval;
 }
 
-/**
- * Like {@link listApprovals}, with each approval's pagination cursor. Pass one as `after` to continue there.
- * An approval of another owner, status or addressee comes as `undefined`, so that the caller can limit how many are read.
- *
- * @internal
- */
-export async function* listAs(
-  endpoint: Endpoint,
-  owners: readonly Owner[],
-  options: ListApprovalsOptions,
-  after?: string,
-): AsyncIterableIterator<[cursor: string, approval: AskedApproval | undefined]> {
-  checkList(options);
-  const since = parseTime("since", options.since ?? 0);
-  const until = options.until === undefined ? END_OF_TIME : parseTime("until", options.until);
-  const { status } = options;
-  if (status !== undefined && status !== "open" && !OUTCOMES.includes(status))
-    throw invalidOptions(`\`status\` is one of: open, ${OUTCOMES.join(", ")}`);
-  const to = options.to === undefined ? undefined : parseParty("to", options.to);
-  const isWanted = (approval: AskedApproval | undefined) =>
-    (status === undefined || approval?.status === status) && (to === undefined || approval?.to.includes(to));
+async function* listOfValues(endpoint: Endpoint, options: ListApprovalsOptions): Listing {
+  const filter = new Filter(options);
+  const { status, to, since, until } = filter;
   endpoint.part(Asker);
   const index = status === "open" ? INDEX.open : to === undefined ? INDEX.all : INDEX.to(to);
-  for await (const entry of scan(endpoint, index, after ?? sortable(since))) {
+  for await (const entry of scan(endpoint, index, sortable(since))) {
     if (timeIn(entry) >= until) return;
-    const approval = await findAs(endpoint, owners, entry.target);
-    yield [entry.sortKey, isWanted(approval) ? approval : undefined];
+    yield [entry.sortKey, filter.apply(await findAs(endpoint, ["app"], entry.target))];
   }
 }
 

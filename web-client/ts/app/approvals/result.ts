@@ -1,10 +1,12 @@
 /** The public types that describe a sent approval request and its result, and the functions that map stored records to them. */
-import type { Endpoint } from "../../endpoint/index.js";
+import type { DownloadOptions, Endpoint } from "../../endpoint/index.js";
 import type { AddresseeState } from "../../rules/approvals/addressee.js";
 import { type Asked, decisionIn, type Ending } from "../../rules/approvals/asked.js";
 import type { Checked } from "../../rules/approvals/check.js";
 import { inputAfter } from "../../rules/approvals/outcome.js";
+import type { Statements } from "../../rules/approvals/receipt.js";
 import { deadlineOf, timeOf } from "../../rules/approvals/times.js";
+import type { FilePart } from "../../rules/content/read.js";
 import type {
   ApprovalOutcome,
   DecisionPayload,
@@ -32,6 +34,18 @@ export interface ApprovalDecision {
   readonly at: number;
 }
 
+/** A file of a request. */
+export interface ApprovalFile {
+  /** The asker's word. Save the file under `safeFileName(name)`. */
+  readonly name: string;
+  /** The media type, by the asker's word. */
+  readonly type: string;
+  /** In bytes. */
+  readonly size: number;
+  /** Downloads and checks the file, like `Endpoint.download`. */
+  blob(options?: DownloadOptions): Promise<Blob>;
+}
+
 /** What was asked. Times are in milliseconds since the epoch. */
 export interface ApprovalTerms {
   /** The request's hash. It is the same for the asker, on every device and in the receipt. */
@@ -54,6 +68,8 @@ export interface ApprovalResult extends ApprovalTerms {
   readonly outcome: ApprovalOutcome;
   /** The request's input, **with the edit** if the outcome is `edited`. `text` still has the old values. */
   readonly input: JsonValue | undefined;
+  /** The request's files. They can be downloaded for as long as the deployment keeps them. */
+  readonly files: readonly ApprovalFile[];
   /** The decisions that counted. A request that was withdrawn or has expired has none. */
   readonly decisions: readonly ApprovalDecision[];
   /** The note of `withdrawApproval`. */
@@ -66,7 +82,8 @@ export interface ApprovalResult extends ApprovalTerms {
    */
   readonly wasStored: boolean;
   /**
-   * Returns the file that `verifyApproval` checks. Without an answer of the Registry, it has no date.
+   * Returns the file that `verifyApproval` checks. Without an answer of the Registry, it has no date. An `AgentObject` returns the
+   * file that it has stored, with the date of the outcome. Any other asker gets today's date, so it should save the file at once.
    *
    * @throws {@link client!ConclaveError ConclaveError}
    */
@@ -75,12 +92,13 @@ export interface ApprovalResult extends ApprovalTerms {
 
 /** An approval that this endpoint has asked for, as it stands now. */
 export interface AskedApproval extends ApprovalTerms {
-  readonly status: "open" | ApprovalOutcome;
+  /** It is `lost` if a former agent of an `AgentObject` has left it open. Nobody knows then how it has ended. Repeat the request to ask again. */
+  readonly status: "open" | ApprovalOutcome | "lost";
   /** While it is open, the decisions so far, one for each device. They may still turn out not to count. Then those that counted. */
   readonly decisions: readonly ApprovalDecision[];
   /** How far the request has come for each addressee, in the order of `to`. */
   readonly addressees: readonly AddresseeState[];
-  /** `undefined` while it is open. */
+  /** `undefined` while it is open, and if it is lost. */
   readonly result: ApprovalResult | undefined;
 }
 
@@ -102,19 +120,37 @@ export function decisionOf(decision: Checked<DecisionPayload>): ApprovalDecision
   };
 }
 
+export const fileOf = (source: Pick<ResultSource, "download">, file: FilePart): ApprovalFile => ({
+  name: file.name,
+  type: file.type,
+  size: file.size,
+  blob: (options) => source.download(file, options),
+});
+
+export const statementsOf = (request: Checked<RequestPayload>, ending: Ending): Statements => ({
+  request: request.statement,
+  decisions: ending.decisions.map(({ statement }) => statement),
+  outcome: ending.outcome.statement,
+});
+
 export const receiptOf = (endpoint: Endpoint, request: Checked<RequestPayload>, ending: Ending): Promise<Blob> =>
-  makeReceipt(endpoint, {
-    request: request.statement,
-    decisions: ending.decisions.map(({ statement }) => statement),
-    outcome: ending.outcome.statement,
-  });
+  makeReceipt(endpoint, statementsOf(request, ending));
+
+/** Where a result gets its receipt and its files. */
+export interface ResultSource {
+  receipt(asked: Asked & { readonly ending: Ending }): Promise<Blob>;
+  download(file: FilePart, options: DownloadOptions | undefined): Promise<Blob>;
+}
+
+export const sourceOf = (endpoint: Endpoint): ResultSource =>
+  endpoint.part(SentRequests).archive ?? {
+    receipt: ({ request, ending }) => receiptOf(endpoint, request, ending),
+    download: (file, options) => endpoint.download(file, options),
+  };
 
 /** Returns `undefined` while the request is open. */
-export function resultOf(
-  endpoint: Endpoint,
-  { request, ending }: Asked,
-  wasStored: boolean,
-): ApprovalResult | undefined {
+export function resultOf(source: ResultSource, asked: Asked, wasStored: boolean): ApprovalResult | undefined {
+  const { request, files, ending } = asked;
   if (ending === undefined) return undefined;
   const { outcome, note } = ending.outcome.statement.payload;
   const decisions = ending.decisions.map(decisionOf);
@@ -122,16 +158,17 @@ export function resultOf(
     ...termsOf(request),
     outcome,
     input: inputAfter(request.statement.payload, decisions[0]?.edit) ?? undefined,
+    files: files.map((file) => fileOf(source, file)),
     decisions,
     note: note ?? undefined,
     decidedAt: timeOf(ending.outcome),
     wasStored,
-    receipt: () => receiptOf(endpoint, request, ending),
+    receipt: () => source.receipt({ ...asked, ending }),
   };
 }
 
 export async function askedApprovalOf(endpoint: Endpoint, asked: Asked): Promise<AskedApproval> {
-  const result = resultOf(endpoint, asked, true);
+  const result = resultOf(sourceOf(endpoint), asked, true);
   const recipients = await endpoint.part(SentRequests).recipientsOf(asked);
   const soFar = recipients.flatMap((recipient) => decisionIn(recipient) ?? []).map(decisionOf);
   const decisions = result?.decisions ?? soFar.sort((one, other) => one.at - other.at);

@@ -2,7 +2,8 @@
  * The repository of the approval requests that this endpoint has sent. It has two tables: one `Asked` for each request, and one
  * `Recipient` for each device that a request goes to. `rules/approvals/asked.ts` defines both records and their indexes.
  *
- * It also enforces the limits for each causer and addressee when a request is created, and notifies listeners of changes.
+ * It also enforces the limits for each causer and addressee when a request is created, and notifies listeners of changes. With an
+ * `Archive`, an approval that has left the tables is read from there.
  */
 import type { Endpoint } from "../../endpoint/index.js";
 import {
@@ -13,6 +14,7 @@ import {
   indexesOfRecipient,
   type Recipient,
   type Owner,
+  workIndexesOf,
 } from "../../rules/approvals/asked.js";
 import type { Stored } from "../../rules/approvals/planner.js";
 import type { Party } from "../../rules/content/statement.js";
@@ -22,6 +24,7 @@ import { KeyedQueue } from "../../rules/util/keyed_queue.js";
 import { sortable } from "../../rules/util/time.js";
 import { Outbox } from "../delivery/outbox.js";
 import { scan, Table } from "../tables/table.js";
+import type { Archive } from "./archive.js";
 
 type Listener = (key: string | undefined) => void;
 
@@ -31,8 +34,9 @@ const ASKED = {
   targetOf: ({ request }: Asked) => request.statement.payload.key,
 };
 
-/** The parties whose limits a new request counts against. */
+/** Who makes a new request, and the parties whose limits it counts against. */
 export interface Parties {
+  readonly owner: Owner;
   readonly to: readonly Party[];
   readonly causer: Party | undefined;
 }
@@ -47,6 +51,9 @@ interface OpenLimit {
 
 /** The target of each index entry is an approval's key. */
 export class SentRequests {
+  /** An `AgentObject` sets it when its endpoint has opened. */
+  archive: Archive | undefined;
+
   readonly #endpoint: Endpoint;
   /** The quota of the values refuses only new requests, so that an open one can always end. */
   readonly #newlyAsked: Table<Asked>;
@@ -59,8 +66,9 @@ export class SentRequests {
 
   constructor(endpoint: Endpoint) {
     this.#endpoint = endpoint;
-    this.#newlyAsked = new Table(endpoint.values, ASKED);
-    this.#asked = new Table(endpoint.exemptValues, ASKED);
+    const layout = { ...ASKED, indexesOf: (asked: Asked) => (this.archive ? workIndexesOf : indexesOfAsked)(asked) };
+    this.#newlyAsked = new Table(endpoint.values, layout);
+    this.#asked = new Table(endpoint.exemptValues, layout);
     this.#recipients = new Table(endpoint.exemptValues, {
       prefix: "approvals/lines/", // The stored name of the recipients.
       indexesOf: indexesOfRecipient,
@@ -69,8 +77,18 @@ export class SentRequests {
     void this.#follow();
   }
 
-  find(key: string): Promise<Asked | undefined> {
-    return this.#asked.find(key);
+  async find(key: string): Promise<Asked | undefined> {
+    return (await this.#asked.find(key)) ?? this.archive?.findEnded(key);
+  }
+
+  /** Whether the tables have the approval. */
+  async has(key: string): Promise<boolean> {
+    return (await this.#asked.find(key)) !== undefined;
+  }
+
+  /** Yields the approvals that the tables have. */
+  all(): AsyncIterable<Asked> {
+    return this.#asked.scan("");
   }
 
   /** Like `find`, but only for an approval that belongs to one of `owners`. */
@@ -98,6 +116,7 @@ export class SentRequests {
     return this.#creations.run(key, async () => {
       const found = await this.find(key);
       if (found !== undefined) return found;
+      await this.archive?.requireFree(parties.owner, key);
       this.#requireBudget(parties.causer ?? this.#endpoint.address);
       const [ahead, limits] = [[...this.#making], this.#limitsOf(parties)];
       this.#making.set(
@@ -110,7 +129,9 @@ export class SentRequests {
           await this.#requireRoom(limit, new Set(unstored));
         }
         const made = await make();
-        return await this.#newlyAsked.change(key, (stored = made) => stored);
+        if (made.ending !== undefined) return made;
+        const store = () => this.#newlyAsked.change(key, (stored = made) => stored);
+        return await (this.archive?.add(made, store) ?? store());
       } finally {
         this.#making.delete(key);
       }
@@ -151,9 +172,20 @@ export class SentRequests {
     return present(await this.findOwned([owner], key));
   }
 
-  /** @throws `not-found` */
-  change(key: string, change: (asked: Asked) => Asked): Promise<Asked> {
-    return this.#asked.change(key, (asked) => change(present(asked)));
+  /**
+   * An approval that only the archive has does not change.
+   *
+   * @throws `not-found`
+   */
+  async change(key: string, change: (asked: Asked) => Asked): Promise<Asked> {
+    return (await this.#asked.change(key, (asked) => asked && change(asked))) ?? this.get(key);
+  }
+
+  /** Deletes an approval that the archive has. Its record goes last, so a crash leaves it to be deleted again. */
+  async remove(asked: Asked): Promise<void> {
+    for (const recipient of await this.recipientsOf(asked)) await this.removeRecipient(recipient);
+    // An earlier release has written all indexes.
+    await new Table(this.#endpoint.exemptValues, ASKED).change(ASKED.targetOf(asked), () => undefined);
   }
 
   /** Calls `listener` with the key of each approval that any process changes, and with `undefined` if changes may have been missed. */
@@ -180,6 +212,15 @@ export class SentRequests {
   /** An upsert: applies `change` to the stored recipient, or else to the given one. */
   changeRecipient(recipient: Recipient, change: (recipient: Recipient) => Recipient): Promise<Recipient> {
     return this.#recipients.change(`${recipient.id}/${recipient.device}`, (stored = recipient) => change(stored));
+  }
+
+  async removeRecipient({ id, device }: Recipient): Promise<void> {
+    await this.#recipients.change(`${id}/${device}`, () => undefined);
+  }
+
+  /** Yields the recipients of all approvals that the tables have. */
+  allRecipients(): AsyncIterable<Recipient> {
+    return this.#recipients.scan("");
   }
 }
 

@@ -107,13 +107,19 @@ function parseEditable(editable: unknown, input: unknown, need: number): Approva
   return Object.keys(editable).length === 0 ? null : (structuredClone(editable) as ApprovalOptions["editable"]);
 }
 
+/** @throws `idempotency-conflict` if another owner has used the key. */
+export function requireOwner(asked: Pick<Asked, "owner">, owner: Owner): void {
+  if (!belongsTo(asked, owner))
+    throw conflict(asked.owner === "http" ? "a request that came over HTTP" : "a request of the agent's own code");
+}
+
 export class Terms {
+  readonly owner: Owner;
   readonly key: string;
   readonly to: readonly Party[];
   readonly causer: Party | undefined;
   readonly #causedBy: Party | undefined;
   readonly #endpoint: Endpoint;
-  readonly #owner: Owner;
   readonly #need: number;
   readonly #editable: ApprovalOptions["editable"] | null;
   readonly #subject: Subject;
@@ -124,7 +130,7 @@ export class Terms {
   constructor(endpoint: Endpoint, owner: Owner, to: unknown, options: ApprovalOptions) {
     checkOptions(options);
     this.#endpoint = endpoint;
-    this.#owner = owner;
+    this.owner = owner;
     this.key = parseKey(options?.key);
     this.to = parseAddressees(to, endpoint.user ?? endpoint.address);
     this.#causedBy = options.causedBy === undefined ? undefined : parseParty("causedBy", options.causedBy);
@@ -176,14 +182,13 @@ export class Terms {
       salt: toBase64url(crypto.getRandomValues(new Uint8Array(SALT_BYTES))),
     });
     requireFits(approvalContent([request.statement], files, { at, after: null }));
-    return newAsked({ request, files, owner: this.#owner, causedBy: this.#causedBy });
+    return newAsked({ request, files, owner: this.owner, causedBy: this.#causedBy });
   }
 
   /** @throws `idempotency-conflict` if a stored request differs in anything but its deadline and its cause. */
   async requireSame(asked: Asked): Promise<void> {
     // First, because the other errors would let a caller guess the terms of a request that it may not read.
-    if (!belongsTo(asked, this.#owner))
-      throw conflict(asked.owner === "http" ? "a request that came over HTTP" : "a request of the agent's own code");
+    requireOwner(asked, this.owner);
     const { request, files } = asked;
     const { to, need, editable, text, input } = request.statement.payload;
     if (!isEqual(to, this.to)) throw conflict("other addressees");

@@ -5,19 +5,13 @@
  * stores the topic and sets the object's alarm. The alarm, or a call of the app, creates an `AwakeAgent`. That opens the endpoint,
  * handles the waiting work, and closes it when it is idle. Decisions 0063 and 0074 give the reasons.
  */
-import { invalidOptions } from "../../rules/errors.js";
+import { hasCode, invalidOptions } from "../../rules/errors.js";
 import { DurableObject } from "cloudflare:workers";
 import { errorFields, type Fields } from "../../rules/log/line.js";
-import {
-  findApproval,
-  findAs,
-  type ListApprovalsOptions,
-  listAs,
-  submitApproval,
-  withdrawApproval,
-  type WithdrawOptions,
-} from "../approvals/request.js";
+import type { ListApprovalsOptions } from "../approvals/filter.js";
+import { submitApproval, withdrawApproval, type WithdrawOptions } from "../approvals/request.js";
 import type { ApprovalResult, AskedApproval } from "../approvals/result.js";
+import { SentRequests } from "../approvals/sent_requests.js";
 import type { ApprovalOptions } from "../approvals/terms.js";
 import type { Party } from "../../rules/content/statement.js";
 import wasm from "../../conclave_web_client_bg.wasm";
@@ -32,15 +26,23 @@ import {
 } from "../../endpoint/index.js";
 import type { Answer } from "../../rules/http/answer.js";
 import type { Call, Role } from "../../rules/http/call.js";
-import type { AgentAddress, Message } from "../../rules/types.js";
+import { nameTaken, parseFormerly } from "../../rules/object/succession.js";
+import type { AgentAddress, Message, UserAddress } from "../../rules/types.js";
 import { isUrl } from "../../rules/util/kinds.js";
 import type { Reply } from "../serve/reply.js";
 import type { MessageContext } from "../serve/types.js";
 import { AwakeAgent } from "./awake_agent.js";
 import type { ApprovalCallback } from "./callbacks.js";
 import { ALL_OWNERS, HttpApprovals } from "./http_approvals.js";
+import { StoredLineage } from "./lineage.js";
+import { restartMaintenance } from "./maintenance.js";
 import { PendingWebhooks } from "./pending_webhooks.js";
 import { ownBackend } from "./own_backend.js";
+import { historyOf } from "./receipts/history.js";
+import { type AgentHost, KeptApprovals } from "./receipts/kept_approvals.js";
+import { OperatorCalls } from "./receipts/operator_calls.js";
+import { ReceiptStore } from "./receipts/receipt_store.js";
+import { Upkeep } from "./receipts/upkeep.js";
 import { Schedule } from "./schedule.js";
 import { parsePushed, signedBody } from "./webhook.js";
 
@@ -52,9 +54,6 @@ const ALARM_MS_MAX = 300_000;
 
 /** How often the alarm polls for due callbacks and maintenance while the agent is open. */
 const POLL_MS = 10_000;
-
-/** The page size of `listApprovals`. The agent may close between two pages. */
-const LIST_PAGE = 32;
 
 /** Stored at the first opening. */
 interface Identity {
@@ -71,8 +70,14 @@ interface Identity {
 export type AgentOptions = Omit<
   EndpointOptions,
   "name" | "store" | "storageName" | "share" | "worker" | "wasm" | "sleeps"
-> &
-  (
+> & {
+  /**
+   * The names of the agents that this one succeeds, after a loss, a restore, a stolen key or a full store. It gets a new key and a
+   * new store, and inherits their receipts and used keys. Their open requests are `lost`. A former store is deleted after 30 days,
+   * and a former name never opens again. Without this option, a changed `name` is an error.
+   */
+  readonly formerly?: readonly string[];
+} & (
     | (DeploymentOptions & {
         readonly name: string;
         /** The address at which your Worker passes requests to this object's `fetch`. The deployment's operator must allow its domain. */
@@ -88,8 +93,10 @@ export type AgentOptions = Omit<
  * **Never restore the object's storage to an earlier time:** the agent could sign two posts for one position.
  *
  * Its name is free until it registers. Under the Registry's policy `open`, another caller can take that name first, and ask your
- * users for approvals under it. So use the policy `token`, or reserve the name. If the object's storage is lost, continue under
- * another name.
+ * users for approvals under it. So use the policy `token`, or reserve the name. If the object's storage is lost, or has gone back in
+ * time, continue with a successor: a new name, and the old one in `formerly`.
+ *
+ * The object keeps every approval's receipt in its *receipt store*, which `conclave operate backup` copies.
  *
  * Call the `protected` methods from methods of your own, and check in your Worker who may call those.
  *
@@ -103,13 +110,27 @@ export type AgentOptions = Omit<
  * ```
  */
 export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
+  readonly #lineage = new StoredLineage(this.ctx.storage);
+  readonly #receipts = new ReceiptStore(this.ctx.storage);
+  readonly #host: AgentHost = {
+    use: (action) => this.use(action),
+    agent: async () => {
+      if (this.#identity() !== undefined && !this.#lineage.exists) await this.use(() => undefined);
+      return this.#lineage.current;
+    },
+  };
+  readonly #kept = new KeptApprovals(this.#receipts, this.#host);
   readonly #http = new HttpApprovals(this.ctx.storage, {
     use: (action) => this.use(action),
+    kept: this.#kept,
+    operator: new OperatorCalls(this.ctx.storage, this.#host, () => this.#formerly),
     approvalCallback: () => this.approvalCallback?.(),
     onError: (error) => this.onError(error),
   });
   readonly #schedule = new Schedule(this.ctx.storage, () => this.#http.callbacks.dueAt);
   #awake: AwakeAgent | undefined;
+  /** The option of the latest opening. */
+  #formerly: readonly string[] = [];
   /** Each opening replaces it with a log on the app's `logger`. */
   #log = createLog(undefined, this.ctx.id.name);
 
@@ -153,7 +174,8 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
 
   /**
    * Called when an opening or a message fails, which an alarm tries again, when a reply can never be sent, when a limit keeps the
-   * agent from working, and when it is asked for an approval, which it cannot decide. By default the error goes to the `logger` of
+   * agent from working, when the object is filling up, once for each approval that a former agent has left unfinished, and when it is
+   * asked for an approval, which it cannot decide. By default the error goes to the `logger` of
    * {@link AgentObject.options}.
    *
    * `ids` name the message or the approval that has failed. Pass them on if you call `super.onError`.
@@ -197,18 +219,17 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
   }
 
   /** Like `withdrawApproval` of `@conclave/client/app`. {@link AgentObject.onApproval} gets the result too. */
-  protected async withdrawApproval(key: string, options?: WithdrawOptions): Promise<ApprovalResult> {
-    return this.#withReopeningReceipt(await this.use((endpoint) => withdrawApproval(endpoint, key, options)));
+  protected withdrawApproval(key: string, options?: WithdrawOptions): Promise<ApprovalResult> {
+    return this.use((endpoint) => withdrawApproval(endpoint, key, options));
   }
 
-  /** Like `findApproval` of `@conclave/client/app`. */
-  protected async findApproval(key: string): Promise<AskedApproval | undefined> {
-    const found = await this.use((endpoint) => findApproval(endpoint, key));
-    return found && { ...found, result: found.result && this.#withReopeningReceipt(found.result) };
+  /** Like `findApproval` of `@conclave/client/app`. It opens the agent only for an open request, so it finds receipts also if the agent cannot open. */
+  protected findApproval(key: string): Promise<AskedApproval | undefined> {
+    return this.#kept.find(["app"], key);
   }
 
   /**
-   * Like `listApprovals` of `@conclave/client/app`. The agent may sleep while your loop does other work.
+   * Like `listApprovals` of `@conclave/client/app`. It opens the agent only for the open requests.
    *
    * `includeHttp` adds the requests of {@link routeApprovals}, for an auditor. Do not act on those: their caller has chosen the input
    * and the approvers.
@@ -217,26 +238,8 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
     options: ListApprovalsOptions & { readonly includeHttp?: boolean | undefined } = {},
   ): AsyncIterableIterator<AskedApproval> {
     const { includeHttp, ...filter } = options;
-    for (let after: string | undefined; ; ) {
-      const page: AskedApproval[] = [];
-      await this.use(async (endpoint) => {
-        for await (const [cursor, approval] of listAs(endpoint, includeHttp ? ALL_OWNERS : ["app"], filter, after)) {
-          after = cursor;
-          if (approval && page.push(approval) === LIST_PAGE) break;
-        }
-      });
-      for (const found of page) yield { ...found, result: found.result && this.#withReopeningReceipt(found.result) };
-      if (page.length < LIST_PAGE) return;
-    }
-  }
-
-  /** Makes `receipt` open the agent again, because the result's endpoint may have closed by then. */
-  #withReopeningReceipt(result: ApprovalResult): ApprovalResult {
-    const again = (endpoint: Endpoint) => findAs(endpoint, ALL_OWNERS, result.key);
-    return {
-      ...result,
-      receipt: () => this.use(async (endpoint) => ((await again(endpoint))?.result ?? result).receipt()),
-    };
+    for await (const [, approval] of this.#kept.list(includeHttp ? ALL_OWNERS : ["app"], filter))
+      if (approval !== undefined) yield approval;
   }
 
   /** Answers the deployment's webhook. Any other request changes nothing, and gets the status 401 or 404. */
@@ -252,6 +255,12 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
   /** @internal A call that `routeApprovals` has admitted. */
   conclaveApprovals(call: Call, body: ReadableStream | null, role: Role): Promise<Answer> {
     return this.#http.answer(call, body, role);
+  }
+
+  /** @internal A page of the receipts of a user whom `routeApprovals` has authenticated. */
+  async conclaveHistory(user: UserAddress, after: string | undefined): Promise<Answer> {
+    await this.#host.agent();
+    return historyOf(this.#receipts, user, after);
   }
 
   async #answerWebhook(request: Request): Promise<Response> {
@@ -308,14 +317,36 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
 
   async #open() {
     const { objectName, signingKey } = this.#identity() ?? this.#createIdentity();
-    const given = await this.options(objectName);
-    this.#log = createLog(given.logger, given.name ?? objectName);
+    const { formerly, ...given } = await this.options(objectName);
+    const name = given.name ?? objectName;
+    this.#log = createLog(given.logger, name);
     const isOwn = (given.url ?? given.backend ?? given.webhook) === undefined;
-    const { webhook: url, ...options } = { ...given, ...(isOwn && ownBackend(this.ctx, given.name ?? objectName)) };
+    const { webhook: url, ...options } = { ...given, ...(isOwn && ownBackend(this.ctx, name)) };
     if (typeof url !== "string" && !isUrl(url)) throw invalidOptions("`webhook` is not an address");
-    const endpoint = await openInObject(this.ctx.storage, { ...options, wasm } as OpenOptions, this.#report);
+    this.#formerly = parseFormerly(name, formerly);
+    const endpoint = await this.#openAgent(name, { ...options, wasm } as OpenOptions);
     this.#http.opened(endpoint);
-    return { endpoint, webhook: { url, signingKey } };
+    const handlers = { onError: this.#report, onLostOverHttp: (key: string) => this.#http.ended(key) };
+    const upkeep = new Upkeep(this.ctx.storage, endpoint, this.#kept, handlers);
+    return { endpoint, webhook: { url, signingKey }, kept: this.#kept, upkeep };
+  }
+
+  /** A successor takes its predecessor's place only when it has opened, so a mistyped name destroys nothing. */
+  async #openAgent(name: string, options: OpenOptions): Promise<Endpoint> {
+    const { storage } = this.ctx;
+    const agent = this.#lineage.storeFor(name, this.#formerly);
+    const endpoint = await openInObject(storage, options, this.#report, agent.prefix).catch((thrown: unknown) => {
+      throw hasCode(thrown, "name-taken") ? nameTaken(name, thrown) : thrown;
+    });
+    try {
+      endpoint.part(SentRequests).archive = this.#kept;
+      if (!this.#lineage.exists) await this.#kept.adoptAll(endpoint);
+      if (this.#lineage.opened(agent, Date.now())) restartMaintenance(storage);
+      return endpoint;
+    } catch (thrown) {
+      await endpoint.close();
+      throw thrown;
+    }
   }
 
   #identity(): Identity | undefined {
@@ -327,6 +358,7 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
     const signingKey = crypto.getRandomValues(new Uint8Array(SIGNING_KEY_BYTES));
     const identity = { objectName: id.name ?? id.toString(), signingKey };
     storage.kv.put(IDENTITY_KEY, identity);
+    this.#lineage.create();
     return identity;
   }
 }

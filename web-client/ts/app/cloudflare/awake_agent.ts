@@ -23,6 +23,8 @@ import type { MessageHandler } from "../serve/types.js";
 import { type ApprovalHandlers, ResultDispatcher } from "./result_dispatcher.js";
 import { CrashLoopGuard } from "./crash_loop_guard.js";
 import { PendingWebhooks } from "./pending_webhooks.js";
+import type { KeptApprovals } from "./receipts/kept_approvals.js";
+import type { Upkeep } from "./receipts/upkeep.js";
 import { MaintenanceRunner } from "./maintenance.js";
 import { ReplyBudget } from "./reply_budget.js";
 import { RequestRefuser } from "./request_refuser.js";
@@ -40,6 +42,8 @@ const FIRST_RETRY_MS = 60_000;
 interface Opened {
   readonly endpoint: Endpoint;
   readonly webhook: WebhookTarget;
+  readonly kept: KeptApprovals;
+  readonly upkeep: Upkeep;
 }
 
 /** An object's endpoint always loads its conversations on demand. */
@@ -112,7 +116,7 @@ export class AwakeAgent {
     });
   }
 
-  /** Runs one time slice of maintenance, if one is due. Resolves with whether it did. Never rejects. */
+  /** Runs one time slice of maintenance or upkeep, if one is due. Resolves with whether it did. Never rejects. */
   async runMaintenance(): Promise<boolean> {
     // Expected: the failure of the opening or of the store, which `#run` reports.
     const maintenance = await this.#dueMaintenance().catch(() => undefined);
@@ -122,13 +126,14 @@ export class AwakeAgent {
   }
 
   /** Pending webhooks go before maintenance. If the agent cannot open or subscribe, `#run` reports that. */
-  async #dueMaintenance(): Promise<MaintenanceRunner | undefined> {
-    const { endpoint, webhook } = await this.#opened;
+  async #dueMaintenance(): Promise<MaintenanceRunner | Upkeep | undefined> {
+    const { endpoint, webhook, upkeep } = await this.#opened;
     // Expected: the failure of `enablePush`, which `#run` meets and reports too.
     await Promise.allSettled([this.#webhookFlush.idle(), endpoint.enablePush(webhook)]);
     const maintenance = this.#maintenanceOf(endpoint);
     const isDue = endpoint.state.connection.state !== "offline" && (await maintenance.dueAt()) <= Date.now();
-    return isDue ? maintenance : undefined;
+    if (isDue) return maintenance;
+    return upkeep.dueAt() <= Date.now() ? upkeep : undefined;
   }
 
   #maintenanceOf(endpoint: Endpoint): MaintenanceRunner {
@@ -163,6 +168,7 @@ export class AwakeAgent {
         .catch((error: unknown) => endpoint.log.debug("webhook not registered", errorFields(error)));
       const results = new ResultDispatcher(
         endpoint,
+        opened.kept,
         app,
         (work) => this.#runExclusive(work),
         new ReplyBudget(this.#storage, endpoint.address),
@@ -179,7 +185,7 @@ export class AwakeAgent {
       closing.abort();
       await serving;
       const maintenanceAt = await this.#maintenanceOf(endpoint).dueAt();
-      return Math.min(maintenanceAt, await results.dueAt(), await cacheOf(endpoint).unloadAll());
+      return Math.min(maintenanceAt, opened.upkeep.dueAt(), await results.dueAt(), await cacheOf(endpoint).unloadAll());
     } finally {
       closing.abort();
       if (serving !== undefined) await settlementOf(serving);

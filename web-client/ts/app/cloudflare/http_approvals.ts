@@ -1,6 +1,6 @@
 /**
- * The handlers of the approvals' HTTP API, inside the agent's Durable Object: request, find, withdraw and list. `route.ts` has
- * already authenticated and parsed each call. Start at `#perform`.
+ * The handlers of the approvals' HTTP API, inside the agent's Durable Object: request, find, withdraw and list, and the
+ * operator's. `route.ts` has already authenticated and parsed each call. Start at `#perform`.
  *
  * A caller learns the outcome by long polling, or from a callback. Four bulkheads limit the concurrent calls, the long polls, the
  * lists, and the bytes of bodies in memory. Decision 0075 gives the reasons.
@@ -10,15 +10,17 @@ import type { Owner } from "../../rules/approvals/asked.js";
 import { ConclaveError, invalidOptions } from "../../rules/errors.js";
 import { Bulkhead } from "../../rules/http/bulkhead.js";
 import { type Answer, failure } from "../../rules/http/answer.js";
-import { parseAsking, type Parts, partsOf, parseWithdrawal } from "../../rules/http/body.js";
+import { parseAsking, parseEntry, parseErasure, type Parts, partsOf, parseWithdrawal } from "../../rules/http/body.js";
 import { type BodyLabel, type Call, type ListCall, type Role, tooLarge } from "../../rules/http/call.js";
 import { SentRequests } from "../approvals/sent_requests.js";
-import { findAs, listAs, submitAs, withdrawAs } from "../approvals/request.js";
+import { submitAs, withdrawAs } from "../approvals/request.js";
 import type { AskedApproval } from "../approvals/result.js";
 import type { ApprovalOptions } from "../approvals/terms.js";
 import { type CallbackHandlers, Callbacks } from "./callbacks.js";
 import { readBody } from "./read_body.js";
 import { LongPolls } from "./long_polls.js";
+import type { KeptApprovals } from "./receipts/kept_approvals.js";
+import type { OperatorCalls } from "./receipts/operator_calls.js";
 
 const WAITS_MAX = 256;
 /** Above the limit for long polls, so that those can never block a withdrawal. */
@@ -36,6 +38,8 @@ type Body = ReadableStream<Uint8Array> | null;
 interface Host extends CallbackHandlers {
   /** Opens the agent, and keeps it open until `action` ends. */
   use<T>(action: (endpoint: Endpoint) => Promise<T>): Promise<T>;
+  readonly kept: KeptApprovals;
+  readonly operator: OperatorCalls;
 }
 
 export class HttpApprovals {
@@ -84,8 +88,12 @@ export class HttpApprovals {
 
   /** `owners` are those whose requests the call may read. Asking and withdrawing always act for `http`. */
   #perform(call: Call, body: Body, owners: readonly Owner[]): Promise<object> {
-    if (call.kind === "list")
-      return this.#lists.run(1, () => this.#host.use((endpoint) => pageOf(endpoint, owners, call)));
+    const { kept, operator } = this.#host;
+    if (call.kind === "list") return this.#lists.run(1, () => pageOf(kept, owners, call));
+    if (call.kind === "copy") return this.#lists.run(1, () => operator.copy(call));
+    if (call.kind === "restore")
+      return this.#withParts(call.body, body, (parts) => operator.restore(parseEntry(parts)));
+    if (call.kind === "erase") return this.#withParts(call.body, body, (parts) => operator.erase(parseErasure(parts)));
     if (call.kind === "withdraw") return this.#withParts(call.body, body, (parts) => this.#withdraw(parts));
     // A Worker of a later version may have made the call.
     if (!["find", "request"].includes(call.kind))
@@ -129,16 +137,14 @@ export class HttpApprovals {
     return this.#view(["http"], key as string);
   }
 
-  #isOpen(owners: readonly Owner[], key: string): Promise<boolean> {
-    return this.#host.use(async (endpoint) => (await findAs(endpoint, owners, key))?.status === "open");
+  async #isOpen(owners: readonly Owner[], key: string): Promise<boolean> {
+    return (await this.#host.kept.find(owners, key))?.status === "open";
   }
 
-  #view(owners: readonly Owner[], key: string): Promise<object> {
-    return this.#host.use(async (endpoint) => {
-      const found = await findAs(endpoint, owners, key);
-      if (found === undefined) throw new ConclaveError("not-found", "you have asked for no approval with this key");
-      return { ...viewOf(found), receipt: await (await found.result?.receipt())?.text() };
-    });
+  async #view(owners: readonly Owner[], key: string): Promise<object> {
+    const found = await this.#host.kept.find(owners, key);
+    if (found === undefined) throw new ConclaveError("not-found", "you have asked for no approval with this key");
+    return { ...viewOf(found), receipt: await (await found.result?.receipt())?.text() };
   }
 }
 
@@ -156,11 +162,11 @@ function viewOf(approval: AskedApproval): object {
 }
 
 /** Reads at most `limit` approvals, also if few of them are the caller's and pass the filters. */
-async function pageOf(endpoint: Endpoint, owners: readonly Owner[], call: ListCall): Promise<object> {
+async function pageOf(kept: KeptApprovals, owners: readonly Owner[], call: ListCall): Promise<object> {
   const { status, to, since, until, limit, after } = call;
   const approvals = [];
   let [left, length] = [limit, 0];
-  for await (const [cursor, found] of listAs(endpoint, owners, { since, until, status, to }, after)) {
+  for await (const [cursor, found] of kept.list(owners, { since, until, status, to }, after)) {
     if (found !== undefined) {
       const view = viewOf(found);
       approvals.push(view);

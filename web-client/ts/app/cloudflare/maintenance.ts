@@ -24,6 +24,9 @@ const KEY = "conclave.patrol";
 /** The steps in one slice: about two seconds at most. Time cannot be measured, because an object's clock stands still while it computes. */
 const STEPS = { sweep: 1, scrub: 20 };
 
+/** Call it for a new agent: the cursors belong to its predecessor's store. */
+export const restartMaintenance = ({ kv }: ObjectStorage): void => void kv.delete(KEY);
+
 export class MaintenanceRunner {
   readonly #kv: ObjectStorage["kv"];
   readonly #endpoint: Endpoint;

@@ -6,9 +6,9 @@
  */
 import type { ObjectStorage } from "../../endpoint/index.js";
 import { canonicalBytes } from "../../rules/content/canonical.js";
-import type { Kind } from "../../rules/delivery/entry.js";
+import type { Kind, Payer } from "../../rules/delivery/entry.js";
 import { allowsPost, charged, type DailyUsage, usedUpBudget } from "../../rules/object/reply_budget.js";
-import type { Content } from "../../rules/types.js";
+import type { Content, UserAddress } from "../../rules/types.js";
 import type { Budget } from "../delivery/device_queue.js";
 
 const ALL = "conclave.replies";
@@ -33,6 +33,11 @@ export class ReplyBudget implements Budget {
 
   allows(payer: string, kind: Kind): boolean {
     return allowsPost(this.#kv.get(keyOf(payer)), { kind, isOwn: payer === this.#own }, Date.now());
+  }
+
+  /** Deletes what a user has used. */
+  forget(user: UserAddress): void {
+    for (const payer of [user, `devices of ${user}`] satisfies Payer[]) this.#kv.delete(keyOf(payer));
   }
 
   /** Only replies count for all parties together: that budget exists to leave room for approvals, and for the agent's own posts. */

@@ -3,13 +3,15 @@
  * whose reply it posts. Start at `handleAll`.
  *
  * The index `handOver` is a durable queue of the undelivered results, sorted by due time. Causers are served round robin. The
- * retry is scheduled before the handler runs and removed after it has succeeded, so a crash loses no result.
+ * retry is scheduled before the handler runs and removed after it has succeeded, so a crash loses no result. The receipt is stored
+ * before the handler runs.
  */
 import type { Endpoint } from "../../endpoint/index.js";
 import { type Asked, belongsTo, idsOf, handingOver, INDEX, partyAt } from "../../rules/approvals/asked.js";
 import { LIMITS } from "../../rules/limits.js";
 import type { Fields } from "../../rules/log/line.js";
 import { RoundRobin } from "../../rules/object/round_robin.js";
+import { isHandedOver } from "../../rules/receipts/stage.js";
 import { Deferred } from "../../rules/util/deferred.js";
 import { Asker } from "../approvals/asker.js";
 import { sendReply } from "../approvals/sending.js";
@@ -21,6 +23,7 @@ import { firstTime, scan, timeIn } from "../tables/table.js";
 import { withTimeout } from "../serve/timeout.js";
 import type { Reply } from "../serve/reply.js";
 import type { RunExclusive } from "../serve/server.js";
+import type { KeptApprovals } from "./receipts/kept_approvals.js";
 
 /** The delay for work that is long overdue when the agent closes. The store is then failing, which must not cause a busy loop. */
 const OVERDUE_WAIT_MS = 10_000;
@@ -40,12 +43,20 @@ export class ResultDispatcher {
   readonly #endpoint: Endpoint;
   readonly #handlers: ApprovalHandlers;
   readonly #sentRequests: SentRequests;
+  readonly #kept: KeptApprovals;
   readonly #runExclusive: RunExclusive;
   readonly #roundRobin = new RoundRobin();
   #changed = new Deferred();
 
-  constructor(endpoint: Endpoint, handlers: ApprovalHandlers, runExclusive: RunExclusive, budget: Budget) {
+  constructor(
+    endpoint: Endpoint,
+    kept: KeptApprovals,
+    handlers: ApprovalHandlers,
+    runExclusive: RunExclusive,
+    budget: Budget,
+  ) {
     this.#endpoint = endpoint;
+    this.#kept = kept;
     this.#handlers = handlers;
     this.#runExclusive = runExclusive;
     this.#sentRequests = endpoint.part(SentRequests);
@@ -97,14 +108,18 @@ export class ResultDispatcher {
   async #handle(key: string): Promise<void> {
     // Gives the outbox the outcome before the handler's reply. It does not wait for the posts, so no addressee delays another's result.
     const { asked } = await this.#endpoint.part(Asker).reconcile(key);
-    if (belongsTo(asked, "http")) this.#handlers.onHttpResult(key);
-    if (belongsTo(asked, "app")) await this.#callApp(key, asked);
-    await this.#sentRequests.change(key, (stored) => ({ ...stored, handOver: undefined }));
+    const { stage } = await this.#kept.keepReceipt(this.#endpoint, asked);
+    if (!isHandedOver(stage) && belongsTo(asked, "http")) this.#handlers.onHttpResult(key);
+    if (!isHandedOver(stage) && belongsTo(asked, "app")) await this.#callApp(key, asked);
+    await this.#kept.handedOver(this.#endpoint, asked);
+    // The values stay until the outbox has the outcome.
+    if (asked.pass !== undefined)
+      await this.#sentRequests.change(key, (stored) => handingOver(stored, this.#endpoint.now()));
   }
 
   async #callApp(key: string, asked: Asked): Promise<void> {
     const endpoint = this.#endpoint;
-    const result = resultOf(endpoint, asked, asked.handOver?.attempts !== 0) as ApprovalResult;
+    const result = resultOf(this.#kept, asked, asked.handOver?.attempts !== 0) as ApprovalResult;
     const reply = await this.#runExclusive(async () => {
       await this.#sentRequests.change(key, (stored) => handingOver(stored, endpoint.now()));
       endpoint.log.debug("onApproval called", idsOf(asked));

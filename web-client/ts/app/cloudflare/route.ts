@@ -5,7 +5,7 @@
 import { createLog } from "../../endpoint/index.js";
 import { ConclaveError, hasCode } from "../../rules/errors.js";
 import { type Answer, failure } from "../../rules/http/answer.js";
-import { type Call, onlyReads, parseCall, resourceOf, type Role } from "../../rules/http/call.js";
+import { type Call, mayMake, parseCall, resourceOf, type Role } from "../../rules/http/call.js";
 import { errorFields } from "../../rules/log/line.js";
 
 const SECRET_LENGTH_MIN = 32;
@@ -24,8 +24,8 @@ export interface RouteApprovalsOptions {
    */
   readonly authenticate?: ((request: Request) => Caller | Promise<Caller>) | undefined;
   /**
-   * Like `authenticate`, for `conclave approvals`. The operator can find and list **all** requests of the agent, also those of its
-   * own code, and can neither ask nor withdraw. It is called first, so give the operator another secret than the programs.
+   * Like `authenticate`, for `conclave approvals` and `conclave operate`. The operator can read **all** requests of the agent, also
+   * those of its own code, restore receipts and erase a user. It can neither ask nor withdraw. It is called first, so give the operator another secret than the programs.
    */
   readonly authenticateOperator?: ((request: Request) => Caller | Promise<Caller>) | undefined;
 }
@@ -79,8 +79,13 @@ async function answer(request: Request, agents: Agents, options: RouteApprovalsO
       401,
     );
   const call = parseCall(method, new URL(url), headers);
-  if (role === "operator" && !onlyReads(call))
-    return failure(new ConclaveError("permission-denied", "the operator's secret can only find and list"), 403);
+  if (!mayMake(role, call)) {
+    const message =
+      role === "operator"
+        ? "the operator's secret can neither ask nor withdraw"
+        : "this call needs the operator's secret";
+    return failure(new ConclaveError("permission-denied", message), 403);
+  }
   try {
     return await agents.getByName(login.agent).conclaveApprovals(call, request.body, role);
   } catch (thrown) {

@@ -113,6 +113,17 @@ export class Outbox implements QueueOwner {
     await this.store.entries.change(nameOf(await boxOf(to), kind, key), () => undefined);
   }
 
+  /** Deletes everything that waits for a destination, and its mailbox. */
+  async clear(to: Destination): Promise<void> {
+    const mailbox = await this.store.mailboxOf(to);
+    for await (const entry of this.store.entries.scan(`${mailbox.box}/`))
+      await this.store.change(entry, () => undefined);
+    // Work that has begun would write the mailbox again.
+    await this.#lookups.drained([to]);
+    await this.#attempts.drained([to]);
+    await this.store.changeMailbox(mailbox, () => undefined);
+  }
+
   /** A device has said hello. It gets its user's entries if the Registry lists it for that user. */
   async welcome(device: AgentAddress): Promise<void> {
     const endpoint = this.#endpoint;

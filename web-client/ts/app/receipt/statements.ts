@@ -95,23 +95,36 @@ async function dateOf(endpoint: Endpoint, text: string) {
   return line === undefined ? undefined : (JSON.parse(line) as Record<"rotations" | "signature" | "time", string>);
 }
 
+/** The receipt of statements that this endpoint has checked, without a date. It needs no network. */
+export async function undatedReceipt(
+  endpoint: Endpoint,
+  { request, decisions, outcome }: Statements,
+): Promise<Receipt> {
+  const { x: registryKey, rotations = "" } = await endpoint.registryKey();
+  return { request, decisions, outcome, registryKey, rotations, timestamp: null };
+}
+
+/** Lets the Registry date a receipt. It stays without a date if the Registry does not answer within 10 seconds. */
+export async function withDate(endpoint: Endpoint, { timestamp: _, ...given }: Receipt): Promise<Receipt> {
+  let date = await dateOf(endpoint, canonicalJson(given));
+  // The Registry may have signed with a key that the receipt does not have yet. The receipt must lead to that key.
+  const undated = { ...given, rotations: mergeRotations(given.rotations, date?.rotations ?? "") };
+  if (undated.rotations !== given.rotations) date = await dateOf(endpoint, canonicalJson(undated));
+  return { ...undated, timestamp: date ? { signature: date.signature, time: date.time } : null };
+}
+
+export const receiptFile = (text: string): Blob => new Blob([text], { type: "application/json" });
+
 /**
- * Returns `receipt.json` for statements that this endpoint has checked. It has no date if the Registry does not answer within 10
- * seconds. A later call asks again.
+ * Returns `receipt.json`, with today's date if the Registry answers.
  *
  * @throws the signal's reason.
  */
 export async function makeReceipt(
   endpoint: Endpoint,
-  { request, decisions, outcome }: Statements,
+  statements: Statements,
   { signal }: { readonly signal?: AbortSignal | undefined } = {},
 ): Promise<Blob> {
-  const { x: registryKey, rotations: known = "" } = await endpoint.registryKey();
-  const undated = { request, decisions, outcome, registryKey, rotations: known };
-  let date = await abortable(dateOf(endpoint, canonicalJson(undated)), signal);
-  // The Registry may have signed with a key that this endpoint does not know yet. The receipt must lead to that key.
-  undated.rotations = mergeRotations(known, date?.rotations ?? "");
-  if (undated.rotations !== known) date = await abortable(dateOf(endpoint, canonicalJson(undated)), signal);
-  const receipt: Receipt = { ...undated, timestamp: date ? { signature: date.signature, time: date.time } : null };
-  return new Blob([canonicalJson(receipt)], { type: "application/json" });
+  const dating = withDate(endpoint, await undatedReceipt(endpoint, statements));
+  return receiptFile(canonicalJson(await abortable(dating, signal)));
 }

@@ -36,6 +36,9 @@ const listKey = (user: UserAddress): string => LIST + encodeURIComponent(idOf(us
 export const userOfKey = (key: string): UserAddress | undefined =>
   key.startsWith(LIST) ? `user:${decodeURIComponent(key.slice(LIST.length))}` : undefined;
 
+const retiredEntriesOf = (user: UserAddress, { devices }: DeviceList) =>
+  new Map(devices.flatMap(({ agent, state }) => (state === "retired" ? [[RETIRED + agent, user]] : [])));
+
 /** Some devices, and whether the answer was as fresh as the caller wanted. */
 export interface Found {
   readonly devices: readonly Device[];
@@ -142,6 +145,25 @@ export class Directory {
     return list && devicesOf(list, user, this.asks).find((device) => device.agent === agent);
   }
 
+  /** A device's user, if its card has been checked. It makes no lookup. */
+  storedUserOf(agent: AgentAddress): Promise<UserAddress | undefined> {
+    return this.#values.get<UserAddress>(userKey(agent));
+  }
+
+  /** Deletes which user a device has. */
+  async forgetDevice(agent: AgentAddress): Promise<void> {
+    await this.#values.delete(userKey(agent));
+  }
+
+  /** Deletes a user's list. */
+  async forgetUser(user: UserAddress): Promise<void> {
+    await this.#values.updateIndexed<DeviceList>(
+      listKey(user),
+      () => undefined,
+      (list) => retiredEntriesOf(user, list),
+    );
+  }
+
   /** The users that have a stored list. */
   async users(): Promise<UserAddress[]> {
     return (await this.#values.list(LIST)).flatMap(([key]) => userOfKey(key) ?? []);
@@ -160,8 +182,7 @@ export class Directory {
     const list = await this.#values.updateIndexed<DeviceList>(
       listKey(user),
       (before) => withAnswer(before, devices, askedAt, this.#clock.now()),
-      (list) =>
-        new Map(list.devices.flatMap(({ agent, state }) => (state === "retired" ? [[RETIRED + agent, user]] : []))),
+      (list) => retiredEntriesOf(user, list),
     );
     return list as DeviceList;
   }

@@ -74,8 +74,15 @@ async function authorOf(
   }
 }
 
+const countedPrefix = (author: AgentAddress): string => `users/counted/${author}/`;
+
+/** Deletes which of an author's posts have counted. */
+export async function forgetCounted({ values }: Endpoint, author: AgentAddress): Promise<void> {
+  for (const [key] of await values.list(countedPrefix(author))) await values.delete(key);
+}
+
 /** The value that has the position of an author's last post that was seen to count. A group's address is too long for a key. */
 async function countedKey(conversation: Address, author: AgentAddress): Promise<string> {
   const hash = await crypto.subtle.digest("SHA-256", new TextEncoder().encode(conversation));
-  return `users/counted/${author}/${toBase64url(new Uint8Array(hash, 0, 16))}`;
+  return countedPrefix(author) + toBase64url(new Uint8Array(hash, 0, 16));
 }

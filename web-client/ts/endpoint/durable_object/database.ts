@@ -13,6 +13,8 @@ import type { ObjectStorage } from "./storage.js";
 /** An object cannot set SQLite's `user_version`, so this is stored as a value. */
 type Layout = Pick<Database, "version" | "tables">;
 
+const DELETED_AT_ONCE = 2_000;
+
 const layoutKey = (name: string): string => `conclave.database.${name}`;
 
 export class ObjectDatabase implements Database {
@@ -64,6 +66,15 @@ export class ObjectDatabase implements Database {
   readNow(lookups: readonly Lookup[]): Row[][] {
     if (this.#isClosed) throw new ConclaveError("closed", "the store is closed");
     return typed(() => lookups.map(([table, ...rest]) => readTable(this.#run, [this.#own(table), ...rest])));
+  }
+
+  /** Returns whether rows may be left. Dropping a table reads all of it, which can take longer than an object may compute. */
+  deleteSomeRows(): boolean {
+    return this.tables.some((table) => {
+      const own = quoted(this.#own(table));
+      const statement = `DELETE FROM ${own} WHERE key IN (SELECT key FROM ${own} LIMIT ${DELETED_AT_ONCE}) RETURNING 1`;
+      return typed(() => this.#run(statement)).length === DELETED_AT_ONCE;
+    });
   }
 
   /** Deletes the database. */

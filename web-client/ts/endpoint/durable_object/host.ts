@@ -1,14 +1,11 @@
 /** The host in a Durable Object. The platform runs one instance of an object, and that opens one endpoint at a time: no lock is needed. */
 import { OBJECT_FILE_BYTES_MAX } from "../../rules/content/fields.js";
+import { NEARLY_FULL_BYTES, QUOTA_BYTES } from "../../rules/object/capacity.js";
+import { cacheDatabase } from "../files/cache.js";
 import type { Host, Peers } from "../host/host.js";
+import { PASSED_STORE } from "../host/select.js";
 import { ObjectDatabase } from "./database.js";
 import type { ObjectStorage } from "./storage.js";
-
-/** The most that an object stores on Cloudflare. */
-const QUOTA_BYTES = 10e9;
-
-/** An object of this size takes no new values. The rest of its storage is for ending the open approvals. */
-const NEARLY_FULL_BYTES = 9e9;
 
 const nothing = (): void => undefined;
 
@@ -20,7 +17,8 @@ const NO_PEERS: Peers = {
   flush: async () => undefined,
 };
 
-export function objectHost(storage: ObjectStorage, onError: (error: Error) => void): Host {
+/** `prefix` keeps the databases of a successor apart from those of former agents. */
+export function objectHost(storage: ObjectStorage, onError: (error: Error) => void, prefix = ""): Host {
   return {
     lazy: { onError },
     valuesQuota: { bytesMax: NEARLY_FULL_BYTES, storeBytes: () => storage.sql.databaseSize },
@@ -31,12 +29,22 @@ export function objectHost(storage: ObjectStorage, onError: (error: Error) => vo
     // A wrapping key would have to lie beside the seed.
     vault: () => ({ wrap: async (seed) => seed, unwrap: async (seed) => seed, destroy: async () => undefined }),
     usage: async () => ({ persisted: true, usage: storage.sql.databaseSize, quota: QUOTA_BYTES }),
-    existing: async (name) => ObjectDatabase.existing(storage, name),
-    remove: async (name) => ObjectDatabase.existing(storage, name)?.remove(),
+    existing: async (name) => ObjectDatabase.existing(storage, prefix + name),
+    remove: async (name) => ObjectDatabase.existing(storage, prefix + name)?.remove(),
 
     async upgrade(name, version, tables, decide) {
       const changes = decide([]);
-      return changes && ObjectDatabase.upgrade(storage, name, { version, tables }, changes);
+      return changes && ObjectDatabase.upgrade(storage, prefix + name, { version, tables }, changes);
     },
   };
+}
+
+/** Deletes a part of the store with this prefix, so that no call takes long. */
+export function shrinkStore(storage: ObjectStorage, prefix: string): "smaller" | "gone" {
+  for (const name of [PASSED_STORE, `${PASSED_STORE} backup`, cacheDatabase(PASSED_STORE)]) {
+    const database = ObjectDatabase.existing(storage, prefix + name);
+    if (database?.deleteSomeRows()) return "smaller";
+    database?.remove();
+  }
+  return "gone";
 }

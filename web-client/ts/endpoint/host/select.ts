@@ -6,10 +6,12 @@ import { browser } from "./browser.js";
 import type { Databases, FileHost, Host, PlatformHost } from "./host.js";
 
 /**
- * The key of an option that passes a {@link Host}, such as a Durable Object's. That host has one store, named `agent`. An opening
+ * The key of an option that passes a {@link Host}, such as a Durable Object's. That host has one store, {@link PASSED_STORE}. An opening
  * on it shares nothing with any other opening but the compiled module.
  */
 export const HOST = Symbol("host");
+
+export const PASSED_STORE = "agent";
 
 /** A constant of the process. A passed host never reads it. */
 let files: FileHost | undefined;
@@ -50,7 +52,7 @@ export function selectHost({
   readonly [HOST]?: Host;
 }): [Host, string] | [PlatformHost, undefined] {
   if (passed !== undefined) {
-    if ((store ?? storageName) === undefined) return [passed, "agent"];
+    if ((store ?? storageName) === undefined) return [passed, PASSED_STORE];
     throw invalidOptions("there is only one store here: leave out `store` and `storageName`");
   }
   // A file's name has U+FFFD for every lone surrogate. An app may make the name from a user id, so two users would share a store.

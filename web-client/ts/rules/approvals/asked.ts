@@ -5,7 +5,13 @@
  * The store applies each change in one transaction with its indexes. So any number of processes may work on one approval.
  */
 import type { FilePart } from "../content/read.js";
-import type { DecisionPayload, OutcomePayload, Party, RequestPayload } from "../content/statement.js";
+import {
+  type DecisionPayload,
+  type OutcomePayload,
+  OUTCOMES,
+  type Party,
+  type RequestPayload,
+} from "../content/statement.js";
 import type { Payer } from "../delivery/entry.js";
 import type { AgentAddress } from "../types.js";
 import { backoffMs, DAY_MS, type Due, sortable } from "../util/time.js";
@@ -23,13 +29,16 @@ export interface Ending {
 /** Who has made a request: the agent's own code, or a caller of `routeApprovals` (decision 0075). */
 export type Owner = "app" | "http";
 
-/** One approval. It is never deleted, because its key must stay used. */
+/** What `listApprovals` can say of an approval. */
+export const STATUSES = ["open", ...OUTCOMES, "lost"] as const;
+
+/** One approval. Its key must stay used, so it is deleted only when an `AgentObject`'s receipt store has it. */
 export interface Asked {
   readonly request: Checked<RequestPayload>;
   /** The request's files, with their addresses and keys. */
   readonly files: readonly FilePart[];
   /** Absent if an earlier release has stored the request. */
-  readonly owner?: Owner;
+  readonly owner?: Owner | undefined;
   /** Whom the app has named as the request's cause. */
   readonly causedBy?: Party | undefined;
   readonly ending?: Ending;
@@ -76,7 +85,8 @@ export const causerOf = (to: readonly Party[], causedBy: Party | undefined): Par
 export const postKey = (kind: "request" | "outcome" | "reply", { request }: Asked): string => `${kind}-${request.hash}`;
 
 /** Whether `owner` may repeat, read and withdraw a request, and gets its result. Either side may be waiting for one without an owner. */
-export const belongsTo = (asked: Asked, owner: Owner): boolean => asked.owner === undefined || asked.owner === owner;
+export const belongsTo = (asked: Pick<Asked, "owner">, owner: Owner): boolean =>
+  asked.owner === undefined || asked.owner === owner;
 
 /** The first ending stays for ever. */
 export function withEnding(asked: Asked, ending: Ending): Asked {
@@ -138,13 +148,22 @@ export const INDEX = {
 /** The party of a sort key in `INDEX.handOver`. Without a causer, a team's first addressee stands for the team. */
 export const partyAt = (sortKey: string): string => decodeURIComponent(sortKey.slice(sortKey.lastIndexOf("/") + 1));
 
-export function indexesOfAsked({ request, causedBy, ending, pass, handOver }: Asked): string[] {
-  const entry = (index: string, time: number | undefined, mark = ""): string[] =>
-    time === undefined ? [] : [`${index}${sortable(time)}/${request.hash}${mark}`];
+const entriesOf = ({ request }: Asked, index: string, time: number | undefined, mark = ""): string[] =>
+  time === undefined ? [] : [`${index}${sortable(time)}/${request.hash}${mark}`];
+
+/** The entries by which `listApprovals` finds an ended approval. An `AgentObject` has its receipt store for that. */
+export const listIndexesOf = (asked: Asked): string[] =>
+  [INDEX.all, ...asked.request.statement.payload.to.map(INDEX.to)].flatMap((index) =>
+    entriesOf(asked, index, timeOf(asked.request)),
+  );
+
+/** The entries that limit and schedule the work on an approval. */
+export function workIndexesOf(asked: Asked): string[] {
+  const { request, causedBy, ending, pass, handOver } = asked;
+  const entry = (index: string, time: number | undefined, mark = "") => entriesOf(asked, index, time, mark);
   const { to } = request.statement.payload;
   const [causer, openUntil] = [causerOf(to, causedBy), ending ? undefined : deadlineOf(request)];
   return [
-    ...[INDEX.all, ...to.map(INDEX.to)].flatMap((index) => entry(index, timeOf(request))),
     ...entry(INDEX.open, ending ? undefined : timeOf(request)),
     ...to.flatMap((addressee) => entry(INDEX.openFor(addressee), openUntil)),
     ...(causer === undefined ? [] : entry(INDEX.causedBy(causer), openUntil)),
@@ -152,6 +171,8 @@ export function indexesOfAsked({ request, causedBy, ending, pass, handOver }: As
     ...entry(INDEX.handOver, handOver?.at, `/${encodeURIComponent(causer ?? to[0] ?? "")}`),
   ];
 }
+
+export const indexesOfAsked = (asked: Asked): string[] => [...listIndexesOf(asked), ...workIndexesOf(asked)];
 
 export const indexesOfRecipient = ({ id, device, state }: Recipient): string[] =>
   state.kind === "new" ? [`${INDEX.due}${sortable(0)}/${id}/${device}`] : [];

@@ -11,6 +11,7 @@ const STATUSES: Partial<Record<ErrorCode, number>> = {
   "invalid-options": 400,
   "invalid-address": 400,
   "content-invalid": 400,
+  "invalid-file": 400,
   "unknown-agent": 400,
   blocked: 400,
   "not-found": 404,

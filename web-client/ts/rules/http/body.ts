@@ -1,8 +1,12 @@
 /** Parses the body of a call for approvals. Nothing is repaired: what would be signed differently than it was sent is refused. */
+import { isAgent, isUser } from "../addresses.js";
 import { jsonDifferences } from "../content/exact_json.js";
 import { OBJECT_FILE_BYTES_MAX, FILE_FACTS, type Form, wrongField } from "../content/fields.js";
 import { isObject } from "../content/schema.js";
+import { isParty } from "../content/statement.js";
 import { ConclaveError, invalidOptions } from "../errors.js";
+import type { AgentAddress, UserAddress } from "../types.js";
+import { looksLikeDevice } from "../users/principal.js";
 import { JSON_BYTES_MAX, tooLarge } from "./call.js";
 
 const REQUEST_FIELDS = ["to", "key", "text", "input", "need", "editable", "expiresAt", "causedBy", "files", "state"];
@@ -51,6 +55,27 @@ export function parseAsking({ json, files: blobs }: Parts): Asking {
 /** @throws `invalid-options` or `content-invalid`. */
 export const parseWithdrawal = ({ json }: Parts): Readonly<Record<string, unknown>> => fieldsOf(json, ["key", "note"]);
 
+/** What the operator wants erased. */
+export interface Erasure {
+  readonly user: UserAddress;
+  /** The user's devices, as the Registry lists them. */
+  readonly devices: readonly AgentAddress[];
+  readonly receipts: boolean;
+}
+
+/** @throws `invalid-options`, `invalid-address` or `content-invalid`. */
+export function parseErasure({ json }: Parts): Erasure {
+  const { user, devices = [], receipts = false } = fieldsOf(json, ["user", "devices", "receipts"]);
+  if (!isParty(user) || !isUser(user)) throw new ConclaveError("invalid-address", "`user` is `user:ID`");
+  if (!Array.isArray(devices) || !devices.every((device) => isAgent(device) && looksLikeDevice(device)))
+    throw new ConclaveError("invalid-address", "`devices` is a list of addresses such as `agent:u-…`");
+  if (typeof receipts !== "boolean") throw invalidOptions("`receipts` is `true` or `false`");
+  return { user, devices: devices as AgentAddress[], receipts };
+}
+
+/** Only parses the JSON. `verifyEntry` checks its fields. @throws `invalid-options` */
+export const parseEntry = ({ json }: Parts): unknown => jsonOf(json).value;
+
 /** Clients escape a part's `filename` in different ways. So the name and the type, which are signed, come in the JSON. */
 function labelled(blob: Blob, label: unknown): File {
   if (!isObject(label) || wrongField(label, FILE_LABEL) !== undefined)
@@ -60,16 +85,19 @@ function labelled(blob: Blob, label: unknown): File {
   return new File([blob], label.name as string, { type: label.type as string });
 }
 
-/** Leaves out the fields that are `null`, because many languages write an absent field so. */
-function fieldsOf(bytes: Uint8Array, names: readonly string[]): Record<string, unknown> {
-  let text: string, value: unknown;
+function jsonOf(bytes: Uint8Array): { text: string; value: unknown } {
   try {
-    text = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true }).decode(bytes);
-    value = JSON.parse(text);
+    const text = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true }).decode(bytes);
+    return { text, value: JSON.parse(text) };
   } catch {
     // Expected: the TypeError of the decoder, or a SyntaxError that would quote the body.
     throw invalidOptions("the body is not JSON in UTF-8");
   }
+}
+
+/** Leaves out the fields that are `null`, because many languages write an absent field so. */
+function fieldsOf(bytes: Uint8Array, names: readonly string[]): Record<string, unknown> {
+  const { text, value } = jsonOf(bytes);
   if (!isObject(value)) throw invalidOptions("the body is not a JSON object");
   for (const { path, problem } of jsonDifferences(text))
     throw new ConclaveError("content-invalid", `\`${path.join(".")}\` ${problem}`);

@@ -1,12 +1,17 @@
 /** Parses the method, the address and the headers of a call for approvals. `docs/approvals.openapi.yaml` describes the calls. */
+import { STATUSES } from "../approvals/asked.js";
+import { RECEIPT_BYTES_MAX } from "../approvals/receipt.js";
 import { OBJECT_FILE_BYTES_MAX } from "../content/fields.js";
-import { type ApprovalOutcome, isParty, OUTCOMES, type Party } from "../content/statement.js";
+import { isParty, type Party } from "../content/statement.js";
 import { ConclaveError, invalidOptions } from "../errors.js";
 
 /** More than a request can hold, also as indented JSON. */
 export const JSON_BYTES_MAX = 131_072;
 /** The largest file, with room for the JSON and the parts' headers. */
 export const FORM_BYTES_MAX = OBJECT_FILE_BYTES_MAX + 1_048_576;
+
+/** An entry has its receipt as a JSON string, which can double it, and its files. */
+const ENTRY_BYTES_MAX = 2 * RECEIPT_BYTES_MAX + JSON_BYTES_MAX;
 
 /** Proxies often end a silent connection after a minute. */
 const WAIT_SECONDS_MAX = 50;
@@ -24,7 +29,7 @@ export interface BodyLabel {
 
 export interface ListCall {
   readonly kind: "list";
-  readonly status: "open" | ApprovalOutcome | undefined;
+  readonly status: (typeof STATUSES)[number] | undefined;
   readonly to: Party | undefined;
   readonly since: number | undefined;
   readonly until: number | undefined;
@@ -32,23 +37,35 @@ export interface ListCall {
   readonly after: string | undefined;
 }
 
+/** The calls by which the operator's commands copy, restore and erase the receipt store. */
+export type ReceiptCall =
+  | { readonly kind: "copy"; readonly to: Party | undefined; readonly after: string | undefined }
+  | { readonly kind: "restore"; readonly body: BodyLabel }
+  | { readonly kind: "erase"; readonly body: BodyLabel };
+
 export type Call =
   | { readonly kind: "request"; readonly waitMs: number; readonly body: BodyLabel }
   | { readonly kind: "find"; readonly waitMs: number; readonly key: string }
   | { readonly kind: "withdraw"; readonly body: BodyLabel }
-  | ListCall;
+  | ListCall
+  | ReceiptCall;
 
-/** A `caller` reaches only the requests that came over HTTP. The `operator` reads all requests of the agent, and changes none. */
+/** A `caller` reaches only the requests that came over HTTP. The `operator` reads all requests of the agent, and cannot ask. */
 export type Role = "caller" | "operator";
 
-export const onlyReads = ({ kind }: Call): boolean => kind === "find" || kind === "list";
+const CALLS_OF: Record<Role, readonly Call["kind"][]> = {
+  caller: ["find", "list", "request", "withdraw"],
+  operator: ["find", "list", "copy", "restore", "erase"],
+};
+
+export const mayMake = (role: Role, { kind }: Call): boolean => CALLS_OF[role].includes(kind);
 
 export const tooLarge = (what: string, bytesMax: number) =>
   new ConclaveError("too-large", `${what} has more than ${bytesMax} bytes`);
 
 /** Returns which of the API's paths this is. Any other path is the app's. */
 export function resourceOf({ pathname }: URL): string | undefined {
-  const match = /^\/conclave\/approvals(\/find|\/withdraw)?\/?$/.exec(pathname);
+  const match = /^\/conclave\/approvals(\/find|\/withdraw|\/receipts|\/erase)?\/?$/.exec(pathname);
   return match ? (match[1] ?? "/") : undefined;
 }
 
@@ -56,16 +73,30 @@ export function resourceOf({ pathname }: URL): string | undefined {
 export function parseCall(method: string, url: URL, headers: Headers): Call {
   switch (`${method} ${resourceOf(url)}`) {
     case "POST /":
-      return { kind: "request", waitMs: waitMsOf(parametersOf(url, "wait").wait), body: labelOf(headers, true) };
+      return {
+        kind: "request",
+        waitMs: waitMsOf(parametersOf(url, "wait").wait),
+        body: labelOf(headers, { mayBeForm: true }),
+      };
     case "GET /find": {
       const { key = "", wait } = parametersOf(url, "key", "wait");
       return { kind: "find", key, waitMs: waitMsOf(wait) };
     }
     case "POST /withdraw":
       parametersOf(url);
-      return { kind: "withdraw", body: labelOf(headers, false) };
+      return { kind: "withdraw", body: labelOf(headers) };
     case "GET /":
       return parseList(url);
+    case "GET /receipts": {
+      const { to, after } = parametersOf(url, "to", "after");
+      return { kind: "copy", to: parseTo(to), after: parseCursor(after) };
+    }
+    case "POST /receipts":
+      parametersOf(url);
+      return { kind: "restore", body: labelOf(headers, { jsonBytesMax: ENTRY_BYTES_MAX }) };
+    case "POST /erase":
+      parametersOf(url);
+      return { kind: "erase", body: labelOf(headers) };
     default:
       throw new ConclaveError("unimplemented", `${url.pathname} does not take ${method}`);
   }
@@ -73,20 +104,28 @@ export function parseCall(method: string, url: URL, headers: Headers): Call {
 
 function parseList(url: URL): ListCall {
   const { to, after, ...given } = parametersOf(url, "status", "to", "since", "until", "limit", "after");
-  const statuses = ["open", ...OUTCOMES] as const;
-  const status = statuses.find((one) => one === given.status);
-  if (status !== given.status) throw invalidOptions(`\`status\` is one of: ${statuses.join(", ")}`);
-  if (to !== undefined && !isParty(to)) throw new ConclaveError("invalid-address", "`to` is `user:ID` or `agent:NAME`");
-  if (after !== undefined && !CURSOR.test(after)) throw invalidOptions("`after` is the `next` of the previous page");
+  const status = STATUSES.find((one) => one === given.status);
+  if (status !== given.status) throw invalidOptions(`\`status\` is one of: ${STATUSES.join(", ")}`);
   return {
     kind: "list",
     status,
-    to,
+    to: parseTo(to),
     since: wholeNumber("since", given.since, 0, Number.MAX_SAFE_INTEGER),
     until: wholeNumber("until", given.until, 0, Number.MAX_SAFE_INTEGER),
     limit: wholeNumber("limit", given.limit, 1, PAGE_MAX) ?? PAGE_MAX,
-    after,
+    after: parseCursor(after),
   };
+}
+
+function parseTo(to: string | undefined): Party | undefined {
+  if (to === undefined || isParty(to)) return to;
+  throw new ConclaveError("invalid-address", "`to` is `user:ID` or `agent:NAME`");
+}
+
+/** @throws `invalid-options` */
+export function parseCursor(after: string | undefined): string | undefined {
+  if (after === undefined || CURSOR.test(after)) return after;
+  throw invalidOptions("`after` is the `next` of the previous page");
 }
 
 function parametersOf<Name extends string>({ searchParams }: URL, ...names: Name[]): Partial<Record<Name, string>> {
@@ -108,14 +147,14 @@ function wholeNumber(name: string, text: string | undefined, least: number, most
 
 const waitMsOf = (text: string | undefined): number => (wholeNumber("wait", text, 0, WAIT_SECONDS_MAX) ?? 0) * 1_000;
 
-function labelOf(headers: Headers, mayBeForm: boolean): BodyLabel {
+function labelOf(headers: Headers, { mayBeForm = false, jsonBytesMax = JSON_BYTES_MAX } = {}): BodyLabel {
   const contentType = headers.get("content-type") ?? "";
   const isForm = mayBeForm && /^multipart\/form-data\s*;/i.test(contentType);
   if (!isForm && !/^application\/json\s*(;\s*charset="?utf-8"?)?$/i.test(contentType))
     throw invalidOptions(
       `send \`Content-Type: application/json\`${mayBeForm ? ", or `multipart/form-data` with files" : ""}`,
     );
-  const limit = isForm ? FORM_BYTES_MAX : JSON_BYTES_MAX;
+  const limit = isForm ? FORM_BYTES_MAX : jsonBytesMax;
   const declared = wholeNumber("Content-Length", headers.get("content-length") ?? undefined, 0, Infinity) ?? limit;
   if (declared > limit) throw tooLarge("the body", limit);
   return { format: isForm ? "form" : "json", contentType, bytesMax: declared };

@@ -19,8 +19,8 @@ function errorOf(event: EndpointEvent, now: number): ConclaveError | undefined {
     return reached(`${event.member} does not read ${event.address}, because a storage quota is used up`);
   if (event.kind === "invitation" && event.isWaiting)
     return reached(`the invitation of ${event.from} waits: call \`accept\`, or raise the strangers' quota`);
-  if (event.kind === "storage" && event.pressure !== "none")
-    return new ConclaveError("quota-exceeded", `the store is ${event.pressure === "full" ? "" : "nearly "}full`);
+  if (event.kind === "storage" && event.pressure === "full")
+    return new ConclaveError("quota-exceeded", "the store is full");
   return undefined;
 }
 

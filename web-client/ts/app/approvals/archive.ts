@@ -1,0 +1,22 @@
+/** The interface by which an asker keeps its ended approvals outside its values. Only an `AgentObject` has one (decision 0080). */
+import type { Asked, Owner } from "../../rules/approvals/asked.js";
+import type { ListApprovalsOptions } from "./filter.js";
+import type { AskedApproval, ResultSource } from "./result.js";
+
+/**
+ * Approvals, each with its pagination cursor. One of another owner, status or addressee comes as `undefined`, so that the caller
+ * can limit how many are read.
+ */
+export type Listing = AsyncIterableIterator<[cursor: string, approval: AskedApproval | undefined]>;
+
+export interface Archive extends ResultSource {
+  /** Returns the approval that has ended with this key, also if a former agent has asked. */
+  findEnded(key: string): Promise<Asked | undefined>;
+  /** @throws `idempotency-conflict` if `owner` may not ask with this key, although no approval has ended with it. */
+  requireFree(owner: Owner, key: string): Promise<void>;
+  /** Records a new request, and then lets `store` write it to the values. */
+  add(asked: Asked, store: () => Promise<Asked>): Promise<Asked>;
+  find(owners: readonly Owner[], key: string): Promise<AskedApproval | undefined>;
+  /** `after` is a cursor of an earlier listing. */
+  list(owners: readonly Owner[], options: ListApprovalsOptions, after?: string): Listing;
+}

@@ -1,0 +1,73 @@
+/** Stores which agent an `AgentObject` runs, and deletes the stores of its predecessors. The rules are in `rules/object/succession.ts`. */
+import { type ObjectStorage, shrinkStore } from "../../endpoint/index.js";
+import {
+  deletionDueAt,
+  type Lineage,
+  NO_LINEAGE,
+  type Occupant,
+  storeFor,
+  withOpened,
+  withoutOldestStore,
+} from "../../rules/object/succession.js";
+import type { AgentAddress } from "../../rules/types.js";
+
+const KEY = "conclave.lineage";
+
+export class StoredLineage {
+  readonly #storage: ObjectStorage;
+
+  constructor(storage: ObjectStorage) {
+    this.#storage = storage;
+  }
+
+  /** `false` in an object of an earlier release, until its agent has opened. */
+  get exists(): boolean {
+    return this.#read() !== undefined;
+  }
+
+  /** The agent that has opened last. */
+  get current(): AgentAddress | undefined {
+    const name = this.#read()?.current?.name;
+    return name === undefined ? undefined : `agent:${name}`;
+  }
+
+  /** The names of the agents that have run here before. */
+  get former(): readonly string[] {
+    return this.#read()?.former ?? [];
+  }
+
+  /** Call it in a new object. */
+  create(): void {
+    this.#storage.kv.put(KEY, NO_LINEAGE);
+  }
+
+  /** @throws `wrong-store` */
+  storeFor(name: string, formerly: readonly string[]): Occupant {
+    return storeFor(this.#read(), name, formerly);
+  }
+
+  /** Returns whether the agent has opened for the first time. */
+  opened(agent: Occupant, now: number): boolean {
+    const lineage = this.#read() ?? NO_LINEAGE;
+    if (lineage.current?.name === agent.name) return false;
+    this.#storage.kv.put(KEY, withOpened(lineage, agent, now));
+    return true;
+  }
+
+  /** In milliseconds since the epoch; `Infinity` if no former store is left. */
+  get deletionDueAt(): number {
+    return deletionDueAt(this.#read() ?? NO_LINEAGE, this.#storage.sql.databaseSize);
+  }
+
+  /** Deletes a part of the oldest former store. */
+  deleteSome(): void {
+    const lineage = this.#read();
+    const oldest = lineage?.leftovers[0];
+    if (lineage && oldest && shrinkStore(this.#storage, oldest.prefix) === "gone")
+      this.#storage.kv.put(KEY, withoutOldestStore(lineage));
+  }
+
+  #read(): Lineage | undefined {
+    return this.#storage.kv.get<Lineage>(KEY);
+  }
+}

@@ -1,0 +1,192 @@
+/**
+ * The approvals of an `AgentObject`, over its two stores (decision 0080). The endpoint's values have a request until its result is
+ * handed over. The receipt store has it from the start, and for ever.
+ *
+ * Every read goes to the receipt store first, and opens the agent only for a request that is still open. Start at `find`, and then
+ * at `keepReceipt`.
+ */
+import type { DownloadOptions, Endpoint } from "../../../endpoint/index.js";
+import type { AddresseeState } from "../../../rules/approvals/addressee.js";
+import { type Asked, belongsTo, handingOver, idsOf, type Owner } from "../../../rules/approvals/asked.js";
+import { canonicalJson } from "../../../rules/content/canonical.js";
+import type { FilePart } from "../../../rules/content/read.js";
+import type { Party } from "../../../rules/content/statement.js";
+import { ConclaveError } from "../../../rules/errors.js";
+import { hasReceipt, isHandedOver, stageOf } from "../../../rules/receipts/stage.js";
+import type { AgentAddress } from "../../../rules/types.js";
+import { KeyedQueue } from "../../../rules/util/keyed_queue.js";
+import { sortable } from "../../../rules/util/time.js";
+import type { Archive, Listing } from "../../approvals/archive.js";
+import { Filter, type ListApprovalsOptions } from "../../approvals/filter.js";
+import { findAs } from "../../approvals/request.js";
+import { type AskedApproval, resultOf, statementsOf, termsOf } from "../../approvals/result.js";
+import { addresseesOf } from "../../approvals/sending.js";
+import { SentRequests } from "../../approvals/sent_requests.js";
+import { conflict, parseKey } from "../../approvals/subject.js";
+import { requireOwner } from "../../approvals/terms.js";
+import { receiptFile, undatedReceipt, withDate } from "../../receipt/statements.js";
+import type { ReceiptStore, Row } from "./receipt_store.js";
+import { askedIn, handedOver, hashOfKey, openRow, positionOf, receiptIn } from "./rows.js";
+
+/** After the Registry has failed to date a receipt, no hand-over waits for it during this time. */
+const DATING_PAUSE_MS = 60_000;
+
+/** The object around the stores. */
+export interface AgentHost {
+  /** Opens the agent, and keeps it open until `action` ends. */
+  use<T>(action: (endpoint: Endpoint) => Promise<T>): Promise<T>;
+  /** Resolves with the present agent, once the receipt store has all approvals. It opens the agent only after an upgrade. */
+  agent(): Promise<AgentAddress | undefined>;
+}
+
+export class KeptApprovals implements Archive {
+  readonly #store: ReceiptStore;
+  readonly #host: AgentHost;
+  /** A row is dated by one call at a time, so all readers get the same bytes. */
+  readonly #datings = new KeyedQueue<string>();
+  #datingFailedAt = -Infinity;
+
+  constructor(store: ReceiptStore, host: AgentHost) {
+    this.#store = store;
+    this.#host = host;
+  }
+
+  async find(owners: readonly Owner[], key: string): Promise<AskedApproval | undefined> {
+    const agent = await this.#host.agent();
+    const row = this.#store.find(parseKey(key));
+    return row && this.#view(owners, row, agent);
+  }
+
+  async *list(owners: readonly Owner[], options: ListApprovalsOptions, after?: string): Listing {
+    const [filter, agent] = [new Filter(options), await this.#host.agent()];
+    const { status, to, since, until } = filter;
+    const of = status === "open" && agent !== undefined ? { openBy: agent } : to && { to };
+    for (const row of this.#store.scan({ of, after: after ?? sortable(since) })) {
+      if (row.position >= sortable(until)) return;
+      yield [row.position, filter.apply(await this.#view(owners, row, agent))];
+    }
+  }
+
+  async #view(owners: readonly Owner[], row: Row, agent: AgentAddress | undefined): Promise<AskedApproval | undefined> {
+    if (!owners.some((owner) => belongsTo(row, owner))) return undefined;
+    if (hasReceipt(row.stage) || row.asker !== agent) return this.#viewOf(row);
+    const open = await this.#host.use((endpoint) => findAs(endpoint, owners, row.key));
+    // If it has been handed over meanwhile, the values no longer have its addressees.
+    const latest = this.#store.find(row.key);
+    return latest !== undefined && hasReceipt(latest.stage) ? this.#viewOf(latest) : open;
+  }
+
+  async #viewOf(row: Row): Promise<AskedApproval> {
+    const asked = await askedIn(row);
+    const result = resultOf(this, asked, true);
+    const decisions = result?.decisions ?? [];
+    const stateOf = (address: Party): AddresseeState => ({
+      address,
+      state: decisions.some(({ by }) => by === address) ? "decided" : "unknown",
+    });
+    const addressees = row.addressees ?? row.to.map(stateOf);
+    return { ...termsOf(asked.request), status: result?.outcome ?? "lost", decisions, addressees, result };
+  }
+
+  async findEnded(key: string): Promise<Asked | undefined> {
+    const row = this.#store.find(key);
+    return row && hasReceipt(row.stage) ? askedIn(row) : undefined;
+  }
+
+  async requireFree(owner: Owner, key: string): Promise<void> {
+    if (this.#store.isErased(await hashOfKey(key))) throw conflict("a request that has been erased");
+    const lost = this.#store.find(key);
+    if (lost !== undefined) requireOwner(lost, owner);
+  }
+
+  /** The row comes first, so no crash leaves a request that a backup lacks. */
+  async add(asked: Asked, store: () => Promise<Asked>): Promise<Asked> {
+    const row = openRow(asked);
+    const before = this.#store.find(row.key);
+    // A restore has brought it while the request was being signed.
+    if (before !== undefined && hasReceipt(before.stage)) return askedIn(before);
+    this.#store.put(row);
+    return store().catch((thrown: unknown) => {
+      if (before === undefined) this.#store.remove(row.key);
+      else this.#store.put(before);
+      throw thrown;
+    });
+  }
+
+  async receipt(asked: Asked): Promise<Blob> {
+    const row = this.#rowOf(asked);
+    // An `ended` row may be getting its date just now.
+    const isReady = isHandedOver(row.stage) || (row.stage === "ended" && receiptIn(row).timestamp !== null);
+    return receiptFile((isReady ? row : await this.#host.use((endpoint) => this.keepReceipt(endpoint, asked))).text);
+  }
+
+  download(file: FilePart, options: DownloadOptions | undefined): Promise<Blob> {
+    return this.#host.use((endpoint) => endpoint.download(file, options));
+  }
+
+  /** Writes the receipt of an approval that has ended, and lets the Registry date it. Safe to repeat. */
+  async keepReceipt(endpoint: Endpoint, asked: Asked): Promise<Row> {
+    await this.#writeReceipt(endpoint, asked);
+    await this.date(endpoint, idsOf(asked).key);
+    return this.#rowOf(asked);
+  }
+
+  async #writeReceipt(endpoint: Endpoint, asked: Asked): Promise<void> {
+    const { request, ending } = asked;
+    if (ending === undefined || hasReceipt(this.#rowOf(asked).stage)) return;
+    const text = canonicalJson(await undatedReceipt(endpoint, statementsOf(request, ending)));
+    const addressees = await addresseesIn(endpoint, asked);
+    const row = this.#rowOf(asked);
+    if (!hasReceipt(row.stage)) this.#store.put({ ...row, stage: "ended", text, addressees });
+  }
+
+  /** Adds the Registry's date to a receipt that lacks it. Resolves with `false` if the Registry gives none. */
+  date(endpoint: Endpoint, key: string): Promise<boolean> {
+    return this.#datings.run(key, async () => {
+      const seen = this.#store.find(key);
+      if (seen === undefined || receiptIn(seen).timestamp !== null) return true;
+      if (endpoint.clock.monotonic() < this.#datingFailedAt + DATING_PAUSE_MS) return false;
+      const dated = await withDate(endpoint, receiptIn(seen));
+      if (dated.timestamp === null) {
+        this.#datingFailedAt = endpoint.clock.monotonic();
+        return false;
+      }
+      const row = this.#store.find(key);
+      if (row?.text !== seen.text) return true;
+      const stage = stageOf({ isHandedOver: isHandedOver(row.stage), isDated: true });
+      this.#store.put({ ...row, stage, text: canonicalJson(dated) });
+      return true;
+    });
+  }
+
+  /** Records that the owner has finished with a result. Deletes the approval's values, unless a pass is still due. */
+  async handedOver(endpoint: Endpoint, asked: Asked): Promise<void> {
+    const addressees = await addresseesIn(endpoint, asked);
+    const row = this.#rowOf(asked);
+    if (row.stage === "ended") this.#store.put({ ...handedOver(row), addressees });
+    if (asked.pass === undefined) await endpoint.part(SentRequests).remove(asked);
+  }
+
+  /** Takes over the approvals of an earlier release, which has kept them all in the values. After a crash it goes on. */
+  async adoptAll(endpoint: Endpoint): Promise<void> {
+    const sentRequests = endpoint.part(SentRequests);
+    for await (const asked of sentRequests.all()) {
+      const { key } = idsOf(asked);
+      if (this.#store.find(key) === undefined) this.#store.put(openRow(asked));
+      await this.#writeReceipt(endpoint, asked);
+      if (asked.ending === undefined || asked.handOver !== undefined) continue;
+      await this.handedOver(endpoint, asked);
+      if (asked.pass !== undefined) await sentRequests.change(key, (stored) => handingOver(stored, endpoint.now()));
+    }
+  }
+
+  #rowOf(asked: Asked): Row {
+    const row = this.#store.find(idsOf(asked).key);
+    if (row?.position === positionOf(asked.request)) return row;
+    throw new ConclaveError("not-found", "the receipt store no longer has this approval");
+  }
+}
+
+async function addresseesIn(endpoint: Endpoint, asked: Asked): Promise<AddresseeState[]> {
+  return addresseesOf(endpoint, { asked, recipients: await endpoint.part(SentRequests).recipientsOf(asked) });
+}

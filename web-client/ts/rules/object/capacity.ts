@@ -1,0 +1,27 @@
+/** How much an `AgentObject` may store, and when it says that it is filling up. Sizes are in bytes. Does no I/O. */
+import { ConclaveError } from "../errors.js";
+import { DAY_MS } from "../util/time.js";
+
+/** The most that an object stores on Cloudflare. */
+export const QUOTA_BYTES = 10e9;
+
+/** An object of this size takes no new values. The rest of its storage is for ending the open approvals. */
+export const NEARLY_FULL_BYTES = 9e9;
+
+/** This leaves room for about 100,000 approvals. */
+const FILLING_BYTES = 7e9;
+
+/** Whether the object is about to refuse new requests. */
+export const isCrowded = (bytes: number): boolean => bytes >= NEARLY_FULL_BYTES - 0.5e9;
+
+/** An object that is filling up says so daily. Times are in milliseconds since the epoch. */
+export const reportDueAt = (bytes: number, reportedAt: number): number =>
+  bytes < FILLING_BYTES ? Infinity : reportedAt + DAY_MS;
+
+export function fillingUp(bytes: number): ConclaveError {
+  return new ConclaveError(
+    "quota-exceeded",
+    `the object has ${(bytes / 1e9).toFixed(1)} GB, and takes no new requests from ${NEARLY_FULL_BYTES / 1e9} GB: ` +
+      "deploy a successor with `formerly`, which keeps the receipts and frees the rest",
+  );
+}

@@ -1,0 +1,52 @@
+/**
+ * How far an entry of the receipt store has come, and what a restore may do to it (decision 0080). Does no I/O.
+ *
+ *     open ──► ended ──► undated ──► done
+ *       └────► lost
+ */
+
+/**
+ * - `open`: it has only its request.
+ * - `ended`: it has its receipt, and its owner has not finished with the result.
+ * - `undated`: the owner has finished, and the receipt waits for the Registry's date.
+ * - `done`: its bytes never change again.
+ * - `lost`: a former agent has left it open, and that has been reported.
+ */
+export type Stage = "open" | "ended" | "undated" | "done" | "lost";
+
+export const hasReceipt = (stage: Stage): boolean => stage !== "open" && stage !== "lost";
+
+export const isHandedOver = (stage: Stage): boolean => stage === "undated" || stage === "done";
+
+/** The stage of an entry that has a receipt. */
+export function stageOf(facts: { readonly isHandedOver: boolean; readonly isDated: boolean }): Stage {
+  if (!facts.isHandedOver) return "ended";
+  return facts.isDated ? "done" : "undated";
+}
+
+/** What a restore compares of two entries with one key. */
+export interface Compared {
+  /** The signature of its outcome, if it has ended. */
+  readonly outcome: string | undefined;
+  /** Whether the present agent has asked. */
+  readonly isOwn: boolean;
+}
+
+/**
+ * - `added`: the entry is stored.
+ * - `known`: the store has it, or has what became of it.
+ * - `conflict`: the key belongs to another request or outcome, which stays.
+ * - `erased`: the key's approval has been erased.
+ */
+export type Restored = "added" | "known" | "conflict" | "erased";
+
+/** Decides about an entry of a backup. It replaces only a former agent's open request, and never a receipt. */
+export function restoring(given: Compared, stored: Compared | "erased" | undefined): Restored {
+  if (stored === "erased") return stored;
+  // The present agent has never stored this request, so nothing could end it.
+  if (stored === undefined) return given.outcome === undefined && given.isOwn ? "known" : "added";
+  // Repeating a lost request asks again, so a key can have two requests.
+  if (given.outcome === undefined) return "known";
+  if (stored.outcome !== undefined) return stored.outcome === given.outcome ? "known" : "conflict";
+  return stored.isOwn ? "conflict" : "added";
+}
