@@ -65,6 +65,8 @@ tables! {
     Sequences = "sequences",
     /// The changes that are not in their own tables yet, and the number of commits. The stored name is an older word.
     Journal = "recent_changes",
+    /// The conversations that are forgotten for ever, and how many of their records must still be deleted.
+    Tombstones = "tombstones",
 }
 
 impl Table {

@@ -43,6 +43,8 @@ fn rewritten(table: Table, key: &Value, text: &str) -> String {
         Table::Summaries if key[0] == "account" => through::<UsageRow>,
         Table::Summaries => through::<SummaryRow>,
         Table::Sequences => through::<SequenceRow>,
+        Table::Tombstones if key[0] == "deletion" => through::<DeletionRow>,
+        Table::Tombstones => through::<TombstoneRow>,
     };
     let parts = key.as_array().unwrap().iter().map(|part| match part.as_str() {
         Some(text) => KeyPart::from(text),

@@ -10,6 +10,7 @@ mod notice;
 mod page;
 mod send_key;
 mod summary;
+mod tombstone;
 mod traffic;
 
 use conclave_crypto::{AgentId, RouterInstanceId};
@@ -27,6 +28,7 @@ pub use notice::NoticeRow;
 pub use page::{PAGE_RECORDS, RecordFacts, RecordPageRow};
 pub use send_key::{SEND_KEY_BYTES_MAX, SendKey, SendKeyError};
 pub use summary::{Due, Index, IndexRow, ReadTo, SummaryRow, UsageRow};
+pub use tombstone::{DeletionRow, TombstoneRow};
 pub use traffic::*;
 
 /// The agent this store belongs to.
