@@ -34,6 +34,7 @@ codes! {
     AlreadyListening = "already-listening",
     UnknownAgent = "unknown-agent",
     Blocked = "blocked",
+    Forgotten = "forgotten",
     CertificationUnavailable = "certification-unavailable",
     DeliveryPending = "delivery-pending",
     Unauthenticated = "unauthenticated",

@@ -9,7 +9,7 @@ use std::collections::vec_deque::{Iter, VecDeque};
 use std::task::{Poll, Waker};
 
 use conclave_conversation::engine::Delivery;
-use conclave_conversation::values::DeliveryToken;
+use conclave_conversation::values::{ConversationId, DeliveryToken};
 use conclave_crypto::AgentId;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
@@ -115,6 +115,12 @@ impl Deliveries {
         if let Some(index) = deliveries.position(|delivery| delivery.delivery_token == *token) {
             self.unacknowledged.remove(index);
         }
+    }
+
+    /// Removes the deliveries of a conversation that is deleted.
+    pub(crate) fn forget(&mut self, id: &ConversationId) {
+        self.unacknowledged
+            .retain(|delivery| delivery.conversation_id != *id);
     }
 
     /// Marks the end of the deliveries. Queued deliveries can still be read.

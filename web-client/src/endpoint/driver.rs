@@ -58,6 +58,8 @@ pub(super) enum Message {
     Envelope(FeedEnvelope),
     /// The host decides about an agent or an invitation. It is answered when that is stored.
     Choose(Box<Choice>, oneshot::Sender<Result<(), Failure>>),
+    /// The host deletes a direct conversation. It is answered when all rows are gone.
+    Forget(AgentName, oneshot::Sender<()>),
     /// The host sends a post.
     Send(SendRequest, PendingSend),
     /// The host accepted a delivery.
@@ -101,7 +103,7 @@ pub(super) struct Driver {
     pub(super) feeds: Rc<Feeds>,
     /// The invitations that were reported as waiting.
     pub(super) waiting_invitations: Vec<WaitingInvitation>,
-    /// The stored conversations that the host has asked for, by address. A stored conversation is never removed.
+    /// The stored conversations that the host has asked for, by address.
     pub(super) located: RefCell<HashMap<String, ConversationId>>,
     pub(super) local_id: AgentId,
     pub(super) local_name: AgentName,
@@ -147,6 +149,9 @@ impl Driver {
                     break;
                 };
                 self.check_deployment(&message).await?;
+                if matches!(message, Message::Forget(..)) {
+                    self.commit().await?;
+                }
                 if self.on_message(message)?.is_break() {
                     self.commit().await?;
                     // The journal is durable already, so a failure loses nothing.
@@ -216,6 +221,7 @@ impl Driver {
         for answer in self.pending.choices.drain(..) {
             reply(answer, Ok(()));
         }
+        self.answer_deletions();
         self.set_alarm();
         Ok(())
     }
@@ -261,6 +267,7 @@ impl Driver {
                 self.batch.hurry();
                 self.handle(Input::Choice(choice));
             }
+            Message::Forget(name, answer) => self.forget(name, answer),
             Message::Send(request, send) => {
                 self.pending.sends.insert(request.request_id, send);
                 self.handle(Input::Send(Box::new(request)));

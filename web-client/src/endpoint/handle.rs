@@ -104,7 +104,8 @@ impl Handle {
                 }
             }
         }
-        let (post_id, hash) = outcome.await.map_err(|_| self.ended())??;
+        let sent = outcome.await.map_err(|_| self.ended())?;
+        let (post_id, hash) = self.unpin_if_forgotten(&destination, sent).await?;
         Ok(to_js(
             &serde_json::json!({ "postId": post_id.to_string(), "hash": hash.to_string() }),
         ))

@@ -71,9 +71,14 @@ impl Handle {
     pub(super) async fn read_page(&self, plan: HistoryPlan) -> Result<HistoryPage, Failure> {
         let rows = self.read_rows(plan.reads().to_vec()).await?;
         let page = self.in_conversation(plan.conversation_id(), move |driver| {
-            driver.engine.read_history(plan, &rows)
+            // It may have been forgotten since the plan was made.
+            if driver.engine.conversation(&plan.conversation_id()).is_none() {
+                return Err(Failure::new(Code::NotFound, HistoryError::UnknownConversation));
+            }
+            let page = driver.engine.read_history(plan, &rows);
+            page.map_err(|error| Failure::new(Code::Corrupt, error))
         });
-        page.await?.map_err(|error| Failure::new(Code::Corrupt, error))
+        page.await?
     }
 
     pub(super) async fn read_rows(&self, reads: Vec<Read>) -> Result<Snapshot, Failure> {

@@ -163,6 +163,8 @@ impl Handle {
         let destination =
             Destination::parse(&address, self.card.agent_name()).map_err(|error| address_failure(&error))?;
         let membership = self.look_up(&destination).await?;
+        let allowed = self.refuse_forgotten(*membership.conversation_id()).await;
+        self.unpin_if_forgotten(&destination, allowed).await?;
         let card = |name| membership.card_named(name).cloned();
         Ok(match (choice, destination.others()) {
             ("accept", _) => Some(Choice::Accept(membership)),
@@ -271,7 +273,9 @@ pub(super) fn changes_invitations(step: &Step) -> bool {
     let changes_row = |transition| {
         matches!(
             transition,
-            &Transition::WatchConversation(_) | &Transition::UnwatchConversation(_)
+            &Transition::WatchConversation(_)
+                | &Transition::UnwatchConversation(_)
+                | &Transition::ForgetConversation(_)
         )
     };
     let changes_reading = |effect| {

@@ -13,6 +13,7 @@ mod deliveries;
 mod deployment_check;
 mod driver;
 mod ending;
+mod forgetting;
 mod gaps;
 mod handle;
 mod history;

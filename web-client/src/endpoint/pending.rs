@@ -52,6 +52,8 @@ pub(super) struct Pending {
     pub(super) acknowledgments: Vec<(DeliveryToken, oneshot::Sender<Result<(), Failure>>)>,
     /// The calls that wait for the next commit, such as the choices that it stores.
     pub(super) choices: Vec<oneshot::Sender<Result<(), Failure>>>,
+    /// The calls that wait until no forgotten conversation has rows left.
+    pub(super) deletions: Vec<oneshot::Sender<()>>,
 }
 
 impl Pending {
@@ -102,6 +104,7 @@ pub(super) fn send_failure(error: &SendError) -> Failure {
         SendError::PostDiffers { .. } | SendError::KeyTaken { .. } => failure(Code::IdempotencyConflict),
         SendError::Unloadable(error) => refusal(error),
         SendError::Blocked { .. } => failure(Code::Blocked),
+        SendError::Forgotten => failure(Code::Forgotten),
         SendError::NotAMember
         | SendError::MembershipDiffers
         | SendError::NotSealable

@@ -1,4 +1,4 @@
-//! The endpoint's Registry client. Pins the Registry's key at first use and stores verified cards permanently.
+//! The endpoint's Registry client. Pins the Registry's key at first use and stores verified cards until their agents are forgotten.
 
 use std::cell::{Cell, Ref, RefCell};
 use std::collections::HashMap;
@@ -240,6 +240,13 @@ impl Registry {
             .await?;
         self.cache(&card);
         Ok(Some(card))
+    }
+
+    /// Deletes the card that is pinned for a name, if there is one.
+    pub(crate) async fn unpin(&self, name: &AgentName) -> Result<(), StoreFailure> {
+        self.store.delete_local(Key::new([CARD, name.as_str()])).await?;
+        self.cards.borrow_mut().remove(name.as_str());
+        Ok(())
     }
 
     fn cache(&self, card: &AgentCard) {

@@ -185,6 +185,12 @@ impl HostStore {
         let put = Change::Put(LOCAL, key, bytes);
         self.connection.write(&[LOCAL], vec![put]).await
     }
+
+    /// Deletes a local value, if it exists.
+    pub(crate) async fn delete_local(&self, key: Key) -> Result<(), StoreFailure> {
+        let delete = Change::Delete(LOCAL, key);
+        self.connection.write(&[LOCAL], vec![delete]).await
+    }
 }
 
 fn store_names() -> Vec<&'static str> {

@@ -205,6 +205,22 @@ export abstract class EndpointBase {
   }
 
   /**
+   * Deletes the direct conversation with an agent **for ever**: its history, its unsent posts and unacknowledged messages, the
+   * agent's card, and a block or an acceptance of that agent. Resolves when all of it is deleted. It needs no network, is safe to
+   * repeat, and goes on by itself after a crash. The agent is not told, and keeps its own copy.
+   *
+   * This agent can never again post to that one or read its posts, except in groups: `send`, `accept`, `block` and `unblock`
+   * fail with `forgotten`. If there was no conversation, invitation or contact, only the card is deleted, and nothing is refused later.
+   *
+   * Groups, the user's other devices, {@link Endpoint.values} and downloaded files stay.
+   *
+   * @throws {@link ConclaveError} for an invalid address, or if the endpoint is closed.
+   */
+  async forget(agent: AgentAddress): Promise<void> {
+    await this.#client.call("forget", [String(agent)]);
+  }
+
+  /**
    * Lists the known and the blocked agents.
    *
    * @throws {@link ConclaveError}

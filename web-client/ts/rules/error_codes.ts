@@ -50,6 +50,8 @@ export type ErrorCode =
   | "unknown-agent"
   /** This agent has blocked the receiver, or a member of the new group. Final: call `unblock` first. */
   | "blocked"
+  /** This agent has deleted its conversation with that agent by `forget`. Final: nothing undoes that. Write to another agent or device. */
+  | "forgotten"
   /**
    * The post cannot be signed or certified in the current state. Final: see the message. If too many posts are
    * unfinished, the error is retryable: wait until some are certified. It is also retryable if an asker must keep a

@@ -29,7 +29,7 @@
 //! | `startup`, [`history`] | build the parts from the store; read verified pages of history |
 //! | `feeds` | which feeds the shell reads, how far, how fast for strangers, and who pays for the download |
 //! | `contacts` | who is known or blocked, whose posts may fill the store, and who may wake the agent |
-//! | `topics` | each conversation's secret, its invitations and its announcements |
+//! | `topics` | each conversation's secret, its invitations and its announcements, or its tombstone |
 //! | `nudges` | which publishes wake sleeping programs |
 //! | `notices` | the posts that are announced and not certified, and which local post waits for them |
 //! | `protocol` | one conversation, as the specification describes it |
@@ -77,7 +77,7 @@ use self::notices::Notices;
 use self::nudges::Nudges;
 use self::outbox::ProposalWindow;
 use self::protocol::{Conversations, OwnPostIds, Shared};
-use self::topics::{Announcer, Topics};
+use self::topics::{Announcer, Tombstones, Topics};
 
 pub use batch::Batch;
 pub use contacts::{ContactView, PendingInvitation, PushReceiver, PushTopic, Standing};
@@ -102,6 +102,7 @@ pub struct Engine {
     notices: Notices,
     nudges: Nudges,
     topics: Topics,
+    tombstones: Tombstones,
     announcer: Announcer,
     contacts: Contacts,
     feeds: Feeds,
@@ -134,6 +135,7 @@ impl Engine {
             conversations,
             notices,
             topics,
+            tombstones: Tombstones::default(),
             announcer: Announcer::default(),
             feeds,
             buckets: StoredBuckets::default(),

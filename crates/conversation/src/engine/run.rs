@@ -50,11 +50,13 @@ impl Touched {
                 | TimerId::Backlog
                 | TimerId::Downloads
                 | TimerId::Room
+                | TimerId::Deletion
                 | TimerId::Commit
                 | TimerId::CacheTick
                 | TimerId::InvitationCursor,
             )
             | Input::Choice(_)
+            | Input::Forget(_)
             | Input::Cache(_)
             | Input::AskForHeads { .. }
             | Input::Acknowledge { .. }
@@ -136,6 +138,7 @@ impl Engine {
                 }
             }
             Input::Choice(choice) => self.choose(*choice, builder),
+            Input::Forget(name) => self.forget(&name, builder),
             Input::Send(request) => self.send(*request, builder),
             Input::Acknowledge { delivery_token } => {
                 // The load finds out whether the conversation is still due.
@@ -179,6 +182,7 @@ impl Engine {
                 }
             }
             TimerId::InvitationCursor => self.feeds.cursors_mut().store_invitations(builder),
+            TimerId::Deletion => self.tombstones.delete_page(builder),
             TimerId::Room => self.contacts.on_change(),
             TimerId::Resend(id) => {
                 let busy_ms = self.busy_ms(id, unread, builder.now_ms);

@@ -57,7 +57,7 @@ export class Replier {
       const reply = this.#reply.kind === "bad" ? readQuestion(message)?.refuse(NO_ANSWER) : this.#reply.value;
       return reply === undefined ? undefined : await this.#store(this.#contentOf(reply), attempt);
     } catch (error) {
-      if (!hasCode(error, "content-invalid", "blocked")) throw error;
+      if (!hasCode(error, "content-invalid", "blocked", "forgotten")) throw error;
       if (this.#reply.kind === "bad") return undefined;
       this.#reply = { kind: "bad" };
       attempt.onDropped(error);

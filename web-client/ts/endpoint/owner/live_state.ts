@@ -51,7 +51,7 @@ function endOf(event: EventWith<AnyPostEvent>): OtherEvent[] {
 /** The first event that an endpoint sends to a new watcher. Any earlier events came from a previous owner. */
 export const BEGIN = { kind: "begin" } as const;
 
-/** A conversation has left the memory of an endpoint that loads them on demand. Its next load reports its state again. */
+/** A conversation has left the memory of an endpoint that loads them on demand, or is forgotten. A load reports its state again. */
 export interface Unloaded {
   readonly kind: "unloaded";
   readonly address: string;

@@ -164,6 +164,10 @@ const OPERATIONS = {
     await handle.choose(chosen, address);
     events.changed({ kind: "contacts" });
   }),
+  forget: operation([String], async ({ handle, events }, address) => {
+    await handle.forget(address);
+    events.changed({ kind: "contacts" });
+  }),
   conversations: operation([], ({ handle }) => handle.conversations()),
   name: operation([], ({ handle }) => handle.name()),
   isRegistered: operation([String], async ({ handle }, agent) => (await handle.principal(agent)) !== undefined),

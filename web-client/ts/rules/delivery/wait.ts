@@ -32,6 +32,7 @@ const REFUSALS: readonly ErrorCode[] = [
   "invalid-address",
   "unknown-agent",
   "blocked",
+  "forgotten",
   "device-retired",
   "content-invalid",
   "certification-unavailable",

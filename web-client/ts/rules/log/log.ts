@@ -10,6 +10,7 @@ export const ROUTINE_CODES: readonly ErrorCode[] = [
   "blocked",
   "credential-failed",
   "delivery-pending",
+  "forgotten",
   "network-unavailable",
 ];
 

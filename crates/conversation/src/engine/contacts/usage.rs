@@ -161,10 +161,8 @@ impl UsageTracker {
         Usage {
             standing,
             used_bytes: row.used_bytes,
-            quota_bytes: match standing {
-                Standing::Stranger => 0,
-                _ => granted.into_iter().fold(0, u64::saturating_add),
-            },
+            // A stranger's counts only in an accepted group, where a forgotten agent is one.
+            quota_bytes: granted.into_iter().fold(0, u64::saturating_add),
             unanswered_bytes: row.unanswered_bytes,
         }
     }
@@ -265,6 +263,7 @@ impl UsageTracker {
         let (row, peer) = (watched.row(), watched.peer(&self.local_id)?);
         row.consent.is_decided().then(|| UsageRow {
             since_ms: Some(row.created_ms),
+            contacts: 1,
             blocked: Vec::from_iter((row.consent == Consent::Blocked).then_some(row.conversation_id)),
             agreed_bytes: row.agreed_bytes,
             ..UsageRow::of(Some(Party::of(peer)))

@@ -77,7 +77,7 @@ impl Engine {
         invitations.retain(|invitation| invitation.membership().cards().iter().any(is_blocked));
         let ids: Vec<_> = invitations.into_iter().map(Watched::id).collect();
         for id in ids {
-            self.forget(id, builder);
+            self.drop_entry(id, builder);
         }
     }
 
@@ -123,6 +123,9 @@ impl Engine {
     }
 
     fn set_consent(&mut self, membership: &Membership, consent: Consent, builder: &mut StepBuilder<'_>) {
+        if !self.may_have_entry(membership.conversation_id()) {
+            return;
+        }
         let (local_id, key) = (self.shared.local_id(), &self.shared.local().key);
         let watched = self.topics.watch(membership, local_id, key, builder.now_ms);
         if watched.set_consent(consent) {

@@ -6,7 +6,7 @@ use conclave_crypto::invitation_topic;
 
 use crate::engine::Engine;
 use crate::engine::feeds::Payer;
-use crate::engine::io::{Feed, StepBuilder};
+use crate::engine::io::{Feed, StepBuilder, TimerId};
 use crate::engine::topics::{Verdict, Watched};
 use crate::store::transition::{UnwatchConversation, WatchConversation};
 use crate::values::ConversationId;
@@ -60,7 +60,7 @@ impl Engine {
     }
 
     /// Drops the entry of a conversation that is not stored.
-    pub(super) fn forget(&mut self, conversation_id: ConversationId, builder: &mut StepBuilder<'_>) {
+    pub(super) fn drop_entry(&mut self, conversation_id: ConversationId, builder: &mut StepBuilder<'_>) {
         assert!(
             !self.conversations.contains_key(&conversation_id),
             "a stored conversation stays"
@@ -68,6 +68,29 @@ impl Engine {
         self.feeds.leave(Feed::Conversation(conversation_id), builder);
         self.topics.remove(&conversation_id);
         builder.commit(UnwatchConversation { conversation_id });
+    }
+
+    /// Drops all that the parts have in memory about a conversation, as a crash would.
+    pub(crate) fn remove(&mut self, id: ConversationId, builder: &mut StepBuilder<'_>) {
+        self.conversations.remove(&id);
+        self.topics.remove(&id);
+        self.notices.remove(&id);
+        self.nudges.remove(&id);
+        self.announcer.remove(&id);
+        self.feeds.leave(Feed::Conversation(id), builder);
+        self.shared.outbox_mut().remove(&id);
+        self.shared.deliveries_mut().forget_acknowledged(&id);
+        let timers = [
+            TimerId::Resend,
+            TimerId::Drain,
+            TimerId::CatchUp,
+            TimerId::Answer,
+            TimerId::Stall,
+            TimerId::Announce,
+        ];
+        for timer in timers {
+            builder.cancel_timer(timer(id));
+        }
     }
 
     /// Starts reading conversations and sends what is due in them.

@@ -48,6 +48,9 @@ impl Engine {
         invitation: &Invitation,
         builder: &mut StepBuilder<'_>,
     ) -> Result<(), Ignored> {
+        if !self.may_have_entry(&invitation.conversation_id) {
+            return Err(Ignored::Forgotten);
+        }
         let (membership, sender) = self.topics.verify_first(invitation, self.shared.local())?;
         self.ensure_usage_loaded(membership.cards())
             .map_err(|_| Ignored::UnknownConversation)?;
@@ -63,7 +66,7 @@ impl Engine {
         if let Some(oldest) = self.contacts.invitation_to_drop(party, loaded, unloaded) {
             self.ensure_loaded(&oldest, builder)
                 .map_err(|_| Ignored::UnknownConversation)?;
-            self.forget(oldest, builder);
+            self.drop_entry(oldest, builder);
         }
         let is_known = self.contacts.standing_of(party) == Standing::Known;
         let watched = self

@@ -11,6 +11,7 @@
 //! | `notices` | notices and nudges |
 //! | `sends` | the owner's posts |
 //! | `choices` | the owner's choices about agents and invitations |
+//! | `forgetting` | the owner's deletion of a direct conversation |
 //! | `publishing` | the start of each publish, and its outcome |
 //! | `connection` | connections to the Router, and its restarts |
 //! | `entries` | a changed entry of `topics`: stores it, and opens or closes its feed |
@@ -18,6 +19,7 @@
 mod choices;
 mod connection;
 mod entries;
+mod forgetting;
 mod invitations;
 mod look_ahead;
 mod notices;

@@ -19,6 +19,11 @@ impl Engine {
             return builder.sent(request.request_id, Err(SendError::Unloadable(error)));
         }
         let id = request.membership.conversation_id();
+        match self.is_forgotten(id) {
+            Ok(false) => {}
+            Ok(true) => return builder.sent(request.request_id, Err(SendError::Forgotten)),
+            Err(error) => return builder.sent(request.request_id, Err(SendError::Unloadable(error))),
+        }
         if self.shared.instance().is_some() || self.conversations.contains_key(id) {
             return self.bind(request, builder);
         }
@@ -178,7 +183,7 @@ impl Engine {
             if watched.row().consent.is_decided() || self.conversations.contains_key(&id) {
                 return Err(SendError::MembershipDiffers);
             }
-            self.forget(id, builder);
+            self.drop_entry(id, builder);
         }
         Ok(())
     }

@@ -7,7 +7,8 @@ use crate::values::PostId;
 pub use crate::store::Corruption;
 use crate::store::Unreadable;
 
-/// Why a send failed. Nothing was stored or sent, except with [`DeliveryPending`](Self::DeliveryPending).
+/// Why a send failed. Nothing was stored or sent, except with [`DeliveryPending`](Self::DeliveryPending) and
+/// [`Forgotten`](Self::Forgotten).
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum SendError {
     /// The membership does not contain the local agent's card.
@@ -22,6 +23,9 @@ pub enum SendError {
         /// The blocked agent.
         agent_id: AgentId,
     },
+    /// The owner has [forgotten](super::Input::Forget) the conversation. The other member may have a post that was stored before.
+    #[error("the conversation with this agent was forgotten, and can never go on")]
+    Forgotten,
     /// The Router was not reached in time.
     #[error("the Router was not reached")]
     NetworkUnavailable,

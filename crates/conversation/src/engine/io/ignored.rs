@@ -120,6 +120,9 @@ pub enum Ignored {
     /// The invitation comes from a blocked agent, or includes one.
     #[error("a member is blocked")]
     Blocked,
+    /// The invitation is to a conversation that has a tombstone.
+    #[error("the conversation is forgotten")]
+    Forgotten,
     /// The invitation does not verify.
     #[error(transparent)]
     InvalidInvitation(#[from] InvitationError),

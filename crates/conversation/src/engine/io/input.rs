@@ -1,6 +1,6 @@
 //! The events that the shell passes to the engine. Start at `Input`.
 
-use conclave_crypto::{AgentCard, AgentId, Randomness, RouterInstanceId, SignedMessageDigest};
+use conclave_crypto::{AgentCard, AgentId, AgentName, Randomness, RouterInstanceId, SignedMessageDigest};
 
 use crate::membership::Membership;
 use crate::store::Snapshot;
@@ -81,6 +81,8 @@ pub enum TimerId {
     Downloads,
     /// The time at which a storage quota grows.
     Room,
+    /// The time to delete the next page of a forgotten conversation's records.
+    Deletion,
     /// The time to store the invitation feed's cursor, after many envelopes that changed nothing.
     InvitationCursor,
     /// The time to commit the deferred steps. The shell calls [`Batch::hurry`](crate::engine::Batch::hurry).
@@ -167,6 +169,9 @@ pub enum Input {
     },
     /// The owner decides about a conversation or an agent.
     Choice(Box<Choice>),
+    /// The owner deletes the direct conversation with this agent for ever, with its choice about the agent. Without a
+    /// conversation, an invitation or a choice, nothing happens. See [`Engine::is_deleting`](crate::engine::Engine::is_deleting).
+    Forget(AgentName),
     /// The host sends a post.
     Send(Box<SendRequest>),
     /// The host accepted a delivery.

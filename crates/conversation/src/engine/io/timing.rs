@@ -24,6 +24,9 @@ pub const PROPOSAL_SLOT_MS_MAX: u64 = 1_000;
 /// How long a [`Batch`](crate::engine::Batch) delays a commit that nobody waits for.
 pub const COMMIT_DELAY_MS: u64 = 250;
 
+/// The pause between two pages of a forgotten conversation's records. It lets the shell do other work.
+pub const DELETION_PAUSE_MS: u64 = 1;
+
 /// How long an invited member of a pair delays its first signature, so that its vote can share the publish.
 pub const GATHER_MS: u64 = 250;
 

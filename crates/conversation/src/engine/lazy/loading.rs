@@ -11,7 +11,7 @@ use conclave_crypto::AgentCard;
 
 use super::cache::ConversationCache;
 use super::opening::VerifiedRows;
-use crate::engine::io::{CacheEvent, Choice, Effect, Fatal, Feed, OpenError, StepBuilder, TimerId};
+use crate::engine::io::{CacheEvent, Choice, Effect, Fatal, Feed, OpenError, StepBuilder};
 use crate::engine::notices::Notices;
 use crate::engine::run::Touched;
 use crate::engine::{Engine, Standing};
@@ -195,7 +195,7 @@ impl Engine {
     }
 
     /// Like [`Self::or_stop`], for a caller that needs no result.
-    pub(super) fn stop_on_error<T>(&mut self, read: Result<T, OpenError>) {
+    pub(crate) fn stop_on_error<T>(&mut self, read: Result<T, OpenError>) {
         #[expect(clippy::let_underscore_must_use, reason = "the stop reports it")]
         let _ = self.or_stop(read);
     }
@@ -321,26 +321,23 @@ impl Engine {
         self.contacts.count(&self.topics, &self.conversations);
     }
 
-    /// Drops all that the parts have in memory about a conversation, as a crash would.
-    fn remove(&mut self, id: ConversationId, builder: &mut StepBuilder<'_>) {
-        self.conversations.remove(&id);
-        self.topics.remove(&id);
-        self.notices.remove(&id);
-        self.nudges.remove(&id);
-        self.announcer.remove(&id);
-        self.feeds.leave(Feed::Conversation(id), builder);
-        self.shared.outbox_mut().remove(&id);
-        self.shared.deliveries_mut().forget_acknowledged(&id);
-        let timers = [
-            TimerId::Resend,
-            TimerId::Drain,
-            TimerId::CatchUp,
-            TimerId::Answer,
-            TimerId::Stall,
-            TimerId::Announce,
-        ];
-        for timer in timers {
-            builder.cancel_timer(timer(id));
+    /// Deletes an entry's summary and takes back its charges, without loading it. Returns that summary.
+    pub(crate) fn drop_summary(
+        &mut self,
+        id: ConversationId,
+        builder: &mut StepBuilder<'_>,
+    ) -> Result<Option<SummaryRow>, OpenError> {
+        let Some(cache) = &mut self.cache else {
+            return Ok(None);
+        };
+        let (summary, is_loaded) = (cache.summary(&id)?, cache.get(&id).is_some());
+        // The entry stays until its eviction, and hides the rows that are not deleted before the commit.
+        cache.insert(id, summary.clone(), builder);
+        cache.store_summary(id, None, builder);
+        if let Some(summary) = summary.as_ref().filter(|_| !is_loaded) {
+            self.read_usage(summary.charges.iter().map(|charge| charge.party).collect())?;
+            self.contacts.on_loaded(&summary.charges);
         }
+        Ok(summary)
     }
 }

@@ -22,8 +22,8 @@ use crate::engine::startup::{
 };
 use crate::engine::topics::Watched;
 use crate::store::rows::{
-    CertifiedRecordRow, NoticeRow, OutboundRow, PAGE_RECORDS, PostIntentRow, RecordPageRow, Sequence,
-    SummaryRow, TransportCursorRow, WatchedConversationRow,
+    CertifiedRecordRow, DeletionRow, NoticeRow, OutboundRow, PAGE_RECORDS, PostIntentRow, RecordPageRow,
+    Sequence, SummaryRow, TransportCursorRow, WatchedConversationRow,
 };
 use crate::store::{Key, Read, Source, Table};
 use crate::values::ConversationId;
@@ -60,6 +60,7 @@ impl Engine {
             .map(|table| Read::Prefix(table, Key::default()))
             .to_vec();
         reads.push(Read::Row(Table::TransportCursors, Key::of(Feed::Invitations)));
+        reads.push(Read::Prefix(Table::Tombstones, DeletionRow::prefix()));
         let rows = source.read(&reads)?;
         let numbers = Numbers {
             intent: next_number(&rows, Sequence::Intent)?,

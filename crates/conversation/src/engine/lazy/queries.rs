@@ -4,8 +4,9 @@ use super::cache::ConversationCache;
 use crate::binding::{ConversationTopic, PushKey};
 use crate::engine::io::OpenError;
 use crate::engine::{Engine, Standing};
-use crate::store::rows::{Party, SummaryRow, UsageRow};
+use crate::store::rows::{Party, SummaryRow, TombstoneRow, UsageRow};
 use crate::store::{Key, Read, Table};
+use crate::values::ConversationId;
 
 impl Engine {
     /// Whether the engine loads its conversations on demand. Its other queries then see only the loaded ones.
@@ -19,11 +20,14 @@ impl Engine {
         cache.is_some_and(|cache| cache.has_waiting(with_strangers, now_ms))
     }
 
-    /// The earliest time at which a conversation is due. Uncommitted changes do not count.
+    /// The earliest time at which a conversation is due, or 0 during a deletion. Uncommitted changes do not count.
     ///
     /// # Errors
     /// [`OpenError`] if the due queue is damaged or cannot be read.
     pub fn first_due_ms(&self) -> Result<Option<u64>, OpenError> {
+        if self.is_deleting() {
+            return Ok(Some(0));
+        }
         self.cache
             .as_ref()
             .map_or(Ok(None), ConversationCache::first_due_ms)
@@ -54,6 +58,15 @@ impl Engine {
         Ok(self
             .contacts
             .usage_from(&row.unwrap_or(UsageRow::of(Some(party)))))
+    }
+
+    /// Reads from the store whether a conversation is forgotten. A lazy engine may have too many tombstones for its memory.
+    pub(crate) fn has_stored_tombstone(&self, id: &ConversationId) -> Result<bool, OpenError> {
+        let Some(cache) = &self.cache else {
+            return Ok(false);
+        };
+        let read = Read::Row(Table::Tombstones, TombstoneRow::key_of(*id));
+        Ok(!cache.source().read(&[read])?.is_empty())
     }
 
     /// The key of a push subscription to a conversation's topic.

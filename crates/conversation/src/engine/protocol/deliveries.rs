@@ -113,6 +113,13 @@ impl Deliveries {
             .retain(|_, entry| entry.conversation_id != *id || entry.pending.is_some());
     }
 
+    /// Ends the deliveries of a conversation that is deleted. The host may still acknowledge one that it is handling.
+    pub(crate) fn cancel_pending(&mut self, id: &ConversationId) {
+        for entry in self.entries.values_mut() {
+            entry.pending.take_if(|_| entry.conversation_id == *id);
+        }
+    }
+
     pub(crate) fn conversation_of(&self, token: &DeliveryToken) -> Option<ConversationId> {
         Some(self.entries.get(token)?.conversation_id)
     }

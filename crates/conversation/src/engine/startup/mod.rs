@@ -19,10 +19,10 @@ use crate::engine::protocol::stored::{
     Completions, Loading, Trust, Verifier, corrupt, posts_by_conversation, require_on_page, stored_ids,
 };
 use crate::engine::protocol::{Conversations, Numbers, Shared};
-use crate::engine::topics::{Topics, Watched};
+use crate::engine::topics::{Tombstones, Topics, Watched};
 use crate::store::rows::{
-    BucketsRow, CertifiedRecordRow, ConversationStateRow, IdentityBindingRow, PAGE_RECORDS, PostIntentRow,
-    RecordPageRow, Sequence, WatchedConversationRow,
+    BucketsRow, CertifiedRecordRow, ConversationStateRow, DeletionRow, IdentityBindingRow, PAGE_RECORDS,
+    PostIntentRow, RecordPageRow, Sequence, TombstoneRow, WatchedConversationRow,
 };
 use crate::store::transition::BindIdentity;
 use crate::store::{Key, KeyPart, Row, Snapshot, Table};
@@ -63,6 +63,8 @@ pub struct Startup<'a> {
     loading: Option<Loading>,
     /// The stored page of the latest record, if a lazy engine has made one.
     page: Option<RecordPageRow>,
+    /// The forgotten conversations that have records left.
+    deletions: Vec<DeletionRow>,
     completions: Completions,
     conversations: Conversations,
     unloaded_entries: std::vec::IntoIter<WatchedConversationRow>,
@@ -113,6 +115,7 @@ impl<'a> Startup<'a> {
             unloaded: ids.into_iter(),
             loading: None,
             page: None,
+            deletions: rows.below(&DeletionRow::prefix())?,
             conversations: LiteMap::new(),
             unloaded_entries: rows.rows()?.into_iter(),
             watched: LiteMap::new(),
@@ -137,13 +140,16 @@ impl<'a> Startup<'a> {
     /// # Errors
     /// [`OpenError::Corrupt`] for the first row that is inconsistent or does not verify, here or in an earlier conversation.
     pub fn verify_record(&mut self, key: &Key, bytes: &[u8]) -> Result<(), OpenError> {
-        self.take_record(&CertifiedRecordRow::decode(key, bytes)?, Verifier::Loader)?;
-        self.verified += 1;
+        let row = CertifiedRecordRow::decode(key, bytes)?;
+        if !self.skip_if_forgotten(&row) {
+            self.take_record(&row, Verifier::Loader)?;
+            self.verified += 1;
+        }
         Ok(())
     }
 
     /// Removes the first few of the next `rows` and checks their place in the chain. Returns them for a [`RecordChecker`],
-    /// or `None` if `rows` is empty. The caller must [confirm](Self::confirm) the batch before it finishes.
+    /// or `None` if none is left. The caller must [confirm](Self::confirm) the batch before it finishes.
     ///
     /// # Errors
     /// As [`verify_record`](Self::verify_record).
@@ -151,6 +157,9 @@ impl<'a> Startup<'a> {
         let mut batch: Option<RecordBatch> = None;
         while let Some((key, bytes)) = rows.split_off_first() {
             let row = CertifiedRecordRow::decode(key, bytes)?;
+            if self.skip_if_forgotten(&row) {
+                continue;
+            }
             self.take_record(&row, Verifier::Caller)?;
             self.unconfirmed += 1;
             let loading = self
@@ -172,6 +181,17 @@ impl<'a> Startup<'a> {
     pub fn confirm(&mut self, batch: RecordBatch) {
         self.unconfirmed -= batch.records();
         self.verified += batch.records() as u64;
+    }
+
+    /// Returns whether a record only waits to be deleted. Such a record is counted, but not verified.
+    fn skip_if_forgotten(&mut self, row: &CertifiedRecordRow) -> bool {
+        let has_row =
+            |left: &DeletionRow| left.conversation_id == row.conversation_id && row.ordinal < left.records;
+        let is_forgotten = self.deletions.iter().any(has_row);
+        if is_forgotten {
+            self.completions.count_forgotten(row);
+        }
+        is_forgotten
     }
 
     /// Appends a record to its conversation, after finishing the conversations before that one.
@@ -285,6 +305,7 @@ impl<'a> Startup<'a> {
             local,
             watched,
             identity,
+            deletions,
             completions,
             mut conversations,
             ..
@@ -302,6 +323,7 @@ impl<'a> Startup<'a> {
         let feeds = Feeds::new(rows.rows()?);
         let notices = Notices::load(rows.rows()?, &conversations, &shared)?;
         let mut engine = Engine::new(shared, conversations, notices, topics, feeds, &mut builder);
+        engine.tombstones = Tombstones::new(&rows.below(&TombstoneRow::prefix())?, deletions, &mut builder);
         engine.restore_buckets(rows.row(&BucketsRow::singleton_key())?.unwrap_or_default());
         Ok((engine, builder))
     }

@@ -8,7 +8,7 @@ use crate::engine::io::{Corruption, Local, OpenError};
 use crate::engine::outbox::{Outbox, Purpose};
 use crate::engine::protocol::stored::{Completions, corrupt, require};
 use crate::engine::protocol::{Conversations, Numbers};
-use crate::store::rows::{OutboundRow, Sequence, SequenceRow};
+use crate::store::rows::{OutboundRow, Sequence, SequenceRow, TombstoneRow};
 use crate::store::{Key, Snapshot, Table};
 use crate::values::{DirectPacket, Plaintext};
 
@@ -97,10 +97,14 @@ pub(crate) fn next_number(rows: &Snapshot, sequence: Sequence) -> Result<u64, Co
         .map_or(0, |row| row.next))
 }
 
-/// Loads the protocol's counters. Posts and deliveries are never deleted, so their numbers must equal their counters. A store
-/// that lost rows no longer knows what it signed.
+/// Loads the protocol's counters. The posts and deliveries, with those that the tombstones count, must equal their counters. A
+/// store that lost rows no longer knows what it signed.
 pub(super) fn load_numbers(rows: &Snapshot, completions: &Completions) -> Result<Numbers, Corruption> {
-    let (finished, delivered) = completions.counts();
+    let (mut finished, mut delivered) = completions.counts();
+    for tombstone in rows.below::<TombstoneRow>(&TombstoneRow::prefix())? {
+        finished = finished.saturating_add(tombstone.posts);
+        delivered = delivered.saturating_add(tombstone.deliveries);
+    }
     let unfinished = rows.count_below(Table::PostIntents, &Key::default()) as u64;
     let complete = |sequence: Sequence, count: u64| -> Result<u64, Corruption> {
         let next = next_number(rows, sequence)?;
@@ -111,7 +115,7 @@ pub(super) fn load_numbers(rows: &Snapshot, completions: &Completions) -> Result
         Ok(next)
     };
     Ok(Numbers {
-        intent: complete(Sequence::Intent, finished + unfinished)?,
+        intent: complete(Sequence::Intent, finished.saturating_add(unfinished))?,
         delivery: complete(Sequence::Delivery, delivered)?,
         obligation: next_number(rows, Sequence::Obligation)?,
     })

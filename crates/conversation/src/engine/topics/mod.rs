@@ -8,6 +8,7 @@
 //! | `announcer`, `announcing` | decide when to publish envelopes that accompany no message |
 //! | `envelopes` | makes invitations, topic signatures and announcements |
 //! | `preview` | reads the first post of a pending invitation |
+//! | `tombstones` | the conversations that are forgotten, and may never have an entry again |
 
 mod announcer;
 mod announcing;
@@ -15,6 +16,7 @@ mod beginning;
 mod envelopes;
 mod invitation;
 mod preview;
+mod tombstones;
 mod watched;
 
 use conclave_crypto::{AgentId, AgentKey};
@@ -32,6 +34,7 @@ pub(crate) use self::beginning::Beginning;
 pub(crate) use self::envelopes::Envelopes;
 pub(crate) use self::invitation::{Applied, InvitationUpdate, has_unknown_signer};
 pub(crate) use self::preview::first_post;
+pub(crate) use self::tombstones::Tombstones;
 pub(crate) use self::watched::{Verdict, Watched};
 
 /// All entries.

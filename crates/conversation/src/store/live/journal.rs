@@ -84,6 +84,8 @@ impl Journal {
         if decided.is_empty() && (flush == Flush::WhenDue || self.is_empty()) {
             return Vec::new();
         }
+        // A table keeps a deleted row until the flush, and a forgotten conversation must be gone at once.
+        let forgets = decided.iter().any(|write| write.target().0 == Table::Tombstones);
         let mut writes = Vec::new();
         for write in decided {
             if write.target().0.is_short_lived() {
@@ -96,6 +98,7 @@ impl Journal {
         self.commits = self.commits.wrapping_add(1);
         let mut text = self.encode();
         if flush == Flush::Now
+            || forgets
             || text.len() > JOURNAL_BYTES_MAX
             || self.commits.is_multiple_of(COMMITS_A_FLUSH)
         {

@@ -41,7 +41,7 @@ impl MirroredRows {
 impl LiveRows for MirroredRows {
     fn lookups(&self, transitions: &[Transition]) -> Vec<Read> {
         let mut reads = vec![Journal::fence_lookup()];
-        reads.extend(transitions.iter().filter_map(Transition::record_read));
+        reads.extend(transitions.iter().flat_map(Transition::record_reads));
         reads
     }
 

@@ -103,6 +103,9 @@ pub struct UsageRow {
     pub party: Option<Party>,
     /// When the owner first knew or blocked the party, or when the oldest stranger's conversation began.
     pub since_ms: Option<u64>,
+    /// The number of direct conversations in which the owner knows or has blocked the party.
+    #[serde(skip_serializing_if = "is_zero")]
+    pub contacts: u64,
     /// The direct conversations in which the owner has blocked the party.
     pub blocked: Vec<ConversationId>,
     /// The bytes that the party's posts took when the owner last agreed to a new quota.
@@ -136,12 +139,17 @@ impl UsageRow {
     pub fn add(&mut self, charge: &UsageRow) {
         self.since_ms = [self.since_ms, charge.since_ms].into_iter().flatten().min();
         self.agreed_bytes = self.agreed_bytes.max(charge.agreed_bytes);
+        self.contacts = self.contacts.saturating_add(charge.contacts);
         self.blocked.extend(&charge.blocked);
         self.change_bytes(charge, u64::saturating_add);
     }
 
-    /// Takes one entry's charge back. A party stays known, and keeps the quota that it was given.
+    /// Takes one entry's charge back. A party stays known, and keeps the quota that it was given, until its last contact goes.
     pub fn subtract(&mut self, charge: &UsageRow) {
+        self.contacts = self.contacts.saturating_sub(charge.contacts);
+        if charge.contacts > 0 && self.contacts == 0 {
+            (self.since_ms, self.agreed_bytes) = (None, 0);
+        }
         self.blocked.retain(|id| !charge.blocked.contains(id));
         self.change_bytes(charge, u64::saturating_sub);
     }
@@ -249,6 +257,10 @@ impl IndexRow {
             party: text(key.parts().last()).try_into().ok(),
         })
     }
+}
+
+fn is_zero(number: &u64) -> bool {
+    *number == 0
 }
 
 fn payer_part(party: Option<Party>) -> KeyPart {

@@ -1,5 +1,6 @@
 //! Bind the store to an agent, and store a local post's intent.
 
+use super::tombstone::{is_forgotten, tombstone_read};
 use super::{
     Decision, Read, ReadSet, Refusal, Sequence, Table, Write, put_once, row_of, sequence_read, take_number,
 };
@@ -71,6 +72,7 @@ impl Foundation {
             row_of(&self.membership),
             row_of(&self.anchor),
             row_of(&self.state()),
+            tombstone_read(self.membership.conversation_id),
         ]
     }
 
@@ -80,6 +82,9 @@ impl Foundation {
             return Err(Refusal::InvalidInput(
                 "a foundation is one membership and its genesis anchor",
             ));
+        }
+        if is_forgotten(reads, self.membership.conversation_id)? {
+            return Err(Refusal::Conflict("the conversation is forgotten"));
         }
         match reads.get::<MembershipRow>(&self.membership.key())? {
             None => Ok(vec![self.membership.put(), self.anchor.put(), self.state().put()]),

@@ -10,6 +10,7 @@ mod outbox;
 mod reanchor;
 mod record;
 mod summary;
+mod tombstone;
 mod transport;
 
 use std::collections::BTreeSet;
@@ -28,6 +29,7 @@ pub use outbox::{AttachObligation, BeginOutbound, CompleteOutbound, DiscardOutbo
 pub use reanchor::{HeadLock, LeaveAnchor, RestartEmpty, StageReanchor};
 pub use record::{CertifyRecord, Completion, DropPage, KeepPage, StageRecord};
 pub use summary::KeepSummary;
+pub use tombstone::{DeleteRecords, ForgetConversation};
 pub use transport::{AdvanceCursor, UnwatchConversation, WatchConversation};
 
 macro_rules! transitions {
@@ -91,6 +93,8 @@ transitions! {
     CloseNotice,
     KeepBuckets,
     KeepSummary,
+    ForgetConversation,
+    DeleteRecords,
 }
 
 impl Transition {
@@ -113,12 +117,13 @@ impl Transition {
         })
     }
 
-    /// The one certified record among the [`reads`](Self::reads), if there is one.
-    pub(super) fn record_read(&self) -> Option<Read> {
+    /// The certified records among the [`reads`](Self::reads).
+    pub(super) fn record_reads(&self) -> Vec<Read> {
         match self {
-            Self::AddLateEvidence(late) => Some(late.record_read()),
-            Self::AcknowledgeDelivery(acknowledge) => Some(acknowledge.record_read()),
-            _ => None,
+            Self::AddLateEvidence(late) => vec![late.record_read()],
+            Self::AcknowledgeDelivery(acknowledge) => vec![acknowledge.record_read()],
+            Self::DeleteRecords(delete) => delete.record_reads(),
+            _ => Vec::new(),
         }
     }
 }

@@ -67,7 +67,9 @@ impl KeepSummary {
                 .filter(of_party)
                 .for_each(|charge| usage.subtract(charge));
             new.iter().filter(of_party).for_each(|charge| usage.add(charge));
-            writes.push(usage.put());
+            // An empty row would still name the party of a forgotten conversation.
+            let is_empty = usage == UsageRow::of(party);
+            writes.push(if is_empty { usage.delete() } else { usage.put() });
         }
         Ok(Decision::applied(writes))
     }

@@ -65,7 +65,7 @@ impl WatchConversation {
     }
 }
 
-/// Delete a pending invitation and its cursor. A stored conversation is never dropped.
+/// Delete a pending invitation and its cursor. Conflicts if the conversation is stored.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct UnwatchConversation {
     /// The conversation.

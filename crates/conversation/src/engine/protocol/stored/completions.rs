@@ -83,6 +83,14 @@ impl Completions {
         Ok(())
     }
 
+    /// Counts a record that only waits to be deleted.
+    pub(crate) fn count_forgotten(&mut self, row: &CertifiedRecordRow) {
+        match row.origin {
+            Origin::Local(_) => self.local_posts += 1,
+            Origin::Remote(_) => self.remote_posts += 1,
+        }
+    }
+
     /// The number of the local agent's certified posts, and of the others'.
     pub(crate) fn counts(&self) -> (u64, u64) {
         (self.local_posts, self.remote_posts)

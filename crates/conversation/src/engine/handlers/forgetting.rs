@@ -1,0 +1,70 @@
+//! Deletes a direct conversation for ever, and keeps it from beginning again (decision 0082). Start at `forget`.
+
+use conclave_crypto::AgentName;
+
+use crate::address::agent_address;
+use crate::engine::Engine;
+use crate::engine::io::{OpenError, SendError, StepBuilder, TimerId};
+use crate::engine::topics::Watched;
+use crate::store::rows::Index;
+use crate::values::ConversationId;
+
+impl Engine {
+    /// Forgets the direct conversation, pending invitation or contact with the agent of this name, if there is one.
+    pub(crate) fn forget(&mut self, name: &AgentName, builder: &mut StepBuilder<'_>) {
+        let local_id = self.shared.local_id();
+        let has_name = |entry: &&Watched| {
+            entry
+                .peer(&local_id)
+                .is_some_and(|peer| peer.agent_name() == name)
+        };
+        let mut ids: Vec<_> = self.topics.iter().filter(has_name).map(Watched::id).collect();
+        let unloaded = self.unloaded(Index::Address(&agent_address(name)));
+        ids.extend(unloaded.iter().map(|row| row.conversation_id));
+        for id in ids {
+            let forgotten = self.forget_entry(id, builder);
+            self.stop_on_error(forgotten);
+        }
+    }
+
+    /// Loads nothing, so it also works for a quarantined conversation.
+    fn forget_entry(&mut self, id: ConversationId, builder: &mut StepBuilder<'_>) -> Result<(), OpenError> {
+        let mut records = self
+            .drop_summary(id, builder)?
+            .and_then(|summary| summary.records);
+        if let Some(conversation) = self.conversations.get(&id) {
+            records = Some(conversation.records());
+            for request_id in conversation.senders() {
+                builder.cancel_timer(TimerId::Delivery(id, request_id));
+                builder.sent(request_id, Err(SendError::Forgotten));
+            }
+        }
+        self.remove(id, builder);
+        self.shared.deliveries_mut().cancel_pending(&id);
+        self.contacts.on_change();
+        self.tombstones.add(id, records.unwrap_or(0), builder);
+        Ok(())
+    }
+
+    /// Whether a conversation has a tombstone, so that the agent never signs in it again.
+    ///
+    /// # Errors
+    /// [`OpenError`] if a lazy engine cannot read its store.
+    pub fn is_forgotten(&self, id: &ConversationId) -> Result<bool, OpenError> {
+        if self.topics.get(id).is_some() {
+            return Ok(false);
+        }
+        Ok(self.tombstones.contains(id) || self.has_stored_tombstone(id)?)
+    }
+
+    /// Whether a forgotten conversation still has records in the store. Uncommitted changes count as done.
+    pub fn is_deleting(&self) -> bool {
+        self.tombstones.is_deleting()
+    }
+
+    /// Whether a conversation has or may get an entry. If that cannot be read, the engine stops.
+    pub(super) fn may_have_entry(&mut self, id: &ConversationId) -> bool {
+        let is_forgotten = self.is_forgotten(id);
+        self.or_stop(is_forgotten) == Ok(false)
+    }
+}

@@ -1,0 +1,80 @@
+//! Knows the conversations that are forgotten for ever, and deletes their certified records a page at a time (decision 0082).
+
+use litemap::LiteMap;
+
+use crate::engine::io::timing::DELETION_PAUSE_MS;
+use crate::engine::io::{StepBuilder, TimerId};
+use crate::store::rows::{DeletionRow, TombstoneRow};
+use crate::store::transition::{DeleteRecords, ForgetConversation};
+use crate::values::ConversationId;
+
+/// The forgotten conversations.
+#[derive(Debug, Default)]
+pub(crate) struct Tombstones {
+    /// A lazy engine has only those that it has made since it was opened.
+    ids: LiteMap<ConversationId, ()>,
+    /// The conversations that have records left. The last is deleted first.
+    deletions: Vec<DeletionRow>,
+}
+
+impl Tombstones {
+    /// Takes the stored rows, and resumes the deletions that a crash has interrupted.
+    pub(crate) fn new(
+        stored: &[TombstoneRow],
+        deletions: Vec<DeletionRow>,
+        builder: &mut StepBuilder<'_>,
+    ) -> Self {
+        let mut ids = LiteMap::new();
+        for row in stored {
+            ids.insert(row.conversation_id, ());
+        }
+        let tombstones = Tombstones { ids, deletions };
+        tombstones.set_timer(builder);
+        tombstones
+    }
+
+    pub(crate) fn contains(&self, id: &ConversationId) -> bool {
+        self.ids.contains_key(id)
+    }
+
+    pub(crate) fn is_deleting(&self) -> bool {
+        !self.deletions.is_empty()
+    }
+
+    /// Replaces a conversation's rows by a tombstone. A short history is deleted in the same commit.
+    pub(crate) fn add(
+        &mut self,
+        conversation_id: ConversationId,
+        records: u64,
+        builder: &mut StepBuilder<'_>,
+    ) {
+        self.ids.insert(conversation_id, ());
+        builder.commit(ForgetConversation {
+            conversation_id,
+            records,
+        });
+        if records > 0 {
+            self.deletions.push(DeletionRow {
+                conversation_id,
+                records,
+            });
+            self.delete_page(builder);
+        }
+    }
+
+    /// Deletes one page of records, if any are left.
+    pub(crate) fn delete_page(&mut self, builder: &mut StepBuilder<'_>) {
+        if let Some(deletion) = self.deletions.pop() {
+            let page = DeleteRecords { deletion };
+            self.deletions.extend(page.rest());
+            builder.commit(page);
+            self.set_timer(builder);
+        }
+    }
+
+    fn set_timer(&self, builder: &mut StepBuilder<'_>) {
+        if self.is_deleting() {
+            builder.set_timer(TimerId::Deletion, builder.now_ms + DELETION_PAUSE_MS);
+        }
+    }
+}

@@ -1,0 +1,153 @@
+//! Deletes a conversation for ever (decision 0082): first all but its certified records, then those a page at a time.
+//!
+//! Neither transition refuses a damaged row of the conversation, so such a conversation can be deleted too.
+
+use super::{Decision, Read, ReadSet, Refusal, Table, Write, row_of};
+use crate::store::rows::{
+    CertifiedRecordRow, DeletionRow, Origin, PAGE_RECORDS, RecordPageRow, TombstoneRow,
+};
+use crate::store::{Key, Row};
+use crate::values::ConversationId;
+
+/// Replace a conversation by its tombstone. Only its certified records and their pages stay, for [`DeleteRecords`].
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ForgetConversation {
+    /// The conversation, pending invitation or contact.
+    pub conversation_id: ConversationId,
+    /// The number of its certified records.
+    pub records: u64,
+}
+
+impl ForgetConversation {
+    pub(super) fn reads(&self) -> Vec<Read> {
+        let id = self.conversation_id;
+        let rows = tables_deleted_at_once().map(|table| Read::Prefix(table, Key::of(id)));
+        rows.chain([tombstone_read(id)]).collect()
+    }
+
+    pub(super) fn decide(&self, reads: &ReadSet) -> Result<Decision, Refusal> {
+        let (conversation_id, records) = (self.conversation_id, self.records);
+        if is_forgotten(reads, conversation_id)? {
+            return Ok(Decision::existing());
+        }
+        let mut writes = Vec::new();
+        for table in tables_deleted_at_once() {
+            writes.extend(reads.delete_below(table, &Key::of(conversation_id))?);
+        }
+        let is_post = |write: &&Write| write.target().0 == Table::PostIntents;
+        let tombstone = TombstoneRow {
+            conversation_id,
+            posts: writes.iter().filter(is_post).count() as u64,
+            deliveries: 0,
+        };
+        let deletion = DeletionRow {
+            conversation_id,
+            records,
+        };
+        writes.push(tombstone.put());
+        writes.extend((records > 0).then(|| deletion.put()));
+        Ok(Decision::applied(writes))
+    }
+}
+
+/// Delete the last page of a forgotten conversation's certified records, and count them in its tombstone.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct DeleteRecords {
+    /// The row exactly as stored.
+    pub deletion: DeletionRow,
+}
+
+impl DeleteRecords {
+    /// The row afterwards; `None` if no record is left.
+    pub(crate) fn rest(&self) -> Option<DeletionRow> {
+        let records = self.page() * PAGE_RECORDS;
+        (records > 0).then_some(DeletionRow {
+            records,
+            ..self.deletion
+        })
+    }
+
+    fn page(&self) -> u64 {
+        self.deletion.records.saturating_sub(1) / PAGE_RECORDS
+    }
+
+    fn record_keys(&self) -> impl Iterator<Item = Key> {
+        let ordinals = self.page() * PAGE_RECORDS..self.deletion.records;
+        ordinals.map(|ordinal| CertifiedRecordRow::key_of(self.deletion.conversation_id, ordinal))
+    }
+
+    pub(super) fn record_reads(&self) -> Vec<Read> {
+        let read = |key| Read::Row(Table::CertifiedRecords, key);
+        self.record_keys().map(read).collect()
+    }
+
+    pub(super) fn reads(&self) -> Vec<Read> {
+        let mut reads = self.record_reads();
+        reads.extend([
+            row_of(&self.deletion),
+            tombstone_read(self.deletion.conversation_id),
+        ]);
+        reads
+    }
+
+    pub(super) fn decide(&self, reads: &ReadSet) -> Result<Decision, Refusal> {
+        let id = self.deletion.conversation_id;
+        let tombstone = reads.get::<TombstoneRow>(&TombstoneRow::key_of(id))?;
+        let mut tombstone = tombstone.ok_or(Refusal::InvalidInput("the conversation is not forgotten"))?;
+        if reads.get(&self.deletion.key())? != Some(self.deletion) {
+            return Err(Refusal::Conflict("other records are left to delete"));
+        }
+        let (table, key) = (Table::RecordPages, RecordPageRow::key_of(id, self.page()));
+        let mut writes = vec![Write::Delete { table, key }];
+        for key in self.record_keys() {
+            // Expected: a damaged row is not counted. Only a lazy engine runs with one, and it compares no counts.
+            if let Ok(Some(row)) = reads.get::<CertifiedRecordRow>(&key) {
+                let count = match row.origin {
+                    Origin::Local(_) => &mut tombstone.posts,
+                    Origin::Remote(_) => &mut tombstone.deliveries,
+                };
+                *count = count.saturating_add(1);
+            }
+            let table = Table::CertifiedRecords;
+            writes.push(Write::Delete { table, key });
+        }
+        writes.push(tombstone.put());
+        writes.push(self.rest().map_or(self.deletion.delete(), |rest| rest.put()));
+        Ok(Decision::applied(writes))
+    }
+}
+
+pub(super) fn tombstone_read(id: ConversationId) -> Read {
+    Read::Row(Table::Tombstones, TombstoneRow::key_of(id))
+}
+
+pub(super) fn is_forgotten(reads: &ReadSet, id: ConversationId) -> Result<bool, Refusal> {
+    Ok(reads.get::<TombstoneRow>(&TombstoneRow::key_of(id))?.is_some())
+}
+
+/// The tables whose keys begin with a conversation's id, and in which a conversation has few rows.
+fn tables_deleted_at_once() -> impl Iterator<Item = Table> {
+    Table::ALL.into_iter().filter(|table| match table {
+        Table::Memberships
+        | Table::Anchors
+        | Table::ConversationState
+        | Table::PostIntents
+        | Table::ProposalLocks
+        | Table::StagedRecords
+        | Table::ProtocolEvidence
+        | Table::Reanchors
+        | Table::OutboundMessages
+        | Table::DisseminationObligations
+        | Table::TransportCursors
+        | Table::WatchedConversations
+        | Table::Notices => true,
+        // `DeleteRecords` and `KeepSummary` delete these.
+        Table::CertifiedRecords | Table::RecordPages | Table::Summaries => false,
+        Table::SchemaMeta
+        | Table::IdentityBinding
+        | Table::Buckets
+        | Table::Sequences
+        | Table::Journal
+        | Table::Tombstones => false,
+    })
+}
