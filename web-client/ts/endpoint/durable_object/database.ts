@@ -8,10 +8,17 @@ import type { Change, Database, Decide, Lookup, Row } from "../host/host.js";
 import { createTable, quoted, readTable, type RunSql, writeTable } from "../host/sql_tables.js";
 import { describeError } from "../../rules/util/foreign_error.js";
 import { tagOf } from "../../rules/util/kinds.js";
+import { readPacked, writePacked } from "./packed_table.js";
 import type { ObjectStorage } from "./storage.js";
 
 /** An object cannot set SQLite's `user_version`, so this is stored as a value. */
 type Layout = Pick<Database, "version" | "tables">;
+
+/** The table that has nearly all of a large store's bytes. */
+const PACKED_TABLE = "certified_records";
+
+const readerOf = (table: string) => (table === PACKED_TABLE ? readPacked : readTable);
+const writerOf = (table: string) => (table === PACKED_TABLE ? writePacked : writeTable);
 
 const DELETED_AT_ONCE = 2_000;
 
@@ -65,7 +72,7 @@ export class ObjectDatabase implements Database {
 
   readNow(lookups: readonly Lookup[]): Row[][] {
     if (this.#isClosed) throw new ConclaveError("closed", "the store is closed");
-    return typed(() => lookups.map(([table, ...rest]) => readTable(this.#run, [this.#own(table), ...rest])));
+    return typed(() => lookups.map(([table, ...rest]) => readerOf(table)(this.#run, [this.#own(table), ...rest])));
   }
 
   /** Returns whether rows may be left. Dropping a table reads all of it, which can take longer than an object may compute. */
@@ -93,7 +100,7 @@ export class ObjectDatabase implements Database {
     typed(() =>
       this.#storage.transactionSync(() => {
         prepare?.();
-        for (const [table, ...rest] of changes) writeTable(this.#run, [this.#own(table), ...rest]);
+        for (const [table, ...rest] of changes) writerOf(table)(this.#run, [this.#own(table), ...rest]);
       }),
     );
   }

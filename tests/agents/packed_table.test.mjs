@@ -1,0 +1,98 @@
+// The packs in which a Durable Object stores its certified records. The tests run on Node's SQLite, which has the same pages.
+
+import assert from "node:assert/strict";
+import { DatabaseSync } from "node:sqlite";
+import { test } from "node:test";
+import { ObjectDatabase } from "../../target/client-package/dist/endpoint/durable_object/database.js";
+import { writeTable } from "../../target/client-package/dist/endpoint/host/sql_tables.js";
+import { chooseSeed, seededRandom } from "../support/random.mjs";
+
+const [PACKED, PLAIN] = ["certified_records", "plain"];
+const PACKED_IN_SQL = `conclave/agent/${PACKED}`;
+
+/** The bytes of the records of a request, its decision, its outcome and a reply. */
+const APPROVAL = [1_960, 1_960, 3_240, 680];
+
+function open() {
+  const sqlite = new DatabaseSync(":memory:");
+  const run = (statement, ...values) => sqlite.prepare(statement).all(...values);
+  const storage = {
+    kv: { get: () => undefined, put: () => undefined },
+    sql: { exec: (...args) => ({ toArray: () => run(...args) }) },
+    transactionSync: (work) => work(),
+  };
+  const database = ObjectDatabase.upgrade(storage, "agent", { version: 1, tables: [PACKED, PLAIN] }, []);
+  return {
+    run,
+    number: (query) => Object.values(run(query)[0])[0],
+    write: (...change) => database.transact(true, [], [], () => [change]),
+    read: (...lookup) => database.readNow([lookup])[0],
+  };
+}
+
+test("packs answer every lookup as a plain table does, also among rows from before packs", async () => {
+  const random = seededRandom(chooseSeed());
+  const { run, write, read } = open();
+  const anyKey = () => [["a", "ab", "b"][random(3)], random(40)];
+  const anyValue = () => new Uint8Array(random(2) ? random(20) : random(9_000)).fill(random(256));
+  for (let count = 0; count < 30; count += 1) {
+    const row = [anyKey(), anyValue()];
+    writeTable(run, [PACKED_IN_SQL, ...row]);
+    await write(PLAIN, ...row);
+  }
+  for (let step = 1; step <= 1_000; step += 1) {
+    const change = step % 400 === 0 ? [] : [anyKey(), random(3) ? anyValue() : undefined];
+    for (const table of [PACKED, PLAIN]) await write(table, ...change);
+    const [start, limit] = [anyKey().slice(0, random(3)), 1 + random(50)];
+    for (const lookup of [
+      ["at", anyKey(), 1],
+      ["below", start, limit],
+      ["after", start, limit],
+      ["after", start, limit, anyKey()],
+    ])
+      assert.deepEqual(read(PACKED, ...lookup), read(PLAIN, ...lookup), JSON.stringify(lookup));
+  }
+});
+
+test("the records of an approval take at most 10 KB, and each changes one row", async () => {
+  const { number, write } = open();
+  const [users, rounds] = [10, 30];
+  for (let round = 0; round < rounds; round += 1)
+    for (let user = 0; user < users; user += 1)
+      for (const [index, bytes] of APPROVAL.entries())
+        await write(PACKED, [String(user).padStart(47), round * APPROVAL.length + index], new Uint8Array(bytes));
+  assert.equal(number("SELECT total_changes()"), users * rounds * APPROVAL.length);
+  const bytes = (number("PRAGMA page_count") * number("PRAGMA page_size")) / (users * rounds);
+  assert.ok(bytes <= 10_000, `${bytes} bytes`);
+  assert.ok(number(`SELECT max(length(value)) FROM "${PACKED_IN_SQL}"`) < 20_000);
+});
+
+test("a deleted record leaves no bytes in its pack, and an empty pack leaves no row", async () => {
+  const { number, write } = open();
+  for (const [ordinal, text] of ["secret", "other"].entries()) await write(PACKED, ["a", ordinal], Buffer.from(text));
+  const packsWith = (text) =>
+    number(`SELECT count(*) FROM "${PACKED_IN_SQL}" WHERE instr(value, CAST('${text}' AS BLOB))`);
+  await write(PACKED, ["a", 0]);
+  assert.deepEqual([packsWith("secret"), packsWith("other")], [0, 1]);
+  await write(PACKED, ["a", 1]);
+  assert.equal(number(`SELECT count(*) FROM "${PACKED_IN_SQL}"`), 0);
+});
+
+test("a pack that is cut short is read as one record, and other conversations keep theirs", async () => {
+  const { run, write, read } = open();
+  const value = Uint8Array.of(1, 2, 3);
+  for (const key of [
+    ["a", 0],
+    ["b", 0],
+  ])
+    await write(PACKED, key, value);
+  const [{ key, value: whole }] = run(`SELECT * FROM "${PACKED_IN_SQL}"`);
+  for (let length = 1; length < whole.length; length += 1) {
+    const cut = whole.slice(0, length);
+    run(`UPDATE "${PACKED_IN_SQL}" SET value = ? WHERE key = ?`, cut, key);
+    assert.deepEqual(read(PACKED, "below", [], 9), [
+      [["a", 0], cut],
+      [["b", 0], value],
+    ]);
+  }
+});
