@@ -169,7 +169,13 @@ export class SentRequests {
   /** Like `get` for an approval of `owner`, but first waits for the calls of `findOrCreate` that have begun with this key. */
   async getWhenCreated(owner: Owner, key: string): Promise<Asked> {
     await this.#creations.drained([key]);
-    return present(await this.findOwned([owner], key));
+    const asked = await this.findOwned([owner], key);
+    if (asked === undefined && (await this.archive?.find([owner], key))?.status === "lost")
+      throw new ConclaveError(
+        "not-found",
+        "the request is lost: a former agent has made it, and only that agent could end it",
+      );
+    return present(asked);
   }
 
   /**

@@ -1,0 +1,193 @@
+// The receipt store of an `AgentObject`, in workerd: what it keeps, what a successor inherits, and what the operator's routes do.
+// A deploy restarts the runtime, so the tests run one after the other.
+
+import assert from "node:assert/strict";
+import { after, before, describe, test } from "node:test";
+import { approvals, retireDevice, verifyApproval } from "../../target/client-package/dist/app.js";
+import { Endpoint } from "../../target/client-package/dist/node.js";
+import { AgentObjects } from "../support/agent_objects.mjs";
+import { Deployment } from "../support/deployment.mjs";
+import { SOON_MS, until } from "../support/until.mjs";
+import { loginOf, PROGRAM_KEY, WITH_USERS } from "../support/users.mjs";
+
+const eventually = (what, probe) => until(what, probe, 4 * SOON_MS, 100);
+
+describe("the receipt store", { timeout: 16 * SOON_MS }, () => {
+  const objects = new AgentObjects();
+  let deployment;
+
+  before(async () => {
+    await objects.listen();
+    const variables = { ...WITH_USERS, CONCLAVE_PUSH_LOCAL_ORIGINS: objects.url, CONCLAVE_LIMITS_FACTOR: 100 };
+    deployment = await Deployment.start({ shards: 1, variables });
+    objects.credential = PROGRAM_KEY;
+    await objects.start(deployment.url, "tests/support/agent_objects/receipts_worker.js");
+  });
+  after(() => Promise.all([objects, deployment].map((one) => one?.stop())));
+
+  const callerOf = (object) => objects.call.bind(objects, object);
+
+  async function deploy(object, options) {
+    await objects.call(object, "deploy", options);
+    await objects.restart();
+  }
+
+  async function operate(object, path, body) {
+    const headers = { authorization: object, "content-type": "application/json" };
+    const init = body === undefined ? { headers } : { headers, method: "POST", body: JSON.stringify(body) };
+    const response = await fetch(`${objects.url}/conclave/approvals/${path}`, init);
+    return { status: response.status, ...(await response.json()) };
+  }
+
+  async function deviceOf(t, user) {
+    const device = await Endpoint.open({ url: deployment.url, store: ":memory:", credential: await loginOf(user) });
+    t.after(() => device.close());
+    return device;
+  }
+
+  /** Resolves when the result is handed over. */
+  async function approve(device, object, key, agent = object) {
+    await objects.call(object, "orderWithFile", device.user, key);
+    await (await approvals(device, { from: [`agent:${agent}`] }).next()).approve();
+    await eventually(
+      "the hand-over",
+      async () => (await objects.call(object, "valueKeys", `approvals/asked/${key}`)).length === 0,
+    );
+  }
+
+  test("an ended approval leaves the values, keeps its dated bytes and its key, and is read without the agent", async (t) => {
+    const [shop, ann] = [callerOf("shop"), await deviceOf(t, "ann")];
+    await approve(ann, "shop", "chairs");
+    assert.deepEqual(await shop("valueKeys", "approvals/"), []);
+    assert.equal(await shop("fileOf", "chairs"), "an offer");
+    const first = await shop("find", "chairs");
+    assert.deepEqual(first.addressees, [{ address: "user:ann", state: "decided" }]);
+    const check = { registryKey: await ann.registryKey(), expect: { asker: "agent:shop", to: "user:ann" } };
+    assert.ok((await verifyApproval(first.receipt, check)).existedBefore);
+
+    await shop("orderWithFile", "user:ann", "chairs");
+    await assert.rejects(shop("order", "user:ann", "chairs"), /this key was used with other files/);
+    assert.deepEqual(await shop("valueKeys", "approvals/"), []);
+    assert.deepEqual((await shop("log")).results, ["chairs approved"]);
+
+    await deploy("shop", { name: "shop-typo" });
+    await assert.rejects(shop("order", "user:ann", "desks"), /add `formerly: \["shop"\]`/);
+    assert.deepEqual(await shop("find", "chairs"), first);
+    assert.deepEqual(await shop("statuses", { to: "user:ann" }), ["chairs approved"]);
+    assert.equal((await operate("shop", "receipts")).entries[0].receipt, first.receipt);
+  });
+
+  test("a receipt that the Registry could not date gets its date later", async () => {
+    const clock = callerOf("clock");
+    await deploy("clock", { isDatingRefused: true });
+    await clock("order", "user:ben", "lamp");
+    await clock("cancel", "lamp");
+    await eventually("the result", async () => (await clock("log")).results.length === 1);
+    const timestamp = async () => JSON.parse((await clock("find", "lamp")).receipt).timestamp;
+    assert.equal(await timestamp(), null);
+    await deploy("clock", {});
+    await eventually("its date", timestamp);
+  });
+
+  test("a successor inherits receipts and keys, reports what is unfinished once, and its predecessor never opens again", async (t) => {
+    const [till, cem] = [callerOf("till"), await deviceOf(t, "cem")];
+    await approve(cem, "till", "paid");
+    for (const key of ["open", "unhandled"]) await till("order", "user:cem", key);
+    await till("cancel", "unhandled");
+    await eventually("its receipt", async () => (await till("log")).errors.length > 0);
+    const paid = await till("find", "paid");
+
+    await deploy("till", { name: "till-2", formerly: ["tlil"] });
+    await assert.rejects(till("order", "user:cem", "new"), /this object's agent is till, not till-2/);
+    await deploy("till", { name: "shop", formerly: ["till"] });
+    await assert.rejects(till("order", "user:cem", "new"), /the name shop belongs to a key.*successor/);
+    assert.deepEqual(await till("statuses", { status: "lost" }), []);
+
+    await deploy("till", { name: "till-2", formerly: ["till"] });
+    await till("orderWithFile", "user:cem", "paid");
+    assert.deepEqual(await till("find", "paid"), paid);
+    assert.deepEqual(await till("statuses"), ["paid approved", "open lost", "unhandled withdrawn"]);
+    await assert.rejects(till("cancel", "open"), /is lost/);
+    const errors = async () => (await till("log")).errors.map((text) => text.split(":")[0]).sort();
+    await eventually("the reports", async () => (await errors()).length === 2);
+    assert.deepEqual(await errors(), [
+      'the request "open" is lost',
+      'the result of "unhandled" may not have been handled',
+    ]);
+    await approve(cem, "till", "open", "till-2");
+    assert.deepEqual((await till("log")).results, ["open approved"]);
+
+    await deploy("till", {});
+    await assert.rejects(till("order", "user:cem", "new"), /till has a successor/);
+    await deploy("till", { name: "till-2", formerly: ["till"] });
+    const hasFormerStore = async () => (await till("tables")).some((name) => name.startsWith("conclave/agent"));
+    assert.ok(await hasFormerStore());
+    await till("ageFormerStores");
+    await eventually("the deletion", async () => !(await hasFormerStore()));
+    await approve(cem, "till", "later", "till-2");
+    assert.deepEqual(await errors(), []);
+  });
+
+  test("a restore verifies each entry, replaces no receipt, and calls no handler", async (t) => {
+    const dana = await deviceOf(t, "dana");
+    for (const key of ["one", "two"]) await approve(dana, "lost", key);
+    await objects.call("lost", "order", "user:dana", "three");
+    const [one, two, three] = (await operate("lost", "receipts")).entries;
+    const [foreign] = (await operate("shop", "receipts")).entries;
+
+    const heir = callerOf("heir");
+    await deploy("heir", { name: "heir", formerly: ["lost"] });
+    await approve(dana, "heir", "two");
+    const restore = async (entry) => {
+      const { status, result, message } = await operate("heir", "receipts", entry);
+      return result ?? `${status} ${message.split("because ")[1]}`;
+    };
+    const changed = { ...one, receipt: one.receipt.replace("Buy?", "Pay?") };
+    assert.equal(await restore(changed), "400 its receipt does not verify: signature");
+    assert.equal(await restore(foreign), "400 its asker agent:shop is not agent:heir or agent:lost");
+    assert.equal(await restore({ ...one, files: [] }), "400 its files are not those that the request names");
+    const results = [];
+    for (const entry of [one, one, two, three, three]) results.push(await restore(entry));
+    assert.deepEqual(results, ["added", "known", "conflict", "added", "known"]);
+
+    assert.deepEqual(await heir("statuses"), ["one approved", "three lost", "two approved"]);
+    assert.equal((await heir("find", "one")).receipt, one.receipt);
+    assert.equal(await heir("fileOf", "one"), "an offer");
+    assert.deepEqual((await heir("log")).results, ["two approved"]);
+  });
+
+  test("erasing a user withdraws her requests, keeps her keys used, and leaves no row with her id", async (t) => {
+    const [desk, erin, finn] = [callerOf("desk"), await deviceOf(t, "erin@example.org"), await deviceOf(t, "finn")];
+    await approve(erin, "desk", "hers");
+    await approve(finn, "desk", "his");
+    await erin.send("agent:desk", "hello");
+    await desk("order", erin.user, "open");
+    await desk("refund", finn.user, "caused", erin.user);
+    const [hers] = (await operate("desk", `receipts?to=${erin.user}`)).entries;
+    await retireDevice(erin, erin.address);
+
+    const erase = async (object, user, devices) => {
+      const answers = [];
+      do answers.push(await operate(object, "erase", { user, devices, receipts: true }));
+      while (answers.at(-1).isDone === false);
+      const sum = (field) => answers.reduce((total, answer) => total + answer[field], 0);
+      return [...["withdrawn", "conversations", "receipts"].map(sum), answers.at(-1).kept];
+    };
+    assert.deepEqual(await erase("desk", erin.user, [erin.address, finn.address]), [2, 1, 2, []]);
+    assert.deepEqual(await desk("placesOf", "erin"), []);
+    assert.deepEqual(await erase("desk", erin.user, [erin.address]), [0, 0, 0, []]);
+    await assert.rejects(desk("order", finn.user, "hers"), /has been erased/);
+    assert.equal((await operate("desk", "receipts", hers)).result, "erased");
+    assert.equal((await operate("desk", "receipts")).entries.filter(({ erased }) => erased).length, 2);
+    await approve(finn, "desk", "again");
+
+    // A team's request goes on without an erased member.
+    const gus = await deviceOf(t, "gus");
+    await desk("order", [finn.user, gus.user], "team");
+    await approvals(gus, { from: ["agent:desk"] }).next();
+    await retireDevice(gus, gus.address);
+    assert.deepEqual(await erase("desk", gus.user, [gus.address]), [0, 1, 0, ["team"]]);
+    await (await approvals(finn, { from: ["agent:desk"] }).next()).approve();
+    await eventually("its end", async () => (await desk("find", "team")).status === "approved");
+  });
+});

@@ -1,0 +1,77 @@
+// @ts-nocheck
+// The Worker of `worker.js`, whose agents can be renamed, with the operator's routes. The operator's secret is the object's name.
+
+import { routeApprovals } from "@conclave/client/cloudflare";
+import router, { Agent as Plain } from "./worker.js";
+
+export class Agent extends Plain {
+  options(objectName) {
+    const { isDatingRefused, ...naming } = this.ctx.storage.kv.get("deployed") ?? {};
+    const refuses = (url) => isDatingRefused && url.endsWith("/Timestamp");
+    const send = (url, init) => (refuses(url) ? new Response(null, { status: 404 }) : fetch(url, init));
+    return { ...super.options(objectName), ...naming, fetch: send };
+  }
+
+  /** Stands for a deploy with other options. It takes effect at the next opening. */
+  deploy(options) {
+    this.ctx.storage.kv.put("deployed", options);
+  }
+
+  onApproval(result) {
+    if (result.key.startsWith("unhandled")) throw new Error("refused by the app");
+    return super.onApproval(result);
+  }
+
+  orderWithFile(to, key) {
+    return this.requestApproval(to, { key, text: "Buy?", files: [new File(["an offer"], "offer.txt")] });
+  }
+
+  async find(key) {
+    const found = await this.findApproval(key);
+    const receipt = await (await found?.result?.receipt())?.text();
+    return found && { status: found.status, addressees: found.addressees, receipt };
+  }
+
+  async fileOf(key) {
+    return (await (await this.findApproval(key)).result.files[0].blob()).text();
+  }
+
+  statuses(options) {
+    return Array.fromAsync(this.listApprovals(options), ({ key, status }) => `${key} ${status}`);
+  }
+
+  valueKeys(prefix) {
+    return this.use(async ({ values }) => (await values.list(prefix)).map(([key]) => key));
+  }
+
+  tables() {
+    const rows = this.ctx.storage.sql.exec(
+      "SELECT name FROM sqlite_master WHERE type = 'table' AND name GLOB 'conclave*'",
+    );
+    return rows.toArray().map(({ name }) => name);
+  }
+
+  /** The tables and the keys of `kv` that contain a text. */
+  placesOf(text) {
+    const { sql, kv } = this.ctx.storage;
+    const has = (cell) => (cell instanceof ArrayBuffer ? new TextDecoder().decode(cell) : String(cell)).includes(text);
+    const tables = this.tables().filter((name) => [...sql.exec(`SELECT * FROM "${name}"`).raw()].flat().some(has));
+    return [...tables, ...[...kv.list()].filter((row) => has(JSON.stringify(row))).map(([key]) => key)];
+  }
+
+  /** Makes the former stores 30 days older. */
+  async ageFormerStores() {
+    const { kv } = this.ctx.storage;
+    const lineage = kv.get("conclave.lineage");
+    const leftovers = lineage.leftovers.map((store) => ({ ...store, since: store.since - 30 * 86_400_000 }));
+    kv.put("conclave.lineage", { ...lineage, leftovers });
+    await this.ctx.storage.setAlarm(Date.now());
+  }
+}
+
+const authenticateOperator = ({ headers }) => ({ agent: headers.get("authorization") });
+
+export default {
+  fetch: async (request, env) =>
+    (await routeApprovals(request, env.AGENT, { authenticateOperator })) ?? router.fetch(request, env),
+};
