@@ -18,7 +18,12 @@ describe("the receipt store", { timeout: 16 * SOON_MS }, () => {
 
   before(async () => {
     await objects.listen();
-    const variables = { ...WITH_USERS, CONCLAVE_PUSH_LOCAL_ORIGINS: objects.url, CONCLAVE_LIMITS_FACTOR: 100 };
+    const variables = {
+      ...WITH_USERS,
+      CONCLAVE_PUSH_LOCAL_ORIGINS: objects.url,
+      CONCLAVE_LIMITS_FACTOR: 100,
+      CONCLAVE_FILES_ENABLED: "true",
+    };
     deployment = await Deployment.start({ shards: 1, variables });
     objects.credential = PROGRAM_KEY;
     await objects.start(deployment.url, "tests/support/agent_objects/receipts_worker.js");

@@ -12,7 +12,7 @@ import type { WaitReason } from "../delivery/wait.js";
  * - `sent`: it is posted to a device, which can read it at its next visit.
  * - `stored`: a device has certified the post.
  * - `decided`: the addressee has approved or rejected.
- * - `unknown`: only the store of a former agent could tell.
+ * - `unknown`: only the store of a former agent could tell, or that of an agent that cannot open.
  */
 export type AddresseeState = { readonly address: Party } & (
   | { readonly state: "no-device" | "not-sent" | "sent" | "stored" | "decided" | "unknown" }

@@ -54,29 +54,47 @@ export class KeptApprovals implements Archive {
   async find(owners: readonly Owner[], key: string): Promise<AskedApproval | undefined> {
     const agent = await this.#host.agent();
     const row = this.#store.find(parseKey(key));
-    return row && this.#view(owners, row, agent);
+    return row && this.#latest(owners, row, agent);
   }
 
   async *list(owners: readonly Owner[], options: ListApprovalsOptions, after?: string): Listing {
     const [filter, agent] = [new Filter(options), await this.#host.agent()];
     const { status, to, since, until } = filter;
     const of = status === "open" && agent !== undefined ? { openBy: agent } : to && { to };
+    // An agent that cannot open reports that itself. It must not hide the receipts that follow an open request.
+    let canOpen = true;
     for (const row of this.#store.scan({ of, after: after ?? sortable(since) })) {
       if (row.position >= sortable(until)) return;
-      yield [row.position, filter.apply(await this.#view(owners, row, agent))];
+      let approval: AskedApproval | undefined;
+      try {
+        if (canOpen) approval = await this.#latest(owners, row, agent);
+      } catch {
+        // Expected: the errors of `Endpoint.open`.
+        canOpen = false;
+      }
+      yield [row.position, filter.apply(canOpen ? approval : await this.#viewOf(owners, row, agent))];
     }
   }
 
-  async #view(owners: readonly Owner[], row: Row, agent: AgentAddress | undefined): Promise<AskedApproval | undefined> {
-    if (!owners.some((owner) => belongsTo(row, owner))) return undefined;
-    if (hasReceipt(row.stage) || row.asker !== agent) return this.#viewOf(row);
+  /** Asks the agent about a request that it has open. */
+  async #latest(
+    owners: readonly Owner[],
+    row: Row,
+    agent: AgentAddress | undefined,
+  ): Promise<AskedApproval | undefined> {
+    if (hasReceipt(row.stage) || row.asker !== agent || !isOwned(row, owners)) return this.#viewOf(owners, row, agent);
     const open = await this.#host.use((endpoint) => findAs(endpoint, owners, row.key));
     // If it has been handed over meanwhile, the values no longer have its addressees.
     const latest = this.#store.find(row.key);
-    return latest !== undefined && hasReceipt(latest.stage) ? this.#viewOf(latest) : open;
+    return latest !== undefined && hasReceipt(latest.stage) ? this.#viewOf(owners, latest, agent) : open;
   }
 
-  async #viewOf(row: Row): Promise<AskedApproval> {
+  async #viewOf(
+    owners: readonly Owner[],
+    row: Row,
+    agent: AgentAddress | undefined,
+  ): Promise<AskedApproval | undefined> {
+    if (!isOwned(row, owners)) return undefined;
     const asked = await askedIn(row);
     const result = resultOf(this, asked, true);
     const decisions = result?.decisions ?? [];
@@ -85,7 +103,8 @@ export class KeptApprovals implements Archive {
       state: decisions.some(({ by }) => by === address) ? "decided" : "unknown",
     });
     const addressees = row.addressees ?? row.to.map(stateOf);
-    return { ...termsOf(asked.request), status: result?.outcome ?? "lost", decisions, addressees, result };
+    const status = result?.outcome ?? (row.asker === agent ? "open" : "lost");
+    return { ...termsOf(asked.request), status, decisions, addressees, result };
   }
 
   async findEnded(key: string): Promise<Asked | undefined> {
@@ -186,6 +205,8 @@ export class KeptApprovals implements Archive {
     throw new ConclaveError("not-found", "the receipt store no longer has this approval");
   }
 }
+
+const isOwned = (row: Row, owners: readonly Owner[]): boolean => owners.some((owner) => belongsTo(row, owner));
 
 async function addresseesIn(endpoint: Endpoint, asked: Asked): Promise<AddresseeState[]> {
   return addresseesOf(endpoint, { asked, recipients: await endpoint.part(SentRequests).recipientsOf(asked) });
