@@ -44,7 +44,7 @@ test("each limit is reported once, its end and a short wait are not, and strange
     assert.deepEqual([{ ...event, ...ended }, event, event].map(codeOf), [undefined, "resource-exhausted", undefined]);
   const flood = Array.from({ length: 200 }, (_, from) => ({ kind: "invitation", address, from, isWaiting: true }));
   assert.equal(flood.map(codeOf).at(-1), undefined);
-  assert.equal(codeOf({ kind: "storage", pressure: "high" }), "quota-exceeded");
+  assert.equal(codeOf({ kind: "storage", pressure: "full" }), "quota-exceeded");
 });
 
 test("a topic that is not read, and then the quietest one, gives up its subscription first", () => {
