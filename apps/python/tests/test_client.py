@@ -130,6 +130,37 @@ def test_the_receipt_of_another_request_is_refused(
         conclave.request_approval(DANA, **ORDER, input={"total": 1})
 
 
+def test_only_a_named_former_agent_has_receipts(worker: FakeWorker, monkeypatch: pytest.MonkeyPatch) -> None:
+    def successor(**settings: Any) -> Conclave:
+        settings |= {"agent": "shop-2", "http_client": httpx.Client(transport=worker.transport)}
+        return Conclave(**SETTINGS | settings)
+
+    worker.client().submit_approval(DANA, **ORDER)
+    worker.end("order-7")
+    for mistaken in (successor(), successor(formerly=["shpo"])):
+        with pytest.raises(ConclaveError, match="another asker"):
+            mistaken.request_approval(DANA, **ORDER)
+    monkeypatch.setenv("CONCLAVE_FORMERLY", "till, shop")
+    for conclave in (successor(formerly=["agent:shop"]), successor(formerly="shop"), successor()):
+        assert conclave.request_approval(DANA, **ORDER).asker == "agent:shop"
+        assert conclave.withdraw_approval("order-7").outcome == "approved"
+    worker.faults = [ok(status="approved", receipt=receipt_of({"text": "Sell?"}, "approved"))]
+    with pytest.raises(ConclaveError, match="another text"):
+        successor().request_approval(DANA, **ORDER)
+
+
+def test_a_lost_request_ends_a_wait_and_has_no_result(conclave: Conclave, worker: FakeWorker) -> None:
+    lost = ROW | {"key": "order-7", "status": "lost"}
+    worker.faults = [ok(status="open"), ok(**lost), ok(**lost), ok(approvals=[lost], next=None)]
+    with pytest.raises(ConclaveError, match="was lost") as raised:
+        conclave.request_approval(DANA, **ORDER)
+    assert (raised.value.code, raised.value.retryable) == ("not-found", False)
+    found = conclave.find_approval("order-7")
+    assert found is not None
+    assert (found.status, found.result) == ("lost", None)
+    assert [row.status for row in conclave.list_approvals(status="lost")] == ["lost"]
+
+
 def test_one_approval_does_not_pass_for_two(conclave: Conclave, worker: FakeWorker) -> None:
     worker.faults = [ok(status="approved", receipt=receipt_of({"to": [DANA, "user:erin"]}, "approved"))]
     with pytest.raises(ConclaveError, match="another need"):

@@ -83,6 +83,15 @@ def test_a_deploy_changes_nothing_that_was_asked(shop: Host, worker: FakeWorker)
     assert shop.paid == [(80, "company", False)]
 
 
+@pytest.mark.parametrize("shop", ["pydantic_ai"], indirect=True)
+def test_a_resume_that_cannot_ask_again_tells_the_model_of_a_lost_request(shop: Host, worker: FakeWorker) -> None:
+    asked(shop, worker)
+    worker.faults = [httpx.Response(200, json={"status": "lost"})]
+    shop.resume()
+    assert shop.paid == []
+    assert "is lost" in shop.heard
+
+
 def test_the_policy_chooses_the_request_or_none(shop: Host, worker: FakeWorker) -> None:
     team, hour = ["user:ann", "user:ben", DANA], timedelta(hours=1)
     shop.policy = lambda euros, **_: Ask(team, f"{euros}?", need=2, expires_in=hour) if euros > 100 else None

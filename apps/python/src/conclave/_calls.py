@@ -3,10 +3,11 @@
 import math
 import os
 from collections.abc import Mapping, Sequence
+from dataclasses import replace
 from datetime import datetime
 from typing import Any, TypedDict, get_args
 
-from ._errors import ConclaveError
+from ._errors import ConclaveError, LostRequestError
 from ._exchange import Call, Deadline, Send, Sleep, exchange, unexpected_response
 from ._listed import FoundApproval, ListedApproval, Status, read_listed
 from ._log import Log, logged_call
@@ -83,8 +84,8 @@ class Request:
 class Calls:
     """The calls for one agent, whose receipts come from one Registry."""
 
-    def __init__(self, agent: str, fingerprint: bytes) -> None:
-        self._asker = "agent:" + agent.removeprefix("agent:")
+    def __init__(self, agent: str, formerly: Sequence[str], fingerprint: bytes) -> None:
+        self._asker, *self._formerly = ("agent:" + name.removeprefix("agent:") for name in (agent, *formerly))
         self._fingerprint = fingerprint
 
     def submit(self, to: str | Sequence[str], key: str, text: str, options: RequestOptions) -> Call[Approval | None]:
@@ -137,7 +138,8 @@ class Calls:
                     raise
                 log.debug("approval not found")
                 return None
-            listed, result = read_listed(response), self._read_for_key(key, response, log)
+            listed = read_listed(response)
+            result = None if listed.status == "lost" else self._read_for_key(key, response, log)
             if result is not None and result.outcome != listed.status:
                 raise ConclaveError("unexpected-receipt", f"The receipt has another outcome: {result.outcome}.")
             return FoundApproval(**vars(listed), result=result)
@@ -146,16 +148,21 @@ class Calls:
         """Compares only the receipt's asker and key, because the caller gives no more."""
         approval = self._read(response, log)
         if approval is not None:
-            require_expected(approval, Expected(asker=self._asker, to=approval.to, key=key, outcome=_OUTCOMES))
+            asker = self._asker_for(approval)
+            require_expected(approval, Expected(asker=asker, to=approval.to, key=key, outcome=_OUTCOMES))
             log.debug("approval ended", outcome=approval.outcome)
         return approval
 
     def _read_for(self, request: Request, response: object, log: Log) -> Approval | None:
         approval = self._read(response, log)
         if approval is not None:
-            approval = require_expected(approval, request.expected)
+            approval = require_expected(approval, replace(request.expected, asker=self._asker_for(approval)))
             log.debug("approval ended", outcome=approval.outcome)
         return approval
+
+    def _asker_for(self, approval: Approval) -> str:
+        """Returns the asker that a receipt must have. A successor also returns the receipts of its former names."""
+        return approval.asker if approval.asker in self._formerly else self._asker
 
     def _read(self, response: object, log: Log) -> Approval | None:
         if isinstance(response, dict):
@@ -168,6 +175,8 @@ class Calls:
             case {"status": "open"}:
                 log.debug("approval open")
                 return None
+            case {"status": "lost"}:
+                raise LostRequestError("not-found", "The request was lost with a former agent. Repeat it to ask again.")
         raise unexpected_response()
 
 

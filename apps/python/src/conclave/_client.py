@@ -21,6 +21,7 @@ from ._exchange import Call, Response, Send, Sleep
 from ._listed import FoundApproval, ListedApproval, Status
 from ._receipt.approval import Approval
 from ._receipt.check import parse_fingerprint
+from ._receipt.expected import as_list
 
 if TYPE_CHECKING:
     from typing_extensions import Self, Unpack
@@ -43,6 +44,7 @@ class _Client(Generic[_Http]):
         *,
         credential: str | None = None,
         agent: str | None = None,
+        formerly: str | Sequence[str] | None = None,
         registry_key: str | None = None,
         callback_secret: str | None = None,
         http_client: _Http | None = None,
@@ -53,6 +55,7 @@ class _Client(Generic[_Http]):
             url: The deployment, such as `https://shop.example/conclave`. Only this machine may have `http://`.
             credential: The secret that the Worker's `routeApprovals` accepts.
             agent: The name of the agent that asks, such as `shop`. Every receipt must name it.
+            formerly: The agent's former names, whose receipts count too. `CONCLAVE_FORMERLY` separates them by commas.
             registry_key: The Registry's fingerprint. A key that came from the same server would prove nothing.
             callback_secret: The secret that signs callbacks. The default is `credential`.
             http_client: Your own client, for a proxy or a private certificate authority. You must close it.
@@ -66,7 +69,10 @@ class _Client(Generic[_Http]):
         # Otherwise httpx would refuse the header, with the secret in its message.
         if not re.fullmatch("[!-~]+", self._credential):
             raise ConclaveError("invalid-options", "`credential` may have only visible ASCII characters.")
-        self._calls = Calls(_setting("agent", agent), parse_fingerprint(_setting("registry_key", registry_key)))
+        if formerly is None:
+            formerly = os.environ.get("CONCLAVE_FORMERLY", "").replace(",", " ").split()
+        name, fingerprint = _setting("agent", agent), parse_fingerprint(_setting("registry_key", registry_key))
+        self._calls = Calls(name, as_list(formerly), fingerprint)
         self._callback_secret = _setting("callback_secret", callback_secret, self._credential)
         self._owns_http = http_client is None
         # With a given transport, httpx ignores the proxy variables. `trust_env=False` would ignore SSL_CERT_FILE too.
@@ -144,6 +150,7 @@ class Conclave(_Client[httpx.Client]):
                 would change when it is signed (such as NaN, or an integer beyond 2^53 - 1), `unauthenticated` for a
                 wrong secret, `unexpected-receipt` if the server returns the receipt of another request, or another
                 code of the server. `deadline-exceeded` after `timeout`, and `unavailable` if the network fails.
+                `not-found` if the agent gets a successor during the wait: the same call then asks again.
             InvalidReceiptError: The receipt is forged, or `registry_key` is wrong.
             OSError: A file cannot be read.
         """
@@ -164,7 +171,7 @@ class Conclave(_Client[httpx.Client]):
         Only the receipt's asker and key are compared. Before you act on an approval, repeat the call that asked.
 
         Raises:
-            ConclaveError: `not-found` for an unknown key, and otherwise as `request_approval`.
+            ConclaveError: `not-found` for an unknown key or a lost request, and otherwise as `request_approval`.
         """
         return self._run(self._calls.withdraw(key, note))
 

@@ -8,13 +8,13 @@ from ._exchange import unexpected_response
 from ._receipt.approval import Approval, Decision
 from ._receipt.form import Outcome
 
-Status: TypeAlias = Literal["open"] | Outcome
+Status: TypeAlias = Literal["open", "lost"] | Outcome
 _State: TypeAlias = Literal["no-device", "waiting", "not-sent", "sent", "stored", "decided"]
 _Reason: TypeAlias = Literal[
     "pending", "away", "unaccepted", "suspended", "blocked", "unreadable", "budget", "refused", "network"
 ]
 
-_STATUSES = ("open", *get_args(Outcome))
+_STATUSES = ("open", "lost", *get_args(Outcome))
 
 
 @dataclass(frozen=True)
@@ -37,6 +37,7 @@ class ListedApproval:
     """An approval as it stands. It is the server's word, and nobody has signed it: never act on it.
 
     Attributes:
+        status: `lost` means that a former agent has asked, and left no receipt. The same request asks again.
         input: The data as it was asked, without any edit.
         addressees: One for each of `to`, in the same order.
         decisions: While it is open, those so far, which may turn out not to count. Then those that counted.
@@ -56,7 +57,7 @@ class ListedApproval:
 
 @dataclass(frozen=True)
 class FoundApproval(ListedApproval):
-    """A `ListedApproval` with its `result`, which comes from the checked receipt. That is `None` while it is open."""
+    """A `ListedApproval` with its `result`, which comes from the checked receipt. An open or lost one has `None`."""
 
     result: Approval | None
 

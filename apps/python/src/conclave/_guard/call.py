@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any, TypeAlias
 
 from .._client import Conclave
 from .._encoding import canonical, digest
-from .._errors import ConclaveError
+from .._errors import ConclaveError, LostRequestError
 from .._log import Log, error_fields
 from .._receipt.approval import Approval
 from .._receipt.expected import as_list, encode_content
@@ -132,7 +132,12 @@ class GuardedCall:
     def find(self, request: str) -> Approval | None:
         """Resumes the request, but never makes it. So a forged copy cannot ask the forger's friend."""
         to, text, options, _ = json.loads(request)
-        return self._logged(self._conclave._run(self._conclave._calls.resume(to, self._key, text, options)))
+        try:
+            return self._logged(self._conclave._run(self._conclave._calls.resume(to, self._key, text, options)))
+        except LostRequestError:
+            # No later resume could do better, so the run must go on.
+            Log(self._key).warning("request of a tool call is lost", tool=self._tool)
+            raise RefusedError("Its request for approval is lost. Call the tool again to ask again.") from None
 
     def permit(self, approval: Approval) -> Permit:
         """Returns the arguments that were approved."""
