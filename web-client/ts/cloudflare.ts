@@ -8,6 +8,7 @@
  */
 export { AgentObject, type AgentOptions } from "./app/cloudflare/agent_object.js";
 export type { ApprovalCallback } from "./app/cloudflare/callbacks.js";
+export type { ReceiptsOptions } from "./app/cloudflare/history_route.js";
 export { agentWithSecret, type Caller, routeApprovals, type RouteApprovalsOptions } from "./app/cloudflare/route.js";
 export type { Reply } from "./app/serve/reply.js";
 export type { MessageContext } from "./app/serve/types.js";

@@ -17,7 +17,7 @@ import { submitAs, withdrawAs } from "../approvals/request.js";
 import type { AskedApproval } from "../approvals/result.js";
 import type { ApprovalOptions } from "../approvals/terms.js";
 import { type CallbackHandlers, Callbacks } from "./callbacks.js";
-import { readBody } from "./read_body.js";
+import { readBody } from "../../rules/util/read_body.js";
 import { LongPolls } from "./long_polls.js";
 import type { KeptApprovals } from "./receipts/kept_approvals.js";
 import type { OperatorCalls } from "./receipts/operator_calls.js";

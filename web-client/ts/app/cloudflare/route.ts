@@ -7,6 +7,7 @@ import { ConclaveError, hasCode } from "../../rules/errors.js";
 import { type Answer, failure } from "../../rules/http/answer.js";
 import { type Call, mayMake, parseCall, resourceOf, type Role } from "../../rules/http/call.js";
 import { errorFields } from "../../rules/log/line.js";
+import { HISTORY_PATH, type ReceiptsOptions, routeHistory } from "./history_route.js";
 
 const SECRET_LENGTH_MIN = 32;
 
@@ -28,6 +29,8 @@ export interface RouteApprovalsOptions {
    * those of its own code, restore receipts and erase a user. It can neither ask nor withdraw. It is called first, so give the operator another secret than the programs.
    */
   readonly authenticateOperator?: ((request: Request) => Caller | Promise<Caller>) | undefined;
+  /** Serves each user's ended approvals at `/conclave/approvals/mine`, for the option `history` of `useApprovals`. */
+  readonly receipts?: ReceiptsOptions | undefined;
 }
 
 interface Agents {
@@ -52,6 +55,7 @@ export async function routeApprovals(
   agents: { getByName(name: string): object },
   options: RouteApprovalsOptions,
 ): Promise<Response | null> {
+  if (HISTORY_PATH.test(new URL(request.url).pathname)) return routeHistory(request, agents, options.receipts);
   if (resourceOf(new URL(request.url)) === undefined) return null;
   const { status, body } = await answer(request, agents as Agents, options).catch((thrown: unknown) =>
     answerError("authenticate failed", thrown),

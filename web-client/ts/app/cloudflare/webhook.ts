@@ -3,7 +3,7 @@
  * callbacks of approvals.
  */
 import { fromBase64url, toBase64url } from "../../rules/util/base64url.js";
-import { readBody } from "./read_body.js";
+import { readBody } from "../../rules/util/read_body.js";
 
 /** The deployment's bodies have under 300 bytes. */
 const BODY_BYTES_MAX = 4_096;

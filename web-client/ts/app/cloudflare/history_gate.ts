@@ -1,0 +1,29 @@
+/** The checks of the history route that only the agent's object can make: it alone sees all calls, and knows the agent's options. */
+import { ConclaveError } from "../../rules/errors.js";
+import { type Answer, failure } from "../../rules/http/answer.js";
+import { UserRateLimit } from "../../rules/http/user_rate_limit.js";
+import type { UserAddress } from "../../rules/types.js";
+
+const PAGES_PER_MINUTE = 60;
+
+type Options = { readonly newDevices?: string };
+
+export class HistoryGate {
+  readonly #limit = new UserRateLimit(PAGES_PER_MINUTE);
+  readonly #options: () => Options | Promise<Options>;
+
+  /** `options` returns those of the agent. */
+  constructor(options: () => Options | Promise<Options>) {
+    this.#options = options;
+  }
+
+  /** Counts a call. Returns its answer if it is refused. */
+  async refusal(user: UserAddress): Promise<Answer | undefined> {
+    const limited = this.#limit.take(user, Date.now());
+    if (limited !== undefined) return failure(limited);
+    if ((await this.#options()).newDevices !== "ask") return undefined;
+    const message =
+      'with `newDevices: "ask"`, a login alone must read nothing: remove `users` from the option `receipts`';
+    return failure(new ConclaveError("permission-denied", message), 403);
+  }
+}
