@@ -36,6 +36,7 @@ import { SelectedStore, type StoreInspection, type StoreOptions } from "./openin
 import { watchForWaking } from "./opening/waking.js";
 import type { FilePart } from "../rules/content/read.js";
 import type { ConclaveError } from "../rules/errors.js";
+import { AppRoutes } from "./app_routes.js";
 import { type AttachOptions, type DownloadOptions, Files } from "./files/files.js";
 import { browser } from "./host/browser.js";
 import type { Host } from "./host/host.js";
@@ -85,6 +86,8 @@ export class Endpoint extends EndpointBase {
   readonly userRegistry: UserRegistry;
   /** @internal */
   readonly signatures: Signatures;
+  /** @internal */
+  readonly appRoutes: AppRoutes;
   /**
    * `undefined` unless the endpoint loads its conversations lazily, as in a Durable Object.
    *
@@ -111,6 +114,7 @@ export class Endpoint extends EndpointBase {
     this.now = deploymentClock(client);
     this.userRegistry = new UserRegistry(client, connection, this.address, settings.asksAboutNewDevices === true);
     this.signatures = new Signatures(client);
+    this.appRoutes = new AppRoutes(connection);
     this.conversationCache = host.lazy && new ConversationCache(client);
     this.#client = client;
     this.#files = new Files(host, settings.store, client, connection);

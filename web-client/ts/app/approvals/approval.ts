@@ -83,6 +83,8 @@ export interface Approval extends ApprovalTerms {
   /**
    * Returns the file that `verifyApproval` checks. After a decision on this device, it waits up to 30 seconds for the outcome.
    *
+   * With the option `history`, it has the date that the asker got for it. Otherwise it keeps the date of the first call.
+   *
    * @throws {@link client!ConclaveError ConclaveError} `not-found` without an outcome.
    */
   receipt(): Promise<Blob>;

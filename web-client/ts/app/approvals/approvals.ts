@@ -1,10 +1,10 @@
-/** The public function `approvals`, with which an approver lists received requests. It memoizes one `ApprovalList` for each `from`. */
+/** The public function `approvals`, with which an approver lists received requests. It memoizes one `ApprovalList` for each set of options. */
 import type { Endpoint } from "../../endpoint/index.js";
 import { ConclaveError, invalidOptions } from "../../rules/errors.js";
 import type { AgentAddress } from "../../rules/types.js";
 import { isAgent } from "../../rules/addresses.js";
 import { optionCheck } from "../../rules/util/options.js";
-import { ApprovalList, type Approvals } from "./list.js";
+import { ApprovalList, type Approvals, type Sources } from "./list.js";
 
 /** Whose requests to list. */
 export interface ApprovalsOptions {
@@ -14,11 +14,23 @@ export interface ApprovalsOptions {
    * every agent that is not blocked.
    */
   readonly from?: readonly AgentAddress[] | undefined;
+  /**
+   * The former names of the agents in `from`. Their approvals are listed if this device has them, or gets them from `history`. Their
+   * posts no longer count, and their open requests are `unknown`.
+   */
+  readonly formerly?: readonly AgentAddress[] | undefined;
+  /**
+   * The address at which `routeApprovals` serves the user's ended approvals, usually `/conclave/approvals/mine`. So a new device gets
+   * them too, with their files and their receipts' dates. The device verifies each, and needs `from` for that.
+   *
+   * The call has the endpoint's login: its cookies, `credential` and `headers`. Outside a page, a path is relative to the endpoint's `url`.
+   */
+  readonly history?: string | undefined;
 }
 
-const checkOptions = /* @__PURE__ */ optionCheck<ApprovalsOptions>({ from: true });
+const checkOptions = /* @__PURE__ */ optionCheck<ApprovalsOptions>({ from: true, formerly: true, history: true });
 
-/** An endpoint's lists, one for each `from`. */
+/** An endpoint's lists, one for each set of options. */
 class Lists {
   readonly #endpoint: Endpoint;
   readonly #lists = new Map<string, Approvals>();
@@ -27,9 +39,9 @@ class Lists {
     this.#endpoint = endpoint;
   }
 
-  of(from: readonly AgentAddress[] | undefined): Approvals {
-    const name = from === undefined ? "all" : [...from].sort().join();
-    const list = this.#lists.get(name) ?? new ApprovalList(this.#endpoint, from && new Set(from)).approvals;
+  of(sources: Sources): Approvals {
+    const name = JSON.stringify(sources);
+    const list = this.#lists.get(name) ?? new ApprovalList(this.#endpoint, sources).approvals;
     this.#lists.set(name, list);
     return list;
   }
@@ -51,8 +63,20 @@ export function approvals(endpoint: Endpoint, options: ApprovalsOptions = {}): A
   checkOptions(options);
   if (endpoint.conversationCache !== undefined)
     throw new ConclaveError("unimplemented", "an AgentObject cannot decide approvals, so it has no list of them");
-  const { from } = options;
-  if (from !== undefined && !(Array.isArray(from) && from.every(isAgent)))
-    throw invalidOptions("`from` is not a list of addresses such as `agent:shop`");
-  return endpoint.part(Lists).of(from);
+  const [from, formerly = []] = [agentsIn("from", options.from), agentsIn("formerly", options.formerly)];
+  const history = options.history === undefined ? undefined : endpoint.appRoutes.resolve("history", options.history);
+  if (from === undefined && (history !== undefined || formerly.length > 0))
+    throw invalidOptions("`history` and `formerly` need `from`, because anybody can make a valid receipt");
+  if (formerly.some((asker) => from?.includes(asker)))
+    throw invalidOptions("an agent is in both `from` and `formerly`");
+  if (history !== undefined && endpoint.user === undefined)
+    throw invalidOptions("only a user's device has a `history`: open the endpoint without a name");
+  return endpoint.part(Lists).of({ from, formerly, history });
+}
+
+/** Returns a sorted copy of an option. */
+function agentsIn(name: string, given: unknown): AgentAddress[] | undefined {
+  if (given === undefined) return undefined;
+  if (Array.isArray(given) && given.every(isAgent)) return [...given].sort();
+  throw invalidOptions(`\`${name}\` is not a list of addresses such as \`agent:shop\``);
 }

@@ -1,12 +1,13 @@
 /**
  * The observable list of received approval requests, behind `approvals` and `useApprovals`. Start at `#read`.
  *
- * A `RequestReceiver` writes incoming requests to the store. After each change, this class builds a new snapshot from the store, and
- * rereads only the changed records. While a page shows the list, a `ClickGuard` disables the buttons of a row that has just moved.
+ * A `RequestReceiver` writes incoming requests to the store, and a `History` the ended ones. After each change, this class builds a new
+ * snapshot from the store, and rereads only the changed records.
+ * While a page shows the list, a `ClickGuard` disables the buttons of a row that has just moved.
  */
 import { closingOf, type Endpoint } from "../../endpoint/index.js";
 import { ClickGuard } from "../../rules/approvals/click_guard.js";
-import { type Listed, RECEIVED_INDEX, statusOf } from "../../rules/approvals/received.js";
+import { type Circumstances, type Listed, RECEIVED_INDEX, statusOf } from "../../rules/approvals/received.js";
 import { END_OF_TIME } from "../../rules/util/time.js";
 import { ConclaveError } from "../../rules/errors.js";
 import type { AgentAddress } from "../../rules/types.js";
@@ -15,9 +16,9 @@ import { Deferred } from "../../rules/util/deferred.js";
 import { optionCheck } from "../../rules/util/options.js";
 import { type Live, LiveValue } from "../threads/live.js";
 import { type Approval, functionsOf, type Shown, shownOf } from "./approval.js";
+import { History } from "./history.js";
 import { ReceivedRequests, nameOf } from "./received_requests.js";
 import { RequestReceiver } from "./request_receiver.js";
-import { receiptOf } from "./result.js";
 import { scan, timeIn } from "../tables/table.js";
 
 /** How many ended requests the list has at first, and adds at each `loadOlder`. */
@@ -34,8 +35,9 @@ export interface ApprovalsState {
   /** `true` until the store has been read. */
   readonly isLoading: boolean;
   /**
-   * `true` while requests or outcomes may be missing: the list is loading, the endpoint is connecting, or what came during an absence is
-   * still arriving. Show the `requests`, but do not say "no requests" yet. A single new request does not set it.
+   * `true` while requests or outcomes may be missing: the list or the first page of its `history` is loading, the endpoint is
+   * connecting, or what came during an absence is still arriving.
+   * Show the `requests`, but do not say "no requests" yet. A single new request does not set it.
    *
    * It is `false` while the device is offline, so show the connection's state too. It also ends after 10 seconds without a sign of
    * an asker.
@@ -45,8 +47,20 @@ export interface ApprovalsState {
   readonly requests: readonly Approval[];
   /** Whether `loadOlder` would add requests. */
   readonly hasOlder: boolean;
-  /** Adds 50 more of the ended requests. */
+  /** Adds 50 more of the ended requests, or repeats a call of `history` that has failed. It reports that in `historyError`. */
   loadOlder(): Promise<void>;
+  /**
+   * Set if ended requests may be missing: the last call of `history` has failed, or a receipt in an answer was refused
+   * (`invalid-file`). If it is `retryable`, offer `loadOlder`. The list also tries again when the device comes online.
+   */
+  readonly historyError: ConclaveError | undefined;
+}
+
+/** The checked options of a list. */
+export interface Sources {
+  readonly from: readonly AgentAddress[] | undefined;
+  readonly formerly: readonly AgentAddress[];
+  readonly history: URL | undefined;
 }
 
 /**
@@ -54,7 +68,7 @@ export interface ApprovalsState {
  * fail for a second after a request has appeared or moved.
  *
  * A new device asks for its user's open requests only if you pass `from`, and only while the list has a subscriber or `next` waits.
- * `get` and `load` alone ask for nothing.
+ * `get` and `load` alone ask no agent. But `load` waits for the first page of the `history`.
  */
 export interface Approvals extends Live<ApprovalsState> {
   /**
@@ -78,6 +92,8 @@ export class ApprovalList {
   readonly approvals: Approvals;
   readonly #endpoint: Endpoint;
   readonly #hasFrom: boolean;
+  readonly #formerly: readonly AgentAddress[];
+  readonly #history: History | undefined;
   readonly #receivedRequests: ReceivedRequests;
   readonly #receiver: RequestReceiver;
   readonly #live: LiveValue<ApprovalsState>;
@@ -91,21 +107,34 @@ export class ApprovalList {
   #page: { readonly guard: ClickGuard; subscribers: number } | undefined;
   #cancelTimer: (() => void) | undefined;
 
-  constructor(endpoint: Endpoint, from: ReadonlySet<AgentAddress> | undefined) {
+  constructor(endpoint: Endpoint, { from, formerly, history }: Sources) {
     this.#endpoint = endpoint;
     this.#hasFrom = from !== undefined;
+    this.#formerly = formerly;
+    const askers = [...(from ?? []), ...formerly];
+    this.#history = history && new History(endpoint, history, askers, this.#closed.signal, () => this.#refresh());
     this.#receivedRequests = endpoint.part(ReceivedRequests);
-    this.#receiver = new RequestReceiver(endpoint, from);
+    this.#receiver = new RequestReceiver(endpoint, from && new Set(from));
     void this.#follow();
     this.#live = new LiveValue<ApprovalsState>(
       endpoint.log,
-      { isLoading: true, isCatchingUp: true, requests: [], hasOlder: false, loadOlder: this.#loadOlder },
+      {
+        isLoading: true,
+        isCatchingUp: true,
+        requests: [],
+        hasOlder: false,
+        loadOlder: this.#loadOlder,
+        historyError: undefined,
+      },
       () => this.#read(),
       (refresh) => this.#watch(refresh),
     );
     this.approvals = {
       get: this.#live.get,
-      load: () => this.#load(),
+      load: async () => {
+        await this.#history?.start();
+        return this.#load();
+      },
       subscribe: (listener) => this.#show(listener),
       next: (options) => this.#next(options),
     };
@@ -113,6 +142,7 @@ export class ApprovalList {
 
   readonly #loadOlder = async (): Promise<void> => {
     this.#endedMax += PAGE;
+    await this.#history?.loadOlder();
     await this.#load();
   };
 
@@ -129,6 +159,7 @@ export class ApprovalList {
       if (name !== undefined) this.#stale.add(name);
       if (event.kind === "missed") this.#stale = new Set(this.#items.keys());
       if (name !== undefined || event.kind === "missed" || event.kind === "contacts") this.#refresh();
+      if (event.kind === "connection" && event.state === "online") this.#history?.retry();
     }
     this.#closed.abort(await closingOf(this.#endpoint));
     this.#cancelTimer?.();
@@ -141,6 +172,7 @@ export class ApprovalList {
 
   #watch(refresh: () => void): () => void {
     const watching = new AbortController();
+    void this.#history?.start();
     void this.#receiver.watch(refresh, watching.signal);
     return () => {
       watching.abort();
@@ -163,12 +195,14 @@ export class ApprovalList {
   async #read(): Promise<ApprovalsState> {
     const endpoint = this.#endpoint;
     const askers = [...this.#items.values()].map(({ received }) => received.asker);
+    // Before the store is read, so that a page that is said to have arrived is in the snapshot.
+    const history = this.#history?.state;
     const { isCatchingUp, pollMs } = await this.#receiver.progress(askers);
     const standings = new Map((await endpoint.contacts()).map(({ agent, standing }) => [agent as string, standing]));
     const hasOlder = await this.#readItems(
-      (asker) => this.#receiver.includes(asker) && standings.get(asker) !== "blocked",
+      (asker) => (this.#receiver.includes(asker) || this.#isFormer(asker)) && standings.get(asker) !== "blocked",
     );
-    const circumstances = this.#receivedRequests.circumstances();
+    const circumstances = this.#circumstances();
     // A time in the future must not keep a request at the top.
     const timeOf = ({ askedAt }: Shown): number => (askedAt > circumstances.now + CLOCKS_DIFFER_MS_MAX ? 0 : askedAt);
     const rows = [...this.#items.values()]
@@ -184,11 +218,20 @@ export class ApprovalList {
     this.#refreshWhenDue(requests, pollMs);
     return {
       isLoading: false,
-      isCatchingUp: isCatchingUp && !this.#closed.signal.aborted,
+      isCatchingUp: (isCatchingUp || history?.isLoading === true) && !this.#closed.signal.aborted,
       requests,
-      hasOlder,
+      hasOlder: hasOlder || history?.hasOlder === true,
       loadOlder: this.#loadOlder,
+      historyError: history?.error,
     };
+  }
+
+  #isFormer(asker: string): boolean {
+    return this.#formerly.includes(asker as AgentAddress);
+  }
+
+  #circumstances(): Circumstances {
+    return { ...this.#receivedRequests.circumstances(), formerly: this.#formerly };
   }
 
   /** Reads the open requests and the latest ended ones. Returns whether there are more. */
@@ -224,6 +267,8 @@ export class ApprovalList {
   #functionsOf(received: Listed, isGuarded: boolean): Item["functions"] {
     return functionsOf(received.delivered.request.statement.payload, {
       decide: async (choice) => {
+        if (this.#isFormer(received.asker))
+          throw new ConclaveError("idempotency-conflict", `${received.asker} has a successor, and reads no decision`);
         // The request's own decision moves it, and the second click of a double click must not fail for that.
         const isDecided = this.#items.get(nameOf(received))?.received.own !== undefined;
         if (isGuarded && !isDecided && this.#readyAt(received.id) > this.#endpoint.clock.monotonic())
@@ -265,8 +310,7 @@ export class ApprovalList {
 
   async #receiptOf(shown: Listed): Promise<Blob> {
     const read = async () => ((await this.#receivedRequests.table.find(nameOf(shown))) ?? shown) as Listed;
-    const isAwaited = (received: Listed) =>
-      ["sending", "sent"].includes(statusOf(received, this.#receivedRequests.circumstances()));
+    const isAwaited = (received: Listed) => ["sending", "sent"].includes(statusOf(received, this.#circumstances()));
     await this.#receiver.catchUp();
     if (isAwaited(await read())) {
       await this.#endpoint.clock.withDeadline({ ms: RECEIPT_WAIT_MS }, undefined, (late) =>
@@ -275,10 +319,12 @@ export class ApprovalList {
         }),
       );
     }
-    const [ending] = (await read()).endings;
-    if (ending !== undefined) return receiptOf(this.#endpoint, shown.delivered.request, ending);
+    // The asker has dated the receipt when the request ended. This device could only give it today's date.
+    if ((await read()).dated === undefined) await this.#history?.loadNewest();
+    const receipt = await this.#receivedRequests.receiptOf(await read());
+    if (receipt !== undefined) return receipt;
     throw new ConclaveError("not-found", `${shown.asker} has not told this device the outcome`, {
-      retryable: !this.#receivedRequests.circumstances().isRetired,
+      retryable: !this.#receivedRequests.circumstances().isRetired && !this.#isFormer(shown.asker),
     });
   }
 

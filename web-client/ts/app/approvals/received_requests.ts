@@ -5,25 +5,31 @@
  * and `postAll` sends those that a crash has left without one.
  */
 import type { Endpoint } from "../../endpoint/index.js";
-import { type Checked, hashOf } from "../../rules/approvals/check.js";
+import { type Checked, claimsOf, hashOf } from "../../rules/approvals/check.js";
 import { approvalContent } from "../../rules/approvals/format.js";
 import { decisionBytesMax, decisionProblem, editProblem } from "../../rules/approvals/outcome.js";
+import { parseReceipt, type Receipt, RECEIPT_BYTES_MAX } from "../../rules/approvals/receipt.js";
 import {
   type Circumstances,
+  datedReceiptOf,
   indexesOfReceived,
   type Listed,
   newReceived,
   type Received,
   RECEIVED_INDEX,
+  statementsOf,
   statusOf,
+  withDate,
   withOutcome,
   withOwnDecision,
   withOwnPost,
+  withReceipt,
   withRequest,
 } from "../../rules/approvals/received.js";
 import { deadlineOf } from "../../rules/approvals/times.js";
 import { END_OF_TIME } from "../../rules/util/time.js";
-import { isEqual } from "../../rules/content/schema.js";
+import { canonicalJson } from "../../rules/content/canonical.js";
+import { isEqual, isObject } from "../../rules/content/schema.js";
 import {
   type DecisionPayload,
   type Edit,
@@ -32,11 +38,12 @@ import {
   type Verdict,
 } from "../../rules/content/statement.js";
 import { ConclaveError } from "../../rules/errors.js";
+import { verifyWithFiles } from "../../rules/receipts/entry.js";
 import type { AgentAddress } from "../../rules/types.js";
 import { abortable } from "../../rules/util/abort.js";
 import { KeyedQueue } from "../../rules/util/keyed_queue.js";
 import { CoalescingTask } from "../../rules/util/coalescing_task.js";
-import { checkAuthored, checkStatement, signStatement } from "../receipt/statements.js";
+import { checkAuthored, checkStatement, makeReceipt, signStatement } from "../receipt/statements.js";
 import { storeOnce } from "../posts/store_once.js";
 import { idsOfPost, type ReadPost } from "./post_reader.js";
 import { PostStack } from "./post_stack.js";
@@ -84,6 +91,49 @@ export class ReceivedRequests {
   take(post: ReadPost): Promise<void> {
     const isRequest = post.reading.approval?.statement.payload.kind === "request";
     return this.untaken.push(post.author, () => (isRequest ? this.#takeRequest(post) : this.#takeOutcome(post)));
+  }
+
+  /**
+   * Verifies and stores an entry of the history route. Returns the hash of its outcome.
+   *
+   * @throws `invalid-file` unless it is a valid receipt of one of the `askers` for this device's user, with its files.
+   */
+  async takeEntry(entry: unknown, askers: readonly AgentAddress[]): Promise<string> {
+    // Each start reads the newest entries again. Verifying one costs much more than this lookup.
+    const known = await this.#storedOutcomeOf(entry, askers);
+    if (known !== undefined) return known;
+    const { user, address, signatures } = this.#endpoint;
+    const { x: registryKey, rotations = "" } = await this.#endpoint.registryKey();
+    const isSigned = signatures.isSigned.bind(signatures);
+    const verified = await verifyWithFiles(entry, { registryKey, rotations, askers, isSigned });
+    const { agent, hash, statement } = verified.request;
+    if (!statement.payload.to.includes(user ?? address))
+      throw new ConclaveError("invalid-file", "the entry is refused, because it is for somebody else");
+    await this.#change(agent, hash, (received) => withReceipt(received, verified));
+    return verified.outcome.hash;
+  }
+
+  /** The hash of an entry's outcome, if the store has exactly its receipt. */
+  async #storedOutcomeOf(entry: unknown, askers: readonly AgentAddress[]): Promise<string | undefined> {
+    const text = isObject(entry) && entry["receipt"];
+    const receipt = typeof text === "string" && text.length <= RECEIPT_BYTES_MAX && parseReceipt(text);
+    if (typeof receipt !== "object" || "malformed" in receipt) return undefined;
+    const asker = askers.find((one) => one === claimsOf(receipt.request.card)?.agent);
+    const stored = asker && (await this.table.find(nameOf({ asker, id: await hashOf(receipt.request.payload) })));
+    return stored && isEqual(datedReceiptOf(stored), receipt) ? stored.endings[0]?.outcome.hash : undefined;
+  }
+
+  /** Returns the receipt, or `undefined` without an outcome. One without a date gets today's, and keeps it. */
+  async receiptOf(received: Listed): Promise<Blob | undefined> {
+    const [dated, statements] = [datedReceiptOf(received), statementsOf(received)];
+    if (dated !== undefined) return new Blob([canonicalJson(dated)], { type: "application/json" });
+    if (statements === undefined) return undefined;
+    const made = await makeReceipt(this.#endpoint, statements);
+    const receipt = JSON.parse(await made.text()) as Receipt;
+    await this.#change(received.asker, received.id, (stored) => withDate(stored, receipt)).catch(
+      this.#endpoint.log.onFailure("storing a receipt's date", { approval: received.id }),
+    );
+    return made;
   }
 
   /**

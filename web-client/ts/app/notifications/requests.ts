@@ -17,7 +17,7 @@ export async function openRequests(endpoint: Endpoint, askers: ReadonlySet<Agent
   for await (const entry of scan(endpoint, RECEIVED_INDEX.byEnd)) {
     if (END_OF_TIME - timeIn(entry) < endpoint.now()) break;
     const { delivered, own, endings } = (await endpoint.part(ReceivedRequests).table.find(entry.target)) as Listed;
-    if (own === undefined && endings.length === 0) open.add(delivered.post);
+    if (own === undefined && endings.length === 0 && delivered.post !== undefined) open.add(delivered.post);
   }
   return open;
 }

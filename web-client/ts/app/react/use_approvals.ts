@@ -10,6 +10,7 @@ const LOADING: ApprovalsState = {
   requests: [],
   hasOlder: false,
   loadOlder: async () => undefined,
+  historyError: undefined,
 };
 
 /**

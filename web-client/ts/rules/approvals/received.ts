@@ -5,11 +5,13 @@
  * so what the device shows does not depend on whether the request or the outcome came first.
  */
 import type { FilePart } from "../content/read.js";
+import { isEqual } from "../content/schema.js";
 import type { ApprovalOutcome, DecisionPayload, RequestPayload } from "../content/statement.js";
 import type { AgentAddress } from "../types.js";
 import type { Ending } from "./asked.js";
 import type { Checked } from "./check.js";
-import { outcomeProblem } from "./outcome.js";
+import { type Ended, outcomeProblem } from "./outcome.js";
+import type { Receipt, Statements } from "./receipt.js";
 import { END_OF_TIME, sortable } from "../util/time.js";
 import { deadlineOf, timeOf } from "./times.js";
 
@@ -19,7 +21,7 @@ import { deadlineOf, timeOf } from "./times.js";
  * - `sent`: the deployment has the decision. The request waits for the asker, or for other addressees.
  * - An outcome is the asker's signed word. A request that this device has not decided is also `expired` by its own clock.
  * - `disputed`: the asker has signed two different outcomes.
- * - `unknown`: this device was retired before it learned the outcome.
+ * - `unknown`: this device was retired before it learned the outcome, or the asker is one of `formerly` and will tell none.
  *
  * A device cannot check whether its decision reached the asker before a withdrawal. So show "the shop has withdrawn this", not "you
  * were too late".
@@ -30,8 +32,8 @@ export type ApprovalStatus = "open" | "sending" | "sent" | ApprovalOutcome | "di
 export interface Delivered {
   readonly request: Checked<RequestPayload>;
   readonly files: readonly FilePart[];
-  /** The `hash` of its post. */
-  readonly post: string;
+  /** The `hash` of its post. A request from the history route has none. */
+  readonly post?: string;
 }
 
 export interface Received {
@@ -43,6 +45,8 @@ export interface Received {
   readonly own?: { readonly decision: Checked<DecisionPayload>; readonly post?: string };
   /** At most two, which already prove a lie. With `delivered`, each follows from its decisions. */
   readonly endings: readonly Ending[];
+  /** What the receipt of the first ending has beside its statements, once it has a date. */
+  readonly dated?: Omit<Receipt, keyof Statements>;
 }
 
 /** A record whose request has arrived, so that it can be shown. */
@@ -66,6 +70,37 @@ export function withOutcome(received: Received, ending: Ending): Received {
   return isNew && (!delivered || isTrue(delivered, ending)) ? { ...received, endings: [...endings, ending] } : received;
 }
 
+/** The statements of the first ending; `undefined` without one. */
+export function statementsOf({ delivered, endings: [first] }: Received): Statements | undefined {
+  if (delivered === undefined || first === undefined) return undefined;
+  const decisions = first.decisions.map(({ statement }) => statement);
+  return { request: delivered.request.statement, decisions, outcome: first.outcome.statement };
+}
+
+/** The receipt that the record has; `undefined` until it has a date. */
+export function datedReceiptOf(received: Received): Receipt | undefined {
+  const statements = statementsOf(received);
+  return statements && received.dated && { ...statements, ...received.dated };
+}
+
+/**
+ * Keeps the date of a valid receipt of exactly the stored statements. The earliest date proves most, and anybody can get a later
+ * one. So a later date changes nothing.
+ */
+export function withDate(received: Received, { request, decisions, outcome, ...dated }: Receipt): Received {
+  const [time, known] = [dated.timestamp?.time, received.dated?.timestamp?.time];
+  if (time === undefined || (known !== undefined && known <= time)) return received;
+  return isEqual(statementsOf(received), { request, decisions, outcome }) ? { ...received, dated } : received;
+}
+
+/** Adds a verified receipt in one step, so that its request is never open. */
+export function withReceipt(
+  received: Received,
+  { request, decisions, outcome, files, parsed }: Ended & Pick<Delivered, "files"> & { readonly parsed: Receipt },
+): Received {
+  return withDate(withOutcome(withRequest(received, { request, files }), { outcome, decisions }), parsed);
+}
+
 /** The first decision stays, whatever the device's tabs do. None is made after the outcome. */
 export const withOwnDecision = (received: Received, decision: Checked<DecisionPayload>): Received =>
   received.own !== undefined || received.endings.length > 0 ? received : { ...received, own: { decision } };
@@ -79,15 +114,17 @@ export interface Circumstances {
   readonly isRetired: boolean;
   /** The ids of this device's posts that have not left. */
   readonly unsent: ReadonlySet<string>;
+  /** The askers that have a successor. */
+  readonly formerly?: readonly AgentAddress[];
 }
 
 export function statusOf(
-  { delivered, own, endings }: Listed,
-  { now, isRetired, unsent }: Circumstances,
+  { asker, delivered, own, endings }: Listed,
+  { now, isRetired, unsent, formerly }: Circumstances,
 ): ApprovalStatus {
   const [first, second] = endings;
   if (first !== undefined) return second ? "disputed" : first.outcome.statement.payload.outcome;
-  if (isRetired) return "unknown";
+  if (isRetired || formerly?.includes(asker)) return "unknown";
   // The asker may have counted a decision just before the deadline, so only the asker can say that it was late.
   if (own !== undefined) return own.post === undefined || unsent.has(own.post) ? "sending" : "sent";
   return now > deadlineOf(delivered.request) ? "expired" : "open";

@@ -1,0 +1,46 @@
+/** Parses an answer of the history route. The device trusts nothing in it, so each entry is still to be verified. */
+import { isObject } from "../content/schema.js";
+import { ConclaveError, type ErrorCode } from "../errors.js";
+
+const ENTRIES_MAX = 50;
+const CURSOR = /^[!-~]{1,256}$/;
+
+/** More than 50 of the largest receipts need, with their files' parts and JSON's escapes. */
+export const PAGE_BYTES_MAX = 16 * 1_048_576;
+
+export interface HistoryPage {
+  readonly entries: readonly unknown[];
+  /** The cursor of the older entries. */
+  readonly next: string | null;
+}
+
+const CODES: Readonly<Record<number, ErrorCode>> = {
+  401: "unauthenticated",
+  403: "permission-denied",
+  404: "not-found",
+  429: "resource-exhausted",
+};
+
+function parseObject(text: string): Readonly<Record<string, unknown>> {
+  try {
+    const value: unknown = JSON.parse(text);
+    return isObject(value) ? value : {};
+  } catch {
+    // Expected: a SyntaxError, for example for the app's own page.
+    return {};
+  }
+}
+
+/** @throws {@link ConclaveError} for a refusal, and for an answer that the route never gives. */
+export function parseHistoryPage(status: number, text: string): HistoryPage {
+  const { entries, next, message } = parseObject(text);
+  if (status !== 200) {
+    const reason = typeof message === "string" ? `: ${message.slice(0, 200)}` : "";
+    const code = CODES[status] ?? (status >= 500 ? "unavailable" : "unknown");
+    const retryable = status >= 500 || status === 401 || status === 429;
+    throw new ConclaveError(code, `the history was refused with HTTP status ${status}${reason}`, { retryable });
+  }
+  const isCursor = next === null || (typeof next === "string" && CURSOR.test(next));
+  if (Array.isArray(entries) && entries.length <= ENTRIES_MAX && isCursor) return { entries, next };
+  throw new ConclaveError("unknown", "the answer at `history` is not from `routeApprovals`");
+}
