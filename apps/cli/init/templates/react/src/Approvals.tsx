@@ -1,7 +1,7 @@
 import { type Approval, ApprovalCard, useApprovals } from "@conclave/client/react";
 import { nameOf } from "./names.ts";
 import { Action } from "./parts.tsx";
-import { cancelOrder, SHOP, startOrder } from "./shop.ts";
+import { APPROVALS, cancelOrder, startOrder } from "./shop.ts";
 
 /** Replaces some of the card's words. Its colours are in style.css. */
 const WORDS = { party: nameOf };
@@ -10,7 +10,7 @@ const hasEnded = ({ status }: Approval) => !["open", "sending", "sent"].includes
 
 /** The open requests, and below them the history. Keep the list's order: `isReady` relies on it. */
 export function Approvals() {
-  const { isCatchingUp, requests, hasOlder, loadOlder } = useApprovals({ from: [SHOP] });
+  const { isCatchingUp, requests, hasOlder, loadOlder, historyError } = useApprovals(APPROVALS);
   const open = requests.filter((request) => !hasEnded(request));
   const ended = requests.filter(hasEnded);
 
@@ -41,7 +41,7 @@ export function Approvals() {
         {open.length > 0 && isCatchingUp && <p className="empty">Catching up…</p>}
       </section>
 
-      <section className="history" aria-labelledby="history" hidden={ended.length === 0}>
+      <section className="history" aria-labelledby="history" hidden={ended.length === 0 && !historyError}>
         <div className="row">
           <h2 id="history">History</h2>
           <a href="/conclave/verify/" target="_blank">
@@ -51,6 +51,12 @@ export function Approvals() {
         {ended.map((request) => (
           <ApprovalCard key={request.id} request={request} words={WORDS} />
         ))}
+        {historyError && (
+          <div className="row">
+            <p className="empty">Some older requests may be missing: {historyError.message}</p>
+            {historyError.retryable && <Action run={loadOlder}>Load them</Action>}
+          </div>
+        )}
         {hasOlder && <Action run={loadOlder}>Show older requests</Action>}
       </section>
     </>

@@ -2,6 +2,9 @@
 
 export const SHOP = "agent:shop";
 
+/** Whose approvals the page lists. When the shop gets a successor, change `SHOP` and put the old address into `formerly`. */
+export const APPROVALS = { from: [SHOP], formerly: [], history: "/conclave/approvals/mine" } as const;
+
 /** It changes only after a success. So a second try after a lost answer makes no second order. */
 let nextOrderId = crypto.randomUUID();
 

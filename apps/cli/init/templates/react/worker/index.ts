@@ -13,6 +13,8 @@ export default {
       authenticate: agentWithSecret("shop", env.APPROVALS_SECRET),
       // For `npx conclave approvals`, which reads all of the shop's requests.
       authenticateOperator: agentWithSecret("shop", env.CONCLAVE_OPERATOR_TOKEN),
+      // Each user can read their own ended approvals, so that a new browser has them too.
+      receipts: { agent: "shop", users: authenticate },
     };
     return (
       (await routeConclave(request, env, ctx, { authenticate })) ??
