@@ -243,6 +243,14 @@ describe("the quick start", () => {
     await other.context().close();
   });
 
+  test("a new browser shows an approval that had ended before it, with its receipt and its file", async () => {
+    const page = await app.signIn(await app.newDevice(), "hasty@example.org");
+    await app.showsApproved(page);
+    const files = await app.saveEvidence(page, user.file("new-browser"));
+    assert.match(await user.run(0, "verify", ...files, "--key", await app.serverKey()), /hasty@example.org approved/);
+    await page.context().close();
+  });
+
   // Chromium cannot reach its push service here. So the page subscribes at a local one, and DevTools delivers its payloads.
   test("with no tab open, a notification shows the question alone, and goes when the request is withdrawn", async (t) => {
     const subscription = pushService.subscription();
