@@ -31,8 +31,12 @@ const get = (user, { query = "", method, ...headers } = {}) =>
 const pageOf = async (user, after) =>
   (await get(user, { query: after ? `?${new URLSearchParams({ after })}` : "" })).json();
 const keysIn = ({ entries }) => entries.map(({ receipt }) => JSON.parse(receipt).request.payload.key);
-const untilNewest = (user, key) =>
-  until(`the entry of ${key}`, async () => keysIn(await pageOf(user))[0] === key, 2 * SOON_MS, 1_100);
+
+/** Waits for the dated receipt of `key`. It asks seldom enough for the rate limit. */
+function untilNewest(user, key) {
+  const isThere = (page) => keysIn(page)[0] === key && JSON.parse(page.entries[0].receipt).timestamp !== null;
+  return until(`the entry of ${key}`, async () => isThere(await pageOf(user)), 2 * SOON_MS, 1_100);
+}
 
 test("a new device gets its user's receipt with its date and its file, with a cookie and with a token", async (t) => {
   const first = await listOf(t, { credential: "ann" });
@@ -40,7 +44,6 @@ test("a new device gets its user's receipt with its date and its file, with a co
   await (await first.next()).approve();
   await untilNewest("ann", "order-1");
   const receipt = await worker.call("shop", "receipt", "order-1");
-  assert.notEqual(JSON.parse(receipt).timestamp, null);
   await worker.restart();
   for (const login of [{ headers: { cookie: "user=ann" } }, { credential: () => "ann" }]) {
     const { requests, historyError } = await (await listOf(t, login)).load();

@@ -7,7 +7,7 @@ import { parseReceipt, verifyReceipt } from "../../target/client-package/dist/ru
 import {
   datedReceiptOf,
   newReceived,
-  withDate,
+  withEarliestDate,
   withReceipt,
 } from "../../target/client-package/dist/rules/approvals/received.js";
 import { originProblem } from "../../target/client-package/dist/rules/http/origins.js";
@@ -81,12 +81,12 @@ test("a device keeps the earliest date of exactly its statements", async () => {
 
   let received = withReceipt(newReceived("agent:shop", "id"), await verified(undated));
   assert.deepEqual([received.endings.length, datedReceiptOf(received)], [1, undefined]);
-  received = withReceipt(withDate(received, at("2027-04-01T00:00:00Z")), await verified(dated));
+  received = withReceipt(withEarliestDate(received, at("2027-04-01T00:00:00Z")), await verified(dated));
   assert.equal(canonical(datedReceiptOf(received)), text);
 
   const earlier = at("2026-11-03T09:05:00Z");
   const signedAgain = { ...earlier, outcome: { ...dated.outcome, jws: "another" } };
   for (const other of [undated, at("2027-04-01T00:00:00Z"), signedAgain])
-    assert.equal(withDate(received, other), received);
-  assert.deepEqual(datedReceiptOf(withDate(received, earlier)), earlier);
+    assert.equal(withEarliestDate(received, other), received);
+  assert.deepEqual(datedReceiptOf(withEarliestDate(received, earlier)), earlier);
 });

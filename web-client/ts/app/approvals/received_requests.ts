@@ -8,7 +8,7 @@ import type { Endpoint } from "../../endpoint/index.js";
 import { type Checked, claimsOf, hashOf } from "../../rules/approvals/check.js";
 import { approvalContent } from "../../rules/approvals/format.js";
 import { decisionBytesMax, decisionProblem, editProblem } from "../../rules/approvals/outcome.js";
-import { parseReceipt, type Receipt, RECEIPT_BYTES_MAX } from "../../rules/approvals/receipt.js";
+import { parseReceipt, RECEIPT_BYTES_MAX } from "../../rules/approvals/receipt.js";
 import {
   type Circumstances,
   datedReceiptOf,
@@ -19,7 +19,7 @@ import {
   RECEIVED_INDEX,
   statementsOf,
   statusOf,
-  withDate,
+  withEarliestDate,
   withOutcome,
   withOwnDecision,
   withOwnPost,
@@ -43,7 +43,15 @@ import type { AgentAddress } from "../../rules/types.js";
 import { abortable } from "../../rules/util/abort.js";
 import { KeyedQueue } from "../../rules/util/keyed_queue.js";
 import { CoalescingTask } from "../../rules/util/coalescing_task.js";
-import { checkAuthored, checkStatement, makeReceipt, signStatement } from "../receipt/statements.js";
+import {
+  checkAuthored,
+  checkStatement,
+  entryTrustOf,
+  receiptFile,
+  signStatement,
+  undatedReceipt,
+  withDate,
+} from "../receipt/statements.js";
 import { storeOnce } from "../posts/store_once.js";
 import { idsOfPost, type ReadPost } from "./post_reader.js";
 import { PostStack } from "./post_stack.js";
@@ -102,10 +110,8 @@ export class ReceivedRequests {
     // Each start reads the newest entries again. Verifying one costs much more than this lookup.
     const known = await this.#storedOutcomeOf(entry, askers);
     if (known !== undefined) return known;
-    const { user, address, signatures } = this.#endpoint;
-    const { x: registryKey, rotations = "" } = await this.#endpoint.registryKey();
-    const isSigned = signatures.isSigned.bind(signatures);
-    const verified = await verifyWithFiles(entry, { registryKey, rotations, askers, isSigned });
+    const { user, address } = this.#endpoint;
+    const verified = await verifyWithFiles(entry, await entryTrustOf(this.#endpoint, askers));
     const { agent, hash, statement } = verified.request;
     if (!statement.payload.to.includes(user ?? address))
       throw new ConclaveError("invalid-file", "the entry is refused, because it is for somebody else");
@@ -126,14 +132,13 @@ export class ReceivedRequests {
   /** Returns the receipt, or `undefined` without an outcome. One without a date gets today's, and keeps it. */
   async receiptOf(received: Listed): Promise<Blob | undefined> {
     const [dated, statements] = [datedReceiptOf(received), statementsOf(received)];
-    if (dated !== undefined) return new Blob([canonicalJson(dated)], { type: "application/json" });
+    if (dated !== undefined) return receiptFile(canonicalJson(dated));
     if (statements === undefined) return undefined;
-    const made = await makeReceipt(this.#endpoint, statements);
-    const receipt = JSON.parse(await made.text()) as Receipt;
-    await this.#change(received.asker, received.id, (stored) => withDate(stored, receipt)).catch(
+    const receipt = await withDate(this.#endpoint, await undatedReceipt(this.#endpoint, statements));
+    await this.#change(received.asker, received.id, (stored) => withEarliestDate(stored, receipt)).catch(
       this.#endpoint.log.onFailure("storing a receipt's date", { approval: received.id }),
     );
-    return made;
+    return receiptFile(canonicalJson(receipt));
   }
 
   /**

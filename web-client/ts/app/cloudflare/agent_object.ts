@@ -33,6 +33,7 @@ import type { Reply } from "../serve/reply.js";
 import type { MessageContext } from "../serve/types.js";
 import { AwakeAgent } from "./awake_agent.js";
 import type { ApprovalCallback } from "./callbacks.js";
+import { HistoryGate } from "./history_gate.js";
 import { ALL_OWNERS, HttpApprovals } from "./http_approvals.js";
 import { StoredLineage } from "./lineage.js";
 import { restartMaintenance } from "./maintenance.js";
@@ -127,6 +128,9 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
     approvalCallback: () => this.approvalCallback?.(),
     onError: (error) => this.onError(error),
   });
+  readonly #historyGate = new HistoryGate(() =>
+    this.options(this.#identity()?.objectName ?? this.ctx.id.name ?? this.ctx.id.toString()),
+  );
   readonly #schedule = new Schedule(this.ctx.storage, () => this.#http.callbacks.dueAt);
   #awake: AwakeAgent | undefined;
   /** The option of the latest opening. */
@@ -135,7 +139,7 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
   #log = createLog(undefined, this.ctx.id.name);
 
   /**
-   * Called at every opening, with the name that was given to `getByName`, or else the object's id. Override it if the backend is
+   * Called at every opening and for each page of a user's history, with the name that was given to `getByName`, or else the object's id. Override it if the backend is
    * not in this Worker, or to set other options.
    */
   protected options(objectName: string): AgentOptions | Promise<AgentOptions> {
@@ -259,6 +263,8 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
 
   /** @internal A page of the receipts of a user whom `routeApprovals` has authenticated. */
   async conclaveHistory(user: UserAddress, after: string | undefined): Promise<Answer> {
+    const refusal = await this.#historyGate.refusal(user);
+    if (refusal !== undefined) return refusal;
     await this.#host.agent();
     return historyOf(this.#receipts, user, after);
   }

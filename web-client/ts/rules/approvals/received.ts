@@ -87,7 +87,7 @@ export function datedReceiptOf(received: Received): Receipt | undefined {
  * Keeps the date of a valid receipt of exactly the stored statements. The earliest date proves most, and anybody can get a later
  * one. So a later date changes nothing.
  */
-export function withDate(received: Received, { request, decisions, outcome, ...dated }: Receipt): Received {
+export function withEarliestDate(received: Received, { request, decisions, outcome, ...dated }: Receipt): Received {
   const [time, known] = [dated.timestamp?.time, received.dated?.timestamp?.time];
   if (time === undefined || (known !== undefined && known <= time)) return received;
   return isEqual(statementsOf(received), { request, decisions, outcome }) ? { ...received, dated } : received;
@@ -98,7 +98,7 @@ export function withReceipt(
   received: Received,
   { request, decisions, outcome, files, parsed }: Ended & Pick<Delivered, "files"> & { readonly parsed: Receipt },
 ): Received {
-  return withDate(withOutcome(withRequest(received, { request, files }), { outcome, decisions }), parsed);
+  return withEarliestDate(withOutcome(withRequest(received, { request, files }), { outcome, decisions }), parsed);
 }
 
 /** The first decision stays, whatever the device's tabs do. None is made after the outcome. */
