@@ -180,7 +180,9 @@ components:
       description: Names the approval for ever. Use your own id of the order or the refund, never a model's id of a tool call.
     Party: { type: string, pattern: "^(user|agent):" }
     Time: { type: integer, minimum: 0 }
-    Status: { enum: [open, approved, edited, rejected, withdrawn, expired] }
+    Status:
+      description: A request is `lost` if a former agent has left it open. It has no receipt, and repeating it asks again.
+      enum: [open, approved, edited, rejected, withdrawn, expired, lost]
     Id: { type: string, pattern: "^[A-Za-z0-9_-]{43}$", description: The hash of the signed request. }
 
     Request:
@@ -264,7 +266,7 @@ components:
       additionalProperties: false
       properties:
         address: { $ref: "#/components/schemas/Party" }
-        state: { enum: [no-device, waiting, not-sent, sent, stored, decided] }
+        state: { enum: [no-device, waiting, not-sent, sent, stored, decided, unknown] }
         reason:
           description: Only with the state `waiting`.
           enum: [pending, away, unaccepted, suspended, blocked, unreadable, budget, refused, network]

@@ -9,7 +9,7 @@ from ._receipt.approval import Approval, Decision
 from ._receipt.form import Outcome
 
 Status: TypeAlias = Literal["open", "lost"] | Outcome
-_State: TypeAlias = Literal["no-device", "waiting", "not-sent", "sent", "stored", "decided"]
+_State: TypeAlias = Literal["no-device", "waiting", "not-sent", "sent", "stored", "decided", "unknown"]
 _Reason: TypeAlias = Literal[
     "pending", "away", "unaccepted", "suspended", "blocked", "unreadable", "budget", "refused", "network"
 ]
@@ -24,6 +24,7 @@ class AddresseeState:
     Attributes:
         address: Such as `user:dana@example.org`.
         state: `stored` means that a device has the request, and `not-sent` that it ended before any device got it.
+            It is `unknown` after a restore.
         reason: Why it is `waiting`, and otherwise `None`. See `docs/troubleshooting.md`. A later Worker may add some.
     """
 
