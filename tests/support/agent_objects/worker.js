@@ -4,6 +4,7 @@
 import { contentText, Endpoint } from "@conclave/client";
 import { AgentObject } from "@conclave/client/cloudflare";
 import { acceptDevice, approvals, listDevices } from "@conclave/client/app";
+import { nextTask } from "../../../target/client-package/dist/endpoint/time/yield.js";
 
 /** The memory of the latest wasm instance. */
 let memory;
@@ -128,6 +129,14 @@ export class Agent extends AgentObject {
   onError(error, ids) {
     this.#log.errors.push(error.message);
     super.onError(error, ids);
+  }
+
+  /** Whether a timer fires while a loop yields. */
+  async yields() {
+    let hasFired = false;
+    setTimeout(() => (hasFired = true));
+    for (let turn = 0; turn < 1_000 && !hasFired; turn++) await nextTask();
+    return hasFired;
   }
 
   /** Keeps the agent open until the object ends. */

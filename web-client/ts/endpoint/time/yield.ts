@@ -9,7 +9,9 @@ export function yieldToPage(): Promise<void> {
 /** Like {@link yieldToPage}, but also lets waiting network and storage events run. `scheduler.yield` resumes ahead of them. */
 export function nextTask(): Promise<void> {
   // jsdom has no channels. The wasm module calls this function, and would end if it threw.
-  if (typeof MessageChannel !== "function") return new Promise((resolve) => setTimeout(resolve));
+  // Workerd delivers a channel's message in a microtask, so a loop that yields with one would freeze the whole Worker.
+  if (typeof MessageChannel !== "function" || "WebSocketPair" in globalThis)
+    return new Promise((resolve) => setTimeout(resolve));
   return new Promise((resolve) => {
     const { port1, port2 } = new MessageChannel();
     port1.onmessage = () => {
