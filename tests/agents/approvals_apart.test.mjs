@@ -163,3 +163,13 @@ test("on a new device, a click counts before the 100 requests ahead of it are ce
   await list.get().loadOlder();
   assert.deepEqual([list.get().requests.length, list.get().hasOlder], [100, false]);
 });
+
+test("an asker that is offline withdraws a request without waiting for its conversations", async (t) => {
+  const [link, lines] = [await ownLink(t), []];
+  const shop = await program(t, "cut-off", { url: link.url, logger: { info: (line) => lines.push(line) } });
+  await submitApproval(shop, (await program(t, "far-away")).address, ORDER);
+  await link.stop();
+  await until("it is offline", () => shop.state.connection.state === "offline");
+  assert.equal((await withdrawApproval(shop, ORDER.key)).outcome, "withdrawn");
+  assert.match(lines.join("\n"), /not read before an outcome .*the endpoint is offline/);
+});

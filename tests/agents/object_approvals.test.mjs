@@ -2,6 +2,7 @@
 // Only the devices have a delayed link.
 
 import assert from "node:assert/strict";
+import fs from "node:fs";
 import path from "node:path";
 import { after, before, describe, test } from "node:test";
 import { approvals, requestApproval, retireDevice, verifyApproval } from "../../target/client-package/dist/app.js";
@@ -15,18 +16,19 @@ import { loginOf, PROGRAM_KEY, WITH_USERS } from "../support/users.mjs";
 const eventually = (what, probe) => until(what, probe, 4 * SOON_MS, 250);
 
 describe("approvals in a Durable Object", { concurrency: true, timeout: 8 * SOON_MS }, () => {
-  const [objects, killed] = [new AgentObjects(), new AgentObjects()];
+  const [objects, killed, restored] = [new AgentObjects(), new AgentObjects(), new AgentObjects()];
   const folder = temporaryFolder();
   let deployment, link;
 
   before(async () => {
-    const origins = await Promise.all([objects, killed].map(async (one) => (await one.listen()).url));
+    const origins = await Promise.all([objects, killed, restored].map(async (one) => (await one.listen()).url));
     const variables = { ...WITH_USERS, CONCLAVE_PUSH_LOCAL_ORIGINS: origins.join(), CONCLAVE_LIMITS_FACTOR: 100 };
     deployment = await Deployment.start({ shards: 1, variables });
     link = Object.assign(await Relay.start(deployment.url), DELAYED);
-    for (const one of [objects, killed]) await Object.assign(one, { credential: PROGRAM_KEY }).start(deployment.url);
+    for (const one of [objects, killed, restored])
+      await Object.assign(one, { credential: PROGRAM_KEY }).start(deployment.url);
   });
-  after(() => Promise.all([objects, killed, link, deployment].map((one) => one?.stop())).then(folder.remove));
+  after(() => Promise.all([objects, killed, restored, link, deployment].map((one) => one?.stop())).then(folder.remove));
 
   async function open(t, options) {
     const { url } = options.name ? deployment : link;
@@ -54,6 +56,32 @@ describe("approvals in a Durable Object", { concurrency: true, timeout: 8 * SOON
     await killed.call("shop", "order", "user:dana", "chairs");
     const { results, handled, errors } = await killed.call("shop", "log");
     assert.deepEqual({ results, handled, errors }, { results: ["chairs approved"], handled: [], errors: [] });
+  });
+
+  test("an object that is put back in time finds its own later post, stops, and signs no second outcome", async (t) => {
+    const [jo, copy] = [await open(t, { credential: await loginOf("jo") }), path.join(folder.path, "older copy")];
+    await restored.call("relic", "order", jo.user, "chairs");
+    const request = await approvals(jo, { from: ["agent:relic"] }).next();
+    await restored.restart((state) => fs.cpSync(state, copy, { recursive: true }));
+    await request.approve();
+    await eventually("the result", async () => (await restored.call("relic", "log")).results.length > 0);
+    await request.receipt();
+    // No webhook wakes the older copy, so the withdrawal is the first thing that it does.
+    restored.lost.add("/relic/webhook");
+    await restored.restart((state) => {
+      fs.rmSync(state, { recursive: true });
+      fs.cpSync(copy, state, { recursive: true });
+    });
+
+    await assert.rejects(restored.call("relic", "cancel", "chairs"), /copy of this store has signed/);
+    const log = () => restored.call("relic", "log");
+    await eventually("the report", async () => (await log()).errors.some((error) => /copy of this store/.test(error)));
+    assert.deepEqual((await log()).results, []);
+    assert.deepEqual(await restored.call("relic", "keys", "local", "approvals/sorted/hand-over/"), []);
+  });
+
+  test("a loop that yields lets the object's timers run", async () => {
+    assert.equal(await objects.call("yielding", "yields"), true);
   });
 
   test("the notice of a decision wakes the object, which also withdraws, lists and makes receipts", async (t) => {

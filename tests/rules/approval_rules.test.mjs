@@ -70,15 +70,27 @@ test("a user counts once, and the devices of all who count are looked up togethe
   assert.deepEqual([next(), next(), next()], ["catch-up laptop,phone,tablet", "check phone,tablet", "end approved"]);
 });
 
-test("a rejection ends a request at once, before or after its device's approval is discarded", () => {
+test("a rejection ends a request without a lookup, before or after its device's approval is discarded", () => {
   const request = requestTo([ANN], WEEK);
   const {
     asked,
     recipients: [phone],
   } = storeOf(request, [ANN, "phone", "approve"]);
   const rejects = (recipient) => withDecision(recipient, decisionOn(request, ANN, "phone", { verdict: "reject" }), "");
-  for (const recipient of [rejects(withoutApproval(phone)), withoutApproval(rejects(phone))])
-    assert.deepEqual(take(new Planner(), { asked, recipients: [recipient] }), ["end rejected"]);
+  for (const recipient of [rejects(withoutApproval(phone)), withoutApproval(rejects(phone))]) {
+    const [planner, stored] = [new Planner(), { asked, recipients: [recipient] }];
+    assert.deepEqual([take(planner, stored), take(planner, stored)], [["try-to-read phone"], ["end rejected"]]);
+  }
+});
+
+test("a rejection and an expiry follow one attempt to read every conversation, even if that fails", () => {
+  const stored = storeOf(requestTo([ANN], { expiresAt: 100 }), [ANN, "laptop", "reject"], [ANN, "phone"]);
+  const stepsAt = (now) => {
+    const planner = new Planner();
+    return [...take(planner, stored, { now, result: "failed" }), ...take(planner, stored, { now })];
+  };
+  assert.deepEqual(stepsAt(100), ["try-to-read laptop,phone", "end rejected"]);
+  assert.deepEqual(stepsAt(101), ["try-to-read laptop,phone", "end expired"]);
 });
 
 test("a conversation that cannot be read keeps an approval from counting, and is tried again with exponential backoff", () => {
@@ -120,6 +132,7 @@ test("nothing is approved or withdrawn after the deadline, even if the decision 
   const endAt = (now) => {
     const [planner, stored] = [new Planner(), storeOf(request, [ANN, "phone", "approve"])];
     assert.deepEqual([take(planner, stored), take(planner, stored)], [["catch-up phone"], ["check phone"]]);
+    if (now > 100) assert.deepEqual(take(planner, stored, { now }), ["try-to-read phone"]);
     return [...take(planner, stored, { now }), withdrawal(request, now).outcome];
   };
   assert.deepEqual(endAt(100), ["end approved", "withdrawn"]);

@@ -1,8 +1,12 @@
 /**
- * A barrier that makes an asker read the conversations of a request before it declares the request approved. Any of them could have
- * a rejection, which overrides every approval. So it fails unless it has read them all.
+ * Makes an asker read the conversations of a request before it signs the outcome.
+ *
+ * `catchUp` comes before an approval. Any conversation could have a rejection, which overrides every approval, so it fails unless it
+ * has read them all. `tryToRead` comes before every other outcome, and gives up after a while.
  */
 import type { Endpoint } from "../../endpoint/index.js";
+import { idsOf } from "../../rules/approvals/asked.js";
+import type { Stored } from "../../rules/approvals/planner.js";
 import { ConclaveError, hasCode } from "../../rules/errors.js";
 import { errorFields } from "../../rules/log/line.js";
 import type { AgentAddress } from "../../rules/types.js";
@@ -11,6 +15,9 @@ import type { PostReader } from "./post_reader.js";
 
 /** The exponential backoff between two looks at a conversation that is behind. */
 const POLL_MS = { first: 5, longest: 250 };
+
+/** How long a withdrawal, a rejection or an expiry waits for unread conversations. */
+const READING_LIMIT = { ms: 10_000, late: () => new Error("it was not read in time") };
 
 const OBSTACLES = {
   blocked: "it is blocked",
@@ -44,11 +51,38 @@ export async function catchUp(
   if (!isStored) throw new Error("a decision cannot be checked or stored");
 }
 
-async function untilRead(endpoint: Endpoint, device: AgentAddress, signal: AbortSignal): Promise<void> {
+/**
+ * Reads a request's conversations as far as that is possible now. If the store is an older copy, they have a post that it lacks, such as
+ * the true outcome. The endpoint then ends with `key-used-elsewhere`, and signs no second outcome. Never rejects.
+ *
+ * Such a post is older than this opening, so a stream that lags does not matter, and a conversation that is up to date costs no query.
+ */
+export async function tryToRead(endpoint: Endpoint, { asked, recipients }: Stored): Promise<void> {
+  const isOffline = () => endpoint.state.connection.state === "offline";
+  await endpoint.clock.withDeadline(READING_LIMIT, undefined, (signal) => {
+    const read = (device: AgentAddress) =>
+      untilRead(endpoint, device, signal, isOffline).catch((error: unknown) =>
+        endpoint.log.info("conversation not read before an outcome", {
+          ...idsOf(asked),
+          conversation: device,
+          ...errorFields(error),
+        }),
+      );
+    return Promise.all(recipients.map(({ device }) => read(device)));
+  });
+}
+
+async function untilRead(
+  endpoint: Endpoint,
+  device: AgentAddress,
+  signal: AbortSignal,
+  isOffline?: () => boolean,
+): Promise<void> {
   for (let polls = 1; ; polls++) {
     const state = await endpoint.readState(device, signal);
     if (state === "complete") return;
     if (state !== "behind") throw new Error(OBSTACLES[state]);
+    if (isOffline?.()) throw new Error("the endpoint is offline");
     await endpoint.clock.sleepOrThrow(backoffMs(POLL_MS, polls), signal);
   }
 }

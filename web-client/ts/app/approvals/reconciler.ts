@@ -26,6 +26,7 @@ import { isUser } from "../../rules/addresses.js";
 import type { FirstAttempt } from "../delivery/outbox.js";
 import { signStatement } from "../receipt/statements.js";
 import { deviceOf } from "../users/devices.js";
+import { tryToRead } from "./catching_up.js";
 import { sendOutcome, sendRequest } from "./sending.js";
 import { SentRequests } from "./sent_requests.js";
 
@@ -139,6 +140,8 @@ export class Reconciler {
           step.recipients.map(({ device }) => device),
           signal,
         );
+      case "try-to-read":
+        return tryToRead(this.#endpoint, stored);
       case "check":
         return void (await Promise.all(step.recipients.map((recipient) => this.#check(recipient, signal))));
       case "end":

@@ -18,6 +18,7 @@ import { sortable } from "../../rules/util/time.js";
 import { scan, timeIn } from "../tables/table.js";
 import type { Listing } from "./archive.js";
 import { Asker } from "./asker.js";
+import { tryToRead } from "./catching_up.js";
 import { Filter, type ListApprovalsOptions } from "./filter.js";
 import { SentRequests } from "./sent_requests.js";
 import { storeOutcome } from "./reconciler.js";
@@ -124,7 +125,8 @@ export async function submitAs(
 
 /**
  * Ends an open request, so that nobody can approve it any more. **Look at the result's `outcome`:** one that was stored first stands.
- * If this endpoint is still making the request, for example uploading its files, it waits for that.
+ * If this endpoint is still making the request, for example uploading its files, it waits for that. Unless it is offline, it also
+ * reads the request's conversations first, for up to 10 seconds.
  *
  * @throws {@link client!ConclaveError ConclaveError} `not-found` if no approval has this key.
  */
@@ -149,6 +151,7 @@ export async function withdrawAs(
     throw invalidOptions(`\`note\` is a text of at most ${NOTE_LENGTH_MAX} characters`);
   const found = await endpoint.part(SentRequests).getWhenCreated(owner, parseKey(key));
   if (found.ending === undefined) {
+    await tryToRead(endpoint, { asked: found, recipients: await endpoint.part(SentRequests).recipientsOf(found) });
     const conclusion = withdrawal(found.request, endpoint.now());
     await storeOutcome(endpoint, found, conclusion, (conclusion.outcome === "withdrawn" && note) || null);
   }

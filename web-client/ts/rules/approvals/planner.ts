@@ -25,6 +25,8 @@ export interface Conclusion {
 export type Step =
   /** Read the conversations of these devices to their end, and store their decisions. It fails unless all of them are read. */
   | { readonly kind: "catch-up"; readonly recipients: readonly Recipient[] }
+  /** Read these conversations for a limited time, so that an older copy of the store finds its own later posts, and stops. */
+  | { readonly kind: "try-to-read"; readonly recipients: readonly Recipient[] }
   /** Ask the Registry now about these devices, and discard the approvals of those that may no longer decide. */
   | { readonly kind: "check"; readonly recipients: readonly Recipient[] }
   /** Sign the outcome and store it, unless one is stored. */
@@ -91,12 +93,16 @@ export class Planner {
 
   #nextEndingStep({ asked: { request }, recipients }: Stored, now: number): Step | undefined {
     const unlessFailed = (step: Step) => (this.#tried.get(nameOf(step)) === "failed" ? undefined : step);
-    if (now > deadlineOf(request)) return unlessFailed({ kind: "end", conclusion: withdrawal(request, now) });
+    // Only an approval needs a complete reading. A conversation that cannot be read must not keep a request open for ever.
+    const afterReading = (end: Step) =>
+      this.#tried.has("try-to-read") ? end : ({ kind: "try-to-read", recipients } as const);
+    if (this.#tried.get("end") === "failed") return undefined;
+    if (now > deadlineOf(request)) return afterReading({ kind: "end", conclusion: withdrawal(request, now) });
     const due = outcomeOf(request, decisionsIn(recipients));
-    if (due === undefined || this.#tried.get("end") === "failed") return undefined;
+    if (due === undefined) return undefined;
     const end = { kind: "end", conclusion: { ...due, at: now } } as const;
     // Doubt about a no never becomes a yes. So any device that was asked can reject, whatever has become of it since.
-    if (due.outcome === "rejected") return end;
+    if (due.outcome === "rejected") return afterReading(end);
     const catchUp = { kind: "catch-up", recipients } as const;
     if (this.#tried.get(nameOf(catchUp)) !== "done") return unlessFailed(catchUp);
     const named = recipients.filter((recipient) =>
