@@ -33,4 +33,17 @@ describe("without a name", () => {
     assert.notEqual(cleared.address, first.address);
     assert.deepEqual(await history(cleared, erin.address), []);
   });
+
+  test("after the sign-out, a user's history opens only with `readOnly` and her address", async () => {
+    const context = await suite.browser.newContext();
+    const [fay, gus] = [await logIn(context, "fay"), await logIn(context, "gus")];
+    await send(fay, gus.address, "before I left");
+    await fay.close();
+    const page = await tab(context);
+    const failureOf = (options) => open(page, undefined, { url: "/", ...options });
+    assert.equal(await failureOf({ user: "user:fay" }), "ConclaveError unauthenticated");
+    assert.equal(await failureOf({ user: "user:hal", readOnly: true }), "ConclaveError not-found");
+    assert.equal(await failureOf({ user: "user:fay", readOnly: true }), undefined);
+    assert.deepEqual(await history(page, gus.address), ["before I left"]);
+  });
 });

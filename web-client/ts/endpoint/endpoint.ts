@@ -471,7 +471,7 @@ export class Endpoint extends EndpointBase {
    */
   async close(): Promise<void> {
     // A script closes as soon as its post is certified here. The other members may still lack its vote.
-    if (this.#host !== browser)
+    if (this.#host !== browser && !this.#client.isReadOnly)
       await this.#drain(AbortSignal.timeout(DRAIN_MS)).catch(this.log.onFailure("sending before closing"));
     await this.#client.close();
   }

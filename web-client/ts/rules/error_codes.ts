@@ -73,8 +73,8 @@ export type ErrorCode =
   /** The `credential` function gave no token, or the token or cookie is refused for now. Retryable: the message has the reason. */
   | "credential-failed"
   /**
-   * The credential does not allow this call, or the user has not allowed notifications. Final: ask for a credential
-   * that allows it, or call `Notification.requestPermission` after a click.
+   * The credential does not allow this call, the user has not allowed notifications, or the endpoint is `readOnly`. Final: ask for a
+   * credential that allows it, call `Notification.requestPermission` after a click, or open without `readOnly`.
    */
   | "permission-denied"
   /**

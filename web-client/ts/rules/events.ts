@@ -39,6 +39,8 @@ export interface ConnectionEvent {
   readonly nextAttemptAt: number | null;
   /** Present if the agent is a retired device. It is then offline for good, and its history stays readable. */
   readonly isRetired?: true;
+  /** Present if the endpoint was opened with `readOnly`. It is then offline for good. */
+  readonly isReadOnly?: true;
 }
 
 /** A conversation became known, or changed its state. */

@@ -98,6 +98,7 @@ export class PostReader {
 
   /** Acknowledges the consumer's posts once they are taken, until `signal` aborts. Otherwise they would stay in the inbox for ever. */
   async acknowledge(signal: AbortSignal): Promise<void> {
+    if (this.#endpoint.state.connection.isReadOnly) return;
     for await (const { message, acknowledge } of this.#endpoint.inbox({ follow: true, signal })) {
       if (!(await this.tryTake(message, true))) continue;
       await acknowledge().catch((thrown: unknown) => {

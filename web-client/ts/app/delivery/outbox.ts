@@ -78,6 +78,7 @@ export class Outbox implements QueueOwner {
     this.#fanOut = new FanOut(endpoint, this.store);
     this.#sender = new Sender(endpoint, this.store, this);
     this.#timer = new DueTimer(endpoint, [INDEX.due, INDEX.review], (target) => this.#runDue(target));
+    if (endpoint.state.connection.isReadOnly) return;
     void this.#inBackground(this.#timer.run());
     if (endpoint.conversationCache === undefined) this.#resume(ENDED_BY.missed);
     void this.#follow();

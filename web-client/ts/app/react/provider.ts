@@ -39,8 +39,8 @@ const SessionContext = /* @__PURE__ */ createContext<Session | undefined>(undefi
 /**
  * Opens an endpoint while it is mounted. Its children always render, also on a server, where nothing is opened.
  *
- * It opens another endpoint when a prop that selects the agent changes: `url`, `backend`, `name`, `user`, `store` or `storageName`. The latest
- * `credential` is always used. When another user logs in, change `user` or the provider's `key`.
+ * It opens another endpoint when a prop that selects the agent changes: `url`, `backend`, `name`, `user`, `store`, `storageName` or `readOnly`.
+ * The latest `credential` is always used. When another user logs in, change `user` or the provider's `key`.
  *
  * It works in `StrictMode` and across hot reloads. While a login has expired, the status is `offline`, and the provider keeps
  * trying.
@@ -56,13 +56,13 @@ export function ConclaveProvider(props: ConclaveProviderProps): ReactNode {
   const latest = useRef(props);
   useEffect(() => void (latest.current = props));
   const { endpoint, ...options } = props as OpenOptions & { readonly endpoint?: Endpoint };
-  const { url, backend, name, user, store, storageName, credential } = options;
+  const { url, backend, name, user, store, storageName, readOnly, credential } = options;
   const session = useMemo(
     () =>
       new Session(
         endpoint ? { open: async () => withThreads(endpoint) } : openerOf(options, () => latest.current as OpenOptions),
       ),
-    [endpoint, String(url), backend, name, user, String(store), storageName, credential === undefined],
+    [endpoint, String(url), backend, name, user, String(store), storageName, readOnly, credential === undefined],
   );
   useEffect(() => {
     session.start();

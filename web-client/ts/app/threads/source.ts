@@ -202,9 +202,10 @@ export class Source {
     const isCopy = ({ claimsCopy, address }: Unacknowledged) =>
       claimsCopy && copies.some((own) => own.address === address);
     // If this fails, the next snapshot tries again.
-    this.unread
-      .acknowledge(unread.deliveries.filter((delivery) => unread.seen.has(delivery.hash) || isCopy(delivery)))
-      .catch(this.endpoint.log.onFailure("acknowledging posts"));
+    if (!state.connection.isReadOnly)
+      this.unread
+        .acknowledge(unread.deliveries.filter((delivery) => unread.seen.has(delivery.hash) || isCopy(delivery)))
+        .catch(this.endpoint.log.onFailure("acknowledging posts"));
     return { overview, unread, countedSequence, copies };
   }
 

@@ -50,6 +50,15 @@ export interface EndpointOptions extends InvitationOptions {
   /** Without `name`: the user whom the app expects. Another login is refused, and a device that exists also opens offline. */
   readonly user?: UserAddress | undefined;
   /**
+   * Opens a snapshot of an existing store, for a person who has signed out, or whose device is retired or suspended. Pass `user` or
+   * `name`. **No login is checked,** so offer it only where everybody who uses this browser may read that user's history.
+   *
+   * Histories, threads, approvals, receipts and kept files can be read, and `export` writes a bare history. The endpoint is offline,
+   * signs nothing and leaves the store unchanged: such calls fail with `permission-denied`, and lookups with `network-unavailable`.
+   * The whole store is copied into memory, without its files. Opening fails with `not-found` if there is no store.
+   */
+  readonly readOnly?: boolean;
+  /**
    * With `"ask"`, threads and approvals leave out a user's later devices until `acceptDevice` of `@conclave/client/app` is
    * called. The default is `"accept"`.
    *
@@ -160,6 +169,7 @@ export interface Policy {
 const OPEN: Names<OpenOptions> = {
   name: true,
   user: true,
+  readOnly: true,
   newDevices: true,
   url: true,
   backend: true,

@@ -2,20 +2,11 @@
 import { OBJECT_FILE_BYTES_MAX } from "../../rules/content/fields.js";
 import { NEARLY_FULL_BYTES, QUOTA_BYTES } from "../../rules/object/capacity.js";
 import { cacheDatabase } from "../files/cache.js";
-import type { Host, Peers } from "../host/host.js";
+import type { Host } from "../host/host.js";
+import { NO_PEERS } from "../host/no_peers.js";
 import { PASSED_STORE } from "../host/select.js";
 import { ObjectDatabase } from "./database.js";
 import type { ObjectStorage } from "./storage.js";
-
-const nothing = (): void => undefined;
-
-const NO_PEERS: Peers = {
-  channel: () => ({ postMessage: nothing, close: nothing }),
-  own: async () => nothing,
-  enter: async () => nothing,
-  onLeft: nothing,
-  flush: async () => undefined,
-};
 
 /** `prefix` keeps the databases of a successor apart from those of former agents. */
 export function objectHost(storage: ObjectStorage, onError: (error: Error) => void, prefix = ""): Host {

@@ -26,7 +26,10 @@ export interface ExportOptions {
   readonly confirm?: boolean | readonly AgentAddress[];
   /** Asks the Registry to sign the file's hash with its clock. The default is `true`. */
   readonly timestamp?: boolean;
-  /** `false` writes the bare history and asks nobody. A reader cannot notice a cut in such a file. */
+  /**
+   * `false` writes the bare history and asks nobody. A reader cannot notice a cut in such a file. An endpoint that was opened with
+   * `readOnly` signs nothing, so it writes only such files.
+   */
   readonly ending?: boolean;
   /** Milliseconds to wait for the members: 0 to 3,600,000, by default 10,000. The Registry gets 10 seconds of its own. */
   readonly within?: number;
@@ -69,7 +72,7 @@ export async function exportConversation(
   address: Address,
   options: ExportOptions,
 ): Promise<ExportedHistory> {
-  const { confirm = false, timestamp = true, ending = true, within = 10_000, signal } = options;
+  const { confirm = false, timestamp = true, ending = !client.isReadOnly, within = 10_000, signal } = options;
   if (typeof address !== "string") throw new ConclaveError("invalid-address", "an address is a string");
   if (!(within >= 0 && within <= WITHIN_MS_MAX))
     throw invalidOptions(`\`within\` is not from 0 to ${WITHIN_MS_MAX} milliseconds`);
@@ -78,7 +81,8 @@ export async function exportConversation(
     return Object.assign(await exportHistory(client, address, signal), {
       confirmedBy: [],
       timestamp: undefined,
-      missing: [],
+      missing:
+        options.ending === false ? [] : ["The file has no ending, because the endpoint is open for reading only."],
     });
   }
   const { descriptor, end } = await readLines(client, address, { start: { position: 0 } }, 1, signal);

@@ -28,6 +28,7 @@ import {
 import { findLogin } from "../deployment/login.js";
 import { encodeRegistryKey } from "../../rules/evidence/registry_key.js";
 import { applyInvitationOptions, parsePolicy } from "./invitations.js";
+import { ReadOnlyClient, readOnlyOptions } from "./read_only.js";
 
 /** Asks the Registry to make the name of a new device. */
 const NEW_DEVICE = "u-new";
@@ -38,7 +39,12 @@ export async function openEndpoint<T extends object>(
   create: (host: Host, settings: EndpointSettings, client: EndpointClient, connection: Connection) => T,
 ): Promise<T> {
   if (typeof options !== "object" || options === null) throw invalidOptions("there are no options");
-  const { credential } = options;
+  const { credential, readOnly = false } = options;
+  if (typeof readOnly !== "boolean") throw invalidOptions("`readOnly` is not a boolean");
+  if (readOnly)
+    return join(await readOnlyOptions(options, connectionOf(options).url), (host, settings, client, connection) =>
+      create(host, settings, new ReadOnlyClient(client), connection),
+    );
   if (typeof credential !== "function") return join(options, create);
   // The function's error would reach the caller only as text, through the wasm module and perhaps a worker.
   let cause: unknown;

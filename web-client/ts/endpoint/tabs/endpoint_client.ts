@@ -10,6 +10,8 @@ import type { ArgumentsOf, Operation, ResultOf } from "../owner/local_endpoint.j
 
 /** This tab's access to an open endpoint. It rejects with typed errors. */
 export interface EndpointClient {
+  /** Present if the endpoint was opened with `readOnly`. */
+  readonly isReadOnly?: true;
   /** The log of this tab. */
   readonly log: Log;
   /** Resolves when the endpoint has ended, with the failure that ended it if there was one. */

@@ -1,0 +1,106 @@
+// `readOnly`: a person who has left reads her own store.
+
+import assert from "node:assert/strict";
+import fs from "node:fs";
+import { test } from "node:test";
+import {
+  approvals,
+  requestApproval,
+  retireDevice,
+  submitApproval,
+  thread,
+  threads,
+  verifyApproval,
+} from "../../target/client-package/dist/app.js";
+import { Endpoint } from "../../target/client-package/dist/node.js";
+import { verify } from "../../target/client-package/dist/verify.js";
+import { leave, ORDER, parties, requestOn } from "../support/approval_parties.mjs";
+import { until } from "../support/until.mjs";
+
+const { program, device, placeOf } = parties();
+
+async function read(t, store, options) {
+  const endpoint = await Endpoint.open({ ...placeOf(store), readOnly: true, ...options });
+  t.after(endpoint.close);
+  return endpoint;
+}
+
+test("a person who has signed out reads her threads, approvals, receipts and files, and her store stays as it is", async (t) => {
+  const [shop, ann] = [await program(t, "shop"), await device(t, "ann")];
+  const result = requestApproval(shop, ann.user, { ...ORDER, files: [new File(["3 chairs"], "order.txt")] });
+  const request = await requestOn(ann, shop);
+  await request.files[0].blob();
+  await request.approve();
+  await result;
+  await thread(ann, shop.address).send("Thanks");
+  // No list is shown now, so only the history has this request.
+  await submitApproval(shop, ann.user, { key: "order 8", text: "Buy a desk?" });
+  await until("all posts", async () => (await ann.history(shop.address)).total === 6);
+  await Promise.all([leave(shop), leave(ann)]);
+  const { store } = placeOf("ann-laptop");
+  await assert.rejects(Endpoint.open({ ...placeOf("ann-laptop"), user: ann.user }), { code: "unauthenticated" });
+  const before = fs.readFileSync(store);
+
+  const warnings = [];
+  const reader = await read(t, "ann-laptop", { user: ann.user, logger: { warn: (line) => warnings.push(line) } });
+  assert.partialDeepStrictEqual(reader.state.connection, { state: "offline", isReadOnly: true });
+  assert.deepEqual(
+    (await threads(reader).load()).map(({ address }) => address),
+    [shop.address],
+  );
+  assert.ok((await thread(reader, shop.address).load()).rows.some(({ text }) => text === "Thanks"));
+  const list = approvals(reader, { from: [shop.address] });
+  t.after(list.subscribe(() => undefined));
+  const [open, approved] = (await list.load()).requests;
+  assert.deepEqual([open.status, approved.status], ["open", "approved"]);
+  assert.equal(await (await approved.files[0].blob()).text(), "3 chairs");
+  const registryKey = await reader.registryKey();
+  await verifyApproval(await approved.receipt(), {
+    registryKey,
+    expect: { key: ORDER.key, to: ann.user, asker: shop.address },
+  });
+  const exported = await reader.export(shop.address);
+  assert.match(exported.missing.join(), /no ending/);
+  assert.equal((await verify(exported, registryKey)).posts.length, 6);
+  await assert.rejects((await list.next()).approve(), { code: "permission-denied" });
+  await reader.close();
+  assert.deepEqual(
+    warnings.filter((line) => !line.includes("dating a receipt")),
+    [],
+  );
+  assert.ok(fs.readFileSync(store).equals(before));
+});
+
+test("a retired device is read beside its open endpoint, without a call, and whatever would write or sign is refused", async (t) => {
+  const [desk, ben, phone] = [await program(t, "desk"), await device(t, "ben"), await device(t, "ben", "phone")];
+  await desk.send(ben.address, "hello");
+  await until("the post", async () => (await ben.history(desk.address)).total === 1);
+  await retireDevice(phone, ben.address);
+  const fetch = t.mock.fn(() => assert.fail("a call"));
+  const reader = await read(t, "ben-laptop", { user: ben.user, fetch });
+  const talk = thread(reader, desk.address);
+  assert.equal((await talk.load()).rows[0].text, "hello");
+  const refused = [
+    () => reader.send(desk.address, "more"),
+    () => talk.send("more"),
+    () => talk.markRead(),
+    () => reader.values.put("draft", 1),
+    () => reader.block(desk.address),
+    () => reader.attach(new Blob(["file"])),
+    () => reader.export(desk.address, { ending: true }),
+    async () => (await read(t, "desk", { name: "desk" })).move("a long passphrase"),
+    () => reader.settled(),
+  ];
+  for (const call of refused)
+    await assert.rejects(call, { code: "permission-denied", message: /reading only/ }, `${call}`);
+  await assert.rejects(reader.isRegistered("agent:nobody"), { code: "network-unavailable", message: /reading only/ });
+  assert.equal(fetch.mock.callCount(), 0);
+});
+
+test("reading needs the store's owner by name, and creates no store", async (t) => {
+  await (await device(t, "cem")).close();
+  await assert.rejects(read(t, "cem-laptop", {}), { code: "invalid-options", message: /`user` or `name`/ });
+  await assert.rejects(read(t, "cem-laptop", { user: "user:dan" }), { code: "wrong-store" });
+  await assert.rejects(read(t, "dan-laptop", { user: "user:dan" }), { code: "not-found" });
+  assert.equal(fs.existsSync(placeOf("dan-laptop").store), false);
+});

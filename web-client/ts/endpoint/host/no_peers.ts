@@ -1,0 +1,12 @@
+import type { Peers } from "./host.js";
+
+const nothing = (): void => undefined;
+
+/** The peers of a store that only one endpoint can reach. Its lock is always free. */
+export const NO_PEERS: Peers = {
+  channel: () => ({ postMessage: nothing, close: nothing }),
+  own: async () => nothing,
+  enter: async () => nothing,
+  onLeft: nothing,
+  flush: async () => undefined,
+};

@@ -1,0 +1,144 @@
+/**
+ * Prepares an opening with `readOnly` (decision 0016). Start at `readOnlyOptions`.
+ *
+ * The engine runs as usual, but on a snapshot of the store in memory, and with a `fetch` that sends nothing. So nothing that it writes
+ * or signs can leave it. `ReadOnlyClient` refuses the app's calls that would need either.
+ */
+import { ConclaveError, invalidOptions } from "../../rules/errors.js";
+import type { ConnectionEvent } from "../../rules/events.js";
+import type { Level } from "../../rules/log/logger.js";
+import { loginOf } from "../deployment/login.js";
+import type { OpenOptions } from "../deployment/open_options.js";
+import { cacheDatabase } from "../files/cache.js";
+import type { Database, Host } from "../host/host.js";
+import { MemoryDatabase } from "../host/memory_database.js";
+import { NO_PEERS } from "../host/no_peers.js";
+import { withDatabase } from "../host/rows.js";
+import { HOST, PASSED_STORE, selectHost } from "../host/select.js";
+import type { ArgumentsOf, Operation, ResultOf } from "../owner/local_endpoint.js";
+import type { Watcher } from "../owner/messages.js";
+import type { EndpointClient } from "../tabs/endpoint_client.js";
+
+const REASON = "the endpoint is open for reading only";
+
+/** Every other operation is refused, also one that is added later. Those that ask the Registry fail as they do offline. */
+const READS: readonly Operation[] = [
+  "clockOffset",
+  "contacts",
+  "conversations",
+  "findSent",
+  "history",
+  "invitations",
+  "isRegistered",
+  "isSigned",
+  "listValues",
+  "peek",
+  "principal",
+  "readState",
+  "readValue",
+  "registryKey",
+  "safetyNumber",
+  "statistics",
+];
+
+/** The values that threads and approvals derive from a history while they read it. They change only in the snapshot. */
+const DERIVED_VALUES = ["approvals/got/", "approvals/taken/", "threads/arrivals/", "users/counted/"];
+
+const refusal = (): ConclaveError =>
+  new ConclaveError("permission-denied", `${REASON}, so it cannot use the network, sign or change anything`);
+
+/**
+ * Returns the options that open a snapshot of the selected store. It asks nobody who is logged in, so the caller must name the owner.
+ *
+ * @throws `not-found` if there is no such store.
+ */
+export async function readOnlyOptions(options: OpenOptions, url: string): Promise<OpenOptions> {
+  const { name, user } = options;
+  if (name === undefined && user === undefined) throw invalidOptions("`readOnly` needs `user` or `name`");
+  const owner = name ?? (await loginOf(user)).principalId;
+  const [host, named] = selectHost(options);
+  const store = named ?? (await host.defaultStore((await host.recallIdentifier(url)) ?? "", url, String(owner)));
+  const snapshot = await withDatabase(host.existing(store), async (original) =>
+    original.tables.length > 0 ? MemoryDatabase.copyOf(original) : undefined,
+  );
+  if (snapshot === undefined) throw new ConclaveError("not-found", `there is no store of ${user ?? name} to read here`);
+  const { registryKey, newDevices, logger, signal, onOpening, wasm } = options;
+  const kept = { name, user, registryKey, newDevices, logger, signal, onOpening, wasm };
+  const fetch = () => Promise.reject(refusal());
+  // An address needs confirming only because it would see the agent's proof.
+  return { ...kept, url, fetch, confirmAddress: true, [HOST]: snapshotHost(host, store, snapshot) } as OpenOptions;
+}
+
+/** A host that reads the key and the kept files of `store` at `host`, and writes nothing there. */
+function snapshotHost(host: Host, store: string, snapshot: MemoryDatabase): Host {
+  const databases = new Map([[PASSED_STORE, snapshot]]);
+  const refuse = () => Promise.reject(refusal());
+  return {
+    peers: () => NO_PEERS,
+    withLock: (_store, action) => action(),
+    vault: () => ({ unwrap: host.vault(store).unwrap, wrap: refuse, destroy: refuse }),
+    usage: async () => ({ persisted: null, usage: null, quota: null }),
+    remove: async (name) => void databases.delete(name),
+
+    async existing(name) {
+      if (name !== cacheDatabase(PASSED_STORE)) return databases.get(name);
+      const files = await host.existing(cacheDatabase(store));
+      return files && withoutWrites(files);
+    },
+
+    async upgrade(name, version, tables, decide) {
+      const [database, changes] = [databases.get(name) ?? new MemoryDatabase(), decide([])];
+      if (changes !== undefined) databases.set(name, database);
+      return changes && database.upgrade(version, tables, changes);
+    },
+  };
+}
+
+/** Reading a kept file also records its use. This drops that write. */
+const withoutWrites = (database: Database): Database => ({
+  version: database.version,
+  tables: database.tables,
+  transact: (_isWrite, tables, lookups, decide) =>
+    database.transact(false, tables, lookups, (found) => void decide(found)),
+  close: () => database.close(),
+});
+
+/** Passes on the calls that only read, and reports the endpoint as offline for good. */
+export class ReadOnlyClient implements EndpointClient {
+  readonly isReadOnly = true;
+  readonly log: EndpointClient["log"];
+  readonly closed: EndpointClient["closed"];
+  readonly subscribe: EndpointClient["subscribe"];
+  readonly close: EndpointClient["close"];
+  readonly #client: EndpointClient;
+  readonly #connection: ConnectionEvent = {
+    kind: "connection",
+    state: "offline",
+    since: Date.now(),
+    detail: REASON,
+    nextAttemptAt: null,
+    isReadOnly: true,
+  };
+
+  constructor(client: EndpointClient) {
+    this.#client = client;
+    this.log = client.log;
+    this.closed = client.closed;
+    this.subscribe = (takesOver) => client.subscribe(takesOver);
+    this.close = () => client.close();
+  }
+
+  call<O extends Operation>(operation: O, args: ArgumentsOf<O>, signal?: AbortSignal): Promise<ResultOf<O>> {
+    const isDerived = operation === "writeValue" && DERIVED_VALUES.some((prefix) => String(args[0]).startsWith(prefix));
+    return isDerived || READS.includes(operation)
+      ? this.#client.call(operation, args, signal)
+      : Promise.reject(refusal());
+  }
+
+  watch(watcher: Watcher, logLevels?: readonly Level[]): () => void {
+    return this.#client.watch((events) => {
+      const others = events.filter(({ kind }) => kind !== "connection");
+      watcher(events[0]?.kind === "begin" ? [...others, this.#connection] : others);
+    }, logLevels);
+  }
+}
