@@ -1,3 +1,4 @@
+import { ConclaveError } from "@conclave/client";
 import { useConnection, useEndpoint } from "@conclave/client/react";
 import type { SubmitEvent } from "react";
 import { Approvals } from "./Approvals.tsx";
@@ -5,6 +6,10 @@ import { Devices } from "./Devices.tsx";
 import { Messages } from "./Messages.tsx";
 import { Action } from "./parts.tsx";
 import { SHOP } from "./shop.ts";
+
+/** With these errors, this browser's device does not open again. Only its user may delete it: it may have the only copy of a message. */
+const isBeyondRepair = (error: unknown) =>
+  error instanceof ConclaveError && ["key-used-elsewhere", "agent-lost", "corrupt"].includes(error.code);
 
 export function App({ user }: { user: string }) {
   const { status, error, retry, reset } = useConnection();
@@ -38,6 +43,7 @@ export function App({ user }: { user: string }) {
           {status === "failed" && (
             <div role="alert" className="row">
               {error?.message} <Action run={retry}>Try again</Action>
+              {isBeyondRepair(error) && <Action run={reset}>Delete this device's history and start again</Action>}
             </div>
           )}
           {status === "retired" && (
