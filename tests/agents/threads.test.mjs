@@ -232,3 +232,39 @@ test("with `newDevices: ask`, a device's post in a group stays hidden while its 
   const { rows, unread } = await thread(wary, group).load();
   assert.deepEqual([rows.map(({ text }) => text), unread], [["welcome"], 1]);
 });
+
+test("a group ends when a retired member leaves no quorum, and names the group of the present devices", async () => {
+  const [nia, ola, lost] = [await device("nia", "pc"), await device("ola", "pc"), await device("pat", "lost")];
+  const groupOf = (...members) => `group:${members.map(({ name }) => name).sort()}`;
+  const talk = watched(thread(nia, groupOf(nia, ola, lost)));
+  await talk.send("one");
+  assert.equal((await talk.shows("one certified")).isEnded, false);
+  await lost.close();
+  const next = await device("pat", "next");
+  await retireDevice(next, lost.address);
+  await lookUp(nia, next.user);
+  const { continuesAt, waitingFor } = await talk.when("the end", ({ isEnded }) => isEnded);
+  assert.deepEqual([continuesAt, waitingFor], [groupOf(nia, ola, next), []]);
+  await assert.rejects(talk.send("two"), { code: "certification-unavailable", retryable: false });
+  assert.equal((await thread(nia, lost.address).load()).continuesAt, next.user);
+  assert.equal((await thread(nia, next.user).load()).isEnded, false);
+});
+
+test("a message that no device has certified goes to the user's next device, under its old id", async () => {
+  const [quinn, lost] = [await device("quinn", "pc"), await device("ray", "lost")];
+  const talk = watched(thread(quinn, lost.user));
+  await talk.send("one");
+  await talk.shows("one certified");
+  await lost.close();
+  await talk.send("two");
+  const { key } = (await talk.shows("one certified", "two sent")).rows[1];
+  const next = await device("ray", "next");
+  await lookUp(quinn, next.user);
+  await watched(thread(next, quinn.user)).shows("two certified");
+  const isCertified = ({ text, status }) => text === "two" && status === "certified";
+  const { rows } = await talk.when("the certificate", ({ rows }) => rows.some(isCertified));
+  assert.deepEqual(
+    rows.filter(({ text }) => text === "two").map((row) => row.key),
+    [key],
+  );
+});

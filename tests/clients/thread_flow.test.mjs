@@ -125,6 +125,7 @@ class Store {
     };
     const parts = new Parts(endpoint);
     const source = new Source(endpoint, () => ({
+      lookUp: () => undefined,
       own: "user:me",
       partyOf: async (agent) => `user:${userIdOf(agent)}`,
       devicesOf: async (user) => {

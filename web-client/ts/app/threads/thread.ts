@@ -13,6 +13,7 @@ import { isBlob, isError } from "../../rules/util/kinds.js";
 import { optionCheck } from "../../rules/util/options.js";
 import { bindMembers } from "../../rules/util/proxy.js";
 import { isGroup } from "../../rules/threads/address.js";
+import { endingOf } from "./ending.js";
 import { LiveValue } from "./live.js";
 import { outgoingOf, parseContent } from "../../rules/threads/outgoing.js";
 import type { ConversationInfo, Overview } from "../../rules/threads/overview.js";
@@ -169,7 +170,12 @@ export class OpenThread implements Thread {
     const snapshot = await this.#source.snapshot();
     const { overview } = snapshot;
     const reading = await this.#source.read(address, snapshot, (conversation) => this.#entriesOf(conversation, older));
+    const waitingFor = this.#waitingFor(overview, reading);
+    // A member that does not answer may be retired, or have a new device. The first read asks about every member.
+    const members = overview.membersOf(address).map((member) => (isUser(member) ? member : overview.partyOf(member)));
+    for (const party of this.#reading ? waitingFor : members) if (isUser(party)) this.#source.people.lookUp(party);
     this.#reading = reading;
+    const ending = await endingOf(this.#source.endpoint, address);
     const { rows, hasOlder, unread, devices } = reading;
     const conversations = overview.conversationsOf(address);
     const inUse = devices.filter(({ state }) => state !== "retired");
@@ -182,12 +188,13 @@ export class OpenThread implements Thread {
       rows,
       hasOlder,
       unread,
-      waitingFor: this.#waitingFor(overview, reading),
+      waitingFor: ending.isEnded ? [] : waitingFor,
       leftOut: inUse.map(({ agent }) => agent).filter(isFull),
       heldDevices: inUse.flatMap(({ agent, isAccepted }) => (isAccepted ? [] : [agent])),
       invitation: this.#invitationOf(overview),
       isFull: overview.fullIn(address).length > 0,
       isBlocked: overview.isBlocked(address),
+      ...ending,
     };
   }
 

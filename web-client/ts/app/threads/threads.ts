@@ -9,6 +9,7 @@ import { parseAddress } from "../../rules/threads/address.js";
 import { threadList } from "./list.js";
 import type { Live } from "./live.js";
 import { peopleOf } from "./people.js";
+import { Redelivery } from "./redelivery.js";
 import { Source } from "./source.js";
 import { OpenThread } from "./thread.js";
 import type { Thread } from "./types.js";
@@ -27,6 +28,7 @@ class Threads {
   constructor(endpoint: Endpoint) {
     this.#source = new Source(endpoint, (onChange) => peopleOf(endpoint, onChange));
     this.list = threadList(this.#source);
+    if (!endpoint.state.connection.isReadOnly) endpoint.part(Redelivery);
   }
 
   /** Lets `Endpoint.settled` and `close` wait for the messages that are on their way into conversations. */
@@ -67,7 +69,7 @@ export function threads(endpoint: Endpoint): Live<readonly ThreadSummary[] | und
  *
  * A message to a user becomes one post for each of that user's active devices, and nothing proves that two devices got the same
  * text. If the user has never opened the app, the message stays `waiting`. It is sent after that user's first visit, while this
- * endpoint is open.
+ * endpoint is open. A message that no device has certified also goes to a device that is found within 30 days.
  *
  * Your user's other devices get a copy of each message, unless it goes to a group.
  *

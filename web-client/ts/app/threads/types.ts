@@ -26,8 +26,8 @@ export interface ThreadActions {
    * At most 256 messages can wait in one thread, and 4,096 in all threads together. In a script, call `Endpoint.settled` before you
    * close the endpoint, so that the messages have left.
    *
-   * @throws {@link client!ConclaveError ConclaveError} if the message is invalid, an upload fails, too many messages wait, or this
-   * device is retired. The message then has no row.
+   * @throws {@link client!ConclaveError ConclaveError} if the message is invalid, an upload fails, too many messages wait, the thread
+   * has ended, or this device is retired. The message then has no row.
    */
   send(content: string | Content, options?: ThreadSendOptions): Promise<void>;
   /**

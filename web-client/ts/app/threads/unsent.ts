@@ -10,11 +10,15 @@ import { settlementOf } from "../../rules/util/settlement.js";
 import { END_OF_TIME } from "../../rules/util/time.js";
 import { Outbox } from "../delivery/outbox.js";
 import { scan } from "../tables/table.js";
+import { endingOf } from "./ending.js";
 
 /** How many messages may be unsent. One thread cannot take the room of all. */
 const UNSENT_MAX = { inThread: 256, inAll: 4_096 };
 
 type UnsentEntry = Entry & { readonly payload: MessagePayload };
+
+/** The key of a message in the outbox, and for `sendOnce` in each conversation. */
+export const messageKey = (id: string): string => `threads/${id}`;
 
 const outgoingIn = ({ to, payload, refusal }: UnsentEntry): Outgoing => ({ ...payload.message, thread: to, refusal });
 
@@ -67,12 +71,17 @@ export class Unsent {
     const [{ user, address }, unsent] = [this.#endpoint, await this.#reads.run()];
     if (unsent.filter(({ to }) => to === thread).length >= UNSENT_MAX.inThread || unsent.length >= UNSENT_MAX.inAll)
       throw new ConclaveError("certification-unavailable", "too many messages are waiting", { retryable: true });
+    if ((await endingOf(this.#endpoint, thread)).isEnded)
+      throw new ConclaveError(
+        "certification-unavailable",
+        "the thread has ended, because too many of its devices are retired",
+      );
     const payload = {
       kind: "message",
       message,
       copyTo: isGroup(thread) || thread === user ? undefined : user,
     } as const;
-    const entry = { to: thread, key: `threads/${message.id}`, payload, until: END_OF_TIME, payer: address };
+    const entry = { to: thread, key: messageKey(message.id), payload, until: END_OF_TIME, payer: address };
     await this.#outbox.add({ ...entry, audience: "first" }, unsent.at(-1)?.order);
   }
 

@@ -13,4 +13,6 @@ export const LOADING: ThreadState = {
   invitation: undefined,
   isFull: false,
   isBlocked: false,
+  isEnded: false,
+  continuesAt: undefined,
 };

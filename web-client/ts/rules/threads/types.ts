@@ -109,4 +109,11 @@ export interface ThreadState {
   readonly isFull: boolean;
   /** The other side is blocked, so the list leaves this thread out. {@link Thread.accept} ends that. */
   readonly isBlocked: boolean;
+  /**
+   * So many members are retired devices that no post can be certified again, and {@link Thread.send} fails. A thread with a user never
+   * ends.
+   */
+  readonly isEnded: boolean;
+  /** For an ended thread: the address of the same users' present devices. `undefined` while one of them has none. */
+  readonly continuesAt: ThreadAddress | undefined;
 }
