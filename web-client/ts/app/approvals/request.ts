@@ -149,9 +149,12 @@ export async function withdrawAs(
   const { note = "" } = options;
   if (typeof note !== "string" || note.length > NOTE_LENGTH_MAX)
     throw invalidOptions(`\`note\` is a text of at most ${NOTE_LENGTH_MAX} characters`);
-  const found = await endpoint.part(SentRequests).getWhenCreated(owner, parseKey(key));
-  if (found.ending === undefined) {
-    await tryToRead(endpoint, { asked: found, recipients: await endpoint.part(SentRequests).recipientsOf(found) });
+  const sentRequests = endpoint.part(SentRequests);
+  const found = await sentRequests.getWhenCreated(owner, parseKey(key));
+  if (found.ending === undefined)
+    await tryToRead(endpoint, { asked: found, recipients: await sentRequests.recipientsOf(found) });
+  // During the reading, the request may have ended, and an object may have deleted its values.
+  if ((await sentRequests.getWhenCreated(owner, key)).ending === undefined) {
     const conclusion = withdrawal(found.request, endpoint.now());
     await storeOutcome(endpoint, found, conclusion, (conclusion.outcome === "withdrawn" && note) || null);
   }
