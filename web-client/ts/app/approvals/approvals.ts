@@ -71,7 +71,9 @@ export function approvals(endpoint: Endpoint, options: ApprovalsOptions = {}): A
     throw invalidOptions("an agent is in both `from` and `formerly`");
   if (history !== undefined && endpoint.user === undefined)
     throw invalidOptions("only a user's device has a `history`: open the endpoint without a name");
-  return endpoint.part(Lists).of({ from, formerly, history });
+  return endpoint
+    .part(Lists)
+    .of({ from, formerly, history: endpoint.state.connection.isReadOnly ? undefined : history });
 }
 
 /** Returns a sorted copy of an option. */

@@ -70,7 +70,7 @@ interface Identity {
  */
 export type AgentOptions = Omit<
   EndpointOptions,
-  "name" | "store" | "storageName" | "share" | "worker" | "wasm" | "sleeps"
+  "name" | "store" | "storageName" | "share" | "worker" | "wasm" | "sleeps" | "readOnly"
 > & {
   /**
    * The names of the agents that this one succeeds, after a loss, a restore, a stolen key or a full store. It gets a new key and a
