@@ -7,7 +7,7 @@
 //! | module | purpose |
 //! | - | - |
 //! | [`configuration`] | the operator's settings |
-//! | `storage` | creates the tables and checks their signer and version |
+//! | `storage` | creates or migrates the tables, and checks their signer and version |
 //! | `request` | parses and validates requests |
 //! | `registration` | assigns names and keys, and issues cards |
 //! | `devices`, `device_list` | store the devices of users, and decide which are active |
@@ -91,8 +91,8 @@ impl<S: Sql> Registry<S> {
     /// Without a configured seed, a new Registry generates one from `randomness` and stores it.
     ///
     /// # Errors
-    /// Fails without writing if a required seed is missing, the storage has another signer, wire version or schema
-    /// version, or SQL fails.
+    /// Fails without writing if a required seed is missing, the storage has another signer or wire version or a later
+    /// schema, or SQL fails.
     pub fn open(
         sql: S,
         configuration: RegistryConfiguration,

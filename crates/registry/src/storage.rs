@@ -1,18 +1,20 @@
-//! Creates the Registry's tables, and checks that an existing database matches the configuration.
+//! Creates or migrates the Registry's tables, and checks that an existing database matches the configuration.
 //!
 //! A database is bound to one signer and one wire version when it is created. Clients pin that signer, so only a signed
 //! rotation can bring in another key.
 
 use crate::{RegistryConfiguration, rotation::Signers};
 use conclave_crypto::{AgentKey, Randomness, WireVersion, randomness::random_array};
-use conclave_sql::{Row, Sql, SqlError, Value};
+use conclave_sql::{Migration, MigrationError, Row, Sql, SqlError, Value, migrate};
 
-/// The version of the tables below and of the cards in them.
-const SCHEMA_VERSION: u32 = 1;
+/// The statements of each version.
+const MIGRATIONS: &[Migration] = &[TABLES, &["ALTER TABLE foundation DROP COLUMN schema_version"]];
 
 /// `foundation` has one row; a `seed` is NULL if it is configured or retired. `agent` has one permanent row per
 /// agent. `operation` has one row per successful attempt.
-const TABLES: &[&str] = &[
+///
+/// A Registry from before it had migrations has these tables already, and kept its version in `foundation`.
+const TABLES: Migration = &[
     "CREATE TABLE IF NOT EXISTS foundation (
         id INTEGER PRIMARY KEY CHECK (id = 1),
         schema_version INTEGER NOT NULL,
@@ -87,12 +89,9 @@ pub enum RegistryOpenError {
         /// The version this Registry issues.
         configured: WireVersion,
     },
-    /// A newer release wrote the tables.
-    #[error("the storage has schema version {stored}, this release reads {SCHEMA_VERSION}")]
-    SchemaVersion {
-        /// The version found.
-        stored: u64,
-    },
+    /// A newer release wrote the tables, or a migration failed.
+    #[error("the storage cannot be migrated: {0}")]
+    Migration(#[from] MigrationError),
     /// A stored rotation is damaged.
     #[error("a stored key rotation does not verify")]
     BrokenRotation,
@@ -101,7 +100,8 @@ pub enum RegistryOpenError {
     Sql(#[from] SqlError),
 }
 
-/// Creates the storage, or checks that it matches the configuration. Returns the signing keys.
+/// Creates or migrates the storage, and checks that it matches the configuration. Returns the signing keys.
+/// All is one transaction, so a storage that does not open is not migrated either.
 pub(crate) fn open<S: Sql>(
     sql: &S,
     configuration: &RegistryConfiguration,
@@ -109,10 +109,8 @@ pub(crate) fn open<S: Sql>(
     randomness: &mut dyn Randomness,
 ) -> Result<Signers, RegistryOpenError> {
     sql.transaction(|| {
-        for table in TABLES {
-            sql.execute(table, &[])?;
-        }
-        let foundation = sql.query("SELECT schema_version, wire_version, signer FROM foundation", &[])?;
+        migrate(sql, MIGRATIONS)?;
+        let foundation = sql.query("SELECT wire_version, signer FROM foundation", &[])?;
         let first_thumbprint = match foundation.first() {
             Some(foundation) => check(foundation, wire_version)?,
             None => create(sql, configuration.signing_seed, wire_version, randomness)?,
@@ -123,20 +121,14 @@ pub(crate) fn open<S: Sql>(
 
 /// Returns the thumbprint URI of the first key.
 fn check(foundation: &Row, wire_version: WireVersion) -> Result<String, RegistryOpenError> {
-    let schema_version = foundation.unsigned(0)?;
-    if schema_version != u64::from(SCHEMA_VERSION) {
-        return Err(RegistryOpenError::SchemaVersion {
-            stored: schema_version,
-        });
-    }
-    let stored_version = foundation.text(1)?.to_owned();
+    let stored_version = foundation.text(0)?.to_owned();
     if stored_version != wire_version.to_string() {
         return Err(RegistryOpenError::WireVersionMismatch {
             stored: stored_version,
             configured: wire_version,
         });
     }
-    Ok(foundation.text(2)?.to_owned())
+    Ok(foundation.text(1)?.to_owned())
 }
 
 /// Returns the thumbprint URI of the first key.
@@ -155,13 +147,8 @@ fn create<S: Sql>(
     };
     let signer = AgentKey::from_seed(seed).public_key().thumbprint_uri();
     sql.execute(
-        "INSERT INTO foundation (id, schema_version, wire_version, signer, seed) VALUES (1, ?, ?, ?, ?)",
-        &[
-            Value::from(SCHEMA_VERSION),
-            wire_version.to_string().into(),
-            signer.as_str().into(),
-            kept,
-        ],
+        "INSERT INTO foundation (id, wire_version, signer, seed) VALUES (1, ?, ?, ?)",
+        &[wire_version.to_string().into(), signer.as_str().into(), kept],
     )?;
     Ok(signer)
 }

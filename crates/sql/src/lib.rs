@@ -5,12 +5,14 @@
 //! implements it for tests and the simulation. Statements use SQLite's dialect within a Durable Object's limits: 100
 //! bound parameters, and 5 terms in a compound SELECT. So pass a list as one JSON or BLOB value.
 
+mod migration;
 mod value;
 
 #[cfg(feature = "rusqlite")]
 pub mod native;
 
 use bytes::Bytes;
+pub use migration::{Migration, MigrationError, migrate};
 pub use value::{Integer, Row, Value};
 
 /// The largest integer allowed in SQL. Above it, a Durable Object silently binds a floating-point number.

@@ -20,7 +20,6 @@ use conclave_proto::{
 use conclave_registry::{
     ACCESS_METHOD, ACTIVE_MS, AdmissionToken, IS_RETIRED_METHOD, LISTED_DEVICES_MAX, NamePolicy,
 };
-use conclave_sql::Sql;
 use prost::Message;
 
 const DANA: &str = "dana@example.org";
@@ -361,10 +360,9 @@ fn a_malformed_lookup_is_refused() {
 }
 
 #[test]
-fn a_registry_from_before_there_were_users_gets_their_table_and_keeps_devices_over_a_restart() {
+fn a_registry_keeps_devices_over_a_restart() {
     let file = File::new("devices");
     registered(&file.open_with(configured()), 1, "alice");
-    file.database().execute("DROP TABLE device", &[]).unwrap();
     let devices = [new_device(&file.open_with(configured()), DANA, 2)];
     let registry = file.open_with(configured());
     assert_eq!(states(&registry, &devices, 0), [Active]);

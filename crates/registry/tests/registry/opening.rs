@@ -3,7 +3,7 @@
 use crate::support::*;
 use conclave_crypto::{WIRE_VERSION, WireVersions, randomness::SeededRandomness};
 use conclave_registry::{Registry, RegistryConfiguration, RegistryOpenError};
-use conclave_sql::{Sql, native::Database};
+use conclave_sql::{MigrationError, Sql, native::Database};
 
 /// A database file that outlives the Registry on it.
 pub(crate) struct File(std::path::PathBuf);
@@ -128,17 +128,40 @@ fn a_storage_of_another_wire_version_is_refused() {
 }
 
 #[test]
-fn a_storage_of_another_schema_is_refused() {
+fn a_storage_of_a_later_schema_is_refused() {
     let file = File::new("schema");
     drop(file.open(Some([1; 32]), 1).unwrap());
-    Database::open(&file.0)
-        .unwrap()
-        .execute("UPDATE foundation SET schema_version = 2", &[])
-        .unwrap();
-    assert_eq!(
-        file.open(Some([1; 32]), 1).unwrap_err(),
-        RegistryOpenError::SchemaVersion { stored: 2 }
-    );
+    let later = "INSERT INTO migration VALUES (99)";
+    file.database().execute(later, &[]).unwrap();
+    assert!(matches!(
+        file.open(Some([1; 32]), 1),
+        Err(RegistryOpenError::Migration(MigrationError::LaterSchema {
+            found: 99,
+            ..
+        }))
+    ));
+}
+
+#[test]
+fn a_storage_from_before_the_migrations_is_migrated_when_it_opens_and_keeps_its_key_and_agents() {
+    let file = File::new("migrated");
+    let card = registered(&file.open(None, 1).unwrap(), 1, "alice");
+    for statement in [
+        "DROP TABLE migration",
+        "ALTER TABLE foundation ADD COLUMN schema_version INTEGER NOT NULL DEFAULT 1",
+    ] {
+        file.database().execute(statement, &[]).unwrap();
+    }
+    let is_old = || {
+        file.database()
+            .query("SELECT schema_version FROM foundation", &[])
+            .is_ok()
+    };
+    assert!(file.open(Some([2; 32]), 1).is_err());
+    assert!(is_old(), "a storage of another signer is left as it was");
+    let registry = file.open(None, 2).unwrap();
+    assert!(!is_old());
+    assert_eq!(registered(&registry, 1, "alice"), card);
 }
 
 #[test]
