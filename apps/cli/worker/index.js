@@ -50,7 +50,8 @@ export class ConclaveEntrypoint extends WorkerEntrypoint {
   /** @param {Request} request */
   fetch(request) {
     const agent = request.headers.get(AGENT_NAME_HEADER);
-    return backend.fetch(request, withOwnAgents(this.env), this.ctx, async () => (agent ? { agent } : null));
+    const login = agent ? { agent, isOwn: /** @type {const} */ (true) } : null;
+    return backend.fetch(request, withOwnAgents(this.env), this.ctx, async () => login);
   }
 }
 

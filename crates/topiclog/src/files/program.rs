@@ -11,7 +11,7 @@ use serde_json::json;
 
 use super::{
     budget::{self, Budget},
-    calls::{self, Begin, Create, Length, PieceName, Pieces, Put, Range, Ticket},
+    calls::{self, Begin, Begun, Create, Length, PieceName, Pieces, Put, Range, Ticket},
     cleaning::{Cleaning, Storage},
     index::{self, AddError, FileIndex},
     tickets,
@@ -41,6 +41,7 @@ const MIGRATIONS: &[Migration] = &[
         tickets::EXPIRY_INDEX,
     ],
     &index::TABLES,
+    &[tickets::OWN_AGENT_COLUMN],
 ];
 
 /// The bytes of pieces that are being written or read at once. Each is in memory about twice.
@@ -142,14 +143,15 @@ impl<P: ObjectPlatform> Files<P> {
             (true, None) => Ok(self.charge(&allowed.payer, allowed.length)?),
             (false, _) => sql.transaction(|| {
                 tickets::mark_used(sql, &request.secret)?;
-                stored.map_or(Ok(()), |_| index.renew(digest))
+                stored.map_or(Ok(()), |_| index.renew(digest, allowed.is_own_agent))
             }),
         }
         .map_err(from_sql_error)?;
         match stored {
             Some(_) => Err(Status::already_exists("the file is stored already")),
-            None => Ok(Encoded::of(&Length {
-                bytes: allowed.length,
+            None => Ok(Encoded::of(&Begun {
+                length: allowed.length,
+                is_own_agent: allowed.is_own_agent,
             })),
         }
     }
@@ -169,8 +171,11 @@ impl<P: ObjectPlatform> Files<P> {
         Ok(Encoded::of(&PieceName { name }))
     }
 
-    fn finish(&self, Pieces { digest, names }: &Pieces) -> Result<Encoded, Status> {
-        match self.index().add(digest, names) {
+    fn finish(&self, pieces: &Pieces) -> Result<Encoded, Status> {
+        match self
+            .index()
+            .add(&pieces.digest, &pieces.names, pieces.is_own_agent)
+        {
             Ok(()) => Ok(Encoded::of(&())),
             Err(AddError::PieceIsGone) => Err(Status::aborted(
                 "the upload took more than an hour, or the deployment was restored meanwhile",

@@ -20,6 +20,9 @@ pub(super) const TABLE: &str = "CREATE TABLE ticket (
 
 pub(super) const EXPIRY_INDEX: &str = "CREATE INDEX ticket_by_expiry ON ticket (expires_ms)";
 
+pub(super) const OWN_AGENT_COLUMN: &str =
+    "ALTER TABLE ticket ADD COLUMN is_own_agent INTEGER NOT NULL DEFAULT 0";
+
 /// How long after `CreateUpload` a `PUT` may begin (ATCH-028).
 pub(super) const LIFETIME_SECONDS: u32 = 900;
 const LIFETIME_MS: u64 = LIFETIME_SECONDS as u64 * 1_000;
@@ -31,6 +34,7 @@ pub(super) struct Allowed {
     pub(super) payer: String,
     /// Whether an earlier `PUT` has used what was paid.
     pub(super) is_used: bool,
+    pub(super) is_own_agent: bool,
 }
 
 pub(super) fn issue(sql: &impl Sql, secret: &str, upload: &Create, now_ms: u64) -> Result<(), SqlError> {
@@ -40,8 +44,9 @@ pub(super) fn issue(sql: &impl Sql, secret: &str, upload: &Create, now_ms: u64) 
         Value::integer(upload.length)?,
         upload.payer.as_str().into(),
         Value::integer(now_ms + LIFETIME_MS)?,
+        upload.is_own_agent.into(),
     ];
-    sql.execute("INSERT INTO ticket VALUES (?, ?, ?, ?, 0, ?)", &values)
+    sql.execute("INSERT INTO ticket VALUES (?, ?, ?, ?, 0, ?, ?)", &values)
 }
 
 /// `None` if the ticket is unknown, has expired, or is for another file.
@@ -51,8 +56,7 @@ pub(super) fn find(
     digest: &[u8],
     now_ms: u64,
 ) -> Result<Option<Allowed>, SqlError> {
-    let statement =
-        "SELECT length, payer, is_used FROM ticket WHERE secret = ? AND digest = ? AND expires_ms > ?";
+    let statement = "SELECT length, payer, is_used, is_own_agent FROM ticket WHERE secret = ? AND digest = ? AND expires_ms > ?";
     let rows = sql.query(
         statement,
         &[secret.into(), digest.into(), Value::integer(now_ms)?],
@@ -62,6 +66,7 @@ pub(super) fn find(
         length: row.unsigned(0)?,
         payer: row.text(1)?.to_owned(),
         is_used: row.unsigned(2)? != 0,
+        is_own_agent: row.unsigned(3)? != 0,
     }))
 }
 
