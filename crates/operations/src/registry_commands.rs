@@ -38,6 +38,14 @@ pub fn handle(
             json!({ "devices": Vec::from_iter(user.devices.iter().map(describe)), "hasMore": user.has_more })
         }
         Command::RetireDevice(name) => changed(registry.retire_device(&name, None, now_ns)?),
+        Command::RetireUser { user, after } => {
+            let page = registry.retire_user(&user, after.as_ref(), now_ns)?;
+            json!({ "devices": page.names, "next": page.next })
+        }
+        Command::EraseUser(user) => {
+            let erased = registry.erase_user(&user)?;
+            json!({ "devices": erased.devices, "wasSuspended": erased.was_suspended })
+        }
         Command::Step(Step::Keys) => json!({
             "firstKey": registry.signer().thumbprint_uri(),
             "configuredKey": registry.configured_key().map(|key| key.thumbprint_uri()),

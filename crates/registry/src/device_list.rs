@@ -23,6 +23,28 @@ pub(crate) struct StoredDevice {
     pub(crate) retired_ms: Option<u64>,
 }
 
+impl StoredDevice {
+    fn to_wire(&self, state: State, is_for_owner: bool) -> Device {
+        Device {
+            agent_name: device_name(self.agent).to_string(),
+            agent_id: self.agent.to_string(),
+            state: state.into(),
+            registered_ms: self.registered_ms,
+            opened_ms: if is_for_owner { self.opened_ms } else { 0 },
+            retired_ms: self.retired_ms.unwrap_or(0),
+        }
+    }
+}
+
+/// The answer about an agent that has no user. If it is the device of an `erased` user, peers must still learn that it is
+/// retired.
+pub(crate) fn without_user(erased: Option<StoredDevice>) -> User {
+    User {
+        devices: Vec::from_iter(erased.map(|device| device.to_wire(State::Retired, false))),
+        ..User::default()
+    }
+}
+
 /// The devices of one user that a lookup returns.
 pub(crate) struct DeviceList {
     /// Those in use come first, in the order of their last opening.
@@ -64,14 +86,7 @@ impl DeviceList {
                 None if is_reachable && slots.next().is_some() => State::Active,
                 None => State::Idle,
             };
-            devices.push(Device {
-                agent_name: device_name(device.agent).to_string(),
-                agent_id: device.agent.to_string(),
-                state: state.into(),
-                registered_ms: device.registered_ms,
-                opened_ms: if reader == Some(user) { device.opened_ms } else { 0 },
-                retired_ms: device.retired_ms.unwrap_or(0),
-            });
+            devices.push(device.to_wire(state, reader == Some(user)));
         }
         devices.sort_by_key(|device| (device.state() == State::Retired, device.state));
         Ok(User {

@@ -8,13 +8,14 @@ use conclave_sql::{Sql, SqlError, Value};
 
 use crate::{
     Registry,
-    device_list::{DeviceList, LISTED_DEVICES_MAX, StoredDevice},
+    device_list::{self, DeviceList, LISTED_DEVICES_MAX, StoredDevice},
     failure::Failure,
     milliseconds,
     request::UserKey,
 };
 
-/// One permanent row for each device. A user id is a blob, because it may contain a zero byte.
+/// One permanent row for each device. A user id is a blob, because it may contain a zero byte. It is empty once
+/// the user is erased.
 pub(crate) const TABLE: &str = "CREATE TABLE IF NOT EXISTS device (
         agent_name TEXT NOT NULL PRIMARY KEY,
         agent_id BLOB NOT NULL,
@@ -117,12 +118,9 @@ impl<S: Sql> Registry<S> {
     ) -> Result<User, Status> {
         let (user, asked) = match key {
             UserKey::UserId(user) => (user.clone(), None),
-            UserKey::Device(name) => match self.owner_of(name)? {
-                Some(user) => (
-                    user,
-                    self.devices("agent_name = ?", &[name.as_str().into()])?.pop(),
-                ),
-                None => return Ok(User::default()),
+            UserKey::Device(name) => match (self.owner_of(name)?, self.device(name)?) {
+                (Some(user), asked) => (user, asked),
+                (None, erased) => return Ok(device_list::without_user(erased)),
             },
         };
         // One extra row shows whether there are more.
@@ -164,8 +162,13 @@ impl<S: Sql> Registry<S> {
         Ok(self.devices(condition, &[blob(user)])?.pop())
     }
 
+    fn device(&self, name: &AgentName) -> Result<Option<StoredDevice>, Failure> {
+        Ok(self.devices("agent_name = ?", &[name.as_str().into()])?.pop())
+    }
+
+    /// `None` if `name` is no device, or its user was erased.
     pub(crate) fn owner_of(&self, name: &AgentName) -> Result<Option<UserId>, Failure> {
-        let statement = "SELECT user_id FROM device WHERE agent_name = ?";
+        let statement = "SELECT user_id FROM device WHERE agent_name = ? AND user_id != x''";
         let rows = self.sql.query(statement, &[name.as_str().into()])?;
         let Some(row) = rows.first() else { return Ok(None) };
         let user = str::from_utf8(&row.blob(0)?)
@@ -176,11 +179,10 @@ impl<S: Sql> Registry<S> {
     }
 
     fn require_device(&self, name: &AgentName, owner: Option<&UserId>) -> Result<(), Failure> {
-        let problem = match (self.owner_of(name)?, owner) {
-            (Some(found), Some(owner)) if found == *owner => return Ok(()),
-            (Some(_), None) => return Ok(()),
-            (_, Some(_)) => "is no device of the calling user",
-            (None, None) => "is no device",
+        let problem = match owner {
+            Some(_) if self.owner_of(name)?.as_ref() != owner => "is no device of the calling user",
+            None if self.device(name)?.is_none() => "is no device",
+            _ => return Ok(()),
         };
         Err(Failure(Status::not_found(format!("{name} {problem}"))))
     }
@@ -206,6 +208,6 @@ fn opening_ms(last: Option<&StoredDevice>, now_ms: u64) -> u64 {
     last.map_or(now_ms, |last| now_ms.max(last.opened_ms + 1))
 }
 
-fn blob(user: &UserId) -> Value {
+pub(crate) fn blob(user: &UserId) -> Value {
     user.as_str().as_bytes().into()
 }

@@ -11,6 +11,7 @@
 //! | `request` | parses and validates requests |
 //! | `registration` | assigns names and keys, and issues cards |
 //! | `devices`, `device_list` | store the devices of users, and decide which are active |
+//! | `erasure` | removes a user's id |
 //! | `name_token`, `rate` | one-time tokens, and the registration rate of each caller |
 //! | `suspension`, `callers` | suspend names and callers |
 //! | `rotation` | rotates the key that signs cards |
@@ -26,6 +27,7 @@ pub mod configuration;
 mod device_list;
 mod devices;
 mod directory;
+mod erasure;
 mod failure;
 mod name_token;
 mod rate;
@@ -59,6 +61,7 @@ pub use configuration::{AdmissionToken, AdmissionTokenError, NamePolicy, Registr
 pub use device_list::{ACTIVE_DEVICES_MAX, ACTIVE_MS, LISTED_DEVICES_MAX};
 pub use devices::{IS_RETIRED_METHOD, RECENTLY_RETIRED_MAX};
 pub use directory::LIST_PAGE_LENGTH;
+pub use erasure::{DevicePage, Erased};
 pub use name_token::TOKEN_LIFETIME_SECONDS_DEFAULT;
 pub use registration::MINT_ATTEMPTS_MAX;
 pub use request::REQUEST_BYTES_MAX;

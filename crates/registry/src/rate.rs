@@ -43,6 +43,12 @@ impl<S: Sql> Registry<S> {
         Ok(Some(Charge(charged)))
     }
 
+    pub(crate) fn erase_charges(&self, caller: &str) -> Result<(), Failure> {
+        Ok(self
+            .sql
+            .execute("DELETE FROM registration_rate WHERE caller = ?", &[caller.into()])?)
+    }
+
     pub(crate) fn store_charge(&self, caller: &str, charge: &Charge) -> Result<(), Failure> {
         Ok(self.sql.execute(
             "INSERT INTO registration_rate (caller, earned) VALUES (?, ?) ON CONFLICT DO UPDATE SET earned = excluded.earned",

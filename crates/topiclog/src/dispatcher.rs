@@ -13,6 +13,7 @@ use std::{
 use bytes::Bytes;
 use conclave_crypto::Randomness;
 use conclave_grpc_web::Status;
+use conclave_limits::CallerId;
 use conclave_proto::xmtp::backend::v1::RecipientState;
 use conclave_push::{
     calls::{Heads, Update, Watch},
@@ -26,6 +27,7 @@ use prost::Message as _;
 use crate::{
     Configuration,
     answer::{self, Encoded, decode_message, decode_request},
+    command::{Body, Command},
     deployment_record,
     platform::{ObjectName, ObjectPlatform, Platform},
     routing::Routing,
@@ -77,6 +79,21 @@ impl<P: ObjectPlatform> DispatcherObject<P> {
             Failure::Refused(status) => status,
             Failure::Storage(error) => from_sql_error(error),
         })
+    }
+
+    /// Runs a command of the operator.
+    pub(crate) fn operate(self: &Rc<Self>, command: &Command) -> Result<Body, Status> {
+        let Command::EraseUser(user) = command else {
+            return Err(command.not_served());
+        };
+        let erased = self.rules.erase_account(
+            self.platform.sql(),
+            CallerId::user(user).as_str(),
+            self.now_ms(),
+            &mut *self.randomness.borrow_mut(),
+        );
+        self.send_due(Moment::Other);
+        erased.map(|()| Body::default()).map_err(from_sql_error)
     }
 
     /// Handles the alarm. It waits for nothing, because the next alarm, and so the next webhook, would wait too.

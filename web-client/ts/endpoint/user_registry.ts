@@ -34,7 +34,7 @@ const DEVICES_MAX = 201;
 
 /** What the Registry says about a user. */
 export interface UserAnswer {
-  /** `undefined` if the user has no device, or the agent is none. */
+  /** `undefined` if the user has no device or was erased, or the agent is none. */
   readonly userId: string | undefined;
   readonly devices: readonly Listed[];
 }

@@ -153,6 +153,29 @@ impl Dispatcher {
         sql.transaction(|| Ok(Recipient::of(sql, owner)?.delete(sql, "unregistered", now_ms)?))
     }
 
+    /// Deletes all recipients that `account` has registered. A restore loses the salt, so those from a backup are not
+    /// found, and stay until they expire.
+    ///
+    /// # Errors
+    /// The database failed.
+    pub fn erase_account(
+        &self,
+        sql: &impl Sql,
+        account: &str,
+        now_ms: u64,
+        randomness: &mut dyn Randomness,
+    ) -> Result<(), SqlError> {
+        sql.transaction(|| {
+            let account = secrets::account_id(sql, account, randomness)?;
+            for row in sql.query("SELECT id FROM recipient WHERE account = ?", &[account.into()])? {
+                if let Some(recipient) = Recipient::load(sql, &row.blob(0)?)? {
+                    recipient.delete(sql, "unregistered", now_ms)?;
+                }
+            }
+            Ok(())
+        })
+    }
+
     /// Stores the recipient's new expiry and number of topics.
     pub(super) fn renew(
         &self,

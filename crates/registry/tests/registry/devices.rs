@@ -22,19 +22,24 @@ use conclave_registry::{
 };
 use prost::Message;
 
-const DANA: &str = "dana@example.org";
+pub(crate) const DANA: &str = "dana@example.org";
 const ACTIVE_SECONDS: u64 = ACTIVE_MS / 1_000;
 
 fn principal(user: &str) -> PrincipalId {
     user.parse::<UserId>().unwrap().principal_id()
 }
 
-fn user(id: &str) -> Option<Standing> {
+pub(crate) fn user(id: &str) -> Option<Standing> {
     Some(Standing::UserId(id.to_owned()))
 }
 
 /// The call that registers key `number` in a deployment with users. It has the principal of `claimed`, if any.
-fn call_of(standing: Option<Standing>, number: u8, name: &str, claimed: Option<&str>) -> RegisterCall {
+pub(crate) fn call_of(
+    standing: Option<Standing>,
+    number: u8,
+    name: &str,
+    claimed: Option<&str>,
+) -> RegisterCall {
     let mut request = asking(number, number, name);
     request.principal_id = claimed.map_or(request.principal_id, principal);
     RegisterCall {
@@ -45,11 +50,16 @@ fn call_of(standing: Option<Standing>, number: u8, name: &str, claimed: Option<&
     }
 }
 
-fn new_device(registry: &TestRegistry, owner: &str, number: u8) -> AgentCard {
+pub(crate) fn new_device(registry: &TestRegistry, owner: &str, number: u8) -> AgentCard {
     card(send(registry, &call_of(user(owner), number, "u-new", None), 0))
 }
 
-fn ask(registry: &TestRegistry, method: &str, request: &[u8], seconds: u64) -> Result<Vec<u8>, Status> {
+pub(crate) fn ask(
+    registry: &TestRegistry,
+    method: &str,
+    request: &[u8],
+    seconds: u64,
+) -> Result<Vec<u8>, Status> {
     let now_ns = NOW_NS + seconds * 1_000_000_000;
     registry.handle(method, request, now_ns, &mut SeededRandomness::new(1))
 }
@@ -69,7 +79,7 @@ fn call_as<R: Rpc>(
     Ok(R::Response::decode(&*response).unwrap())
 }
 
-fn look_up(registry: &TestRegistry, by: By, seconds: u64) -> User {
+pub(crate) fn look_up(registry: &TestRegistry, by: By, seconds: u64) -> User {
     call_as::<LookupUser>(
         registry,
         (None, None),
@@ -79,7 +89,12 @@ fn look_up(registry: &TestRegistry, by: By, seconds: u64) -> User {
     .unwrap()
 }
 
-fn open(registry: &TestRegistry, user: &str, device: &AgentCard, seconds: u64) -> Result<User, Code> {
+pub(crate) fn open(
+    registry: &TestRegistry,
+    user: &str,
+    device: &AgentCard,
+    seconds: u64,
+) -> Result<User, Code> {
     call_as::<ReportOpened>(
         registry,
         (Some(user), Some(device.agent_id())),
@@ -88,7 +103,7 @@ fn open(registry: &TestRegistry, user: &str, device: &AgentCard, seconds: u64) -
     )
 }
 
-fn retire(
+pub(crate) fn retire(
     registry: &TestRegistry,
     user: Option<&str>,
     device: &AgentCard,
@@ -112,7 +127,7 @@ fn state_in(user: &User, card: &AgentCard) -> Option<State> {
 }
 
 /// The states of Dana's `devices`, in their order.
-fn states(registry: &TestRegistry, devices: &[AgentCard], seconds: u64) -> Vec<State> {
+pub(crate) fn states(registry: &TestRegistry, devices: &[AgentCard], seconds: u64) -> Vec<State> {
     let dana = look_up(registry, By::UserId(DANA.to_owned()), seconds);
     devices
         .iter()

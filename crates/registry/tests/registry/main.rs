@@ -2,6 +2,7 @@
 
 mod devices;
 mod directory;
+mod erasure;
 mod names;
 mod opening;
 mod refused_requests;

@@ -43,7 +43,9 @@ impl<P: Platform> Backend<P> {
             | Command::SuspendCaller(_)
             | Command::ResumeCaller(_)
             | Command::RetireDevice(_)
+            | Command::RetireUser { .. }
             | Command::RotateKey { .. } => self.change_access(command).await,
+            Command::EraseUser(_) => self.routed_by_layout().await?.erase_user(command).await,
             Command::LargestTopics { object, .. }
             | Command::LargestCallers { object }
             | Command::BackupPage { object, .. }
@@ -279,6 +281,16 @@ impl<P: Platform> Backend<P> {
             .command(ObjectName::Registry, command, COMMAND_DEADLINE_MS)
             .await?;
         self.refresh_access_list().await;
+        Ok(response)
+    }
+
+    /// The Registry comes first, because it can refuse. The other objects need nothing from it, so a repeat finishes the work.
+    async fn erase_user(&self, command: &Command) -> Result<Body, Status> {
+        let response = self.change_access(command).await?;
+        let shards = (0..self.routing.shard_count()).map(ObjectName::Shard);
+        // Files may have been on in the past.
+        let objects = Vec::from_iter(shards.chain([ObjectName::Dispatcher, ObjectName::Files]));
+        self.command_all(&objects, command, COMMAND_DEADLINE_MS).await?;
         Ok(response)
     }
 

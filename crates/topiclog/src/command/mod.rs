@@ -60,6 +60,15 @@ pub enum Command {
     Devices(UserId),
     /// Retires the device with this name, for ever.
     RetireDevice(AgentName),
+    /// Retires all devices of a user, and lists one page of their names.
+    RetireUser {
+        /// Whose devices.
+        user: UserId,
+        /// From the previous response. `None` at first.
+        after: Option<AgentName>,
+    },
+    /// Removes a user's id from every object. All devices of the user must be retired.
+    EraseUser(UserId),
     /// Issues a token that registers one name.
     NameToken {
         /// The name.
@@ -197,6 +206,7 @@ impl Command {
             Self::LargestTopics { .. }
                 | Self::LargestCallers { .. }
                 | Self::DeleteTopic { cursor: Some(_), .. }
+                | Self::RetireUser { after: Some(_), .. }
                 | Self::BackupPage { .. }
                 | Self::RestorePiece { .. }
                 | Self::RestorePage { .. }

@@ -46,6 +46,13 @@ impl Command {
             "suspended" => Self::Suspended,
             "devices" => Self::Devices(body.parse("user")?),
             "retire-device" => Self::RetireDevice(body.parse("name")?),
+            "retire-user" => Self::RetireUser {
+                user: body.parse("user")?,
+                after: (!fields["after"].is_null())
+                    .then(|| body.parse("after"))
+                    .transpose()?,
+            },
+            "erase-user" => Self::EraseUser(body.parse("user")?),
             "name-token" => Self::NameToken {
                 seconds: body.number("seconds", 1..=u32::MAX)?,
                 name: body.parse("name")?,
@@ -140,6 +147,11 @@ impl Command {
             Self::Suspended => ("suspended", Value::Null),
             Self::Devices(user) => ("devices", json!({ "user": user.as_str() })),
             Self::RetireDevice(name) => ("retire-device", json!({ "name": name.as_str() })),
+            Self::RetireUser { user, after } => (
+                "retire-user",
+                json!({ "user": user.as_str(), "after": after.as_ref().map(ToString::to_string) }),
+            ),
+            Self::EraseUser(user) => ("erase-user", json!({ "user": user.as_str() })),
             Self::NameToken { name, seconds } => {
                 ("name-token", json!({ "name": name.as_str(), "seconds": seconds }))
             }
@@ -293,7 +305,8 @@ mod tests {
     const STEPS: &str = "inspect keys backup-pause backup-resume restore-stop restore-check restore-start";
     const COMMANDS: &str = "status largest-topics largest-callers delete-topic suspend-name resume-name \
         suspend-caller resume-caller suspended name-token rotate-key backup-begin backup-page backup-end \
-        restore-begin restore-piece restore-page restore-finish delete-file devices retire-device";
+        restore-begin restore-piece restore-page restore-finish delete-file devices retire-device \
+        retire-user erase-user";
 
     /// Has the fields of every command. No value is a default.
     fn body_for(name: &str) -> Body {
@@ -307,7 +320,7 @@ mod tests {
             "name": "alice", "caller": "api_key:app", "seconds": 60, "offset": 8, "now": true,
             "backup": "b", "restore": "r", "sha256": "s", "identifier": "i", "shards": 4, "schemaVersion": 2,
             "registry": { "firstKey": "f", "configuredKey": "c" }, "keepRegistry": true,
-            "hasFiles": true, "user": "auth0|5f7c", "digest": hex::encode([9; 32]),
+            "hasFiles": true, "user": "auth0|5f7c", "after": "bob", "digest": hex::encode([9; 32]),
         });
         let data = Bytes::from_static(b"a\npage");
         Body { fields, data }

@@ -62,6 +62,11 @@ pub(super) fn prune(sql: &impl Sql, now_ms: u64) -> Result<(), SqlError> {
     sql.execute("DELETE FROM usage WHERE earned_ms < ?", &integers([oldest_ms])?)
 }
 
+/// Deletes the budget of `payer`.
+pub(super) fn erase(sql: &impl Sql, payer: &str) -> Result<(), SqlError> {
+    sql.execute("DELETE FROM usage WHERE caller = ?", &[payer.into()])
+}
+
 /// Lists the callers that have been charged the most bytes, in the form of a shard's list.
 pub(super) fn largest_callers(sql: &impl Sql) -> Result<serde_json::Value, SqlError> {
     let statement = "SELECT caller, bytes FROM usage ORDER BY bytes DESC LIMIT ?";

@@ -85,3 +85,8 @@ pub(super) fn next_due_ms(sql: &impl Sql) -> Result<Option<u64>, SqlError> {
 pub(super) fn prune(sql: &impl Sql, now_ms: u64) -> Result<(), SqlError> {
     sql.execute("DELETE FROM ticket WHERE expires_ms <= ?", &integers([now_ms])?)
 }
+
+/// Deletes the tickets that `payer` has paid for.
+pub(super) fn erase(sql: &impl Sql, payer: &str) -> Result<(), SqlError> {
+    sql.execute("DELETE FROM ticket WHERE payer = ?", &[payer.into()])
+}

@@ -230,9 +230,10 @@ impl<P: ObjectPlatform> Host<P> {
         let work = pin!(async {
             match (&running.program, command) {
                 (Program::Archive, _) => volume::handle(self.platform.sql(), method, request).into(),
-                (Program::Dispatcher(dispatcher), _) => {
+                (Program::Dispatcher(dispatcher), None) => {
                     Rc::clone(dispatcher).handle(method, request).await.into()
                 }
+                (Program::Dispatcher(dispatcher), Some(command)) => to_answer(dispatcher.operate(command)),
                 (Program::Files(files), None) => files.handle(method, request).await.into(),
                 (Program::Files(files), Some(command)) => to_answer(files.operate(command)),
                 (Program::Registry(registry), _) => registry(method, request)

@@ -4,6 +4,7 @@ use std::cmp::Reverse;
 
 use conclave_envelope::Topic;
 use conclave_grpc_web::Status;
+use conclave_limits::CallerId;
 use conclave_sql::{Row, Sql, SqlError, Value};
 use serde_json::json;
 
@@ -37,6 +38,7 @@ pub(crate) fn run(sql: &impl Sql, command: &Command) -> Result<Body, Status> {
         Command::LargestTopics { limit, cursor, .. } => largest_topics(sql, *cursor, *limit as usize),
         Command::LargestCallers { .. } => largest_callers(sql),
         Command::DeleteTopic { topic, cursor } => delete_topic(sql, topic, *cursor),
+        Command::EraseUser(user) => super::usage::erase(sql, &CallerId::user(user)).map(|()| Body::default()),
         _ => return Err(command.not_served()),
     };
     response.map_err(from_sql_error)

@@ -289,3 +289,8 @@ impl<P: ObjectPlatform> Shard<P> {
         Ok(bytes * 10 / self.configuration.budgets.shard_bytes())
     }
 }
+
+/// Deletes the budgets of `caller`.
+pub(super) fn erase(sql: &impl Sql, caller: &CallerId) -> Result<(), SqlError> {
+    sql.execute("DELETE FROM usage WHERE caller = ?", &[caller.as_str().into()])
+}

@@ -12,6 +12,7 @@ mod conditions;
 mod deployment_record;
 mod edition;
 mod editions;
+mod erasure;
 mod files;
 mod files_faults;
 mod handles;

@@ -15,6 +15,7 @@ import {
   type Device,
   type DeviceList,
   devicesOf,
+  isOfErasedUser,
   type Listed,
   withAccepted,
   withAnswer,
@@ -43,6 +44,13 @@ const retiredEntriesOf = (user: UserAddress, { devices }: DeviceList) =>
 export interface Found {
   readonly devices: readonly Device[];
   readonly isFresh: boolean;
+}
+
+/** A device is retired, and the Registry no longer says whose it was. */
+export class ErasedUser extends ConclaveError {
+  constructor(device: AgentAddress) {
+    super("unknown-agent", `the user of ${device} was erased`);
+  }
 }
 
 export class Directory {
@@ -110,6 +118,7 @@ export class Directory {
     if (principal === "") return undefined;
     const askedAt = this.#clock.now();
     const { userId, devices } = await this.#ask(agent);
+    if (isOfErasedUser(agent, { userId, devices })) throw new ErasedUser(agent);
     if (!isUserId(userId) || (await principalOf(userId)) !== principal) throw untrusted(agent);
     await this.#store(`user:${userId}`, devices, askedAt);
     return this.#values.putIfAbsent<UserAddress>(userKey(agent), `user:${userId}`);
@@ -173,6 +182,8 @@ export class Directory {
   async #refresh(user: UserAddress, wanted: AgentAddress | undefined): Promise<DeviceList> {
     const askedAt = this.#clock.now();
     const { userId, devices } = await this.#ask(wanted ?? user);
+    // Stored like an outdated answer, of which only retirements count. The same id may have new devices by now.
+    if (isOfErasedUser(wanted, { userId, devices })) return this.#store(user, devices, 0);
     if (devices.length > 0 && `user:${userId}` !== user) throw untrusted(wanted ?? "a device");
     if (wanted !== undefined && !devices.some(({ agent }) => agent === wanted)) throw untrusted(wanted);
     return this.#store(user, devices, askedAt);

@@ -11,7 +11,7 @@ import { looksLikeDevice } from "../../rules/users/principal.js";
 import { abortable } from "../../rules/util/abort.js";
 import { toBase64url } from "../../rules/util/base64url.js";
 import { checkAgent, type LookupOptions, maxAgeOf } from "./devices.js";
-import { Directory, isLookupFailure } from "./directory.js";
+import { Directory, ErasedUser, isLookupFailure } from "./directory.js";
 
 /**
  * Tells what a post is, who it is from, and whether its device counts. `serve`, threads, approvals, `ask` and notifications call it
@@ -69,6 +69,7 @@ async function authorOf(
     // After a restore, the Registry may no longer know a device that it has listed as retired.
     const device = await directory.findRetired(agent);
     if (device !== undefined) return { kind: "device", user: device.user, device };
+    if (thrown instanceof ErasedUser) return { kind: "erased" };
     if (maxAgeMs === 0) throw thrown;
     return { kind: "unknown", asks: directory.asks };
   }

@@ -71,6 +71,14 @@ export function withAnswer(
   };
 }
 
+/** Whether the answer to a lookup of `agent` says that its user was erased: it lists only that device, as retired, and no user. */
+export function isOfErasedUser(
+  agent: AgentAddress | undefined,
+  { userId, devices }: { readonly userId: string | undefined; readonly devices: readonly Listed[] },
+): boolean {
+  return userId === undefined && devices.length === 1 && devices[0]?.agent === agent && devices[0]?.state === "retired";
+}
+
 /** Returns the list after the app has accepted a device. */
 export function withAccepted(list: DeviceList, agent: AgentAddress): DeviceList {
   const devices = list.devices.map((device) =>

@@ -29,7 +29,7 @@ export type DeviceCheck = "ok" | "retired" | "suspended" | "unaccepted";
 /** What a post is, and whether it counts. */
 export interface Judgement {
   readonly kind: PostKind;
-  /** The author's user. It is the author itself if that is no device, or if the Registry has never answered about it. */
+  /** The author's user. It is the author itself if that is no device, or if the Registry has never named its user. */
   readonly from: AgentAddress | UserAddress;
   /** Act on the post only if this is `ok`. */
   readonly device: DeviceCheck;
@@ -49,6 +49,8 @@ export type Author =
   | { readonly kind: "program" }
   /** Its name is that of a device, and the Registry gave no answer. `asks` stands for `newDevices: "ask"`. */
   | { readonly kind: "unknown"; readonly asks: boolean }
+  /** A retired device whose user was erased before this store first asked about it. */
+  | { readonly kind: "erased" }
   /** The local agent, or a device that was seen to count at this post or at a later one. */
   | { readonly kind: "cleared"; readonly user: UserAddress | undefined }
   | { readonly kind: "device"; readonly user: UserAddress; readonly device: Device | undefined };
@@ -74,6 +76,7 @@ export function checkDevice(device: Device | undefined): DeviceCheck {
 /** Whether an author's post counts. */
 export function checkOf(author: Author): DeviceCheck {
   if (author.kind === "device") return checkDevice(author.device);
+  if (author.kind === "erased") return "retired";
   return author.kind === "unknown" && author.asks ? "unaccepted" : "ok";
 }
 

@@ -1,0 +1,102 @@
+//! Tests that an erased user's id is in no row, and that the devices stay retired.
+
+use crate::{devices::*, opening::File, support::*};
+use conclave_crypto::{AgentName, UserId};
+use conclave_grpc_web::Code;
+use conclave_limits::CallerId;
+use conclave_proto::conclave::registry::v1::{
+    User,
+    device::State::{Active, Retired},
+    lookup_user_request::By,
+};
+use conclave_registry::{Erased, IS_RETIRED_METHOD, LISTED_DEVICES_MAX};
+use conclave_sql::Sql;
+
+fn dana() -> UserId {
+    DANA.parse().unwrap()
+}
+
+/// The tables that have Dana's id in any column.
+fn tables_with_dana(sql: &impl Sql) -> Vec<String> {
+    let columns = "SELECT t.name, c.name FROM sqlite_master t, pragma_table_info(t.name) c WHERE t.type = 'table' ORDER BY 1";
+    let found = sql.query(columns, &[]).unwrap().into_iter().filter_map(|row| {
+        let (table, column) = (row.text(0).unwrap(), row.text(1).unwrap());
+        let search = format!("SELECT 1 FROM {table} WHERE instr(CAST({column} AS BLOB), ?)");
+        let rows = sql.query(&search, &[DANA.as_bytes().into()]).unwrap();
+        (!rows.is_empty()).then(|| table.to_owned())
+    });
+    found.collect()
+}
+
+#[test]
+fn an_erasure_leaves_the_id_in_no_row_spares_other_users_and_can_be_repeated() {
+    let file = File::new("erasure");
+    let registry = file.open_with(configured());
+    let mut call = call_of(user(DANA), 1, "u-new", None);
+    call.caller = CallerId::user(&dana()).to_string();
+    card(send(&registry, &call, 0));
+    new_device(&registry, "erin", 2);
+    registry.suspend_caller(&CallerId::user(&dana())).unwrap();
+    assert_eq!(
+        registry.erase_user(&dana()).unwrap_err().code,
+        Code::FailedPrecondition
+    );
+    assert_eq!(
+        tables_with_dana(&file.database()),
+        ["device", "registration_rate", "suspended_caller"]
+    );
+    for (devices, was_suspended) in [(1, true), (0, false)] {
+        registry.retire_user(&dana(), None, NOW_NS).unwrap();
+        assert_eq!(
+            registry.erase_user(&dana()),
+            Ok(Erased {
+                devices,
+                was_suspended
+            })
+        );
+        assert_eq!(tables_with_dana(&file.database()), [""; 0]);
+    }
+    assert_eq!(
+        look_up(&registry, By::UserId("erin".to_owned()), 0).devices[0].state(),
+        Active
+    );
+}
+
+#[test]
+fn the_device_of_an_erased_user_stays_retired_also_when_the_same_id_returns() {
+    let registry = registry();
+    let old = new_device(&registry, DANA, 1);
+    registry.retire_user(&dana(), None, NOW_NS).unwrap();
+    registry.erase_user(&dana()).unwrap();
+    assert_eq!(new_device(&registry, DANA, 1), old, "a repeated registration");
+    assert_eq!(
+        look_up(&registry, By::UserId(DANA.to_owned()), 0),
+        User::default()
+    );
+    let new = new_device(&registry, DANA, 2);
+    assert_eq!(states(&registry, &[new], 0), [Active]);
+    assert!(open(&registry, DANA, &old, 0).is_err());
+    assert_eq!(
+        ask(&registry, IS_RETIRED_METHOD, old.agent_id().as_bytes(), 0),
+        Ok(vec![1])
+    );
+    assert_eq!(registry.retire_device(old.agent_name(), None, NOW_NS), Ok(false));
+    let seen = look_up(&registry, By::AgentId(old.agent_id().to_string()), 0);
+    let seen_states = Vec::from_iter(seen.devices.iter().map(|device| device.state()));
+    assert_eq!((seen.user_id, seen_states), (None, vec![Retired]));
+}
+
+#[test]
+fn retiring_a_user_lists_every_device_in_pages() {
+    let registry = registry();
+    let max = u8::try_from(LISTED_DEVICES_MAX).unwrap();
+    let devices = Vec::from_iter((0..=max).map(|number| new_device(&registry, DANA, number)));
+    retire(&registry, Some(DANA), &devices[0], 0).unwrap();
+    let first = registry.retire_user(&dana(), None, NOW_NS).unwrap();
+    let after: AgentName = first.next.unwrap().parse().unwrap();
+    let second = registry.retire_user(&dana(), Some(&after), NOW_NS).unwrap();
+    let mut names = Vec::from_iter(devices.iter().map(|card| card.agent_name().to_string()));
+    names.sort();
+    assert_eq!(([first.names, second.names].concat(), second.next), (names, None));
+    assert_eq!(registry.erase_user(&dana()).unwrap().devices, u64::from(max) + 1);
+}
