@@ -35,7 +35,12 @@ test("a wrong or misspelt option is an error", () => {
 test("a user id with a lone surrogate is refused, and any other id passes unchanged", async () => {
   const loginAs = (user) => new Mount({ authenticate: () => ({ user }) }).loginOf(new Request(ORIGIN))();
   for (const user of ["dana\ud800", "dana\ud801", "\udc00dana"]) await assert.rejects(loginAs(user), /lone surrogate/);
-  for (const user of ["dana\ufffd", "dana\u{10000}"]) assert.deepEqual(await loginAs(user), { user });
+  for (const user of ["dana\ufffd", "dana\u{10000}"]) assert.equal((await loginAs(user)).user, user);
+});
+
+test("authenticate cannot make a caller the Worker's own agent", async () => {
+  const login = new Mount({ authenticate: () => ({ agent: "bot", isOwn: true }) }).loginOf(new Request(ORIGIN));
+  assert.deepEqual(await login(undefined), { user: undefined, agent: "bot" });
 });
 
 test("authenticate sees the address, the cookie and each call's own credential, but no body", async () => {

@@ -108,6 +108,11 @@ pub fn verify(
     })
 }
 
+/// The card in a proof. Verifies nothing.
+pub fn card_of(proof: &str) -> Option<EncodedAgentCard> {
+    parse(proof).map(|(_, claims, _)| claims.card)
+}
+
 fn parse(proof: &str) -> Option<(&str, Claims, Signature)> {
     if proof.len() > PROOF_BYTES_MAX {
         return None;

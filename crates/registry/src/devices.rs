@@ -11,7 +11,7 @@ use crate::{
     device_list::{self, DeviceList, LISTED_DEVICES_MAX, StoredDevice},
     failure::Failure,
     milliseconds,
-    request::UserKey,
+    request::{Sender, UserKey},
 };
 
 /// One permanent row for each device. A user id is a blob, because it may contain a zero byte. It is empty once
@@ -44,8 +44,14 @@ const RECENTLY_RETIRED_MS: u64 = (agent_proof::LIFETIME_SECONDS + 5 * agent_proo
 const REOPENED_MS: u64 = 3_600_000;
 
 impl<S: Sql> Registry<S> {
-    /// Records a new card as a device of `user`, which counts as opened. The caller runs this in a transaction.
-    pub(crate) fn add_device(&self, card: &AgentCard, user: &UserId, now_ns: u64) -> Result<(), Failure> {
+    /// Records a card as a device of `user`, which counts as opened. The caller runs this in a transaction.
+    pub(crate) fn add_device(
+        &self,
+        card: &AgentCard,
+        user: &UserId,
+        registered_ms: u64,
+        now_ns: u64,
+    ) -> Result<(), Failure> {
         let now_ms = milliseconds(now_ns);
         Ok(self.sql.execute(
             "INSERT INTO device (agent_name, agent_id, user_id, registered_ms, opened_ms) VALUES (?, ?, ?, ?, ?)",
@@ -53,16 +59,22 @@ impl<S: Sql> Registry<S> {
                 card.agent_name().as_str().into(),
                 card.agent_id().as_bytes().as_slice().into(),
                 blob(user),
-                Value::integer(now_ms)?,
+                Value::integer(registered_ms)?,
                 Value::integer(opening_ms(self.opened_last(user)?.as_ref(), now_ms))?,
             ],
         )?)
     }
 
-    /// Makes `agent` the device that `user` opened last. A retired device stays as it is.
-    pub(crate) fn report_opened(&self, agent: AgentId, user: &UserId, now_ns: u64) -> Result<User, Status> {
+    /// Makes the sender the device that its user opened last. A retired device stays as it is.
+    pub(crate) fn report_opened(&self, sender: &Sender, now_ns: u64) -> Result<User, Status> {
+        let (agent, user) = (sender.require_agent()?, sender.require_user()?);
         let (name, now_ms) = (device_name(agent), milliseconds(now_ns));
         self.write(|| {
+            if let Some(card) = &sender.card
+                && self.owner_of(&name)?.is_none()
+            {
+                self.readmit(card, agent, user, now_ns)?;
+            }
             self.require_device(&name, Some(user))?;
             let last = self.opened_last(user)?;
             let is_repeat =

@@ -11,6 +11,7 @@
 //! | `request` | parses and validates requests |
 //! | `registration` | assigns names and keys, and issues cards |
 //! | `devices`, `device_list` | store the devices of users, and decide which are active |
+//! | `readmission` | takes back the card of a device that a restore has lost |
 //! | `erasure` | removes a user's id |
 //! | `name_token`, `rate` | one-time tokens, and the registration rate of each caller |
 //! | `suspension`, `callers` | suspend names and callers |
@@ -31,6 +32,7 @@ mod erasure;
 mod failure;
 mod name_token;
 mod rate;
+mod readmission;
 mod registration;
 mod request;
 mod rotation;
@@ -185,8 +187,7 @@ impl<S: Sql> Registry<S> {
             Ok(user.encode_to_vec())
         } else if path == ReportOpened::PATH {
             let (_, sender) = request::user_call::<ReportOpened>(request)?;
-            let user = self.report_opened(sender.require_agent()?, sender.require_user()?, now_ns)?;
-            Ok(user.encode_to_vec())
+            Ok(self.report_opened(&sender, now_ns)?.encode_to_vec())
         } else if path == RetireDevice::PATH {
             let (request, sender) = request::user_call::<RetireDevice>(request)?;
             let name = request::field("agent_name", &request.agent_name)?;

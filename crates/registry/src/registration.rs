@@ -3,7 +3,7 @@
 //! An attempt is identified by its key and operation id. A retry of a successful attempt gets the same card, or a
 //! conflict if its content differs. Refusals are not stored, so a refused caller cannot fill the storage.
 
-use crate::{NamePolicy, Registry, failure::Failure, request::RegistrationAttempt, seconds};
+use crate::{NamePolicy, Registry, failure::Failure, milliseconds, request::RegistrationAttempt, seconds};
 use conclave_crypto::{
     AgentCard, AgentId, AgentName, IssuedAt, Randomness, UserId,
     agent_card::AgentCardClaims,
@@ -148,16 +148,7 @@ impl<S: Sql> Registry<S> {
                 version: self.wire_version,
             },
         );
-        let bytes = card.encoded().to_canonical_bytes();
-        self.sql.execute(
-            "INSERT INTO agent (agent_id, agent_name, key_thumbprint, card) VALUES (?, ?, ?, ?)",
-            &[
-                card.agent_id().as_bytes().as_slice().into(),
-                card.agent_name().as_str().into(),
-                thumbprint(request),
-                bytes.as_slice().into(),
-            ],
-        )?;
+        self.store_card(&card)?;
         self.sql.execute(
             "INSERT INTO operation (key_thumbprint, operation_id, request_hash, agent_id) VALUES (?, ?, ?, ?)",
             &[
@@ -168,9 +159,22 @@ impl<S: Sql> Registry<S> {
             ],
         )?;
         if let Some(user) = owner {
-            self.add_device(&card, user, now_ns)?;
+            self.add_device(&card, user, milliseconds(now_ns), now_ns)?;
         }
-        Ok(bytes)
+        Ok(card.encoded().to_canonical_bytes())
+    }
+
+    /// Gives the card's id, name and key to its agent, for ever.
+    pub(crate) fn store_card(&self, card: &AgentCard) -> Result<(), Failure> {
+        Ok(self.sql.execute(
+            "INSERT INTO agent (agent_id, agent_name, key_thumbprint, card) VALUES (?, ?, ?, ?)",
+            &[
+                card.agent_id().as_bytes().as_slice().into(),
+                card.agent_name().as_str().into(),
+                card.public_key().thumbprint().as_slice().into(),
+                card.encoded().to_canonical_bytes().as_slice().into(),
+            ],
+        )?)
     }
 
     /// Returns the card that this operation got, if any, or a conflict if the request has changed.

@@ -1,7 +1,7 @@
 //! Parses and validates the Registry's requests. Errors name the field and the problem.
 
 use conclave_crypto::{
-    AgentId, AgentName, PublicJwk, Signature, UserId,
+    AgentId, AgentName, EncodedAgentCard, PublicJwk, Signature, UserId,
     registration::{PRINCIPAL_ID_DEFAULT, RegistrationRequest},
     user::{device_name, new_device_name},
 };
@@ -76,6 +76,8 @@ pub(crate) enum UserKey {
 pub(crate) struct Sender {
     pub(crate) user: Option<UserId>,
     agent: Option<AgentId>,
+    /// The card in the agent's proof.
+    pub(crate) card: Option<EncodedAgentCard>,
 }
 
 impl Sender {
@@ -156,6 +158,12 @@ pub(crate) fn user_call<R: Rpc>(call: &[u8]) -> Result<(R::Request, Sender), Sta
         agent: call
             .agent_id
             .map(|text| field("the agent id", &text))
+            .transpose()?,
+        card: call
+            .agent_card
+            .map(|bytes| {
+                EncodedAgentCard::from_canonical_bytes(&bytes).map_err(|error| invalid("the card", error))
+            })
             .transpose()?,
     };
     Ok((decode::<R>(&call.request)?, sender))

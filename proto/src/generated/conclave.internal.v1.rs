@@ -914,4 +914,7 @@ pub struct UserCall {
     /// The agent whose proof came with the call.
     #[prost(string, optional, tag = "3")]
     pub agent_id: ::core::option::Option<::prost::alloc::string::String>,
+    /// JCS of the card in that proof. Only ReportOpened has it.
+    #[prost(bytes = "bytes", optional, tag = "4")]
+    pub agent_card: ::core::option::Option<::prost::bytes::Bytes>,
 }

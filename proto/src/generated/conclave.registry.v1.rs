@@ -193,7 +193,8 @@ pub mod lookup_user_request {
 }
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct User {
-    /// Absent if the user has no device, or the agent is no device.
+    /// Absent if the user has no device, or the agent is no device. Also absent for a device of an erased user, which is then
+    /// the only one in `devices`, and is retired.
     #[prost(string, optional, tag = "1")]
     pub user_id: ::core::option::Option<::prost::alloc::string::String>,
     /// The 100 devices that were opened last, then the 100 that were retired last. A lookup by agent always has that device.

@@ -1,7 +1,7 @@
 //! Tests users: who gets a device, which devices are active, and retiring.
 
 use crate::{opening::File, support::*};
-use conclave_crypto::{AgentCard, AgentId, PrincipalId, UserId, randomness::SeededRandomness};
+use conclave_crypto::{AgentCard, PrincipalId, UserId, randomness::SeededRandomness};
 use conclave_grpc_web::{Code, Status};
 use conclave_limits::{CallerId, Rates};
 use conclave_proto::{
@@ -66,14 +66,15 @@ pub(crate) fn ask(
 
 fn call_as<R: Rpc>(
     registry: &TestRegistry,
-    (user, agent): (Option<&str>, Option<AgentId>),
+    (user, card): (Option<&str>, Option<&AgentCard>),
     request: &R::Request,
     seconds: u64,
 ) -> Result<R::Response, Code> {
     let call = UserCall {
         request: request.encode_to_vec().into(),
         user_id: user.map(str::to_owned),
-        agent_id: agent.map(|agent| agent.to_string()),
+        agent_id: card.map(|card| card.agent_id().to_string()),
+        agent_card: card.map(|card| card.encoded().to_canonical_bytes().into()),
     };
     let response = ask(registry, R::PATH, &call.encode_to_vec(), seconds).map_err(|status| status.code)?;
     Ok(R::Response::decode(&*response).unwrap())
@@ -97,7 +98,7 @@ pub(crate) fn open(
 ) -> Result<User, Code> {
     call_as::<ReportOpened>(
         registry,
-        (Some(user), Some(device.agent_id())),
+        (Some(user), Some(device)),
         &ReportOpenedRequest {},
         seconds,
     )

@@ -75,7 +75,7 @@ fn the_device_of_an_erased_user_stays_retired_also_when_the_same_id_returns() {
     );
     let new = new_device(&registry, DANA, 2);
     assert_eq!(states(&registry, &[new], 0), [Active]);
-    assert!(open(&registry, DANA, &old, 0).is_err());
+    assert_eq!(open(&registry, DANA, &old, 0), Err(Code::PermissionDenied));
     assert_eq!(
         ask(&registry, IS_RETIRED_METHOD, old.agent_id().as_bytes(), 0),
         Ok(vec![1])

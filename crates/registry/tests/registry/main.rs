@@ -5,6 +5,7 @@ mod directory;
 mod erasure;
 mod names;
 mod opening;
+mod readmission;
 mod refused_requests;
 mod registration;
 mod rotation;

@@ -8,6 +8,7 @@ use conclave_crypto::{
 };
 use conclave_grpc_web::Status;
 use conclave_limits::{Caller, Category, LimitCounters, device_retired, proof_refused, rate_limited};
+use conclave_proto::{Rpc as _, conclave::registry::v1::registry_service::ReportOpened};
 
 use super::{
     Backend, decode_message,
@@ -43,6 +44,11 @@ impl<P: Platform> Backend<P> {
                 caller.login().check_owns_device(owner)?;
             }
             caller.set_proven_agent(proven.agent);
+            if path == ReportOpened::PATH
+                && let Some(card) = agent_proof::card_of(proof)
+            {
+                caller.set_card(card);
+            }
         }
         let meter = self.meter(caller);
         let category = match routes::find(path) {

@@ -82,6 +82,7 @@ fn with_caller(path: &str, request: Bytes, caller: &Caller) -> Vec<u8> {
             request,
             user_id: caller.login().user().map(ToString::to_string),
             agent_id: caller.agent().map(|agent| agent.to_string()),
+            agent_card: caller.card().map(|card| card.to_canonical_bytes().into()),
         }
         .encode_to_vec(),
         _ => request.into(),

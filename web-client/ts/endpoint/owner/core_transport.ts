@@ -51,6 +51,8 @@ export class CoreTransport {
   #routerInstance: string | undefined;
   readonly #backlogBytes: number | undefined;
   #feed: Feed | undefined;
+  /** Called when the feed comes online with another Router instance than before, as after a restore. */
+  onNewInstance: () => void = () => undefined;
 
   constructor(connection: Connection, onLimit: (event: LimitEvent) => void = () => undefined, backlogBytes?: number) {
     this.#backlogBytes = backlogBytes;
@@ -107,7 +109,10 @@ export class CoreTransport {
 
   open_feed(listener: (event: FeedEvent) => void): Feed {
     const noting = (event: FeedEvent): void => {
-      if (event.kind === "online") this.#routerInstance = event.instance;
+      if (event.kind === "online") {
+        if (event.instance !== (this.#routerInstance ?? event.instance)) this.onNewInstance();
+        this.#routerInstance = event.instance;
+      }
       listener(event);
     };
     this.#feed = new Feed(this.connection, noting, this.#early, this.#backlogBytes);

@@ -236,6 +236,7 @@ export async function openLocalEndpoint(
   void events.ended.promise.then(() => reporting.abort());
   const openedReports =
     principalId === undefined ? undefined : new OpenedReports(transport.connection, reporting.signal);
+  transport.onNewInstance = () => openedReports?.reportAgain();
   return new LocalEndpoint({
     core,
     handle,

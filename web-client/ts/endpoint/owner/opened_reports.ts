@@ -1,6 +1,10 @@
-/** Keeps a device among its user's active ones, which are the five that were opened last, within 30 days. */
+/**
+ * Keeps a device among its user's active ones, which are the five that were opened last, within 30 days. A report also brings back
+ * a device that a restored Registry has lost, because its proof contains its card.
+ */
 import { ConclaveError } from "../../rules/errors.js";
 import type { Listed } from "../../rules/users/device_list.js";
+import { linkedController } from "../../rules/util/abort.js";
 import { Deferred } from "../../rules/util/deferred.js";
 import { DAY_MS } from "../../rules/util/time.js";
 import { callOnce } from "../backend/calls.js";
@@ -8,6 +12,7 @@ import { devicesIn, USER, type WireUser } from "../backend/user.js";
 import { sleep } from "../time/timer.js";
 import type { Connection } from "../transport/connection.js";
 import { delayAfter } from "../transport/retry.js";
+import { explain, unexpectedEnd } from "../transport/status.js";
 
 const REPORT_OPENED = {
   path: "/conclave.registry.v1.RegistryService/ReportOpened",
@@ -20,6 +25,8 @@ const RETRY_MS_MAX = 60_000;
 
 export class OpenedReports {
   #latest: Promise<readonly Listed[]>;
+  /** Ends the wait after the current report. */
+  #wait: AbortController | undefined;
 
   /** Reports now and then once a day, until the signal aborts. */
   constructor(connection: Connection, signal: AbortSignal) {
@@ -33,20 +40,32 @@ export class OpenedReports {
     return this.#latest;
   }
 
+  /** Reports without waiting for the next day. */
+  reportAgain(): void {
+    this.#wait?.abort();
+  }
+
   async #report(connection: Connection, signal: AbortSignal, first: Deferred<readonly Listed[]>): Promise<void> {
     for (let failures = 0; !signal.aborted; ) {
       const pause = connection.nextPause();
+      // Made before the call, whose answer may be from before a restore.
+      const wait = linkedController(signal);
+      this.#wait = wait;
       try {
         const devices = devicesIn((await callOnce(connection, REPORT_OPENED, {}, { signal })) as WireUser);
         first.resolve(devices);
         this.#latest = Promise.resolve(devices);
         failures = 0;
-        await sleep(DAY_MS, signal);
-      } catch {
-        // Expected: a `CallFailure`, which the connection has logged.
+        await sleep(DAY_MS, wait.signal);
+      } catch (thrown) {
+        // The connection has logged the call. A device that can never return is told that it is retired, which ends this loop.
+        const end = unexpectedEnd(thrown);
+        if (end.isFromServer && end.code === "not-found")
+          connection.log.warn("the Registry does not list this device, so it gets no posts", { reason: explain(end) });
         failures += 1;
-        await pause(delayAfter(failures, RETRY_MS_MAX), signal);
+        await pause(delayAfter(failures, RETRY_MS_MAX), wait.signal);
       }
+      wait.abort();
     }
     first.reject(new ConclaveError("closed", "the device was closed or retired before it could report its opening"));
   }

@@ -1,0 +1,71 @@
+// Tests the devices that the Registry has lost by a restore, and those whose user it has erased.
+
+import assert from "node:assert/strict";
+import { after, before, test } from "node:test";
+import { Deployment as Operated } from "../../apps/cli/operate/deployment.mjs";
+import { deviceOf, judgePost, listDevices, recipientsOf } from "../../target/client-package/dist/app.js";
+import { Endpoint } from "../../target/client-package/dist/node.js";
+import { Deployment, temporaryFolder } from "../support/deployment.mjs";
+import { texts } from "../support/machine.mjs";
+import { OPERATOR, operate } from "../support/operator.mjs";
+import { SOON_MS, until } from "../support/until.mjs";
+import { loginOf, PROGRAM_KEY, WITH_USERS } from "../support/users.mjs";
+
+const NOW = { maxAgeMs: 0 };
+
+const folder = temporaryFolder();
+let deployment;
+before(async () => (deployment = await Deployment.start({ shards: 1, variables: { ...WITH_USERS, ...OPERATOR } })));
+after(() => deployment?.stop().finally(folder.remove));
+
+const open = (options) => Endpoint.open({ url: deployment.url, store: ":memory:", ...options });
+const device = async (user, browser) => open({ credential: await loginOf(user), storageName: `${user} ${browser}` });
+const program = (name, options) => open({ name, credential: PROGRAM_KEY, ...options });
+const checkOf = async (reader, { address: author }, options) =>
+  (await judgePost(reader, author, { author, content: [] }, options)).device;
+
+test("devices that are younger than a restored backup get posts again, whether they were open or closed", async () => {
+  await using shop = await program("shop");
+  await using careful = await program("careful", { newDevices: "ask" });
+  await using old = await device("dana", "old");
+  await recipientsOf(careful, old.user, NOW);
+  await operate(deployment.url, "backup", `${folder.path}/young`);
+  await using stayed = await device("dana", "stayed");
+  const closed = await device("dana", "closed");
+  await stayed.send(shop.address, "before").finally(closed.close);
+
+  await operate(deployment.url, "restore", `${folder.path}/young`);
+  const recipients = async () => (await recipientsOf(shop, old.user, NOW)).toSorted();
+  await until("the open device", async () => (await recipients()).includes(stayed.address), 2 * SOON_MS);
+  assert.deepEqual(await recipients(), [old.address, stayed.address].sort());
+  await using reopened = await device("dana", "closed");
+  await until("the reopened device", async () => (await recipients()).includes(closed.address));
+  await shop.send(reopened.address, "after");
+  await until("the post", async () => (await texts(reopened, shop.address)).includes("after"));
+  assert.deepEqual(await recipientsOf(careful, old.user, NOW), [old.address]);
+});
+
+test("an erased user's device stays retired for itself and for its peers, also after a backup and a restore", async () => {
+  await using acquainted = await program("acquainted");
+  const erased = await device("erin", "old");
+  assert.equal(await checkOf(acquainted, erased).finally(erased.close), "ok");
+  const operated = new Operated(deployment.url, OPERATOR.CONCLAVE_OPERATOR_TOKEN);
+  const user = { user: "erin" };
+  await assert.rejects(operated.call("erase-user", user), /not retired/);
+  assert.deepEqual(await operated.call("retire-user", user), { devices: [erased.address.slice(6)], next: null });
+  assert.deepEqual(await operated.call("erase-user", user), { devices: 1, wasSuspended: false });
+  await operate(deployment.url, "backup", `${folder.path}/erased`);
+  await operate(deployment.url, "restore", `${folder.path}/erased`);
+
+  await using reopened = await device("erin", "old");
+  await until("the device to learn it", () => reopened.state.connection.isRetired);
+  await using stranger = await program("stranger");
+  assert.deepEqual(await listDevices(stranger, erased.user, NOW), []);
+  assert.deepEqual([await checkOf(stranger, erased), await checkOf(stranger, erased, NOW)], ["retired", "retired"]);
+
+  // The same id may return. The answer about the old device must not hide the new one.
+  await using returned = await device("erin", "new");
+  await listDevices(acquainted, erased.user, NOW);
+  assert.equal((await deviceOf(acquainted, erased.address, NOW)).state, "retired");
+  assert.deepEqual(await recipientsOf(acquainted, erased.user), [returned.address]);
+});
