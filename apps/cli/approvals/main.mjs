@@ -2,14 +2,15 @@
 
 import { markedJson } from "#client/rules/content/hidden";
 import { partyOf } from "../shared/addresses.mjs";
+import { AgentRoute } from "../shared/agent_route.mjs";
 import { defineCommand, wholeNumber } from "../shared/command_line.mjs";
 import { UsageFailure } from "../shared/failure.mjs";
 import { enableVerboseLog, VERBOSE_OPTION } from "../shared/log.mjs";
 import { endProgress } from "../shared/terminal.mjs";
-import { ApprovalsRoute } from "./route.mjs";
+import { find, newest } from "./route.mjs";
 import { approvalText, listText } from "./text.mjs";
 
-const STATUSES = ["open", "approved", "edited", "rejected", "withdrawn", "expired"];
+const STATUSES = ["open", "approved", "edited", "rejected", "withdrawn", "expired", "lost"];
 
 const DETAILS = `With a KEY, it shows that request with its input and decisions. Without one, it lists requests, oldest first.
 A list reads every request in its time, so give --to, --since or --status open if the agent has made many.
@@ -48,7 +49,7 @@ export const main = defineCommand(
     if (key !== undefined) {
       const [option] = Object.keys(listOptions);
       if (option !== undefined) throw new UsageFailure(`--${option} is for a list, so leave out the KEY`);
-      const approval = await new ApprovalsRoute(url).find(key);
+      const approval = await find(new AgentRoute(url), key);
       return console.log(json ? markedJson(approval, 2) : approvalText(approval));
     }
     const { to, status, since, until, limit = "20" } = listOptions;
@@ -56,7 +57,7 @@ export const main = defineCommand(
       throw new UsageFailure(`--status must be one of: ${STATUSES.join(", ")}`);
     const filter = { to: to && partyOf(to), status, since: timeOf("--since", since), until: timeOf("--until", until) };
     const count = wholeNumber("--limit", limit, 1_000);
-    const list = await new ApprovalsRoute(url).newest(filter, count);
+    const list = await newest(new AgentRoute(url), filter, count);
     endProgress();
     console.log(json ? markedJson(list, 2) : listText(list, filter.to));
   },

@@ -25,6 +25,12 @@ const MEANINGS = new Map([
   ["decided", "The addressee has approved or rejected it."],
 ]);
 
+/** @type {[string, string]} */
+const LOST = [
+  "lost",
+  "The agent was replaced before it knew the outcome. The person may have decided. Repeating the call asks again.",
+];
+
 /** Quotes all but plain words, so that a value cannot rewrite the terminal, pose as a row, or hide a space at its end. */
 const word = (/** @type {unknown} */ value) => (/^[!#-~]+$/.test(String(value)) ? String(value) : markedJson(value));
 
@@ -43,6 +49,7 @@ export function listText(/** @type {List} */ { approvals, hasOlder }, /** @type 
       .map((one) => [minuteOf(askedAt), word(key), word(status), word(one.address), stateOf(one)]),
   );
   const legend = [...MEANINGS].filter(([state]) => rows.some((row) => row.at(-1) === state));
+  if (approvals.some(({ status }) => status === "lost")) legend.push(LOST);
   return [
     table([["ASKED", "KEY", "STATUS", "TO", "STATE"], ...rows], 5),
     ...(legend.length > 0 ? [table(legend, 2)] : []),
@@ -55,7 +62,7 @@ export function approvalText(/** @type {Approval} */ approval) {
   const { key, id, status, text, input, need, askedAt, expiresAt, addressees, decisions } = approval;
   const terms = [
     ["Key", word(key)],
-    ["Status", word(status)],
+    ["Status", status === "lost" ? LOST.join(": ") : word(status)],
     ["Text", markedJson(text)],
     ["Input", input === null ? "none" : markedJson(input)],
     ["Needs", `${word(need)} of ${addressees.length}`],

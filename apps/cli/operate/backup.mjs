@@ -1,21 +1,32 @@
-// Copies pages between a deployment and an archive. The deployment makes them consistent (crates/topiclog/src/host).
+// Makes and checks a backup: an agent's receipts, then the backend's pages. The deployment makes those consistent (crates/topiclog/src/host).
 
 /** @import { Manifest } from "./archive.mjs" */
 /** @import { Context } from "./commands.mjs" */
 import { logger } from "../shared/log.mjs";
-import { Archive } from "./archive.mjs";
-import { Refusal, forEachObject } from "./deployment.mjs";
-import { PageSender } from "./page_sender.mjs";
+import { Archive, RECEIPTS } from "./archive.mjs";
+import { forEachInParallel } from "./deployment.mjs";
+import { checkReceipts, copyReceipts, noReceipts } from "./receipts.mjs";
 import { Failure, messageOf } from "../shared/failure.mjs";
-import { progress, size } from "../shared/terminal.mjs";
+import { progress, quoted, size } from "../shared/terminal.mjs";
 
 /** The command `backup`. */
-export async function backUp(/** @type {Context} */ { deployment, argument }) {
+export async function backUp(/** @type {Context} */ { deployment, agent, argument, backendOnly }) {
   const archive = new Archive(argument);
-  if (await archive.exists()) throw new Failure(`${argument} already contains a backup; choose another place`);
-  progress(`Taking a snapshot of ${(await deployment.call("status")).identifier}`);
+  await archive.requireUnused();
+  const { identifier } = await deployment.call("status");
+  // The receipts come first, so that the backend's copy has the files of each.
+  const receiptStore = backendOnly ? noReceipts() : await copyReceipts(agent, archive);
+  // Another backup may have finished here meanwhile.
+  await archive.requireUnused();
+  progress(`Taking a snapshot of ${identifier}`);
   /** @type {Manifest} */
-  const manifest = { ...(await deployment.call("backup-begin")), bytes: 0, pages: {} };
+  const manifest = { ...(await deployment.call("backup-begin")), bytes: 0, pages: {}, receiptStore };
+  await copyBackend(deployment, archive, manifest);
+  return report(manifest, `Wrote ${describe(manifest)} to ${argument}.`);
+}
+
+/** @param {Context["deployment"]} deployment @param {Archive} archive @param {Manifest} manifest */
+async function copyBackend(deployment, archive, manifest) {
   const { backup, objects } = manifest;
   // If this fails, the deployment discards the snapshot by itself later.
   const end = () =>
@@ -28,7 +39,7 @@ export async function backUp(/** @type {Context} */ { deployment, argument }) {
   const interrupt = () => (isInterrupted = true);
   process.once("SIGINT", interrupt);
   try {
-    await forEachObject(objects, async (object, signal) => {
+    await forEachInParallel(objects, async (object, signal) => {
       manifest.pages[object] = [];
       const request = { backup, object, cursor: /** @type {string | null} */ ("") };
       while (request.cursor !== null && !signal.aborted) {
@@ -47,7 +58,6 @@ export async function backUp(/** @type {Context} */ { deployment, argument }) {
     process.off("SIGINT", interrupt);
     await end();
   }
-  return { json: summary(manifest), text: `Wrote ${describe(manifest)} to ${argument}.` };
 }
 
 /** The command `abort-backup`. */
@@ -58,49 +68,11 @@ export async function abortBackup(/** @type {Context} */ { deployment }) {
 
 /** The command `verify`. */
 export async function verify(/** @type {Context} */ { argument }) {
-  const { manifest } = await check(new Archive(argument));
-  return { json: summary(manifest), text: `All checksums match in ${describe(manifest)}.` };
-}
-
-/** The command `restore`. */
-export async function restore(/** @type {Context} */ { deployment, argument, keepRegistry, confirm }) {
-  const { identifier } = await deployment.call("status");
   const archive = new Archive(argument);
-  const { manifest, largestPage } = await check(archive);
-  const sender = await PageSender.probe(deployment, largestPage);
-  if (keepRegistry) manifest.objects = manifest.objects.filter((object) => object !== "registry");
-  const stored = manifest.hasFiles ? "ALL files and envelopes" : "ALL envelopes";
-  const replaced = keepRegistry ? stored : `${stored}, names and suspensions`;
-  await confirm(`This replaces ${replaced} at ${deployment.url} with ${describe(manifest)}.`, identifier);
-  /** @type {(error: unknown) => never} */
-  const unfinished = (error) => {
-    throw new Failure(
-      `${messageOf(error)}\nThe deployment may stay stopped until a restore finishes. Fix the cause and run this command again.`,
-    );
-  };
-  const { restore } = await deployment.call("restore-begin", { ...summary(manifest), keepRegistry }).catch((error) => {
-    // A backup that does not fit is rejected before anything stops.
-    return error instanceof Refusal ? Promise.reject(error) : unfinished(error);
-  });
-  await readPages(archive, manifest, "Restored", (object, sha256, page) =>
-    sender.send({ restore, object, sha256 }, page),
-  ).catch(unfinished);
-  const finish = { restore, keepRegistry, hasFiles: manifest.hasFiles };
-  const { routerInstance } = await deployment.call("restore-finish", finish).catch(unfinished);
-  return {
-    json: { ...summary(manifest), routerInstance },
-    text: `Restored ${describe(manifest)}.\nThe Router instance is now ${routerInstance}. Conversations continue by themselves.`,
-  };
-}
-
-async function check(/** @type {Archive} */ archive) {
   const manifest = await archive.readManifest();
-  /** @type {Buffer} */
-  let largestPage = Buffer.of();
-  await readPages(archive, manifest, "Checked", async (_object, _checksum, page) => {
-    if (page.length > largestPage.length) largestPage = page;
-  });
-  return { manifest, largestPage };
+  await readPages(archive, manifest, "Checked", async () => {});
+  await checkReceipts(archive, manifest.receiptStore ?? noReceipts());
+  return report(manifest, `All checksums match in ${describe(manifest)}.`);
 }
 
 /**
@@ -108,9 +80,9 @@ async function check(/** @type {Archive} */ archive) {
  * @param {Archive} archive @param {Manifest} manifest @param {string} verb
  * @param {(object: string, checksum: string, page: Buffer) => Promise<unknown>} use
  */
-function readPages(archive, manifest, verb, use) {
+export function readPages(archive, manifest, verb, use) {
   let bytes = 0;
-  return forEachObject(manifest.objects, async (object, signal) => {
+  return forEachInParallel(manifest.objects, async (object, signal) => {
     for (const [number, checksum] of manifest.pages[object].entries()) {
       signal.throwIfAborted();
       const page = await archive.readPage(object, number, checksum);
@@ -121,10 +93,28 @@ function readPages(archive, manifest, verb, use) {
   });
 }
 
-function summary(/** @type {Manifest} */ { pages, objects, ...rest }) {
+/** Follows `headline` with what the backup has of the receipt store, and with all that it leaves out. */
+export function report(/** @type {Manifest} */ manifest, /** @type {string} */ headline) {
+  const { pages, ...receiptStore } = manifest.receiptStore ?? noReceipts();
+  const { state, reason, receipts, askers } = receiptStore;
+  const whose = askers.length > 0 ? ` of ${askers.map(quoted).join(", ")}` : "";
+  const lines = [
+    headline,
+    state === "absent"
+      ? "The backup has no receipts. Only an agent whose `routeApprovals` has an `authenticateOperator` can give them."
+      : `Receipts${whose} in its folder ${RECEIPTS}/: ${receipts.toLocaleString("en")}`,
+    "Not in the backup: agents' keys and conversations, other agents' receipts, your app's own rows, your settings and secrets.",
+    ...(state === "incomplete" ? [`warning: the backup lacks receipts, because ${reason}`] : []),
+  ];
+  return { json: { ...summary(manifest), receiptStore }, text: lines.join("\n"), hasWarnings: state === "incomplete" };
+}
+
+/** What the deployment said of its snapshot, with the size. */
+export function summary(/** @type {Manifest} */ { pages, objects, receiptStore, ...rest }) {
   return rest;
 }
 
-function describe(/** @type {Manifest} */ { identifier, takenMs, bytes }) {
+/** Names a backup in a sentence. */
+export function describe(/** @type {Manifest} */ { identifier, takenMs, bytes }) {
   return `the backup of ${identifier} from ${new Date(takenMs).toISOString()} (${size(bytes)})`;
 }

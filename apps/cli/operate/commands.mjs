@@ -1,18 +1,25 @@
 // The operator's commands and options, with their help texts.
 
+/** @import { AgentRoute } from "../shared/agent_route.mjs" */
 /** @import { Deployment } from "./deployment.mjs" */
 import { agentNameOf, userIdOf } from "../shared/addresses.mjs";
 import { VERBOSE_OPTION } from "../shared/log.mjs";
-import { abortBackup, backUp, restore, verify } from "./backup.mjs";
+import { abortBackup, backUp, verify } from "./backup.mjs";
+import { eraseUser } from "./erase.mjs";
 import { devices, retireDevice, rotateKey, suspended, suspension, token } from "./registry.mjs";
+import { restore } from "./restore.mjs";
 import { callers, deleteFile, deleteTopic, status, topics } from "./storage.mjs";
 
 /**
  * @typedef {object} Context The parsed command line.
  * @property {Deployment} deployment
+ * @property {AgentRoute} agent The route to an agent, at the origin of the deployment. The deployment may have none.
  * @property {string} argument
  * @property {string[]} allArguments
  * @property {boolean} keepRegistry
+ * @property {boolean} backendOnly
+ * @property {boolean} receiptsOnly
+ * @property {boolean} withReceipts
  * @property {number} limit
  * @property {number} days
  * @property {boolean} now
@@ -39,6 +46,13 @@ export const OPTIONS = /** @type {const} */ ({
   limit: { type: "string", usage: "--limit N", help: "How many to list, up to 1000 [default: 20]" },
   days: { type: "string", usage: "--days N", help: "How long the token is valid, up to 365 [default: 7]" },
   "keep-registry": { type: "boolean", usage: "--keep-registry", help: "Keep the present names, suspensions and keys" },
+  "backend-only": { type: "boolean", usage: "--backend-only", help: "Do not call the agent in your Worker" },
+  "receipts-only": {
+    type: "boolean",
+    usage: "--receipts-only",
+    help: "Only add the receipts to your agent, and replace nothing",
+  },
+  receipts: { type: "boolean", usage: "--receipts", help: "Also delete the user's receipts and their files" },
   now: {
     type: "boolean",
     usage: "--now",
@@ -117,6 +131,16 @@ export const COMMANDS = {
     details: "NAME begins with u-, as `devices` prints it. With the login, the user can still add a new device.",
     run: retireDevice,
   },
+  "erase-user": {
+    argument: "USER",
+    options: ["receipts", "backend-only"],
+    summary: "Erase a user from the backend and from your agent, for ever",
+    details: `It retires the user's devices. Your agent withdraws the user's open requests, and forgets the conversations.
+A team's receipts are only listed, because they are other people's evidence too.
+
+First end the user's login. If the command is interrupted, run it again. Run it again after a restore too.`,
+    run: eraseUser,
+  },
   token: {
     argument: "NAME",
     options: ["days"],
@@ -133,8 +157,10 @@ export const COMMANDS = {
   },
   backup: {
     argument: "PLACE",
-    summary: "Copy all data as of one moment, while the deployment serves",
-    details: `${PLACE}\n\nKeep the backup secret: it can contain the Registry's private key.`,
+    options: ["backend-only"],
+    summary: "Copy your agent's receipts and all of the backend's data, while the deployment serves",
+    details: `${PLACE}\n\nKeep the backup secret: it has the requests' texts and the files' keys, and can have the Registry's private key.
+Exits with 3 if it has copied the backend, but could not read all receipts.`,
     run: backUp,
   },
   "abort-backup": { summary: "Drop the snapshot of an abandoned backup", run: abortBackup },
@@ -146,10 +172,13 @@ export const COMMANDS = {
   },
   restore: {
     argument: "PLACE",
-    options: ["keep-registry"],
-    summary: "Replace all data with a backup",
+    options: ["keep-registry", "receipts-only"],
+    summary: "Replace the backend's data with a backup, and add its receipts to your agent",
     details: `${PLACE}\n\nThe deployment needs the backup's identifier, shard count and Registry seed. It serves no data until the
-restore finishes. If the restore is interrupted, run it again.`,
+restore finishes. If the restore is interrupted, run it again.
+
+Exits with 3 if a receipt was not added. An agent that has lost its key needs a successor first, and the command
+then prints the steps.`,
     run: restore,
   },
 };

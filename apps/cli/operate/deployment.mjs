@@ -3,8 +3,14 @@
 import { Failure, TemporaryFailure, exchange, httpFailure, secureUrl, withRetries } from "../shared/failure.mjs";
 import { requireOperatorToken } from "../shared/secrets.mjs";
 
-/** How many objects are worked on at once. */
-const PARALLEL_OBJECTS = 4;
+/** How many objects or files are worked on at once. */
+const PARALLEL_ITEMS = 4;
+
+/** Where an app's Worker has its backend, unless it has chosen another prefix. */
+const APP_PREFIX = "/conclave";
+
+/** The header that only the deployment's own answers have. */
+const OWN_ANSWER = "conclave-operator";
 
 /**
  * @typedef {{ name: string, state: string, bytes: number | null, error: string | null,
@@ -25,6 +31,7 @@ const PARALLEL_OBJECTS = 4;
  *   "suspend-caller": { changed: boolean }, "resume-caller": { changed: boolean },
  *   "suspended": { names: string[], callers: string[] },
  *   "devices": { devices: Device[], hasMore: boolean }, "retire-device": { changed: boolean },
+ *   "retire-user": { devices: string[], next: string | null }, "erase-user": { devices: number, wasSuspended: boolean },
  *   "name-token": { token: string },
  *   "rotate-key": { key: string, signsFromMs: number },
  *   "backup-begin": Snapshot, "backup-page": { sha256: string, cursor: string | null }, "backup-end": unknown,
@@ -76,20 +83,29 @@ export class Deployment {
     return this.#send(command, Buffer.concat([Buffer.from(`${JSON.stringify(fields)}\n`), data]));
   }
 
-  async #send(/** @type {string} */ command, /** @type {Buffer<ArrayBuffer>} */ request) {
+  /** An address without a path may be an app's. If the backend answers under the app's prefix, `url` gets that prefix. */
+  async #exchange(/** @type {string} */ command, /** @type {Buffer<ArrayBuffer>} */ body) {
     const token = requireOperatorToken(this.url, this.#token);
     const headers = { authorization: `Bearer ${token}`, "content-type": "application/octet-stream" };
-    const answer = await exchange(
-      new Request(`${this.url}/operator/${command}`, { method: "POST", headers, body: request }),
-    );
-    const { status, body } = answer;
-    if (!answer.headers.has("conclave-operator")) {
+    const sendTo = (/** @type {string} */ url) =>
+      exchange(new Request(`${url}/operator/${command}`, { method: "POST", headers, body }));
+    const answer = await sendTo(this.url);
+    if (answer.headers.has(OWN_ANSWER) || this.#hasAnswered || new URL(this.url).pathname !== "/") return answer;
+    const prefixed = await sendTo(this.url + APP_PREFIX);
+    if (!prefixed.headers.has(OWN_ANSWER)) return answer;
+    this.url += APP_PREFIX;
+    return prefixed;
+  }
+
+  async #send(/** @type {string} */ command, /** @type {Buffer<ArrayBuffer>} */ request) {
+    const { status, headers, body } = await this.#exchange(command, request);
+    if (!headers.has(OWN_ANSWER)) {
       throw httpFailure(
         status,
         `a proxy or another server at ${this.url} answered ${command} with HTTP ${status}, in place of the deployment; ` +
           (status === 413
             ? "raise its limit for request bodies"
-            : "check the address and its path, the proxy and the deployment's log. An app's backend is at /conclave"),
+            : "check the address and its path, the proxy and the deployment's log"),
       );
     }
     if (status === 401) throw new Failure(`${this.url} rejects the token in CONCLAVE_OPERATOR_TOKEN`);
@@ -114,17 +130,17 @@ export class Deployment {
 }
 
 /**
- * Runs `work` for each object, a few at a time. After the first failure, `signal` tells the others to stop.
- * @param {string[]} objects @param {(object: string, signal: AbortSignal) => Promise<void>} work
+ * Runs `work` for each item, a few at a time. After the first failure, `signal` tells the others to stop.
+ * @template T @param {T[]} items @param {(item: T, signal: AbortSignal) => Promise<void>} work
  */
-export async function forEachObject(objects, work) {
+export async function forEachInParallel(items, work) {
   const failed = new AbortController();
-  const waiting = objects.values();
+  const waiting = items.values();
   await Promise.all(
-    Array.from({ length: PARALLEL_OBJECTS }, async () => {
-      for (const object of waiting) {
+    Array.from({ length: PARALLEL_ITEMS }, async () => {
+      for (const item of waiting) {
         if (failed.signal.aborted) return;
-        await work(object, failed.signal).catch((error) => failed.abort(error));
+        await work(item, failed.signal).catch((error) => failed.abort(error));
       }
     }),
   );

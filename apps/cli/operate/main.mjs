@@ -1,5 +1,6 @@
 // Parses the command line, runs one command and prints its result.
 
+import { AgentRoute } from "../shared/agent_route.mjs";
 import { EXIT, describeOptions, parse, reportFailures, wholeNumber } from "../shared/command_line.mjs";
 import { UsageFailure } from "../shared/failure.mjs";
 import { enableVerboseLog } from "../shared/log.mjs";
@@ -34,9 +35,13 @@ async function run(/** @type {string} */ program, /** @type {string[]} */ words)
   const url = values.url ?? process.env.CONCLAVE_URL ?? "http://127.0.0.1:8787";
   const result = await command.run({
     deployment: new Deployment(url, process.env.CONCLAVE_OPERATOR_TOKEN ?? operatorTokenFor(url)),
+    agent: new AgentRoute(url, { isConfirmed: true }),
     argument: ARGUMENT_READERS[command.argument ?? ""]?.(rest[0]) ?? rest[0],
     allArguments: rest,
     keepRegistry: values["keep-registry"] ?? false,
+    backendOnly: values["backend-only"] ?? false,
+    receiptsOnly: values["receipts-only"] ?? false,
+    withReceipts: values.receipts ?? false,
     limit: wholeNumber("--limit", values.limit ?? "20", 1_000),
     days: wholeNumber("--days", values.days ?? "7", 365),
     now: values.now ?? false,

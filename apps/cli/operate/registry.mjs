@@ -22,12 +22,16 @@ export async function suspended(/** @type {Context} */ { deployment }) {
   return { json, text: rows.length > 0 ? table(rows, 2) : "No name or caller is suspended." };
 }
 
+/** `callers` prints a long or unusual id as its hash, by which the Registry cannot find the user. */
+export function requireUnhashed(/** @type {string} */ user) {
+  if (/^~[\w-]{43}$/.test(user))
+    throw new Failure(`user:${user} is the hash of an id; give the id as your login has it`);
+}
+
 /** The command `devices`. */
 export async function devices(/** @type {Context} */ { deployment, argument: user }) {
   const json = await deployment.call("devices", { user });
-  // `callers` prints a long or unusual id as its hash, by which the Registry cannot find the user.
-  if (json.devices.length === 0 && /^~[\w-]{43}$/.test(user))
-    throw new Failure(`user:${user} is the hash of an id; give the id as your login has it`);
+  if (json.devices.length === 0) requireUnhashed(user);
   if (json.devices.length === 0) return { json, text: `user:${user} has no device.` };
   const time = (/** @type {number | null} */ ms) => (ms === null ? "" : minuteOf(ms));
   const rows = json.devices.map(({ name, state, registeredMs, openedMs, retiredMs }) => [

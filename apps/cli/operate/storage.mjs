@@ -2,7 +2,7 @@
 
 /** @import { Context } from "./commands.mjs" */
 /** @import { Deployment, Usage } from "./deployment.mjs" */
-import { forEachObject } from "./deployment.mjs";
+import { forEachInParallel } from "./deployment.mjs";
 import { progress, size, table } from "../shared/terminal.mjs";
 
 /** The kinds of topic, by their first byte. */
@@ -53,7 +53,7 @@ export async function topics(/** @type {Context} */ { deployment, limit }) {
   /** @type {(Usage & { topic: string, kind: string, shard: string })[]} */
   let found = [];
   let scanned = 0;
-  await forEachObject(await shardsOf(deployment), async (shard, signal) => {
+  await forEachInParallel(await shardsOf(deployment), async (shard, signal) => {
     const request = { object: shard, limit, cursor: /** @type {unknown} */ (null) };
     do {
       const step = await deployment.call("largest-topics", request);
@@ -81,7 +81,7 @@ export async function callers(/** @type {Context} */ { deployment, limit }) {
   const totals = new Map();
   const { objects } = await deployment.call("status");
   const counting = objects.map(({ name }) => name).filter((name) => name.startsWith("shard-") || name === "files");
-  await forEachObject(counting, async (object) => {
+  await forEachInParallel(counting, async (object) => {
     for (const { caller, envelopes, bytes } of (await deployment.call("largest-callers", { object })).callers) {
       const before = totals.get(caller) ?? { envelopes: 0, bytes: 0 };
       totals.set(caller, { caller, envelopes: before.envelopes + envelopes, bytes: before.bytes + bytes });

@@ -7,6 +7,8 @@ import { CLEAR_LINE } from "./log.mjs";
 /** The time between progress lines in a log, in milliseconds. A terminal shows one line that changes. */
 const LOG_INTERVAL_MS = 5_000;
 
+const LIST_LINES_MAX = 50;
+
 let loggedAt = Date.now();
 
 /** Shows how far a long command has come. */
@@ -47,6 +49,20 @@ export function size(/** @type {number} */ bytes) {
   const units = ["B", "KiB", "MiB", "GiB", "TiB"];
   const power = Math.min(Math.floor(Math.log2(Math.max(bytes, 1)) / 10), units.length - 1);
   return `${(bytes / 1024 ** power).toFixed(power === 0 ? 0 : 1)} ${units[power]}`;
+}
+
+/** A stranger's text as a JSON string. It escapes each character that could rewrite the terminal, or hide another. */
+export function quoted(/** @type {unknown} */ text) {
+  const escaped = (/** @type {string} */ unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, "0")}`;
+  return JSON.stringify(String(text)).replace(/[\p{C}\p{Zl}\p{Zp}]/gu, (found) =>
+    found.split("").map(escaped).join(""),
+  );
+}
+
+/** The first lines of a list, and how many more `--json` has. */
+export function shortened(/** @type {string[]} */ lines) {
+  if (lines.length <= LIST_LINES_MAX) return lines;
+  return [...lines.slice(0, LIST_LINES_MAX), `and ${lines.length - LIST_LINES_MAX} more, which --json lists`];
 }
 
 /** A time in UTC, such as `2026-11-01T09:00Z`. */

@@ -1,0 +1,138 @@
+// Copies an agent's receipt store into a backup, and back. The agent verifies each entry that it is given.
+
+/** @import { AgentRoute } from "../shared/agent_route.mjs" */
+/** @import { Archive } from "./archive.mjs" */
+import { AgentRefusal, MissingRoute } from "../shared/agent_route.mjs";
+import { Failure } from "../shared/failure.mjs";
+import { progress, quoted } from "../shared/terminal.mjs";
+import { Damage, receiptName } from "./archive.mjs";
+import { forEachInParallel } from "./deployment.mjs";
+
+/**
+ * @typedef {{ payload: { key: string, by: string, to: string[] } }} SignedRequest
+ * @typedef {{ receipt?: string, request?: SignedRequest, erased?: string, files?: { digest: string }[] }} Entry
+ *   An entry of the receipt store has one of `receipt`, `request` and `erased`. In a backup, `receipt` is the checksum of its file.
+ *
+ * @typedef {object} ReceiptCopy What a backup has of the receipt store.
+ * @property {"whole" | "absent" | "incomplete"} state It is `absent` if the deployment has no such store, or the operator left it out.
+ * @property {string} [reason] Why it is incomplete.
+ * @property {string[]} pages The checksums of the pages of entries, in order.
+ * @property {number} entries
+ * @property {number} receipts
+ * @property {string[]} askers The agent's address, and those of its predecessors.
+ *
+ * @typedef {object} Additions What a restore has done with the entries.
+ * @property {number} added
+ * @property {number} known
+ * @property {number} erased
+ * @property {string[]} problems One sentence for each conflict, and for each entry or page that is damaged or refused.
+ * @property {string} [stopped] Why the agent took no further entry.
+ */
+
+/** The codes with which the agent refuses one entry. Any other code would meet the next entry too. */
+const ENTRY_CODES = ["invalid-file", "invalid-options", "too-large"];
+
+/** @returns {ReceiptCopy} */
+export const noReceipts = () => ({ state: "absent", pages: [], entries: 0, receipts: 0, askers: [] });
+
+/** What an entry's request says. It is `undefined` for an erased entry, and for a receipt that is too damaged to say. */
+export function requestOf(/** @type {Entry} */ { receipt, request }) {
+  try {
+    return /** @type {SignedRequest | undefined} */ (receipt === undefined ? request : JSON.parse(receipt).request)
+      ?.payload;
+  } catch {
+    // Expected: a SyntaxError. A backup copies that receipt as it is, and `conclave verify` reports it.
+    return undefined;
+  }
+}
+
+/**
+ * Copies all that the route gives. A broken agent must not prevent the backend's backup, so only a failure to write is thrown.
+ * @param {AgentRoute} route @param {Archive} archive @returns {Promise<ReceiptCopy>}
+ */
+export async function copyReceipts(route, archive) {
+  const copy = noReceipts();
+  /** @type {AsyncGenerator<Entry[]>} */
+  const pages = route.pages("/receipts", {}, "entries");
+  for (let isFirst = true; ; isFirst = false) {
+    const next = await pages.next().catch((error) => (error instanceof Failure ? error : Promise.reject(error)));
+    if (next instanceof MissingRoute && isFirst) return copy;
+    if (next instanceof Failure) return { ...copy, state: "incomplete", reason: next.message };
+    if (next.done) return { ...copy, state: "whole" };
+
+    const entries = next.value;
+    const ended = entries.filter(({ receipt }) => receipt !== undefined);
+    copy.askers = [...new Set([...copy.askers, ...entries.flatMap((entry) => requestOf(entry)?.by ?? [])])];
+    await forEachInParallel(ended, async (entry) => {
+      entry.receipt = await archive.writeReceipt(String(entry.receipt));
+    });
+    copy.pages.push(await archive.writeEntries(entries));
+    copy.entries += entries.length;
+    copy.receipts += ended.length;
+    progress(`Copied ${copy.receipts.toLocaleString("en")} receipts`);
+  }
+}
+
+/** Throws for the first file that is missing or changed. @param {Archive} archive @param {ReceiptCopy} copy */
+export async function checkReceipts(archive, copy) {
+  for await (const found of readEntries(archive, copy, "Checked")) if (found instanceof Damage) throw found;
+}
+
+/**
+ * Gives the agent each entry, in the order of its store. A bad entry does not stop the others.
+ * @param {AgentRoute} route @param {Archive} archive @param {ReceiptCopy} copy @returns {Promise<Additions>}
+ */
+export async function addReceipts(route, archive, copy) {
+  /** @type {Additions} */
+  const done = { added: 0, known: 0, erased: 0, problems: [] };
+  for await (const found of readEntries(archive, copy, "Restored")) {
+    if (found instanceof Damage) {
+      done.problems.push(found.message);
+      continue;
+    }
+    try {
+      /** @type {{ key: string | null, result: "added" | "known" | "erased" | "conflict" }} */
+      const { key, result } = await route.post("/receipts", found.entry, "result");
+      if (result !== "conflict") done[result] += 1;
+      else
+        done.problems.push(
+          `${found.label} conflicts with the agent's own entry for the key ${quoted(key)}, which stays`,
+        );
+    } catch (error) {
+      if (!(error instanceof Failure)) throw error;
+      if (!(error instanceof AgentRefusal && ENTRY_CODES.includes(error.code)))
+        return { ...done, stopped: error.message };
+      done.problems.push(`${found.label} is refused: ${error.message}`);
+    }
+  }
+  return done;
+}
+
+/**
+ * Yields each entry as the route takes it, with a label that lets the operator find it. `verb` begins the progress line.
+ * @param {Archive} archive @param {ReceiptCopy} copy @param {string} verb
+ * @returns {AsyncGenerator<{ entry: Entry, label: string } | Damage>}
+ */
+async function* readEntries(archive, copy, verb) {
+  const asValue = (/** @type {unknown} */ error) => (error instanceof Damage ? error : Promise.reject(error));
+  let count = 0;
+  for (const page of copy.pages) {
+    const entries = await archive.readEntries(page).catch(asValue);
+    if (entries instanceof Damage) {
+      yield entries;
+      continue;
+    }
+    for (const entry of entries) {
+      count += 1;
+      progress(
+        `${verb} ${count.toLocaleString("en")} of ${copy.entries.toLocaleString("en")} entries of the receipt store`,
+      );
+      if (entry.receipt === undefined) {
+        yield { entry, label: entry.request ? `the request ${quoted(requestOf(entry)?.key)}` : "an erased key" };
+        continue;
+      }
+      const receipt = await archive.readReceipt(entry.receipt).catch(asValue);
+      yield receipt instanceof Damage ? receipt : { entry: { ...entry, receipt }, label: receiptName(entry.receipt) };
+    }
+  }
+}

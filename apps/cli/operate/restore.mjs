@@ -1,0 +1,99 @@
+// Restores a backup: first the backend, then the agent's receipts.
+//
+// The order matters. An agent verifies receipts under the Registry's key, and a successor must register in the restored Registry.
+// So after a loss the second half runs later, by itself.
+
+/** @import { Manifest } from "./archive.mjs" */
+/** @import { Context } from "./commands.mjs" */
+/** @import { Additions } from "./receipts.mjs" */
+import { Failure, messageOf, UsageFailure } from "../shared/failure.mjs";
+import { endProgress, quoted, shortened } from "../shared/terminal.mjs";
+import { Archive } from "./archive.mjs";
+import { describe, readPages, report, summary } from "./backup.mjs";
+import { Refusal } from "./deployment.mjs";
+import { PageSender } from "./page_sender.mjs";
+import { addReceipts, noReceipts } from "./receipts.mjs";
+
+/** The command `restore`. */
+export async function restore(/** @type {Context} */ context) {
+  const { deployment, agent, argument, keepRegistry, receiptsOnly } = context;
+  if (receiptsOnly && keepRegistry) throw new UsageFailure("--receipts-only keeps the Registry anyway");
+  const { identifier } = await deployment.call("status");
+  const archive = new Archive(argument);
+  const manifest = await archive.readManifest();
+  const copy = manifest.receiptStore ?? noReceipts();
+  // An erased key has no signature, so the agent could not tell a foreign one.
+  if (receiptsOnly && manifest.identifier !== identifier)
+    throw new Failure(`this is a backup of ${manifest.identifier}, and the deployment is ${identifier}`);
+  if (receiptsOnly && copy.state === "absent") throw new Failure(`${describe(manifest)} has no receipts`);
+
+  const routerInstance = receiptsOnly ? undefined : await restoreBackend(context, archive, manifest, identifier);
+  if (!receiptsOnly && copy.entries > 0) {
+    endProgress();
+    console.error("The backend serves again. If this command stops now, continue with --receipts-only.");
+  }
+  const additions = await addReceipts(agent, archive, copy);
+
+  const { json, text, hasWarnings } = report(
+    manifest,
+    receiptsOnly
+      ? `Read the receipts of ${describe(manifest)}.`
+      : `Restored ${describe(manifest)}.\nThe Router instance is now ${routerInstance}. Conversations continue by themselves.`,
+  );
+  return {
+    json: { ...json, routerInstance, entries: additions },
+    text: [text, ...(copy.entries > 0 ? additionsText(additions, copy.askers) : []), AFTERWARDS].join("\n"),
+    hasWarnings: hasWarnings || additions.problems.length > 0 || additions.stopped !== undefined,
+  };
+}
+
+const AFTERWARDS = "If you have erased a user since the backup, run `erase-user` again.";
+
+/** @param {Additions} additions @param {string[]} askers */
+function additionsText({ added, known, erased, problems, stopped }, askers) {
+  const counts = `Entries of the receipt store: ${added} added, ${known} already there, ${erased} erased, ${problems.length} with a problem.`;
+  const lines = [counts, ...shortened(problems).map((problem) => `warning: ${problem}`)];
+  if (stopped === undefined) return lines;
+  const names = askers.map((asker) => quoted(asker.replace(/^agent:/, "")));
+  return [
+    ...lines,
+    `warning: the agent has not got all receipts, because ${stopped}`,
+    "If the agent has lost its store, or was put back in time, it needs a successor:",
+    `  1. Run \`conclave operate suspend-name\` for ${names.join(" and for ") || "its name"}.`,
+    `  2. Return { name: "A-NEW-NAME", formerly: [${names.join(", ")}] } from the agent's \`options\`, and deploy. Give your page both names too.`,
+    "Once the agent opens, run this command with --receipts-only. Without that option it would replace the backend again.",
+  ];
+}
+
+/**
+ * Returns the new Router instance.
+ * @param {Context} context @param {Archive} archive @param {Manifest} manifest @param {string} identifier
+ */
+async function restoreBackend({ deployment, keepRegistry, confirm }, archive, manifest, identifier) {
+  /** @type {Buffer} */
+  let largestPage = Buffer.of();
+  await readPages(archive, manifest, "Checked", async (_object, _checksum, page) => {
+    if (page.length > largestPage.length) largestPage = page;
+  });
+  const sender = await PageSender.probe(deployment, largestPage);
+  if (keepRegistry) manifest.objects = manifest.objects.filter((object) => object !== "registry");
+  const stored = manifest.hasFiles ? "ALL files and envelopes" : "ALL envelopes";
+  const replaced = keepRegistry ? stored : `${stored}, names and suspensions`;
+  await confirm(`This replaces ${replaced} at ${deployment.url} with ${describe(manifest)}.`, identifier);
+  /** @type {(error: unknown) => never} */
+  const unfinished = (error) => {
+    throw new Failure(
+      `${messageOf(error)}\nThe deployment may stay stopped until a restore finishes. Fix the cause and run this command again.`,
+    );
+  };
+  const { restore } = await deployment.call("restore-begin", { ...summary(manifest), keepRegistry }).catch((error) => {
+    // A backup that does not fit is rejected before anything stops.
+    return error instanceof Refusal ? Promise.reject(error) : unfinished(error);
+  });
+  await readPages(archive, manifest, "Restored", (object, sha256, page) =>
+    sender.send({ restore, object, sha256 }, page),
+  ).catch(unfinished);
+  const finish = { restore, keepRegistry, hasFiles: manifest.hasFiles };
+  const { routerInstance } = await deployment.call("restore-finish", finish).catch(unfinished);
+  return routerInstance;
+}
