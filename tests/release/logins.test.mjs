@@ -11,7 +11,7 @@ import { launch } from "../support/browser.mjs";
 import { listen } from "../support/listen.mjs";
 import { root, tool } from "../support/project.mjs";
 import { Relay } from "../support/relay.mjs";
-import { RELEASE, UserMachine, finished, ready, serving } from "../support/release.mjs";
+import { UserMachine, finished, ready, serving } from "../support/release.mjs";
 import { SOON_MS, until } from "../support/until.mjs";
 
 const EXAMPLES = path.join(root, "docs/examples/logins");
@@ -49,19 +49,12 @@ class Starter {
 
   async create(example) {
     const { user } = this;
-    Object.assign(user.env, { WRANGLER_SEND_METRICS: "false", CLOUDFLARE_CF_FETCH_ENABLED: "false", NO_COLOR: "1" });
-    await user.unpack("conclave").unpack("@conclave/client").run(0, "init", "app", "--from", RELEASE, "--no-install");
-    fs.renameSync(user.file("node_modules"), user.file("app/node_modules"));
-    user.folder = user.file("app");
+    await user.initStarter();
     for (const name of PINNED) {
       const link = user.file(`node_modules/${name}`);
       fs.mkdirSync(path.dirname(link), { recursive: true });
       fs.symlinkSync(path.join(root, "tests/logins/node_modules", name), link);
     }
-    const { dependencies, devDependencies } = JSON.parse(user.read("package.json"));
-    for (const name in { ...dependencies, ...devDependencies })
-      if (fs.existsSync(path.join(root, "node_modules", name))) user.link(name);
-    fs.symlinkSync(path.join(root, "node_modules/.bin"), user.file("node_modules/.bin"));
     if (example) fs.cpSync(path.join(EXAMPLES, example), user.folder, { recursive: true });
 
     this.direct = await freeOrigin();

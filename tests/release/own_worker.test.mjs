@@ -198,10 +198,14 @@ describe("the backend in an app's own Worker", () => {
     assert.equal(await codeWith({ cookie: "session=ida" }), "served");
   });
 
-  test("the operator's commands keep the path of their address, and refuse a user", async () => {
+  test("the operator's commands find the backend with or without its path, and refuse a user", async () => {
     user.env.CONCLAVE_OPERATOR_TOKEN = OPERATOR_TOKEN;
     assert.equal(JSON.parse(await user.run(0, "operate", "status", "--json", "--url", `${app.url}/`)).serving, true);
-    assert.match(await user.run(1, "operate", "status", "--url", app.origin), /check the address and its path/);
+    assert.ok((await user.run(0, "operate", "status", "--url", app.origin)).includes(` at ${app.url},`));
+    assert.match(
+      await user.run(1, "operate", "status", "--url", `${app.origin}/api`),
+      /check the address and its path/,
+    );
     const asUser = { method: "POST", headers: { cookie: "session=dana" }, body: "{}\n" };
     assert.equal((await app.fetch("/conclave/operator/status", asUser)).status, 401);
   });

@@ -103,6 +103,18 @@ export class UserMachine {
     return this;
   }
 
+  /** Makes the starter app, and continues in its folder. Its packages are links, because an install would take longer than a test. */
+  async initStarter() {
+    Object.assign(this.env, { WRANGLER_SEND_METRICS: "false", CLOUDFLARE_CF_FETCH_ENABLED: "false", NO_COLOR: "1" });
+    await this.unpack("conclave").unpack("@conclave/client").run(0, "init", "app", "--from", RELEASE, "--no-install");
+    fs.renameSync(this.file("node_modules"), this.file("app/node_modules"));
+    this.folder = this.file("app");
+    const { dependencies, devDependencies } = JSON.parse(this.read("package.json"));
+    for (const name in { ...dependencies, ...devDependencies })
+      if (fs.existsSync(path.join(root, "node_modules", name))) this.link(name);
+    fs.symlinkSync(path.join(root, "node_modules/.bin"), this.file("node_modules/.bin"));
+  }
+
   /**
    * Starts a command in a process group of its own, as a terminal does.
    * @param {string[]} command

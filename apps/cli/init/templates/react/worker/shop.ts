@@ -5,13 +5,20 @@ import type { ApprovalResult } from "@conclave/client/app";
 import { AgentObject } from "@conclave/client/cloudflare";
 import { makePdf } from "./pdf.ts";
 
+/** `conclave operate erase-user` does not know the shop's own rows, so they have this hash in place of an address. */
+async function buyerHash(user: string, orderId: string): Promise<string> {
+  const hash = await crypto.subtle.digest("SHA-256", new TextEncoder().encode(`${orderId}/${user}`));
+  return btoa(String.fromCharCode(...new Uint8Array(hash)));
+}
+
 export class Shop extends AgentObject<Env> {
   /** Starts a user's purchase. A second call with the same `orderId` asks nothing new. Returns false if that id is taken. */
   async order(user: string, orderId: string): Promise<boolean> {
+    const buyer = await buyerHash(user, orderId);
     const isNew = !(await this.findApproval(orderId)) && this.#buyerOf(orderId) === undefined;
     // Before the request, so that a crash cannot leave an order without its buyer.
-    if (isNew) this.ctx.storage.kv.put(`buyer/${orderId}`, user);
-    if (this.#buyerOf(orderId) !== user) return false;
+    if (isNew) this.ctx.storage.kv.put(`buyer/${orderId}`, buyer);
+    if (this.#buyerOf(orderId) !== buyer) return false;
     try {
       await this.#ask(user, orderId);
       return true;
@@ -43,7 +50,8 @@ export class Shop extends AgentObject<Env> {
 
   /** Withdraws the request if it is still open. Returns false unless this user has started the order. */
   async cancel(user: string, orderId: string): Promise<boolean> {
-    if (this.#buyerOf(orderId) !== user || !(await this.findApproval(orderId))) return false;
+    const buyer = await buyerHash(user, orderId);
+    if (this.#buyerOf(orderId) !== buyer || !(await this.findApproval(orderId))) return false;
     await this.withdrawApproval(orderId, { note: "The order was cancelled." });
     return true;
   }

@@ -1,0 +1,232 @@
+// What the operator's commands do when an agent or a backup's files are not in order. A stand-in plays the agent's route, in front of
+// a real backend. `release/drill.test.mjs` runs the same commands with a real agent.
+
+import assert from "node:assert/strict";
+import fs from "node:fs";
+import http from "node:http";
+import path from "node:path";
+import { json } from "node:stream/consumers";
+import { after, before, beforeEach, describe, test } from "node:test";
+import { COMMANDS } from "../../apps/cli/operate/commands.mjs";
+import { MissingRoute } from "../../apps/cli/shared/agent_route.mjs";
+import { Failure } from "../../apps/cli/shared/failure.mjs";
+import { Deployment, temporaryFolder } from "../support/deployment.mjs";
+import { listen } from "../support/listen.mjs";
+import { OPERATOR, operate, runOperator } from "../support/operator.mjs";
+
+const requestOf = (key, to) => ({ payload: { key, by: "agent:shop", to } });
+const ended = (key, to = ["user:dana"]) => ({
+  receipt: JSON.stringify({ request: requestOf(key, to) }),
+  files: [{ digest: `file of ${key}` }],
+});
+const refusal = (status, code) => [status, { code, message: "no\x1b[2J\u202e", retryable: false }];
+
+describe("backup and restore", () => {
+  const ENTRIES = [
+    ended("a"),
+    ended("b"),
+    { request: requestOf("open", ["user:dana"]) },
+    { erased: "hash" },
+    ended("c"),
+  ];
+  const folder = temporaryFolder();
+  const whole = path.join(folder.path, "whole");
+  /** The paths of all calls, and the entries that were posted. */
+  let calls, posted;
+  /** They return the status and the body of the route's answer. */
+  let onList, onAdd;
+  let deployment, url;
+
+  const list = (at) => [
+    200,
+    { entries: ENTRIES.slice(at, at + 2), next: at + 2 < ENTRIES.length ? `${at + 2}` : null },
+  ];
+  const run = (...words) => runOperator(url, [...words, "--yes"]);
+  const instance = async () => (await operate(deployment.url, "status")).routerInstance;
+
+  // As in an app, the backend is at /conclave. The commands get only the origin.
+  const app = http.createServer(async (request, response) => {
+    const { pathname, searchParams } = new URL(request.url, url);
+    calls.push(pathname);
+    if (pathname.startsWith("/conclave/operator/")) {
+      const { method, headers } = request;
+      const pass = (answer) => answer.pipe(response.writeHead(answer.statusCode, answer.headers));
+      return request.pipe(http.request(deployment.url + pathname.slice("/conclave".length), { method, headers }, pass));
+    }
+    if (pathname !== "/conclave/approvals/receipts") return response.writeHead(405).end();
+    if (request.method === "POST") posted.push(await json(request));
+    const [status, body] = request.method === "POST" ? onAdd(posted.at(-1)) : onList(Number(searchParams.get("after")));
+    response.writeHead(status).end(JSON.stringify(body));
+  });
+
+  function reset() {
+    [calls, posted, onList, onAdd] = [[], [], list, () => [200, { key: "any", result: "added" }]];
+  }
+  beforeEach(reset);
+  before(async () => {
+    reset();
+    [deployment, url] = [await Deployment.start({ shards: 1, variables: OPERATOR }), await listen(app)];
+    await operate(url, "backup", whole);
+    assert.ok(calls.lastIndexOf("/conclave/approvals/receipts") < calls.indexOf("/conclave/operator/backup-begin"));
+  });
+  after(async () => {
+    app.close().closeAllConnections();
+    await deployment?.stop();
+    folder.remove();
+  });
+
+  test("a restore gives the agent each entry as it was, in order, and only after the backend", async () => {
+    const { code, stdout } = await run("restore", whole);
+    assert.deepEqual([code, posted], [0, ENTRIES]);
+    assert.ok(calls.lastIndexOf("/conclave/operator/restore-finish") < calls.indexOf("/conclave/approvals/receipts"));
+    assert.match(stdout, /Not in the backup: agents' keys.*your app's own rows[^]*5 added/);
+  });
+
+  test("a changed file, a refusal and a conflict are reported, and stop no other entry", async () => {
+    const place = path.join(folder.path, "damaged");
+    fs.cpSync(whole, place, { recursive: true });
+    const name = fs
+      .globSync("receipts/*", { cwd: place })
+      .find((file) => fs.readFileSync(path.join(place, file), "utf8") === ENTRIES[0].receipt);
+    fs.appendFileSync(path.join(place, name), " ");
+    assert.ok((await run("verify", place)).stderr.includes(`${name} does not match its checksum`));
+
+    onAdd = ({ receipt, request }) =>
+      receipt === ENTRIES[1].receipt
+        ? refusal(400, "invalid-file")
+        : [200, { key: "open", result: request ? "conflict" : "added" }];
+    const { code, stdout } = await run("restore", place, "--receipts-only");
+    assert.deepEqual([code, posted], [3, ENTRIES.slice(1)]);
+    assert.match(
+      stdout,
+      /2 added.*3 with a problem.\n.*its checksum\n.*is refused.*invalid-file.*\n.*conflicts.*"open"/,
+    );
+    assert.doesNotMatch(stdout, /[^\P{C}\n]/u);
+  });
+
+  test("if the agent cannot open, a restore names the steps to a successor, and --receipts-only then replaces nothing", async () => {
+    onAdd = () => refusal(500, "name-taken");
+    const { code, stdout } = await run("restore", whole);
+    assert.deepEqual([code, posted.length], [3, 1]);
+    assert.match(stdout, /name-taken[^]*suspend-name[^]*formerly: \["shop"\][^]*--receipts-only/);
+
+    reset();
+    const earlier = await instance();
+    assert.equal((await run("restore", whole, "--receipts-only")).code, 0);
+    assert.deepEqual([posted, await instance()], [ENTRIES, earlier]);
+  });
+
+  test("if the agent fails half way, the backup has the backend and the first receipts, and every command warns", async () => {
+    const place = path.join(folder.path, "incomplete");
+    onList = (at) => (at === 0 ? list(at) : refusal(500, "corrupt"));
+    for (const command of ["backup", "verify", "restore"]) {
+      const { code, stdout } = await run(command, place);
+      assert.equal(code, 3, command);
+      assert.match(stdout, /warning: the backup lacks receipts, because .*corrupt/);
+    }
+    assert.deepEqual(posted, ENTRIES.slice(0, 2));
+  });
+
+  test("a backend without an agent is backed up, and the backup says that it has no receipts", async () => {
+    const place = path.join(folder.path, "plain");
+    const { code, stdout } = await runOperator(deployment.url, ["backup", place]);
+    assert.equal(code, 0);
+    assert.match(stdout, /The backup has no receipts/);
+    assert.match((await run("restore", place, "--receipts-only")).stderr, /has no receipts/);
+  });
+
+  test("a backup stops before its first page if another has finished in its place meanwhile", async () => {
+    const place = path.join(folder.path, "contested");
+    onList = (at) => {
+      if (at === 0) fs.cpSync(whole, place, { recursive: true });
+      return [200, { entries: [ended("later")], next: null }];
+    };
+    assert.match((await run("backup", place)).stderr, /already contains a backup/);
+    assert.equal((await run("verify", place)).code, 0);
+  });
+});
+
+describe("erase-user", () => {
+  /** A backend and an agent in memory. The call with the number `failing` takes effect, and its answer is lost. */
+  class World {
+    devices = ["u-1", "u-2"];
+    conversations = new Set(["agent:u-1", "agent:u-2"]);
+    entries = [ended("own"), ended("team", ["user:ben", "user:dana"])];
+    files = new Set(["file of own", "file of team"]);
+    calls = 0;
+    failing = 0;
+
+    #answer(answer) {
+      if (++this.calls === this.failing) throw new Failure("killed");
+      return answer;
+    }
+
+    #command(name, { after = "0", digest }) {
+      if (name === "devices") return { devices: this.devices };
+      if (name === "delete-file") return { deleted: Number(this.files.delete(digest)) };
+      if (name === "erase-user") return { devices: this.devices.splice(0).length };
+      const next = Number(after) + 1;
+      return { devices: this.devices.slice(next - 1, next), next: next < this.devices.length ? `${next}` : null };
+    }
+
+    /** Forgets one conversation in each call. */
+    #erase({ devices, receipts }) {
+      const isDone = !devices.some((device) => this.conversations.delete(device));
+      if (receipts) this.entries = this.entries.slice(-1);
+      return { isDone, withdrawn: 0, conversations: Number(!isDone), receipts: 0, kept: isDone ? ["team"] : [] };
+    }
+
+    run(options) {
+      const world = this;
+      return COMMANDS["erase-user"].run({
+        argument: "dana",
+        withReceipts: true,
+        confirm: async () => {},
+        deployment: { call: async (name, fields) => this.#answer(this.#command(name, fields)) },
+        agent: {
+          async *pages() {
+            yield world.#answer(world.entries);
+          },
+          post: async (_path, call) => this.#answer(this.#erase(call)),
+        },
+        ...options,
+      });
+    }
+
+    get left() {
+      return [this.devices.length, this.conversations.size, this.entries.length, [...this.files]];
+    }
+  }
+
+  test("a second run finishes one that was killed after any call, and a team keeps its receipt and its file", async () => {
+    const whole = new World();
+    assert.match((await whole.run()).text, /other people's evidence too:\n +"team"/);
+    for (let failing = 1; failing <= whole.calls; failing += 1) {
+      const world = Object.assign(new World(), { failing });
+      await assert.rejects(world.run(), /killed/);
+      await world.run();
+      assert.deepEqual(world.left, [0, 0, 1, ["file of team"]], `killed after call ${failing}`);
+    }
+  });
+
+  test("without --receipts, no file is deleted", async () => {
+    const world = new World();
+    await world.run({ withReceipts: false });
+    assert.deepEqual(world.left, [0, 0, 2, ["file of own", "file of team"]]);
+  });
+
+  test("nothing changes without a confirmation, or if the agent that is needed does not answer", async () => {
+    const failingWith = (error) => ({
+      pages: () => ({ [Symbol.asyncIterator]: () => ({ next: () => Promise.reject(error) }) }),
+    });
+    for (const [options, message] of [
+      [{ confirm: (preview) => Promise.reject(new Failure(preview)) }, /alone: 1, .* DELETED. With a team: 1/],
+      [{ agent: failingWith(new Failure("down")), withReceipts: false }, /Nothing was changed/],
+      [{ agent: failingWith(new MissingRoute("none")) }, /Nothing was changed/],
+    ]) {
+      const world = new World();
+      await assert.rejects(world.run(options), message);
+      assert.deepEqual(world.left, new World().left);
+    }
+  });
+});

@@ -1,0 +1,156 @@
+// The drill of a lost server and a lost browser, on the packed starter. Its commands and edits come from docs/backup.md and
+// docs/operations.md. All up to the restore happens 400 days ago. The link is not delayed, because no step depends on a race.
+
+import assert from "node:assert/strict";
+import fs from "node:fs";
+import path from "node:path";
+import { DatabaseSync } from "node:sqlite";
+import { test } from "node:test";
+import { ApprovalApp, USER } from "../support/approval_app.mjs";
+import { launch } from "../support/browser.mjs";
+import { setClockBack, writePastWorker } from "../support/past.mjs";
+import { finished, pressCtrlC, serving, UserMachine } from "../support/release.mjs";
+import { read } from "../support/samples.mjs";
+
+const AGO_MS = 400 * 86_400_000;
+const STATE = ".wrangler/state";
+
+/** The guides' code blocks, by the name in their fence, as in `sh backup`. */
+const blocks = Object.fromEntries(
+  [...(read("docs/backup.md") + read("docs/operations.md")).matchAll(/^```\w+ (\S+)\n([^]*?)^```$/gm)].map(
+    ([, name, text]) => [name, text],
+  ),
+);
+
+/** Applies the guide's diff for one file of the starter. */
+function applyDiff(machine, file) {
+  const [old, changed] = [/^\+.*\n/gm, /^-.*\n/gm].map((other) => blocks[file].replace(other, "").replace(/^./gm, ""));
+  assert.ok(machine.read(file).includes(old), `${file} does not have:\n${old}`);
+  machine.write(
+    file,
+    machine.read(file).replace(old, () => changed),
+  );
+}
+
+/** A text as it is in UTF-8, in UTF-16, in hexadecimal, and at each position inside base64url. */
+function spellingsOf(text) {
+  const inBase64 = (offset) =>
+    Buffer.from(" ".repeat(offset) + text)
+      .toString("base64url")
+      .slice(offset && offset + 1, -2);
+  return [text, Buffer.from(text, "utf16le"), Buffer.from(text).toString("hex"), ...[0, 1, 2].map(inBase64)];
+}
+
+/** Reads every row of every Durable Object. Returns the class and the table of each row that has `text`. */
+function rowsWith(machine, text) {
+  const spellings = spellingsOf(text);
+  const has = (value) =>
+    spellings.some((one) => Buffer.from(value instanceof Uint8Array ? value : `${value}`).includes(one));
+  const folder = machine.file(`${STATE}/v3/do`);
+  return fs.globSync("*/*.sqlite", { cwd: folder }).flatMap((file) => {
+    const database = new DatabaseSync(path.join(folder, file), { readBigInts: true });
+    const tables = database.prepare("SELECT name FROM sqlite_master WHERE type = 'table'").all();
+    const found = tables.flatMap(({ name }) =>
+      database
+        .prepare(`SELECT * FROM "${name}"`)
+        .all()
+        .filter((row) => Object.values(row).some(has))
+        .map(() => `${path.dirname(file)}: ${name}`),
+    );
+    database.close();
+    return found;
+  });
+}
+
+test("a receipt and its file outlast the server, the browser and 400 days, and then their user is erased", async (t) => {
+  const [machine, browser] = [new UserMachine(), await launch()];
+  t.after(() => browser.close().finally(() => machine.stop()));
+  await machine.initStarter();
+  // The page changes only once, so it need not be built at each start.
+  machine.write("wrangler.jsonc", machine.read("wrangler.jsonc").replace(/^ *"build":.*\n/m, ""));
+  const build = () => finished(machine.shell("npm run build"));
+  const pastWorker = writePastWorker(machine, AGO_MS);
+  let server, app;
+
+  async function stop() {
+    for (const context of browser.contexts()) await context.close();
+    await pressCtrlC(server);
+  }
+  async function start(main = "") {
+    server = machine.shell(`npx wrangler dev ${main} --ip 127.0.0.1 --port 0 --inspector-port 0`);
+    machine.env.CONCLAVE_URL = await serving(server);
+    app = new ApprovalApp(browser, machine.env.CONCLAVE_URL);
+  }
+  /** Runs a block of the guides, and confirms where a person would. */
+  const follow = (name, code = 0) =>
+    finished(
+      machine.shell(
+        blocks[name]
+          .replaceAll("npx conclave", "node node_modules/conclave/conclave.mjs")
+          .replace(/ operate /g, "$&--yes "),
+      ),
+      code,
+    );
+  const order = async (page, id) => (await page.request.post(`/api/orders?id=${id}`)).status();
+  async function approveOrder(page, id) {
+    assert.equal(await order(page, id), 202);
+    await app.approve(page);
+    await page.getByRole("log").getByText("I have ordered the chairs").waitFor();
+  }
+  const evidenceOn = async (page, folder) =>
+    (await app.saveEvidence(page, machine.file(folder))).map((file) => fs.readFileSync(file));
+
+  // Approve with a file, and back up.
+  await build();
+  await start(pastWorker);
+  const lostDevice = await app.newDevice();
+  await lostDevice.addInitScript(setClockBack, AGO_MS);
+  const lostPage = await app.signIn(lostDevice);
+  await approveOrder(lostPage, "order-1");
+  const [, quote] = await evidenceOn(lostPage, "then");
+  const fingerprint = await app.serverKey();
+  assert.match(await follow("backup"), /Receipts of "agent:shop".*: 1\n/);
+  const backupMs = Date.now() - AGO_MS;
+  assert.match(await follow("check-receipts", 4), /intact.*"order-1"/);
+
+  // Lose the server and the browser, and restore.
+  await stop();
+  fs.rmSync(machine.file(STATE), { recursive: true });
+  await start(pastWorker);
+  assert.match(await follow("restore", 3), /formerly: \["shop"\]/);
+  await follow("suspend");
+  await stop();
+  for (const file of ["worker/shop.ts", "src/shop.ts"]) applyDiff(machine, file);
+  await Promise.all([build(), start(pastWorker)]);
+  assert.match(await follow("add-receipts"), /1 added/);
+  assert.match(await follow("add-receipts"), /0 added, 1 already there/);
+
+  // 400 days later, a new device shows the receipt with its true date, and opens the file.
+  await stop();
+  assert.notDeepEqual(rowsWith(machine, USER), []);
+  await start();
+  const page = await app.signIn(await app.newDevice());
+  await app.showsApproved(page);
+  const shownMs = Date.parse(await page.locator("article summary time").getAttribute("datetime"));
+  const [receipt, file] = await evidenceOn(page, "now");
+  assert.deepEqual(file, quote);
+  const [backedUp] = fs.globSync(machine.file("backups/*/receipts/*"));
+  assert.equal(receipt.toString().trim(), fs.readFileSync(backedUp, "utf8"));
+  const datedMs = Date.parse(JSON.parse(receipt).timestamp.time);
+  assert.ok(shownMs <= backupMs && datedMs <= backupMs, "the dates are those of the approval");
+  await machine.run(0, "verify", "now", "--key", fingerprint);
+
+  // The used key asks nobody, and a new order works. The shop has lost its own row, so it takes the key for another buyer's.
+  assert.equal(await order(page, "order-1"), 409);
+  await approveOrder(page, "order-2");
+  assert.equal(await page.getByRole("article").count(), 2);
+  for (const key of ["order-1", "order-2"]) assert.match(await machine.run(0, "approvals", key), /^Status +approved/m);
+  assert.deepEqual(app.errors, []);
+
+  // Erase the user with her receipts. A second run finds nothing.
+  await page.context().close();
+  assert.match(await follow("erase"), /Devices erased: 2\n[^]*Receipts deleted: 2. Files deleted: 2\n/);
+  assert.match(await follow("erase"), /Devices erased: 0\n[^]*Receipts deleted: 0. Files deleted: 0\n/);
+  await stop();
+  assert.deepEqual(rowsWith(machine, USER), []);
+});
