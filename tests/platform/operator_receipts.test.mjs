@@ -75,9 +75,9 @@ describe("backup and restore", () => {
     folder.remove();
   });
 
-  test("a restore gives the agent each entry as it was, in order, and only after the backend", async () => {
+  test("a restore gives the agent each entry as it was, and only after the backend", async () => {
     const { code, stdout } = await run("restore", whole);
-    assert.deepEqual([code, posted], [0, ENTRIES]);
+    assert.deepEqual([code, new Set(posted)], [0, new Set(ENTRIES)]);
     assert.ok(calls.lastIndexOf("/conclave/operator/restore-finish") < calls.indexOf("/conclave/approvals/receipts"));
     assert.match(stdout, /Not in the backup: agents' keys.*your app's own rows[^]*5 added/);
   });
@@ -96,10 +96,10 @@ describe("backup and restore", () => {
         ? refusal(400, "invalid-file")
         : [200, { key: "open", result: request ? "conflict" : "added" }];
     const { code, stdout } = await run("restore", place, "--receipts-only");
-    assert.deepEqual([code, posted], [3, ENTRIES.slice(1)]);
+    assert.deepEqual([code, new Set(posted)], [3, new Set(ENTRIES.slice(1))]);
     assert.match(
       stdout,
-      /2 added.*3 with a problem.\n.*its checksum\n.*is refused.*invalid-file.*\n.*conflicts.*"open"/,
+      /2 added.*3 with a problem.\n.*is refused.*invalid-file.*\n.*its checksum\n.*conflicts.*"open"/,
     );
     assert.doesNotMatch(stdout, /[^\P{C}\n]/u);
   });
@@ -107,13 +107,13 @@ describe("backup and restore", () => {
   test("if the agent cannot open, a restore names the steps to a successor, and --receipts-only then replaces nothing", async () => {
     onAdd = () => refusal(500, "name-taken");
     const { code, stdout } = await run("restore", whole);
-    assert.deepEqual([code, posted.length], [3, 1]);
+    assert.deepEqual([code, new Set(posted)], [3, new Set(ENTRIES.slice(0, 2))]);
     assert.match(stdout, /name-taken[^]*suspend-name[^]*formerly: \["shop"\][^]*--receipts-only/);
 
     reset();
     const earlier = await instance();
     assert.equal((await run("restore", whole, "--receipts-only")).code, 0);
-    assert.deepEqual([posted, await instance()], [ENTRIES, earlier]);
+    assert.deepEqual([posted.length, await instance()], [ENTRIES.length, earlier]);
   });
 
   test("if the agent fails half way, the backup has the backend and the first receipts, and every command warns", async () => {
@@ -124,7 +124,7 @@ describe("backup and restore", () => {
       assert.equal(code, 3, command);
       assert.match(stdout, /warning: the backup lacks receipts, because .*corrupt/);
     }
-    assert.deepEqual(posted, ENTRIES.slice(0, 2));
+    assert.deepEqual(new Set(posted), new Set(ENTRIES.slice(0, 2)));
   });
 
   test("a backend without an agent is backed up, and the backup says that it has no receipts", async () => {

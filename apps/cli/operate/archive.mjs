@@ -20,7 +20,7 @@ export const RECEIPTS = "receipts";
  *   `pages` has the checksums by object.
  */
 
-/** A file of the backup is missing or changed. */
+/** A part of the backup is missing, changed or refused. */
 export class Damage extends Failure {}
 
 const sha256 = (/** @type {Buffer | string} */ content) => createHash("sha256").update(content).digest("hex");

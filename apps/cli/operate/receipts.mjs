@@ -75,64 +75,63 @@ export async function copyReceipts(route, archive) {
 
 /** Throws for the first file that is missing or changed. @param {Archive} archive @param {ReceiptCopy} copy */
 export async function checkReceipts(archive, copy) {
-  for await (const found of readEntries(archive, copy, "Checked")) if (found instanceof Damage) throw found;
+  const count = counter("Checked", copy);
+  for (const page of copy.pages) {
+    await forEachInParallel(await archive.readEntries(page), async ({ receipt }) => {
+      if (receipt !== undefined) await archive.readReceipt(receipt);
+      count();
+    });
+  }
 }
 
 /**
- * Gives the agent each entry, in the order of its store. A bad entry does not stop the others.
+ * Gives the agent each entry. A bad entry or page does not stop the others.
  * @param {AgentRoute} route @param {Archive} archive @param {ReceiptCopy} copy @returns {Promise<Additions>}
  */
 export async function addReceipts(route, archive, copy) {
   /** @type {Additions} */
   const done = { added: 0, known: 0, erased: 0, problems: [] };
-  for await (const found of readEntries(archive, copy, "Restored")) {
-    if (found instanceof Damage) {
-      done.problems.push(found.message);
-      continue;
+  const count = counter("Restored", copy);
+  const noteProblem = (/** @type {unknown} */ error) => {
+    if (!(error instanceof Damage)) throw error;
+    done.problems.push(error.message);
+  };
+  try {
+    for (const page of copy.pages) {
+      await forEachInParallel((await archive.readEntries(page).catch(noteProblem)) ?? [], async (entry) => {
+        await addEntry(route, archive, entry).then((result) => (done[result] += 1), noteProblem);
+        count();
+      });
     }
-    try {
-      /** @type {{ key: string | null, result: "added" | "known" | "erased" | "conflict" }} */
-      const { key, result } = await route.post("/receipts", found.entry, "result");
-      if (result !== "conflict") done[result] += 1;
-      else
-        done.problems.push(
-          `${found.label} conflicts with the agent's own entry for the key ${quoted(key)}, which stays`,
-        );
-    } catch (error) {
-      if (!(error instanceof Failure)) throw error;
-      if (!(error instanceof AgentRefusal && ENTRY_CODES.includes(error.code)))
-        return { ...done, stopped: error.message };
-      done.problems.push(`${found.label} is refused: ${error.message}`);
-    }
+    return done;
+  } catch (error) {
+    if (!(error instanceof Failure)) throw error;
+    return { ...done, stopped: error.message };
   }
-  return done;
 }
 
 /**
- * Yields each entry as the route takes it, with a label that lets the operator find it. `verb` begins the progress line.
- * @param {Archive} archive @param {ReceiptCopy} copy @param {string} verb
- * @returns {AsyncGenerator<{ entry: Entry, label: string } | Damage>}
+ * Throws {@link Damage} if the entry is at fault.
+ * @param {AgentRoute} route @param {Archive} archive @param {Entry} entry @returns {Promise<"added" | "known" | "erased">}
  */
-async function* readEntries(archive, copy, verb) {
-  const asValue = (/** @type {unknown} */ error) => (error instanceof Damage ? error : Promise.reject(error));
+async function addEntry(route, archive, entry) {
+  const receipt = entry.receipt && (await archive.readReceipt(entry.receipt));
+  const { key, result } = await route.post("/receipts", { ...entry, receipt }, "result").catch((error) => {
+    const isEntrys = error instanceof AgentRefusal && ENTRY_CODES.includes(error.code);
+    throw isEntrys ? new Damage(`${labelOf(entry)} is refused: ${error.message}`) : error;
+  });
+  if (result !== "conflict") return result;
+  throw new Damage(`${labelOf(entry)} conflicts with the agent's own entry for the key ${quoted(key)}, which stays`);
+}
+
+/** Lets the operator find an entry of a backup. */
+function labelOf(/** @type {Entry} */ { receipt, request }) {
+  if (receipt !== undefined) return receiptName(receipt);
+  return request ? `the request ${quoted(request.payload?.key)}` : "an erased key";
+}
+
+/** Returns a function that counts one more entry in the progress line. @param {string} verb @param {ReceiptCopy} copy */
+function counter(verb, { entries }) {
   let count = 0;
-  for (const page of copy.pages) {
-    const entries = await archive.readEntries(page).catch(asValue);
-    if (entries instanceof Damage) {
-      yield entries;
-      continue;
-    }
-    for (const entry of entries) {
-      count += 1;
-      progress(
-        `${verb} ${count.toLocaleString("en")} of ${copy.entries.toLocaleString("en")} entries of the receipt store`,
-      );
-      if (entry.receipt === undefined) {
-        yield { entry, label: entry.request ? `the request ${quoted(requestOf(entry)?.key)}` : "an erased key" };
-        continue;
-      }
-      const receipt = await archive.readReceipt(entry.receipt).catch(asValue);
-      yield receipt instanceof Damage ? receipt : { entry: { ...entry, receipt }, label: receiptName(entry.receipt) };
-    }
-  }
+  return () => progress(`${verb} ${(count += 1)} of ${entries} entries of the receipt store`);
 }

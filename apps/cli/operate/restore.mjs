@@ -52,7 +52,7 @@ const AFTERWARDS = "If you have erased a user since the backup, run `erase-user`
 /** @param {Additions} additions @param {string[]} askers */
 function additionsText({ added, known, erased, problems, stopped }, askers) {
   const counts = `Entries of the receipt store: ${added} added, ${known} already there, ${erased} erased, ${problems.length} with a problem.`;
-  const lines = [counts, ...shortened(problems).map((problem) => `warning: ${problem}`)];
+  const lines = [counts, ...shortened(problems.toSorted()).map((problem) => `warning: ${problem}`)];
   if (stopped === undefined) return lines;
   const names = askers.map((asker) => quoted(asker.replace(/^agent:/, "")));
   return [
