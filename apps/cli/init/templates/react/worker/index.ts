@@ -11,7 +11,7 @@ export default {
   async fetch(request, env, ctx) {
     const callers = {
       authenticate: agentWithSecret("shop", env.APPROVALS_SECRET),
-      // For `npx conclave approvals`, which reads all of the shop's requests.
+      // For `npx conclave approvals` and `operate`, which read, back up and erase the shop's requests.
       authenticateOperator: agentWithSecret("shop", env.CONCLAVE_OPERATOR_TOKEN),
       // Each user can read their own ended approvals, so that a new browser has them too.
       receipts: { agent: "shop", users: authenticate },
