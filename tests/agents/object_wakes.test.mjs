@@ -101,6 +101,43 @@ describe("a wake", { concurrency: true, timeout: 12 * SOON_MS }, () => {
     );
   });
 
+  test("forgets a conversation that is not loaded, leaves only its tombstone, and serves the others", async (t) => {
+    await objects.call("clerk", "start");
+    const [gone, other] = [await device(t, "fay"), await device(t, "gus")];
+    await talk(other, "clerk", "hello");
+    await talk(gone, "clerk", "a diagnosis");
+    await Promise.all(Array.from({ length: 70 }, (_, number) => gone.send("agent:clerk", `quiet ${number}`)));
+    await gone.close();
+    await objects.call("clerk", "say", gone.address, "an unfinished diagnosis");
+    const { openings } = await asleep("clerk");
+    const [[, , id]] = await objects.call("clerk", "keys", "summaries", gone.address);
+    const traces = () => objects.call("clerk", "tablesWith", [id, gone.name, "diagnosis"]);
+    assert.ok((await traces()).includes("certified_records"));
+    const topics = () => objects.call("clerk", "keys", "local", "push-topic");
+    const cards = () => objects.call("clerk", "keys", "local", `card\0\x02${gone.name}`);
+    assert.deepEqual([(await topics()).length, (await cards()).length], [3, 1]);
+
+    for (const address of [gone.address, gone.address, "agent:nobody"]) await objects.call("clerk", "forget", address);
+    // The app's layer has a list of the user's devices among the values.
+    assert.deepEqual([(await traces()).sort(), await cards()], [["local", "tombstones"], []]);
+    await assert.rejects(objects.call("clerk", "say", gone.address, "again"), /was forgotten/);
+    await assert.rejects(objects.call("clerk", "accept", gone.address), /was forgotten/);
+    assert.deepEqual(await cards(), []);
+    assert.deepEqual(await objects.call("clerk", "texts", gone.address), []);
+    await talk(other, "clerk", "still there?");
+    await asleep("clerk", openings);
+    await objects.call("clerk", "maintain", true);
+    const { errors } = await asleep("clerk", openings + 1);
+    assert.deepEqual([errors, (await topics()).length], [[], 2]);
+
+    // An endpoint that has all its conversations in memory, and unacknowledged messages.
+    await other.forget("agent:clerk");
+    const left = [other.conversations(), other.contacts(), Array.fromAsync(other.inbox())];
+    assert.deepEqual(await Promise.all(left), [[], [], []]);
+    await assert.rejects(other.send("agent:clerk", "hello"), { code: "forgotten", retryable: false });
+    await assert.rejects(other.forget("user:fay"), { code: "invalid-address" });
+  });
+
   test("reads a rejection whose webhook was lost before it counts an approval", async (t) => {
     const [phone, stolen] = [await device(t, "bea", "phone"), await device(t, "bea", "stolen")];
     await objects.call("bank", "order", "user:bea", "loan");

@@ -40,3 +40,23 @@ test("calls with one key make one post, from two processes and after both are ki
   }
   assert.deepEqual(await callers[0].run(texts, "agent:bob"), ["hello", "once"]);
 });
+
+test("another process forgets a conversation with its keys, and its waiting send fails, also after a crash", async () => {
+  const [dana, owner] = await Promise.all([machine.member("dana"), machine.member("carol")]);
+  await owner.run(send, ["agent:dana", "hello"]);
+  await dana.close();
+  const attached = await machine.member("carol");
+  const order = (endpoint) => endpoint.sendOnce("agent:dana", "order", "once");
+  const findOrder = (endpoint) => endpoint.findSent("agent:dana", "order");
+  const refused = assert.rejects(owner.run(order), { code: "forgotten" });
+  await until("the post to be recorded", () => attached.run(findOrder));
+  await attached.run((endpoint) => endpoint.forget("agent:dana"));
+  await refused;
+  assert.deepEqual(await attached.run((endpoint) => endpoint.state.posts), []);
+  await attached.kill();
+  await owner.kill();
+
+  const reopened = await machine.member("carol");
+  assert.equal(await reopened.run(findOrder), undefined);
+  await assert.rejects(reopened.run(order), { code: "forgotten" });
+});

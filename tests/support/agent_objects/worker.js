@@ -157,6 +157,10 @@ export class Agent extends AgentObject {
     return this.use((endpoint) => endpoint.accept(address));
   }
 
+  forget(address) {
+    return this.use((endpoint) => endpoint.forget(address));
+  }
+
   lookUp(user) {
     return this.use((endpoint) => listDevices(endpoint, user, { maxAgeMs: 0 }));
   }
@@ -186,6 +190,18 @@ export class Agent extends AgentObject {
         if (place.startsWith(`["${table}",`) && place.includes(text))
           places[row === undefined ? "delete" : "add"](place);
     return [...places].map((place) => JSON.parse(place).slice(1));
+  }
+
+  /** The store's tables that have one of these texts in a key or a row, even in an outdated one. Does not open the agent. */
+  tablesWith(texts) {
+    const { sql } = this.ctx.storage;
+    const has = (table, text) =>
+      sql.exec(`SELECT 1 FROM "${table}" WHERE instr(key, CAST(?1 AS BLOB)) OR instr(value, CAST(?1 AS BLOB))`, text);
+    const tables = sql.exec("SELECT name FROM sqlite_master WHERE type = 'table' AND name LIKE 'conclave/agent/%'");
+    return tables
+      .toArray()
+      .filter(({ name }) => texts.some((text) => has(name, text).toArray().length > 0))
+      .map(({ name }) => name.split("/").at(-1));
   }
 
   /** Overwrites the certified records of a sleeping agent's conversation. */

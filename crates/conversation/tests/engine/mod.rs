@@ -18,6 +18,7 @@ mod deviating;
 mod downloads;
 mod fencing;
 mod flooding;
+mod forgetting;
 mod heads;
 mod hints;
 mod judging;

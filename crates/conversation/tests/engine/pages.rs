@@ -17,7 +17,7 @@ use super::scenario::inject_plaintext;
 use super::world::World;
 
 /// Two pages, and the records that stay whole.
-const RECORDS: u64 = 2 * PAGE_RECORDS + 4;
+pub(crate) const RECORDS: u64 = 2 * PAGE_RECORDS + 4;
 
 /// Both members' stores after many posts without an eviction. Member 0 wrote each record under its ordinal as key, except
 /// for two. It has acknowledged the one on the first page, and not the one on the second.
@@ -41,7 +41,7 @@ static STORES: LazyLock<[Snapshot; 2]> = LazyLock::new(|| {
 });
 
 /// Opens both members on those stores, after `change` has changed member 0's. It has loaded nothing yet.
-fn reopened(change: impl FnOnce(&mut Snapshot, &Key)) -> (World, Membership) {
+pub(crate) fn reopened(change: impl FnOnce(&mut Snapshot, &Key)) -> (World, Membership) {
     let mut world = World::new(2);
     let (pair, mut stores) = (world.everyone(), STORES.clone());
     change(&mut stores[0], &Key::of(pair.conversation_id()));

@@ -1,0 +1,256 @@
+//! Tests the deletion of a direct conversation, in both kinds of engine. Member 0 forgets member 1.
+
+use conclave_conversation::engine::{
+    Accept, CacheInput, Choice, Context, Engine, Ignored, Input, OpenError, RecordChecker, SendError,
+    Standing, Startup, TimerId,
+};
+use conclave_conversation::store::rows::{PAGE_RECORDS, Party, TombstoneRow};
+use conclave_conversation::store::{Key, Read, Snapshot, Table};
+use conclave_conversation::test_support;
+use conclave_crypto::base64url;
+use conclave_crypto::randomness::SeededRandomness;
+
+use super::lazy::{sleep, tell, wake};
+use super::pages::{RECORDS, reopened};
+use super::users::world_of;
+use super::world::{CrashPoint, World};
+
+fn in_both_engines(users: &[&str], test: impl Fn(World)) {
+    for is_lazy in [false, true] {
+        let mut world = world_of(users);
+        world.members[0].is_lazy = is_lazy;
+        world.set_policy(0, |policy| policy.sleeps = is_lazy);
+        test(world);
+    }
+}
+
+fn forget(world: &mut World, member: usize) {
+    let name = world.members[member].agent.card.agent_name().clone();
+    world.handle(0, Input::Forget(name));
+}
+
+/// The tables whose keys or rows name member 1, its user or its conversation.
+fn traces(world: &World) -> Vec<Table> {
+    let (rows, card) = (world.members[0].store.snapshot(), &world.members[1].agent.card);
+    let words = [
+        card.agent_name().to_string(),
+        card.agent_id().to_string(),
+        card.principal_id().to_string(),
+        base64url::encode(card.public_key().as_bytes()),
+        world.membership(&[0, 1]).conversation_id().to_string(),
+    ];
+    let has_word = |(key, bytes): &(Key, Vec<u8>)| {
+        let text = format!("{key} {}", String::from_utf8_lossy(bytes));
+        words.iter().any(|word| text.contains(word))
+    };
+    let has_trace = |table: &Table| {
+        rows.read(&Read::Prefix(*table, Key::default()))
+            .iter()
+            .any(has_word)
+    };
+    Table::ALL.into_iter().filter(has_trace).collect()
+}
+
+fn context(randomness: &mut SeededRandomness) -> Context<'_> {
+    Context {
+        now_ms: 0,
+        randomness,
+    }
+}
+
+/// Verifies all rows and counters, which a lazy engine does not.
+fn verify(world: &World, rows: &Snapshot) -> Result<(), OpenError> {
+    Engine::open(
+        world.members[0].local(),
+        rows,
+        context(&mut SeededRandomness::new(1)),
+    )
+    .map(drop)
+}
+
+#[test]
+fn only_a_tombstone_stays_of_a_conversation_with_unfinished_work_and_the_others_go_on() {
+    in_both_engines(&["owner", "eve", "dana"], |mut world| {
+        let (pair, other) = (world.membership(&[0, 1]), world.membership(&[0, 2]));
+        assert!(world.post(0, &other, "hello"));
+        world.send_once(0, &pair, "key", "mine");
+        world.settle();
+        assert!(world.post(1, &pair, "not acknowledged"));
+        // Her post is announced and locked, and ours waits behind it in the outbox.
+        world.send(1, &pair, "not certified");
+        while world.transmit_one(1) || world.deliver_one(0) {}
+        let waiting = world.send(0, &pair, "not sent");
+        let unfinished = [Table::Notices, Table::ProposalLocks, Table::OutboundMessages];
+        assert!(unfinished.iter().all(|table| traces(&world).contains(table)));
+
+        forget(&mut world, 1);
+        assert_eq!(traces(&world), [Table::Tombstones]);
+        assert_eq!(world.members[0].sent[&waiting], Err(SendError::Forgotten));
+        let delivery = world.members[0].delivered[0].clone();
+        world.acknowledge(0, &delivery);
+        world.settle();
+        assert!(world.post(2, &other, "before a restart"));
+        world.members[0].delivered.clear();
+        world.restart(0);
+        assert!(world.post(0, &other, "after it"));
+        assert_eq!(world.members[0].texts(), ["before a restart"]);
+        assert_eq!(traces(&world), [Table::Tombstones]);
+
+        let mut rows = world.members[0].store.snapshot();
+        assert_eq!(verify(&world, &rows), Ok(()));
+        rows.remove(Table::Tombstones, &TombstoneRow::key_of(*pair.conversation_id()));
+        assert!(
+            matches!(verify(&world, &rows), Err(OpenError::Corrupt(row)) if row.table == Table::Sequences)
+        );
+    });
+}
+
+#[test]
+fn no_choice_post_or_invitation_ends_a_tombstone() {
+    for restarts in [false, true] {
+        in_both_engines(&["owner", "eve"], |mut world| {
+            let (pair, card) = (world.everyone(), world.members[1].agent.card.clone());
+            world.choose(0, Choice::Block(card.clone()));
+            forget(&mut world, 1);
+            if restarts {
+                world.restart(0);
+            }
+            for choice in [Choice::Block, Choice::Unblock, Choice::Know] {
+                world.choose(0, choice(card.clone()));
+            }
+            world.choose(0, Choice::Accept(pair.clone()));
+            let request = world.send(0, &pair, "hello");
+            assert_eq!(world.members[0].sent[&request], Err(SendError::Forgotten));
+            assert!(!world.post(1, &pair, "a first post"));
+            assert!(world.members[0].ignored.contains(&Ignored::Forgotten));
+            assert!(world.opened(&pair).iter().all(|(sender, _)| *sender == 1));
+            assert_eq!(traces(&world), [Table::Tombstones]);
+        });
+    }
+}
+
+#[test]
+fn forgetting_again_or_without_a_conversation_writes_nothing() {
+    in_both_engines(&["owner", "eve", "dana"], |mut world| {
+        assert!(world.post(0, &world.membership(&[0, 1]), "hello"));
+        forget(&mut world, 1);
+        let before = world.members[0].store.snapshot();
+        forget(&mut world, 1);
+        forget(&mut world, 2);
+        assert_eq!(world.members[0].store.snapshot(), before);
+        assert!(world.post(2, &world.membership(&[0, 2]), "hello"));
+    });
+}
+
+#[test]
+fn a_waiting_invitation_is_forgotten_too() {
+    in_both_engines(&["owner", "eve"], |mut world| {
+        world.set_policy(0, |policy| policy.accept = Accept::Nobody);
+        assert!(!world.post(1, &world.everyone(), "hello"));
+        assert_eq!(world.engine(0).pending_invitations().count(), 1);
+        forget(&mut world, 1);
+        assert_eq!(traces(&world), [Table::Tombstones]);
+    });
+}
+
+#[test]
+fn a_group_with_the_forgotten_agent_goes_on() {
+    in_both_engines(&["owner", "eve", "dana"], |mut world| {
+        let group = world.everyone();
+        assert!(world.post(0, &group, "hello"));
+        forget(&mut world, 1);
+        for author in [1, 1, 0, 2] {
+            assert!(world.post(author, &group, "still here"));
+        }
+        let pair = world.membership(&[0, 1]);
+        assert_eq!(world.engine(0).is_forgotten(pair.conversation_id()), Ok(true));
+    });
+}
+
+#[test]
+fn an_unloaded_conversation_is_forgotten_and_its_user_stays_known_until_her_last_one_is() {
+    let mut world = world_of(&["owner", "eve", "eve"]);
+    world.members[0].is_lazy = true;
+    world.set_policy(0, |policy| policy.sleeps = true);
+    assert!(world.post(0, &world.membership(&[0, 1]), "hello"));
+    assert!(world.post(1, &world.membership(&[0, 1]), "hello"));
+    let second = world.members[2].agent.card.clone();
+    world.choose(0, Choice::Know(second.clone()));
+    assert_eq!(sleep(&mut world), None);
+    wake(&mut world);
+    let usage = |world: &World| {
+        let (standing, used_bytes, _) = world.engine(0).stored_usage(Party::of(&second)).unwrap();
+        (standing, used_bytes)
+    };
+    assert_ne!(usage(&world), (Standing::Known, 0));
+    forget(&mut world, 1);
+    assert_eq!(usage(&world), (Standing::Known, 0));
+    let other = *world.membership(&[0, 2]).conversation_id();
+    tell(&mut world, CacheInput::Load(other));
+    assert_eq!(world.engine(0).contacts().next().unwrap().used_bytes, 0);
+    forget(&mut world, 2);
+    assert_eq!(sleep(&mut world), None);
+    assert_eq!(traces(&world), [Table::Tombstones]);
+}
+
+#[test]
+fn a_long_history_goes_in_pages_and_the_store_opens_and_resumes_after_a_crash_at_each() {
+    for is_lazy in [false, true] {
+        let (mut world, _) = reopened(|_, _| {});
+        world.members[0].is_lazy = is_lazy;
+        world.restart(0);
+        let mut left = vec![];
+        forget(&mut world, 1);
+        while world.engine(0).is_deleting() {
+            let rows = world.members[0].store.snapshot();
+            left.push(rows.keys(Table::CertifiedRecords).count() as u64);
+            assert_eq!(verify(&world, &rows), Ok(()));
+            assert_eq!(verify_delegating(&world, &rows), Ok(()));
+            world.members[0].delivered.clear();
+            for crash in [CrashPoint::BeforeCommit, CrashPoint::AfterCommit] {
+                assert_eq!(world.engine(0).first_due_ms(), Ok(Some(0)));
+                world.crash_at.insert(0, crash);
+                assert!(world.members[0].timers.contains_key(&TimerId::Deletion));
+                world.handle(0, Input::Timer(TimerId::Deletion));
+                world.restart(0);
+            }
+            assert_eq!(world.members[0].delivered, []);
+        }
+        assert_eq!(left, [2 * PAGE_RECORDS, PAGE_RECORDS]);
+        if is_lazy {
+            assert_eq!(traces(&world), [Table::Tombstones]);
+        }
+        let rows = world.members[0].store.snapshot();
+        let tombstone: TombstoneRow = rows.rows().unwrap().remove(0);
+        assert_eq!((tombstone.posts, tombstone.deliveries), (RECORDS - 2, 2));
+        assert_eq!(verify(&world, &rows), Ok(()));
+    }
+}
+
+/// Like `verify`, as a shell with other threads does it.
+fn verify_delegating(world: &World, rows: &Snapshot) -> Result<(), OpenError> {
+    let mut startup = Startup::begin(world.members[0].local(), rows)?;
+    let records = rows.read(&Read::Prefix(Table::CertifiedRecords, Key::default()));
+    let mut rest = &records[..];
+    while let Some(batch) = startup.delegate(&mut rest)? {
+        RecordChecker::default().check(batch.bytes(), &test_support::history())?;
+        startup.confirm(batch);
+    }
+    startup.finish(context(&mut SeededRandomness::new(1))).map(drop)
+}
+
+#[test]
+fn a_damaged_conversation_can_be_forgotten() {
+    let (mut world, pair) = reopened(|rows, key| {
+        rows.insert(Table::Memberships, key.clone(), b"damaged".to_vec());
+        rows.insert(Table::CertifiedRecords, key.clone().with(RECORDS - 1), Vec::new());
+    });
+    let request = world.send(0, &pair, "hello");
+    assert!(matches!(
+        world.members[0].sent[&request],
+        Err(SendError::Unloadable(_))
+    ));
+    forget(&mut world, 1);
+    world.pass(10);
+    assert_eq!(traces(&world), [Table::Tombstones]);
+}
