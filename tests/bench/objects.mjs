@@ -14,4 +14,4 @@ async function run(part) {
   if (status !== 0) reportValue(`the part \`${part}\` has failed`, 1, "failures", 0);
 }
 
-for (const part of chosenParts(["wakes", "crowd", "absence", "flood", "memory", "depth"])) await run(part);
+for (const part of chosenParts(["wakes", "crowd", "absence", "flood", "memory", "depth", "capacity"])) await run(part);

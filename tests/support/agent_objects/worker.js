@@ -226,6 +226,10 @@ export class Agent extends AgentObject {
     };
   }
 
+  storageBytes() {
+    return this.ctx.storage.sql.databaseSize;
+  }
+
   /** Makes a sleeping agent's sweep due, and with `scrubs` also its scrub. */
   async maintain(scrubs) {
     const { storage } = this.ctx;

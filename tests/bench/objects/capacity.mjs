@@ -1,0 +1,42 @@
+// Measures how much of an object's storage an approval takes for ever, and what each device adds.
+
+import { reportValue } from "../support/figures.mjs";
+import { counted } from "./stage.mjs";
+
+const USERS = 10;
+const KB_MAX = 18;
+
+/** An object of this size takes no new requests. */
+const USABLE_KB = 9e6;
+
+export async function measure(stage, scaled) {
+  // With fewer, the figure is mostly that of pages that are not full yet.
+  const rounds = Math.max(scaled(30), 10);
+  await stage.start();
+  const { objects } = stage;
+  const devices = await Promise.all(Array.from({ length: USERS }, (_, index) => stage.device(`user-${index}`)));
+  let bytes = 0;
+
+  /** Has each of `deciders` approve `count` requests, which also go to one of `seconds`. Returns the growth of the storage for one approval, in KB. */
+  const growth = async (deciders, count, seconds = []) => {
+    const decide = async (device, index) => {
+      const others = seconds.slice(index, index + 1).map(({ user }) => user);
+      for (let done = 0; done < count; done += 1) await stage.approval("shop", device, others);
+    };
+    await Promise.all(deciders.map(decide));
+    await stage.asleep("shop");
+    const before = bytes;
+    bytes = await objects.call("shop", "storageBytes");
+    return (bytes - before) / (deciders.length * count) / 1_000;
+  };
+
+  // The first approval also creates the tables.
+  await growth(devices.slice(0, 1), 1);
+  const first = await growth(devices.slice(1), 1);
+  const one = await growth(devices, rounds);
+  const two = await growth(devices.slice(0, USERS / 2), rounds, devices.slice(USERS / 2));
+  reportValue(`storage for one of ${counted(USERS * rounds)} approvals with a reply`, one, "KB", KB_MAX);
+  reportValue("such approvals in 9 GB", Math.floor(USABLE_KB / one / 1_000), "thousands");
+  reportValue("more storage if the request goes to a second device", two - one, "KB");
+  reportValue("more storage for a device's first approval", first - one, "KB");
+}
