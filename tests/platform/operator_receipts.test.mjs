@@ -104,11 +104,14 @@ describe("backup and restore", () => {
     assert.doesNotMatch(stdout, /[^\P{C}\n]/u);
   });
 
-  test("if the agent cannot open, a restore names the steps to a successor, and --receipts-only then replaces nothing", async () => {
+  test("if the agent takes no entry, a restore names the steps to a successor, and --receipts-only then replaces nothing", async () => {
     onAdd = () => refusal(500, "name-taken");
     const { code, stdout } = await run("restore", whole);
     assert.deepEqual([code, new Set(posted)], [3, new Set(ENTRIES.slice(0, 2))]);
     assert.match(stdout, /name-taken[^]*suspend-name[^]*formerly: \["shop"\][^]*--receipts-only/);
+
+    onAdd = () => refusal(400, "invalid-file");
+    assert.match((await run("restore", whole, "--receipts-only")).stdout, /5 with a problem[^]*needs a successor/);
 
     reset();
     const earlier = await instance();

@@ -108,7 +108,8 @@ test("a receipt and its file outlast the server, the browser and 400 days, and t
   const lostPage = await app.signIn(lostDevice);
   await approveOrder(lostPage, "order-1");
   const [, quote] = await evidenceOn(lostPage, "then");
-  const fingerprint = await app.serverKey();
+  const key = await app.serverKey();
+  assert.equal(await order(lostPage, "left-open"), 202);
   assert.match(await follow("backup"), /Receipts of "agent:shop".*: 1\n/);
   const backupMs = Date.now() - AGO_MS;
   assert.match(await follow("check-receipts", 4), /intact.*"order-1"/);
@@ -122,8 +123,8 @@ test("a receipt and its file outlast the server, the browser and 400 days, and t
   await stop();
   for (const file of ["worker/shop.ts", "src/shop.ts"]) applyDiff(machine, file);
   await Promise.all([build(), start(pastWorker)]);
-  assert.match(await follow("add-receipts"), /1 added/);
-  assert.match(await follow("add-receipts"), /0 added, 1 already there/);
+  assert.match(await follow("add-receipts"), /2 added/);
+  assert.match(await follow("add-receipts"), /0 added, 2 already there/);
 
   // 400 days later, a new device shows the receipt with its true date, and opens the file.
   await stop();
@@ -138,18 +139,18 @@ test("a receipt and its file outlast the server, the browser and 400 days, and t
   assert.equal(receipt.toString().trim(), fs.readFileSync(backedUp, "utf8"));
   const datedMs = Date.parse(JSON.parse(receipt).timestamp.time);
   assert.ok(shownMs <= backupMs && datedMs <= backupMs, "the dates are those of the approval");
-  await machine.run(0, "verify", "now", "--key", fingerprint);
+  await machine.run(0, "verify", "now", "--key", key);
 
   // The used key asks nobody, and a new order works. The shop has lost its own row, so it takes the key for another buyer's.
   assert.equal(await order(page, "order-1"), 409);
   await approveOrder(page, "order-2");
   assert.equal(await page.getByRole("article").count(), 2);
-  for (const key of ["order-1", "order-2"]) assert.match(await machine.run(0, "approvals", key), /^Status +approved/m);
+  assert.match(await machine.run(0, "approvals"), /order-1 +approved.*\n.*left-open +lost.*\n.*order-2 +approved/);
   assert.deepEqual(app.errors, []);
 
   // Erase the user with her receipts. A second run finds nothing.
   await page.context().close();
-  assert.match(await follow("erase"), /Devices erased: 2\n[^]*Receipts deleted: 2. Files deleted: 2\n/);
+  assert.match(await follow("erase"), /Devices erased: 2\n[^]*Receipts deleted: 3. Files deleted: 3\n/);
   assert.match(await follow("erase"), /Devices erased: 0\n[^]*Receipts deleted: 0. Files deleted: 0\n/);
   await stop();
   assert.deepEqual(rowsWith(machine, USER), []);

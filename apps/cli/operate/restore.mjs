@@ -53,12 +53,13 @@ const AFTERWARDS = "If you have erased a user since the backup, run `erase-user`
 function additionsText({ added, known, erased, problems, stopped }, askers) {
   const counts = `Entries of the receipt store: ${added} added, ${known} already there, ${erased} erased, ${problems.length} with a problem.`;
   const lines = [counts, ...shortened(problems.toSorted()).map((problem) => `warning: ${problem}`)];
-  if (stopped === undefined) return lines;
+  // An agent that has opened before the restore trusts another Registry, and refuses every receipt.
+  if (stopped === undefined && added + known + erased >= problems.length) return lines;
   const names = askers.map((asker) => quoted(asker.replace(/^agent:/, "")));
   return [
     ...lines,
-    `warning: the agent has not got all receipts, because ${stopped}`,
-    "If the agent has lost its store, or was put back in time, it needs a successor:",
+    ...(stopped === undefined ? [] : [`warning: the agent has not got all receipts, because ${stopped}`]),
+    "If the agent has lost its store, has gone back in time, or has opened before the backend was restored, it needs a successor:",
     `  1. Run \`conclave operate suspend-name\` for ${names.join(" and for ") || "its name"}.`,
     `  2. Return { name: "A-NEW-NAME", formerly: [${names.join(", ")}] } from the agent's \`options\`, and deploy. Give your page both names too.`,
     "Once the agent opens, run this command with --receipts-only. Without that option it would replace the backend again.",
@@ -79,7 +80,8 @@ async function restoreBackend({ deployment, keepRegistry, confirm }, archive, ma
   if (keepRegistry) manifest.objects = manifest.objects.filter((object) => object !== "registry");
   const stored = manifest.hasFiles ? "ALL files and envelopes" : "ALL envelopes";
   const replaced = keepRegistry ? stored : `${stored}, names and suspensions`;
-  await confirm(`This replaces ${replaced} at ${deployment.url} with ${describe(manifest)}.`, identifier);
+  const hint = manifest.receiptStore?.entries ? "\nIf the backend is restored already, use --receipts-only." : "";
+  await confirm(`This replaces ${replaced} at ${deployment.url} with ${describe(manifest)}.${hint}`, identifier);
   /** @type {(error: unknown) => never} */
   const unfinished = (error) => {
     throw new Failure(
