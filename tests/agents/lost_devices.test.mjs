@@ -19,7 +19,8 @@ before(async () => (deployment = await Deployment.start({ shards: 1, variables: 
 after(() => deployment?.stop().finally(folder.remove));
 
 const open = (options) => Endpoint.open({ url: deployment.url, store: ":memory:", ...options });
-const device = async (user, browser) => open({ credential: await loginOf(user), storageName: `${user} ${browser}` });
+const device = async (user, browser, options) =>
+  open({ credential: await loginOf(user), storageName: `${user} ${browser}`, ...options });
 const program = (name, options) => open({ name, credential: PROGRAM_KEY, ...options });
 const checkOf = async (reader, { address: author }, options) =>
   (await judgePost(reader, author, { author, content: [] }, options)).device;
@@ -43,6 +44,19 @@ test("devices that are younger than a restored backup get posts again, whether t
   await shop.send(reopened.address, "after");
   await until("the post", async () => (await texts(reopened, shop.address)).includes("after"));
   assert.deepEqual(await recipientsOf(careful, old.user, NOW), [old.address]);
+});
+
+test("a lost device whose name was suspended meanwhile is not taken back, and logs why", async () => {
+  await operate(deployment.url, "backup", `${folder.path}/suspended`);
+  const lost = await device("fay", "lost");
+  await lost.close();
+  await operate(deployment.url, "restore", `${folder.path}/suspended`);
+  await operate(deployment.url, "suspend-name", lost.address);
+  const warnings = [];
+  const logger = { debug() {}, info() {}, error() {}, warn: (...line) => warnings.push(JSON.stringify(line)) };
+  await using reopened = await device("fay", "lost", { logger });
+  await until("the warning", () => warnings.some((line) => /does not list this device.*suspended/.test(line)));
+  assert.deepEqual(await listDevices(reopened, undefined, NOW), []);
 });
 
 test("an erased user's device stays retired for itself and for its peers, also after a backup and a restore", async () => {

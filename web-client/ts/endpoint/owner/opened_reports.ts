@@ -60,7 +60,7 @@ export class OpenedReports {
       } catch (thrown) {
         // The connection has logged the call. A device that can never return is told that it is retired, which ends this loop.
         const end = unexpectedEnd(thrown);
-        if (end.isFromServer && end.code === "not-found")
+        if (end.isFromServer && (end.code === "not-found" || end.code === "permission-denied"))
           connection.log.warn("the Registry does not list this device, so it gets no posts", { reason: explain(end) });
         failures += 1;
         await pause(delayAfter(failures, RETRY_MS_MAX), wait.signal);
