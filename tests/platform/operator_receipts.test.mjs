@@ -2,6 +2,7 @@
 // a real backend. `release/drill.test.mjs` runs the same commands with a real agent.
 
 import assert from "node:assert/strict";
+import { createHash } from "node:crypto";
 import fs from "node:fs";
 import http from "node:http";
 import path from "node:path";
@@ -15,9 +16,10 @@ import { listen } from "../support/listen.mjs";
 import { OPERATOR, operate, runOperator } from "../support/operator.mjs";
 
 const requestOf = (key, to) => ({ payload: { key, by: "agent:shop", to } });
+const digestOf = (key) => createHash("sha256").update(key).digest("hex");
 const ended = (key, to = ["user:dana"]) => ({
   receipt: JSON.stringify({ request: requestOf(key, to) }),
-  files: [{ digest: `file of ${key}` }],
+  files: [{ digest: digestOf(key) }],
 });
 const refusal = (status, code) => [status, { code, message: "no\x1b[2J\u202e", retryable: false }];
 
@@ -80,6 +82,12 @@ describe("backup and restore", () => {
     assert.deepEqual([code, new Set(posted)], [0, new Set(ENTRIES)]);
     assert.ok(calls.lastIndexOf("/conclave/operator/restore-finish") < calls.indexOf("/conclave/approvals/receipts"));
     assert.match(stdout, /Not in the backup: agents' keys.*your app's own rows[^]*5 added/);
+  });
+
+  test("a restore deletes the files of an approval that the agent has erased since", async () => {
+    onAdd = ({ receipt }) => [200, { key: "any", result: receipt === ENTRIES[1].receipt ? "erased" : "added" }];
+    assert.equal((await run("restore", whole)).code, 0);
+    assert.equal(calls.filter((call) => call.endsWith("/delete-file")).length, 1);
   });
 
   test("a changed file, a refusal and a conflict are reported, and stop no other entry", async () => {
@@ -155,7 +163,7 @@ describe("erase-user", () => {
     devices = ["u-1", "u-2"];
     conversations = new Set(["agent:u-1", "agent:u-2"]);
     entries = [ended("own"), ended("team", ["user:ben", "user:dana"])];
-    files = new Set(["file of own", "file of team"]);
+    files = new Set([digestOf("own"), digestOf("team")]);
     calls = 0;
     failing = 0;
 
@@ -208,14 +216,14 @@ describe("erase-user", () => {
       const world = Object.assign(new World(), { failing });
       await assert.rejects(world.run(), /killed/);
       await world.run();
-      assert.deepEqual(world.left, [0, 0, 1, ["file of team"]], `killed after call ${failing}`);
+      assert.deepEqual(world.left, [0, 0, 1, [digestOf("team")]], `killed after call ${failing}`);
     }
   });
 
   test("without --receipts, no file is deleted", async () => {
     const world = new World();
     await world.run({ withReceipts: false });
-    assert.deepEqual(world.left, [0, 0, 2, ["file of own", "file of team"]]);
+    assert.deepEqual(world.left, [0, 0, 2, [digestOf("own"), digestOf("team")]]);
   });
 
   test("nothing changes without a confirmation, or if the agent that is needed does not answer", async () => {

@@ -86,9 +86,11 @@ export async function checkReceipts(archive, copy) {
 
 /**
  * Gives the agent each entry. A bad entry or page does not stop the others.
- * @param {AgentRoute} route @param {Archive} archive @param {ReceiptCopy} copy @returns {Promise<Additions>}
+ * @param {AgentRoute} route @param {Archive} archive @param {ReceiptCopy} copy
+ * @param {(entry: Entry) => Promise<unknown>} onErased Called for each entry that the agent has erased since the backup.
+ * @returns {Promise<Additions>}
  */
-export async function addReceipts(route, archive, copy) {
+export async function addReceipts(route, archive, copy, onErased) {
   /** @type {Additions} */
   const done = { added: 0, known: 0, erased: 0, problems: [] };
   const count = counter("Restored", copy);
@@ -99,7 +101,9 @@ export async function addReceipts(route, archive, copy) {
   try {
     for (const page of copy.pages) {
       await forEachInParallel((await archive.readEntries(page).catch(noteProblem)) ?? [], async (entry) => {
-        await addEntry(route, archive, entry).then((result) => (done[result] += 1), noteProblem);
+        const result = await addEntry(route, archive, entry).catch(noteProblem);
+        if (result === "erased") await onErased(entry);
+        if (result) done[result] += 1;
         count();
       });
     }

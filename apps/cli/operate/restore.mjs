@@ -5,7 +5,7 @@
 
 /** @import { Manifest } from "./archive.mjs" */
 /** @import { Context } from "./commands.mjs" */
-/** @import { Additions } from "./receipts.mjs" */
+/** @import { Additions, Entry } from "./receipts.mjs" */
 import { Failure, messageOf, UsageFailure } from "../shared/failure.mjs";
 import { endProgress, quoted, shortened } from "../shared/terminal.mjs";
 import { Archive } from "./archive.mjs";
@@ -32,7 +32,10 @@ export async function restore(/** @type {Context} */ context) {
     endProgress();
     console.error("The backend serves again. If this command stops now, continue with --receipts-only.");
   }
-  const additions = await addReceipts(agent, archive, copy);
+  // The backend's copy has brought back the files of an erased approval, and no later erasure could find them.
+  const deleteFiles = (/** @type {Entry} */ { files = [] }) =>
+    Promise.all(files.map(({ digest }) => deployment.call("delete-file", { digest })));
+  const additions = await addReceipts(agent, archive, copy, deleteFiles);
 
   const { json, text, hasWarnings } = report(
     manifest,
