@@ -63,7 +63,7 @@ export class Ballast {
     this.#database.exec("PRAGMA journal_mode = DELETE; PRAGMA synchronous = OFF; PRAGMA cache_size = -500000");
   }
 
-  /** Adds `count` users like the one with this device. Its id ends with ten characters of padding, and begins the keys of its approvals. */
+  /** Adds `count` users like the one with this device. Its id ends with ten characters of padding. */
   copyUser({ address, user }, count) {
     const names = this.#namesOf(address, user);
     const pattern = new RegExp(names.join("|"), "g");
@@ -77,7 +77,22 @@ export class Ballast {
       const letters = lettersOf(number);
       for (const [table, key, value] of rows) inserts.get(table).run(key(letters), value(letters));
     }
+    this.#copyReceipts(user, count);
     this.#database.exec("COMMIT");
+  }
+
+  #copyReceipts(user, count) {
+    const real =
+      "conclave_receipts_by_addressee JOIN conclave_receipts USING (number, position) WHERE addressee = :user";
+    const copy = this.#database.prepare(`INSERT INTO conclave_receipts
+      SELECT NULL, key || :mark, position || :mark, stage, asker, replace(facts, :user, :user || :mark), text FROM ${real}
+      RETURNING position, number`);
+    const index = this.#database.prepare("INSERT INTO conclave_receipts_by_addressee VALUES (?, ?, ?)");
+    for (let copied = 0; copied < count; copied += 1) {
+      const mark = `-${copied}`;
+      for (const { position, number } of copy.all({ user, mark }))
+        for (const addressee of ["", user + mark]) index.run(addressee, position, number);
+    }
   }
 
   close() {
@@ -91,9 +106,7 @@ export class Ballast {
     const [, , conversation] = keys.find(([index, found]) => index === "address" && found === address);
     const [, topic] = keys.find(([index, , found]) => index === "topic" && found === conversation);
     const [, , summary] = this.#rows.find(([, key]) => partsOf(key).join() === `conversation,${conversation}`);
-    const line = new RegExp(`^approvals/lines/(.+)/${address}$`);
-    const requests = keys.flatMap(([, name]) => line.exec(name)?.[1] ?? []);
     const party = /prn_[\w-]{22}/.exec(summary)?.[0] ?? [];
-    return [address.slice("agent:".length), user.slice("user:".length), conversation, topic, requests, party].flat();
+    return [address.slice("agent:".length), user.slice("user:".length), conversation, topic, party].flat();
   }
 }
