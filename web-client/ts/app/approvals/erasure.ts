@@ -60,8 +60,10 @@ export async function forgetUser(
   for await (const recipient of sentRequests.allRecipients())
     if (recipient.addressee === user) await sentRequests.removeRecipient(recipient);
   const stored = (await directory.stored(user))?.map(({ agent }) => agent) ?? [];
+  const devices = [...new Set([...listed, ...stored])];
+  directory.stopStoring(user, devices);
   let conversations = 0;
-  for (const device of new Set([...listed, ...stored])) {
+  for (const device of devices) {
     // A wrong list must not cost another user his conversation.
     const owner = await directory.storedUserOf(device);
     if (owner !== undefined && owner !== user) continue;

@@ -61,6 +61,8 @@ export class Directory {
   readonly #closed = new AbortController();
   /** The lookups in flight, by the user or device that they ask for. */
   readonly #inFlight = new Map<UserAddress | AgentAddress, Promise<DeviceList>>();
+  /** The users who were erased during this opening, with their devices. */
+  readonly #erased = new Map<UserAddress, readonly AgentAddress[]>();
   #failedAt = -Infinity;
 
   constructor(endpoint: Endpoint) {
@@ -120,15 +122,16 @@ export class Directory {
     const { userId, devices } = await this.#ask(agent);
     if (isOfErasedUser(agent, { userId, devices })) throw new ErasedUser(agent);
     if (!isUserId(userId) || (await principalOf(userId)) !== principal) throw untrusted(agent);
-    await this.#store(`user:${userId}`, devices, askedAt);
-    return this.#values.putIfAbsent<UserAddress>(userKey(agent), `user:${userId}`);
+    const user: UserAddress = `user:${userId}`;
+    await this.#store(user, devices, askedAt);
+    return this.#isErased(user, [{ agent }]) ? user : this.#values.putIfAbsent(userKey(agent), user);
   }
 
   /** Throws unless a listed agent's signed card names this user. */
   async requireDeviceOf(user: UserAddress, agent: AgentAddress): Promise<void> {
     if ((await this.#values.get(userKey(agent))) === user) return;
     if ((await this.#registry.principalOf(agent)) !== (await principalOf(idOf(user)))) throw untrusted(agent);
-    await this.#values.put(userKey(agent), user);
+    if (!this.#isErased(user, [{ agent }])) await this.#values.put(userKey(agent), user);
   }
 
   async accept(user: UserAddress, agent: AgentAddress): Promise<void> {
@@ -157,6 +160,17 @@ export class Directory {
   /** A device's user, if its card has been checked. It makes no lookup. */
   storedUserOf(agent: AgentAddress): Promise<UserAddress | undefined> {
     return this.#values.get<UserAddress>(userKey(agent));
+  }
+
+  /** Call it before a user's values are deleted. A lookup that is in flight would store them again. */
+  stopStoring(user: UserAddress, devices: readonly AgentAddress[]): void {
+    this.#erased.set(user, [...new Set([...(this.#erased.get(user) ?? []), ...devices])]);
+  }
+
+  /** With another device, she has returned. */
+  #isErased(user: UserAddress, devices: readonly { readonly agent: AgentAddress }[]): boolean {
+    const erased = this.#erased.get(user);
+    return erased !== undefined && devices.every(({ agent }) => erased.includes(agent));
   }
 
   /** Deletes which user a device has. */
@@ -190,12 +204,13 @@ export class Directory {
   }
 
   async #store(user: UserAddress, devices: readonly Listed[], askedAt: number): Promise<DeviceList> {
+    const answered = (before: DeviceList | undefined) => withAnswer(before, devices, askedAt, this.#clock.now());
     const list = await this.#values.updateIndexed<DeviceList>(
       listKey(user),
-      (before) => withAnswer(before, devices, askedAt, this.#clock.now()),
+      (before) => (before === undefined && this.#isErased(user, devices) ? undefined : answered(before)),
       (list) => retiredEntriesOf(user, list),
     );
-    return list as DeviceList;
+    return list ?? answered(undefined);
   }
 
   async #ask(by: UserAddress | AgentAddress) {
