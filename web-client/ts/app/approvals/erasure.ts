@@ -56,6 +56,7 @@ export async function forgetUser(
   ];
   await untilHandedOver(endpoint, user);
   await outbox.clear(user);
+  await outbox.takeOverPayments(user);
   // No team's request may wait for a conversation that is gone.
   for await (const recipient of sentRequests.allRecipients())
     if (recipient.addressee === user) await sentRequests.removeRecipient(recipient);

@@ -10,7 +10,16 @@
  */
 import type { Endpoint } from "../../endpoint/index.js";
 import { isAgent } from "../../rules/addresses.js";
-import { type Destination, INDEX, type Kind, nameOf, type NewEntry, newEntry } from "../../rules/delivery/entry.js";
+import {
+  type Destination,
+  INDEX,
+  isPaidBy,
+  type Kind,
+  nameOf,
+  type NewEntry,
+  newEntry,
+  withOtherPayer,
+} from "../../rules/delivery/entry.js";
 import { activeIn, type Obstacle, obstacleOf } from "../../rules/delivery/mailbox.js";
 import type { EndpointEvent } from "../../rules/events.js";
 import type { Fields } from "../../rules/log/line.js";
@@ -123,6 +132,16 @@ export class Outbox implements QueueOwner {
     await this.#lookups.drained([to]);
     await this.#attempts.drained([to]);
     await this.store.changeMailbox(mailbox, () => undefined);
+  }
+
+  /** The agent itself pays for the waiting posts that a user has caused, so that neither they nor a budget name her. */
+  async takeOverPayments(user: UserAddress): Promise<void> {
+    for await (const entry of this.store.entries.scan("")) {
+      if (!isPaidBy(entry, user)) continue;
+      await this.store.change(entry, (stored) => withOtherPayer(stored, user, this.#endpoint.address));
+      // An attempt that has begun would still charge her.
+      await this.#attempts.drained([entry.to]);
+    }
   }
 
   /** A device has said hello. It gets its user's entries if the Registry lists it for that user. */

@@ -130,6 +130,15 @@ export function withoutDevice(entry: Entry, device: Address): Entry | undefined 
   return unlessDone({ ...entry, waiting });
 }
 
+export const isPaidBy = ({ payer, waiting }: Entry, party: Party): boolean =>
+  [payer, ...Object.values(waiting)].includes(party);
+
+/** `other` pays for the posts that `party` would have paid for. */
+export function withOtherPayer(entry: Entry, party: Party, other: Party): Entry {
+  const waiting = Object.entries(entry.waiting).map(([device, payer]) => [device, payer === party ? other : payer]);
+  return { ...entry, payer: entry.payer === party ? other : entry.payer, waiting: Object.fromEntries(waiting) };
+}
+
 /** The device has the entry. */
 export function withPost(entry: Entry, device: Address, now: number): Entry | undefined {
   const posted = [...new Set([...entry.posted, device])];
