@@ -14,7 +14,7 @@ export const QUIET_MS = 7 * DAY;
 const DELAY_POSTS = ["suspension", "quota", "registry", "full"];
 const DELAY_DECISIONS = ["quota", "registry"];
 
-const isOverdue = ({ time }, ...since) => time.now > Math.max(...since) + SOON;
+export const isOverdue = ({ time }, ...since) => time.now > Math.max(...since) + SOON;
 
 /** Since when nothing keeps the shop's posts from a device; `Infinity` if something does. */
 function reachableSince(world, device) {
@@ -171,13 +171,16 @@ export const CHECKERS = {
           continue;
         // A process that ends reports the work that was cut off.
         if (fields.code === "device-retired" || fields.code === "closed") continue;
+        // So does a lookup that an erasure has overtaken.
+        if (world.shop.engine.forgotten.has(fields.conversation)) continue;
         if (fields.to === undefined) yield `a report names nobody: ${line}`;
         // Two processes may both notice an absence.
         const key = `${slot} ${line}`;
         const hasVisited = world
           .devicesOf(fields.to)
           .some(({ engine }) => engine.wasOnlineAfter(reportedAt.get(key) - SOON));
-        if (reportedAt.has(key) && !hasVisited) yield `a second report: ${line}`;
+        const wasErased = world.operator.erasedAt(fields.to) >= reportedAt.get(key);
+        if (reportedAt.has(key) && !hasVisited && !wasErased) yield `a second report: ${line}`;
         reportedAt.set(key, at);
       }
     };

@@ -77,6 +77,7 @@ export class Side {
     const { time } = this.engine.world;
     time.after(time.tripMs(), () => {
       this.#isSyncDue = false;
+      if (this.engine.forgotten.has(this.peer)) return;
       if (this.engine.isOnline && !this.isOverQuota && this.#sync()) this.other.syncSoon();
     });
   }

@@ -23,6 +23,11 @@ export class MemoryDatabase {
     return this.#sorted.flatMap((text) => text.split("\0")[1] ?? []);
   }
 
+  /** The keys of `Endpoint.values`, each with its bytes. */
+  entries() {
+    return this.keys().map((key) => [key, this.#rows.get(textOf(["note", key]))[1]]);
+  }
+
   #find([, kind, key, limit, end]) {
     const text = textOf(key);
     if (kind === "at") return this.#rows.has(text) ? [this.#rows.get(text)] : [];

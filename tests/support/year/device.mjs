@@ -16,6 +16,8 @@ export class Device {
   /** The `tick` of each time that it was retired or suspended. */
   barredTicks = [];
   acceptedAt = 0;
+  /** When this page got its history, and the `keys` of the receipts that its user had then. */
+  history;
   #world;
   #process;
   #list;
@@ -36,8 +38,13 @@ export class Device {
   }
 
   /** What the page shows. */
-  get shown() {
+  get state() {
     return this.isOpen ? this.#list.get() : { requests: [] };
+  }
+
+  /** What it shows of the shop's present agent. */
+  get shown() {
+    return { requests: this.state.requests.filter(({ asker }) => asker === this.#world.shop.address) };
   }
 
   open() {
@@ -45,7 +52,9 @@ export class Device {
     this.#world.trace?.(`${this.label} opens as ${this.address}`);
     this.#process = new Process(this.engine);
     const { endpoint } = this.#process;
-    this.#list = app.approvals(endpoint, { from: [this.#world.shop.address] });
+    const { address, formerly, history } = this.#world.shop;
+    this.history = undefined;
+    this.#list = app.approvals(endpoint, { from: [address], formerly, history });
     this.#list.subscribe(() => {});
     if (this.#messageCount > 0) app.threads(endpoint);
   }

@@ -23,6 +23,8 @@ export class Engine {
   database = new MemoryDatabase();
   /** By the other member's address. */
   sides = new Map();
+  /** The agents whose conversations are deleted. */
+  forgotten = new Set();
   processes = new Set();
   live = new LiveState();
   /** The unacknowledged deliveries by their ids, oldest first. */
@@ -135,6 +137,15 @@ export class Engine {
     return this.sides.get(peer);
   }
 
+  forget(peer) {
+    if (!this.sides.delete(peer)) return;
+    this.forgotten.add(peer);
+    for (const [id, [, message]] of this.inbox) if (JSON.parse(message).address === peer) this.inbox.delete(id);
+    const unloaded = { kind: "unloaded", address: peer };
+    this.live.take(unloaded);
+    for (const process of this.processes) process.notify([unloaded, { kind: "contacts" }]);
+  }
+
   deliver({ postId, hash, author, content }) {
     const sequence = String((this.#sequence += 1));
     const message = JSON.stringify({ kind: "direct", address: author, sender: author, postId, content });
@@ -178,6 +189,7 @@ export class Engine {
 function send(engine, to, json, postId, untilStored, key) {
   if (!untilStored) throw new TypeError("the simulated engine cannot wait for a post");
   if (engine.live.state().connection.isRetired) throw new ConclaveError("device-retired", "this device is retired");
+  if (engine.forgotten.has(to)) throw new ConclaveError("forgotten", "the conversation is deleted");
   const post = engine.sideWith(to).send(JSON.parse(json), postId, key);
   return { postId: post.postId, hash: post.hash };
 }
@@ -194,6 +206,7 @@ export const OPERATIONS = {
     if (!engine.inbox.delete(id)) throw new ConclaveError("not-found", "there is no such delivery");
     engine.emit({ kind: "acknowledgment", id });
   },
+  forget: (engine, agent) => engine.forget(agent),
   readValue: ({ database }, key) => readValue(database, key),
   listValues: ({ database }, ...page) => listValues(database, ...page),
   async writeValue(engine, key, json, expected, others, isExempt) {

@@ -14,12 +14,12 @@ const [ANN, BEN, CEM, MAL] = USERS;
 const weighted = (...pairs) => fc.oneof(...pairs.map(([weight, arbitrary]) => ({ weight, arbitrary })));
 const upTo = (max) => fc.nat({ max });
 
-const which = upTo(999);
-const user = fc.constantFrom(ANN, BEN, CEM);
-const verdict = weighted([3, fc.constant("approve")], [1, fc.constant("reject")]);
+export const which = upTo(999);
+export const user = fc.constantFrom(ANN, BEN, CEM);
+export const verdict = weighted([3, fc.constant("approve")], [1, fc.constant("reject")]);
 const choice = { which, request: which, verdict };
 const faultMs = fc.constantFrom(5 * SECOND, 2 * MINUTE, HOUR);
-const terms = {
+export const terms = {
   to: fc.constantFrom([ANN], [BEN], [CEM], [ANN, BEN], [ANN, BEN], [ANN, BEN, CEM]),
   need: fc.constantFrom(1, 1, 2),
   causedBy: fc.constantFrom(undefined, ANN, BEN, CEM),
@@ -30,17 +30,17 @@ const terms = {
 /** The time after an event. Some events overlap, and most are followed by a check. */
 const pauseMs = weighted([4, upTo(300)], [9, fc.constant(SOON + SECOND)], [2, upTo(DAY)], [1, upTo(45 * DAY)]);
 
-const pick = (list, number) => list[number % list.length];
+export const pick = (list, number) => list[number % list.length];
 const openDevices = ({ devices }) => devices.filter(({ isOpen, isRetired }) => isOpen && !isRetired);
-const readyOn = ({ shown }) => shown.requests.filter(({ isReady }) => isReady);
+export const readyOn = ({ shown }) => shown.requests.filter(({ isReady }) => isReady);
 const deciders = (world) => openDevices(world).filter((device) => readyOn(device).length > 0);
 
-function ask({ shop }, { which, ...terms }) {
+export function ask({ shop }, { which, ...terms }) {
   const process = pick(shop.running, which);
   if (process) shop.ask(process, { ...terms, need: Math.min(terms.need, terms.to.length) });
 }
 
-function decide(world, { which, request, verdict }) {
+export function decide(world, { which, request, verdict }) {
   const device = pick(deciders(world), which);
   void device?.decide(pick(readyOn(device), request), verdict);
 }
@@ -66,7 +66,7 @@ function cutOffShop(world, ms) {
 }
 
 /** After this fault and the next, exponential backoff may wait as long as the fault has lasted. */
-function stopRegistry(world, ms) {
+export function stopRegistry(world, ms) {
   if (world.registry.isDown) return;
   world.noteFault("registry", { ms, recoveryMs: ms + SOON });
   world.registry.isDown = true;
@@ -246,7 +246,7 @@ export const EVENTS = {
     },
   ],
 
-  secondProcess: [1, {}, ({ shop }) => shop.processes.length === 1 && shop.start(1)],
+  secondProcess: [1, {}, ({ shop }) => !shop.options.isObject && shop.processes.length === 1 && shop.start(1)],
 
   outage: [1, { ms: faultMs }, (world, { ms }) => cutOffShop(world, ms)],
 
@@ -287,19 +287,19 @@ export const EVENTS = {
 
 /** An event and the time after it, as a command of fast-check. The `World` is both its model and its system. */
 class Command {
-  constructor(name, args, pauseMs) {
-    Object.assign(this, { name, args, pauseMs });
+  constructor(name, happen, args, pauseMs) {
+    Object.assign(this, { name, happen, args, pauseMs });
   }
 
-  check() {
-    return true;
+  /** An erased user stays away for a while, and the app does not name her. */
+  check({ operator }) {
+    return !operator.erasures.some(({ user }) => JSON.stringify(this.args).includes(user));
   }
 
   async run(world) {
     world.trace?.(`> ${this}`);
-    const [, , happen] = EVENTS[this.name];
     world.lastEventAt = Infinity;
-    await happen(world, this.args);
+    await this.happen(world, this.args);
     world.lastEventAt = world.time.now;
     await world.pass(this.pauseMs);
   }
@@ -309,9 +309,11 @@ class Command {
   }
 }
 
-export const command = weighted(
-  ...Object.entries(EVENTS).map(([name, [weight, args]]) => [
-    weight,
-    fc.tuple(fc.record(args), pauseMs).map((drawn) => new Command(name, ...drawn)),
-  ]),
-);
+/** Returns the arbitrary that draws one of these events. */
+export const commandOf = (events) =>
+  weighted(
+    ...Object.entries(events).map(([name, [weight, args, happen]]) => [
+      weight,
+      fc.tuple(fc.record(args), pauseMs).map((drawn) => new Command(name, happen, ...drawn)),
+    ]),
+  );

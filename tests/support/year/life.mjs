@@ -3,7 +3,9 @@
 
 import * as fc from "fast-check";
 import { SOON } from "./checkers.mjs";
-import { command } from "./events.mjs";
+import { commandOf, EVENTS } from "./events.mjs";
+import { OBJECT_CHECKERS } from "./object_checkers.mjs";
+import { OBJECT_EVENTS } from "./object_events.mjs";
 import { DAY } from "./scheduler.mjs";
 import { USERS, World } from "./world.mjs";
 
@@ -12,14 +14,16 @@ const QUARTER = { eventsMax: 30, ms: 91 * DAY };
 /** After this time, the shortest failing year so far is good enough. */
 const SHRINKING_MS = 20_000;
 
-const quarter = fc.commands([command], { maxCommands: QUARTER.eventsMax, size: "max" });
-const year = fc.noBias(
-  fc.record({
-    seed: fc.noShrink(fc.nat()),
-    asksAboutNewDevices: fc.constantFrom(false, false, true),
-    quarters: fc.tuple(quarter, quarter, quarter, quarter),
-  }),
-);
+function yearOf(events) {
+  const quarter = fc.commands([commandOf(events)], { maxCommands: QUARTER.eventsMax, size: "max" });
+  return fc.noBias(
+    fc.record({
+      seed: fc.noShrink(fc.nat()),
+      asksAboutNewDevices: fc.constantFrom(false, false, true),
+      quarters: fc.tuple(quarter, quarter, quarter, quarter),
+    }),
+  );
+}
 
 let world;
 process.on("unhandledRejection", (error) => world.fail(error));
@@ -46,14 +50,18 @@ const kindOf = ({ message }) => message.split(":")[0];
  * Returns the `outcomes` of the year's requests, and the `error` if the year has failed. With `explains`, fast-check shrinks a failing
  * year, and `trace` has everything that happened in the shortest one that fails in the same way. `only` names the one checker
  * that looks.
+ *
+ * In every third year the shop is an `AgentObject`. With `only`, it is one if that checker needs it.
  */
 export async function liveYear(seed, { explains = false, only } = {}) {
   const shrinksUntil = Date.now() + SHRINKING_MS;
+  const isObject = only === undefined ? seed % 3 === 0 : only in OBJECT_CHECKERS;
+  const year = yearOf({ ...EVENTS, ...(isObject && OBJECT_EVENTS) });
   let last;
   const property = fc.asyncProperty(year, async (drawn) => {
     if (last !== undefined && Date.now() > shrinksUntil) return true;
     const trace = [];
-    const error = await live(drawn, { only, trace: explains ? (line) => trace.push(line) : undefined }).catch(
+    const error = await live(drawn, { isObject, only, trace: explains ? (line) => trace.push(line) : undefined }).catch(
       (error) => error,
     );
     if (last !== undefined && (error === undefined || kindOf(error) !== kindOf(last.error))) return true;

@@ -9,7 +9,7 @@ import { abortable } from "../../../target/client-package/dist/rules/util/abort.
 import { OPERATIONS } from "./engine.mjs";
 
 /** These wait for the disk. */
-const WRITES = new Set(["writeValue", "send", "sendOnce", "acknowledge"]);
+const WRITES = new Set(["writeValue", "send", "sendOnce", "acknowledge", "forget"]);
 /** These touch neither the store nor the network, so their order does not matter. */
 const PURE = new Set(["registryKey", "isSigned", "signStatement"]);
 
@@ -28,7 +28,7 @@ export class Process {
   /** When the last call runs. The store's owner takes a tab's calls in order. */
   #busyUntil = 0;
 
-  constructor(engine, { asksAboutNewDevices = false } = {}) {
+  constructor(engine, { asksAboutNewDevices = false, isObject = false } = {}) {
     const { world, identity } = engine;
     [this.#engine, this.#time] = [engine, world.time];
     this.closed = this.#ended.promise;
@@ -38,7 +38,7 @@ export class Process {
     engine.attach(this);
 
     const settings = { name: identity.agentName, user: identity.user, policy: {}, asksAboutNewDevices };
-    this.endpoint = new Endpoint({}, settings, this, {});
+    this.endpoint = new Endpoint(isObject ? { lazy: {} } : {}, settings, this, {});
     const now = () => world.time.now;
     const clock = new Clock({ now, monotonic: now, startTimer: (run, ms) => this.#startTimer(run, ms) });
     Object.assign(this.endpoint, { now, clock, limits: world.limits });
@@ -46,6 +46,11 @@ export class Process {
     Object.assign(this.endpoint.userRegistry, {
       lookUp: (by, signal) => ask(() => world.registry.lookUp(by, identity.user), signal),
       retire: (agent, signal) => ask(() => world.retire(agent), signal),
+    });
+    this.endpoint.signatures.timestamp = () => ask(() => world.registry.timestamp());
+    Object.assign(this.endpoint.appRoutes, {
+      resolve: (_, path) => new URL(path, "https://shop.example"),
+      get: (url, signal) => this.#answer(() => engine.roundTrip(() => world.serveHistory(engine, url)), 0, signal),
     });
   }
 
@@ -62,10 +67,14 @@ export class Process {
     this.#busyUntil = Math.max(this.#busyUntil, now) + (isWrite ? 1 + this.#time.draw(8) : 0);
     const work = () => {
       const result = run(this.#engine, ...args);
-      if (isWrite && (this.writesLeft -= 1) === 0) this.crash();
+      if (isWrite) this.noteWrite();
       return result;
     };
     return this.#answer(work, this.#busyUntil - now, signal);
+  }
+
+  noteWrite() {
+    if ((this.writesLeft -= 1) === 0 && this.isRunning) this.crash();
   }
 
   /** Runs `work` after a delay. A process that has crashed by its end gets no answer. */

@@ -46,10 +46,23 @@ export class Registry {
     return this.isRetired(agent) || this.suspended.has(this.identityOf(agent).user);
   }
 
+  /** Takes a user's id from her devices, which stay retired. */
+  erase(user) {
+    for (const entry of this.#entries.values()) if (entry.identity.user === user) entry.isErased = true;
+  }
+
+  /** The line with which it dates a file. */
+  timestamp() {
+    const time = new Date(this.#time.now).toISOString().replace(/\.\d+/, "");
+    return JSON.stringify({ rotations: "", signature: "AA", time });
+  }
+
   /** Answers like `UserRegistry.lookUp`. `reader` is the user who asks. */
   lookUp(by, reader) {
+    const { isErased, registeredAt, retiredAt } = this.#entries.get(by) ?? {};
+    if (isErased) return { userId: undefined, devices: [{ agent: by, state: "retired", registeredAt, retiredAt }] };
     const user = by.startsWith("user:") ? by : this.identityOf(by)?.user;
-    const entries = [...this.#entries.values()].filter(({ identity }) => user && identity.user === user);
+    const entries = [...this.#entries.values()].filter((one) => user && one.identity.user === user && !one.isErased);
     let slots = ACTIVE.devices;
     const stateOf = ({ retiredAt, openedAt }) => {
       if (retiredAt !== undefined) return "retired";

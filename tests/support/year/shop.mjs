@@ -12,13 +12,15 @@ const ASKED = "approvals/asked/";
 
 export class Shop {
   /** By key. `id` and `storedAt` are set when a request is stored, and `endings` has each outcome that was stored for it. */
-  requests = new Map();
+  requests;
   /** The calls that were refused, and that no checker has seen yet. */
   refusals = [];
   /** The texts that the handler has got, in order. It may get one again after a crash. */
   handled = [];
   /** The messages that `thread.send` has taken. */
-  notes = [];
+  notes;
+  /** The addresses of its former agents. */
+  formerly = [];
   /** The first one runs `serve`. */
   processes = [];
   /** How long a process stays down after it has stopped. */
@@ -29,10 +31,15 @@ export class Shop {
 
   constructor(world, options) {
     [this.#world, this.options] = [world, options];
-    this.engine = new Engine(world, identityOf("shop"));
+    this.beginAgent("shop");
+  }
+
+  /** Registers an agent with an empty store. */
+  beginAgent(name) {
+    [this.requests, this.notes] = [new Map(), []];
+    this.engine = new Engine(this.#world, identityOf(name));
     this.address = this.engine.address;
-    this.engine.onValue = (key, json) => key.startsWith(ASKED) && this.#noteStored(JSON.parse(json));
-    this.start(0);
+    this.engine.onValue = (key, json) => key.startsWith(ASKED) && json && this.noteStored(JSON.parse(json));
   }
 
   /** Since when it is online, and no process has stopped or started. */
@@ -52,6 +59,10 @@ export class Shop {
     return this.requests.values().find((request) => request.id === id);
   }
 
+  hasValuesOf(key) {
+    return this.engine.database.peek(ASKED + key) !== undefined;
+  }
+
   /** Whether a device's posts count. With `newDevices: "ask"`, that holds for those of the first lookup, and for the accepted ones. */
   accepts({ user, address }) {
     const list = this.engine.database.peek(`users/list/${user.slice("user:".length)}`);
@@ -66,28 +77,31 @@ export class Shop {
     process.onStop = () => {
       this.#world.trace?.(`the shop's process ${slot} has ${process.phase}`);
       this.#changedAt = time.now;
-      time.after(this.downMs, () => this.start(slot));
+      time.after(this.downMs, () => this.processes[slot] === process && this.start(slot));
     };
-    const { endpoint } = process;
-    app.threads(endpoint);
-    if (slot === 0) app.serve(endpoint, (message) => this.#answer(message)).catch((error) => this.#world.fail(error));
+    app.threads(process.endpoint);
+    if (slot === 0) this.runApp(process);
     // The others must end without a call.
     for (const request of this.openRequests) if (request.isAwaited) this.#call(process, request);
   }
 
-  #answer({ content }) {
+  runApp({ endpoint }) {
+    app.serve(endpoint, (message) => this.answer(message)).catch((error) => this.#world.fail(error));
+  }
+
+  answer({ content }) {
     const { text } = readContent(content);
     this.handled.push(text);
     return `re ${text}`;
   }
 
-  /** `terms` has `to`, `need`, `causedBy`, `openMs` and `isAwaited`. */
-  ask(process, terms) {
+  /** `terms` has `to`, `need`, `causedBy`, `openMs` and `isAwaited`. Returns the request's record. */
+  ask(process, { key = `r${this.requests.size}`, ...terms }) {
     const { now } = this.#world.time;
-    const key = `r${this.requests.size}`;
     const request = { ...terms, key, calledAt: now, expiresAt: now + terms.openMs, endings: [], results: [] };
     this.requests.set(key, request);
     this.#call(process, request);
+    return request;
   }
 
   #call(process, request) {
@@ -138,7 +152,7 @@ export class Shop {
     return result;
   }
 
-  #noteStored({ request: { statement, hash }, ending }) {
+  noteStored({ request: { statement, hash }, ending }) {
     const { time } = this.#world;
     const request = this.requests.get(statement.payload.key);
     request.id ??= hash;

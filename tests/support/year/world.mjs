@@ -6,6 +6,9 @@ import { LIMITS } from "../../../target/client-package/dist/rules/limits.js";
 import { CHECKERS, QUIET_MS, SOON } from "./checkers.mjs";
 import { Device } from "./device.mjs";
 import { seedCrypto } from "./identity.mjs";
+import { OBJECT_CHECKERS } from "./object_checkers.mjs";
+import { ObjectShop } from "./object_shop.mjs";
+import { Operator } from "./operator.mjs";
 import { Registry } from "./registry.mjs";
 import { Scheduler } from "./scheduler.mjs";
 import { Shop } from "./shop.mjs";
@@ -40,13 +43,16 @@ export class World {
   #failure;
 
   /** `trace` gets a line for each event, and each line of the log. */
-  constructor({ seed, asksAboutNewDevices }, { trace, only }) {
+  constructor({ seed, asksAboutNewDevices }, { isObject, trace, only }) {
     this.trace = trace && ((line) => trace(`${new Date(this.time.now).toISOString()} ${line}`));
     this.time = new Scheduler(seed);
     seedCrypto(this.time.draw);
     this.registry = new Registry(this.time);
-    this.shop = new Shop(this, { asksAboutNewDevices });
-    this.checkers = (only ? [only] : Object.keys(CHECKERS)).map((name) => ({ name, check: CHECKERS[name](this) }));
+    this.shop = new (isObject ? ObjectShop : Shop)(this, { asksAboutNewDevices });
+    this.shop.start(0);
+    this.operator = new Operator(this);
+    const checkers = { ...CHECKERS, ...(isObject && OBJECT_CHECKERS) };
+    this.checkers = (only ? [only] : Object.keys(checkers)).map((name) => ({ name, check: checkers[name](this) }));
   }
 
   /** Lets time pass. The checkers look when the last event should have had its effect, when all is quiet, and at the end. */
@@ -119,6 +125,15 @@ export class World {
   setSuspended(user, isSuspended) {
     this.registry.suspended[isSuspended ? "add" : "delete"](user);
     for (const device of this.devicesOf(user)) isSuspended ? device.noteBarred() : device.engine.reconnect();
+  }
+
+  /** Answers a device's call of the history route. */
+  serveHistory({ address }, { searchParams }) {
+    const device = this.deviceAt(address);
+    const { status, body } = this.shop.historyPage(device.user, searchParams.get("after") ?? undefined);
+    device.history = { at: this.time.now, keys: this.shop.model.keysOf(device.user) };
+    // A blob's stream would wait for a turn of Node's loop.
+    return { status, body: ReadableStream.from([Buffer.from(JSON.stringify(body))]) };
   }
 
   notePublished(post, to) {
