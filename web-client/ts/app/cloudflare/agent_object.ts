@@ -287,8 +287,10 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
     if (this.#identity() === undefined) return;
     this.#http.callbacks.sendDue();
     const over = new AbortController();
+    const before = this.#awake;
     await this.#whenAwake(async (agent) => {
-      this.#schedule.stillOpen();
+      // An opening sets the next alarm itself, and each is a billed row.
+      if (agent === before) this.#schedule.stillOpen();
       for (let polls = 0; polls < ALARM_MS_MAX / POLL_MS; polls += 1) {
         if (await agent.runMaintenance()) return this.#schedule.again();
         await Promise.race([agent.closed, sleepOrThrow(POLL_MS, over.signal)]);

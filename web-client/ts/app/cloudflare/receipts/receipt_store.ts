@@ -110,8 +110,13 @@ export class ReceiptStore {
     const { key, position, stage, asker, text, ...rest } = row;
     const facts = JSON.stringify(rest);
     this.#write(() => {
-      const update = "UPDATE conclave_receipts SET stage = ?, facts = ?, text = ? WHERE key = ? AND position = ?";
-      if (this.#query(`${update} RETURNING number`, stage, facts, text, key, position).length > 0) return;
+      const [stored] = this.#query<Columns>("SELECT position, stage FROM conclave_receipts WHERE key = ?", key);
+      if (stored?.position === position) {
+        // Setting the stage rewrites its index, which is a billed row.
+        const setStage = stored.stage === stage ? "" : ", stage = ?3";
+        const update = `UPDATE conclave_receipts SET facts = ?1, text = ?2${setStage} WHERE key = ?4`;
+        return void this.#query(update, facts, text, stage, key);
+      }
       this.#delete(key);
       const insert = "INSERT INTO conclave_receipts VALUES (NULL, ?, ?, ?, ?, ?, ?) RETURNING number";
       const [inserted] = this.#query<Columns>(insert, key, position, stage, asker, facts, text);
