@@ -75,6 +75,8 @@ export async function forgetUser(
     await directory.forgetDevice(device);
     if (owner !== undefined) conversations += 1;
   }
+  // Until her conversations were gone, a reply could still leave a copy for her other devices.
+  await outbox.clear(user);
   await directory.forgetUser(user);
   return { conversations, isDone: true };
 }
