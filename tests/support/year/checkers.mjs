@@ -135,8 +135,10 @@ export const CHECKERS = {
 
   "a message arrives at most once, and in order": (world) =>
     function* () {
-      for (const { label, texts } of world.devices)
-        for (const text of outOfOrder(texts)) yield `${label} gets "${text}"`;
+      for (const { label, texts, earlyNotes } of world.devices) {
+        if (new Set(texts).size < texts.length) yield `${label} gets a message twice`;
+        for (const text of outOfOrder(texts.filter((text) => !earlyNotes.has(text)))) yield `${label} gets "${text}"`;
+      }
       for (const text of outOfOrder(new Set(world.shop.handled))) yield `the handler gets "${text}"`;
     },
 

@@ -11,6 +11,8 @@ export class Device {
   isCleared = false;
   /** The texts of the messages that the shop has posted to it. */
   texts = [];
+  /** Those of them that are hardly younger than the device. It may get such a note late, when no other device has certified it. */
+  earlyNotes = new Set();
   /** Its own messages that `thread.send` has taken. */
   messages = [];
   /** The `tick` of each time that it was retired or suspended. */
@@ -25,6 +27,7 @@ export class Device {
 
   constructor(world, user, label) {
     [this.#world, this.user, this.label] = [world, user, label];
+    this.registeredAt = world.time.now;
     this.engine = new Engine(world, identityOf(label, user));
     this.address = this.engine.address;
   }

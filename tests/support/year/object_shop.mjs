@@ -7,6 +7,7 @@ import { ReceiptStore } from "../../../target/client-package/dist/app/cloudflare
 import { SimulatedObject } from "./object.mjs";
 import { MemoryObjectStorage } from "./object_storage.mjs";
 import { ReceiptModel } from "./receipt_model.mjs";
+import { DAY } from "./scheduler.mjs";
 import { Shop } from "./shop.mjs";
 
 const HANDLER_ERROR = new Error("the app's database is away");
@@ -81,9 +82,18 @@ export class ObjectShop extends Shop {
     this.everyRequest.set(request.key, request);
   }
 
+  /** An object does not go through its mailboxes when it opens. So after a crash in this call, the device waits for the daily review. */
+  async accept(process, device) {
+    const accepting = super.accept(process, device);
+    device.acceptedAt += DAY;
+    await accepting;
+    device.acceptedAt -= DAY;
+  }
+
   /** Repeats an earlier call. It asks again only if its key is free, because its request or its receipt was lost. */
   async repeat(process, { key, to, need, causedBy, openMs }) {
     const [{ model }, world] = [this, this.#world];
+    if (this.hasValuesOf(key) && model.outcomeOf(key) === undefined) return;
     if (!model.isUsed(key)) {
       if (this.requests.has(key)) return;
       model.unreported.delete(key);

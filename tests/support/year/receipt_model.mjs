@@ -54,8 +54,10 @@ export class ReceiptModel {
     return hasReceipt(this.rows.get(key)) || this.#receipts.has(key) || this.#erasedKeys.has(key);
   }
 
+  /** An erased key has one too if it was asked again before a restore brought back its hash. */
   outcomeOf(key) {
-    return this.#receipts.has(key) ? JSON.parse(this.#receipts.get(key)).outcome.payload.outcome : undefined;
+    const text = hasReceipt(this.rows.get(key)) ? this.rows.get(key).text : this.#receipts.get(key);
+    return text && JSON.parse(text).outcome.payload.outcome;
   }
 
   /** The keys of the receipts that a user was asked for. */
