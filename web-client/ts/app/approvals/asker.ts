@@ -12,7 +12,7 @@
  * It also tells the outbox of each `hello`, by which a device asks for its user's open requests.
  */
 import { closingOf, type Endpoint } from "../../endpoint/index.js";
-import { type Asked, INDEX, withDecision } from "../../rules/approvals/asked.js";
+import { type Asked, INDEX, type Recipient, withDecision } from "../../rules/approvals/asked.js";
 import { decisionProblem } from "../../rules/approvals/outcome.js";
 import { readContent } from "../../rules/content/read.js";
 import { parseStatement } from "../../rules/content/statement.js";
@@ -26,7 +26,7 @@ import { Outbox } from "../delivery/outbox.js";
 import { DueTimer } from "../tables/due_timer.js";
 import { catchUp } from "./catching_up.js";
 import { SentRequests } from "./sent_requests.js";
-import { Reconciler, type PassResult, type DecisionSource } from "./reconciler.js";
+import { Reconciler, type PassResult, type DecisionSource, STEP_LIMIT } from "./reconciler.js";
 import { idsOfPost, PostReader } from "./post_reader.js";
 import { isPostedToAny, statementSource } from "./sending.js";
 
@@ -115,6 +115,23 @@ export class Asker {
     const error = errors.find((error) => error !== undefined);
     if (error === undefined || asked.ending !== undefined || (await isPostedToAny(this.#endpoint, asked))) return asked;
     throw error;
+  }
+
+  /**
+   * Lets an approval go on without a retired device, whose conversation is about to be deleted. A rejection in it still counts.
+   *
+   * @throws if the conversation cannot be read now.
+   */
+  async dropRecipient(recipient: Recipient): Promise<void> {
+    const { key, device } = recipient;
+    if ((await this.#sentRequests.get(key)).ending === undefined) {
+      await this.#endpoint.clock.withDeadline(STEP_LIMIT, this.#closed.signal, async (signal) => {
+        await this.#endpoint.refreshHeads([device], signal);
+        await this.#decisions.catchUp([device], signal);
+      });
+      await this.reconcile(key);
+    }
+    await this.#sentRequests.removeRecipient(recipient);
   }
 
   /** Resolves when an approval has ended, and its outcome is stored for every device that can take it. */

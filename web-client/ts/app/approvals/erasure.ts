@@ -10,6 +10,7 @@ import { Outbox } from "../delivery/outbox.js";
 import { scan } from "../tables/table.js";
 import { Directory } from "../users/directory.js";
 import { forgetCounted } from "../users/judge.js";
+import { Asker } from "./asker.js";
 import { withdrawAs } from "./request.js";
 import { SentRequests } from "./sent_requests.js";
 
@@ -55,11 +56,11 @@ export async function forgetUser(
     endpoint.part(SentRequests),
   ];
   await untilHandedOver(endpoint, user);
-  await outbox.clear(user);
-  await outbox.takeOverPayments(user);
   // No team's request may wait for a conversation that is gone.
   for await (const recipient of sentRequests.allRecipients())
-    if (recipient.addressee === user) await sentRequests.removeRecipient(recipient);
+    if (recipient.addressee === user) await endpoint.part(Asker).dropRecipient(recipient);
+  await outbox.clear(user);
+  await outbox.takeOverPayments(user);
   const stored = (await directory.stored(user))?.map(({ agent }) => agent) ?? [];
   const devices = [...new Set([...listed, ...stored])];
   directory.stopStoring(user, devices);

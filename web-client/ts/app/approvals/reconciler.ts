@@ -31,7 +31,7 @@ import { sendOutcome, sendRequest } from "./sending.js";
 import { SentRequests } from "./sent_requests.js";
 
 /** How long one step may wait for the deployment. A later pass tries it again. */
-const STEP_LIMIT = {
+export const STEP_LIMIT = {
   ms: 15_000,
   late: () => new ConclaveError("network-unavailable", "the deployment does not answer", { retryable: true }),
 };
