@@ -2,6 +2,7 @@
 // A deploy restarts the runtime, so the tests run one after the other.
 
 import assert from "node:assert/strict";
+import { createHash } from "node:crypto";
 import { after, before, describe, test } from "node:test";
 import { approvals, retireDevice, verifyApproval } from "../../target/client-package/dist/app.js";
 import { Endpoint } from "../../target/client-package/dist/node.js";
@@ -154,6 +155,9 @@ describe("the receipt store", { timeout: 16 * SOON_MS }, () => {
     const results = [];
     for (const entry of [one, one, two, three, three]) results.push(await restore(entry));
     assert.deepEqual(results, ["added", "known", "conflict", "added", "known"]);
+    // Nobody has signed a key's hash, and the answer `erased` makes the command delete the entry's files.
+    assert.equal(await restore({ erased: createHash("sha256").update("one").digest("base64url") }), "added");
+    assert.equal(await restore(one), "known");
 
     assert.deepEqual(await heir("statuses"), ["one approved", "three lost", "two approved"]);
     assert.equal((await heir("find", "one")).receipt, one.receipt);

@@ -90,7 +90,8 @@ export class OperatorCalls {
       isOwn: one.asker === agent,
     });
     const stored = this.#store.find(row.key);
-    const result = restoring(compared(row), isErased ? "erased" : stored && compared(stored));
+    // A restore can add a key's hash beside its row. That approval is not erased, and must keep its files.
+    const result = restoring(compared(row), stored ? compared(stored) : isErased ? "erased" : undefined);
     if (result === "added") this.#store.put(row);
     return { key: row.key, result };
   }
