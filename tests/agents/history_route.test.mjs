@@ -20,8 +20,10 @@ const worker = new AgentObjects();
 before(async () => (await worker.listen()).start(VARIABLES, "tests/support/agent_objects/history_worker.js"));
 after(() => worker.stop());
 
+/** Opens a new device. Without its own `storageName`, it would share the store of its user's earlier one. */
 async function listOf(t, login) {
-  const endpoint = await Endpoint.open({ url: `${worker.url}/conclave`, store: ":memory:", ...login });
+  const storageName = crypto.randomUUID();
+  const endpoint = await Endpoint.open({ url: `${worker.url}/conclave`, store: ":memory:", storageName, ...login });
   t.after(() => endpoint.close());
   return approvals(endpoint, { from: ["agent:shop"], history: PATH });
 }
