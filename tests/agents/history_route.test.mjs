@@ -5,6 +5,7 @@ import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { approvals } from "../../target/client-package/dist/app.js";
 import { Endpoint } from "../../target/client-package/dist/node.js";
+import { cursorAt } from "../../target/client-package/dist/rules/approvals/history_page.js";
 import { AgentObjects } from "../support/agent_objects.mjs";
 import { SOON_MS, until } from "../support/until.mjs";
 
@@ -66,6 +67,10 @@ test("a history comes in pages, and another user's cursor shows only one's own e
   await state.loadOlder();
   const { requests, hasOlder, historyError } = list.get();
   assert.deepEqual([requests.map(({ key }) => key).sort(), hasOlder, historyError], [keys.sort(), false, undefined]);
+
+  // A device asks so for the date of a request that is not on the first page.
+  const oldest = requests.at(-1);
+  assert.deepEqual(keysIn(await pageOf("ben", cursorAt(oldest.askedAt))), [oldest.key]);
 
   const { next } = await pageOf("ben");
   assert.deepEqual([keysIn(await pageOf("cem", next)), keysIn(await pageOf("eve", next))], [["cem-1"], []]);

@@ -4,7 +4,7 @@
  * The route is not trusted. Each entry is verified, and no answer removes anything from the store. Decision 0068 gives the reasons.
  */
 import type { Endpoint } from "../../endpoint/index.js";
-import { type HistoryPage, PAGE_BYTES_MAX, parseHistoryPage } from "../../rules/approvals/history_page.js";
+import { cursorAt, type HistoryPage, PAGE_BYTES_MAX, parseHistoryPage } from "../../rules/approvals/history_page.js";
 import { ConclaveError, hasCode } from "../../rules/errors.js";
 import { errorFields } from "../../rules/log/line.js";
 import type { AgentAddress } from "../../rules/types.js";
@@ -33,7 +33,6 @@ export class History {
   readonly #closed: AbortSignal;
   readonly #onChange: () => void;
   readonly #older = new CoalescingTask(() => this.#readOlder());
-  readonly #newest = new CoalescingTask(() => this.#readPage(undefined));
   /** The hashes of the outcomes that the pages so far had. */
   readonly #seen = new Set<string>();
   #position: Position = { at: "start" };
@@ -82,9 +81,9 @@ export class History {
     if (this.#failure?.retryable) void this.#older.run();
   }
 
-  /** Reads the first page anew, for the approvals that have ended since. */
-  async loadNewest(): Promise<void> {
-    await this.#newest.run().catch(this.#endpoint.log.onFailure("reading the history"));
+  /** Reads the page with the request of this time, which may have ended since that page was read. */
+  async loadAt(askedAt: number): Promise<void> {
+    await this.#readPage(cursorAt(askedAt)).catch(this.#endpoint.log.onFailure("reading the history"));
   }
 
   async #readOlder(): Promise<void> {

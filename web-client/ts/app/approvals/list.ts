@@ -8,6 +8,7 @@
 import { closingOf, type Endpoint } from "../../endpoint/index.js";
 import { ClickGuard } from "../../rules/approvals/click_guard.js";
 import { type Circumstances, type Listed, RECEIVED_INDEX, statusOf } from "../../rules/approvals/received.js";
+import { timeOf } from "../../rules/approvals/times.js";
 import { END_OF_TIME } from "../../rules/util/time.js";
 import { ConclaveError } from "../../rules/errors.js";
 import type { AgentAddress } from "../../rules/types.js";
@@ -204,10 +205,11 @@ export class ApprovalList {
     );
     const circumstances = this.#circumstances();
     // A time in the future must not keep a request at the top.
-    const timeOf = ({ askedAt }: Shown): number => (askedAt > circumstances.now + CLOCKS_DIFFER_MS_MAX ? 0 : askedAt);
+    const sortTimeOf = ({ askedAt }: Shown): number =>
+      askedAt > circumstances.now + CLOCKS_DIFFER_MS_MAX ? 0 : askedAt;
     const rows = [...this.#items.values()]
       .map(({ received, shown, functions }) => ({ ...shown, ...functions, status: statusOf(received, circumstances) }))
-      .sort((one, other) => timeOf(other) - timeOf(one) || (one.id < other.id ? -1 : 1));
+      .sort((one, other) => sortTimeOf(other) - sortTimeOf(one) || (one.id < other.id ? -1 : 1));
     const now = this.#endpoint.clock.monotonic();
     this.#page?.guard.shows(rows, now);
     const requests = rows.map((row) => ({
@@ -320,7 +322,7 @@ export class ApprovalList {
       );
     }
     // The asker has dated the receipt when the request ended. This device could only give it today's date.
-    if ((await read()).dated === undefined) await this.#history?.loadNewest();
+    if ((await read()).dated === undefined) await this.#history?.loadAt(timeOf(shown.delivered.request));
     const receipt = await this.#receivedRequests.receiptOf(await read());
     if (receipt !== undefined) return receipt;
     throw new ConclaveError("not-found", `${shown.asker} has not told this device the outcome`, {

@@ -1,6 +1,7 @@
 /** Parses an answer of the history route. The device trusts nothing in it, so each entry is still to be verified. */
 import { isObject } from "../content/schema.js";
 import { ConclaveError, type ErrorCode } from "../errors.js";
+import { sortable } from "../util/time.js";
 
 const ENTRIES_MAX = 50;
 const CURSOR = /^[!-~]{1,256}$/;
@@ -13,6 +14,9 @@ export interface HistoryPage {
   /** The cursor of the older entries. */
   readonly next: string | null;
 }
+
+/** The cursor of the page that begins with the requests of this time. The route sorts by it, in milliseconds since the epoch. */
+export const cursorAt = (askedAt: number): string => sortable(askedAt + 1);
 
 const CODES: Readonly<Record<number, ErrorCode>> = {
   401: "unauthenticated",

@@ -113,9 +113,9 @@ export class ReceiptStore {
       const [stored] = this.#query<Columns>("SELECT position, stage FROM conclave_receipts WHERE key = ?", key);
       if (stored?.position === position) {
         // Setting the stage rewrites its index, which is a billed row.
-        const setStage = stored.stage === stage ? "" : ", stage = ?3";
-        const update = `UPDATE conclave_receipts SET facts = ?1, text = ?2${setStage} WHERE key = ?4`;
-        return void this.#query(update, facts, text, stage, key);
+        const changed = Object.entries({ facts, text, ...(stored.stage !== stage && { stage }) });
+        const update = `UPDATE conclave_receipts SET ${changed.map(([column]) => `${column} = ?`).join()} WHERE key = ?`;
+        return void this.#query(update, ...changed.map(([, value]) => value), key);
       }
       this.#delete(key);
       const insert = "INSERT INTO conclave_receipts VALUES (NULL, ?, ?, ?, ?, ?, ?) RETURNING number";
