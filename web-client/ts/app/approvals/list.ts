@@ -155,12 +155,15 @@ export class ApprovalList {
 
   /** Invalidates the cache entries of changed records. It runs without subscribers too, because `load` uses the same cache. */
   async #follow(): Promise<void> {
+    let connection = this.#endpoint.state.connection.state;
     for await (const event of this.#endpoint.events()) {
       const name = event.kind === "value" ? this.#receivedRequests.table.nameOf(event.key) : undefined;
       if (name !== undefined) this.#stale.add(name);
       if (event.kind === "missed") this.#stale = new Set(this.#items.keys());
       if (name !== undefined || event.kind === "missed" || event.kind === "contacts") this.#refresh();
-      if (event.kind === "connection" && event.state === "online") this.#history?.retry();
+      if (event.kind !== "connection") continue;
+      if (event.state === "online" && connection !== "online") this.#history?.retry();
+      connection = event.state;
     }
     this.#closed.abort(await closingOf(this.#endpoint));
     this.#cancelTimer?.();
