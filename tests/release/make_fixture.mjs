@@ -1,23 +1,28 @@
-// Saves a deployment and three agents' stores as this checkout's build writes them, for the upgrade test of later releases.
-// Run it on the commit of a release, after `cargo xtask build`. See docs/releases.md. An argument names another file to write.
+// Saves a deployment, three agents' stores and the starter app as this checkout's build writes them, for the upgrade test of later
+// releases. Run it on the commit of a release, after `cargo xtask release --for-tests`. See docs/releases.md. An argument names
+// another file to write.
 
 import { execFileSync } from "node:child_process";
 import fs from "node:fs";
 import path from "node:path";
+import { DatabaseSync } from "node:sqlite";
 import { brotliCompressSync } from "node:zlib";
 import { connect } from "../support/clients.mjs";
 import { temporaryFolder } from "../support/deployment.mjs";
 import * as envelopes from "../support/envelopes.mjs";
 import { Machine, send, take } from "../support/machine.mjs";
 import { OPERATOR, operate } from "../support/operator.mjs";
+import { UserMachine } from "../support/release.mjs";
 import { until } from "../support/until.mjs";
 import { FIXTURES, NAMES, exported, hashes, observe } from "./fixture.mjs";
+import { recordStarter } from "./starter_fixture.mjs";
 
 /** An envelope's expiry is fixed when it is stored. With the default, the fixture would be empty after 90 days. */
 const CENTURY_SECONDS = 100 * 365 * 24 * 3600;
 const RETENTION = {
   CONCLAVE_RETENTION_GROUP_MESSAGE_SECONDS: CENTURY_SECONDS,
   CONCLAVE_RETENTION_WELCOME_SECONDS: CENTURY_SECONDS,
+  CONCLAVE_FILES_RETENTION_SECONDS: CENTURY_SECONDS,
 };
 
 /** Not the default. The upgrade test sets no number, so the deployment must remember it. */
@@ -27,6 +32,7 @@ const GROUPS = 8;
 
 const folder = temporaryFolder();
 const machine = new Machine();
+const user = new UserMachine();
 try {
   await machine.start({ ...OPERATOR, ...RETENTION }, { shards: SHARDS, state: path.join(folder.path, "state") });
   const topics = await publish();
@@ -37,7 +43,9 @@ try {
 
   fs.writeFileSync(path.join(folder.path, "expected.json"), JSON.stringify(expected));
   const files = ["expected.json", "state/objects", ...NAMES.map((name) => `${name}.sqlite`)];
-  const archive = execFileSync("tar", ["-cf", "-", "--exclude=*-shm", ...files], {
+  const starterFiles = ["-C", user.folder, ...(await recordStarter(user, RETENTION))];
+  for (const top of [folder.path, user.folder]) checkpoint(top);
+  const archive = execFileSync("tar", ["-cf", "-", "--exclude=*-shm", ...files, ...starterFiles], {
     cwd: folder.path,
     maxBuffer: Infinity,
   });
@@ -47,7 +55,16 @@ try {
   console.log(`wrote ${file}`);
 } finally {
   await machine.stop();
+  await user.stop();
   folder.remove();
+}
+
+/** Moves the write-ahead logs of the objects into their databases, because the logs keep every old page. */
+function checkpoint(top) {
+  for (const log of fs.globSync("state/**/*.sqlite-wal", { cwd: top })) {
+    using database = new DatabaseSync(path.join(top, log.replace(/-wal$/, "")));
+    database.exec("PRAGMA wal_checkpoint(TRUNCATE)");
+  }
 }
 
 /** Spreads several kinds of envelope over the shards, and returns their topics. */

@@ -1,4 +1,4 @@
-// Runs the packed release, with its default settings, on data that this build and the published releases wrote. `make_fixture.mjs` saves that data.
+// Runs the packed release, with its default settings, on data that earlier builds wrote. `make_fixture.mjs` saves that data.
 
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
@@ -10,12 +10,24 @@ import { connect } from "../support/clients.mjs";
 import * as envelopes from "../support/envelopes.mjs";
 import { Member, send, take, texts } from "../support/machine.mjs";
 import { UserMachine, ready } from "../support/release.mjs";
+import { until } from "../support/until.mjs";
 import { FIXTURES, NAMES, exported, hashes, observe } from "./fixture.mjs";
+import { Starter, USER, decide, statusesOn } from "./starter_fixture.mjs";
 
-const published = fs.globSync("*.tar.br", { cwd: FIXTURES });
+const fixtures = fs.globSync("*.tar.br", { cwd: FIXTURES });
+assert.notDeepEqual(fixtures, []);
 
-for (const fixture of [undefined, ...published]) {
-  describe(`an upgrade from ${fixture === undefined ? "this build" : path.basename(fixture, ".tar.br")}`, () => {
+function extract(fixture, { folder }) {
+  execFileSync("tar", ["-xf", "-"], {
+    cwd: folder,
+    input: brotliDecompressSync(fs.readFileSync(path.join(FIXTURES, fixture))),
+  });
+}
+
+for (const fixture of fixtures) {
+  const release = path.basename(fixture, ".tar.br");
+
+  describe(`an upgrade from ${release}`, () => {
     const user = new UserMachine();
     let url;
     let expected;
@@ -23,13 +35,7 @@ for (const fixture of [undefined, ...published]) {
     before(async () => {
       user.unpack("conclave").unpack("@conclave/client");
       user.write("member.mjs", fs.readFileSync(new URL("../support/member.mjs", import.meta.url)));
-      const file = fixture === undefined ? user.file("fixture.tar.br") : path.join(FIXTURES, fixture);
-      if (fixture === undefined)
-        execFileSync(process.execPath, [path.join(import.meta.dirname, "make_fixture.mjs"), file]);
-      execFileSync("tar", ["-xf", "-"], {
-        cwd: user.folder,
-        input: brotliDecompressSync(fs.readFileSync(file)),
-      });
+      extract(fixture, user);
       expected = JSON.parse(user.read("expected.json"));
       user.write("key.json", JSON.stringify(expected.registryKey));
       url = await ready(user.start(["dev", "--state", "state"]));
@@ -76,6 +82,65 @@ for (const fixture of [undefined, ...published]) {
     test("an old export is still valid, with a warning because no other member confirmed it", async () => {
       assert.match(await verify(5, expected.exported), /by the word of alice only/);
       assert.match(await verify(5, expected.bare), /Nobody signed where this file ends/);
+    });
+  });
+
+  describe(`an upgrade of the starter from ${release}`, () => {
+    const user = new UserMachine();
+    const starter = new Starter(user);
+    let expected, device;
+
+    before(async () => {
+      extract(fixture, user);
+      user.folder = user.file("starter");
+      expected = JSON.parse(user.read("expected.json"));
+      await starter.start();
+      device = await starter.device();
+    });
+    after(() => user.stop());
+
+    test("the agent keeps its approvals, and a used key asks nobody", async () => {
+      await starter.order("chairs");
+      assert.deepEqual(await starter.statuses(), {
+        chairs: "approved",
+        "refund/ended": "rejected",
+        "refund/open": "open",
+        "more-chairs": "open",
+      });
+      const { status, decisions } = expected.ended;
+      assert.partialDeepStrictEqual(await starter.ask("refund/ended"), { status, decisions });
+    });
+
+    test("the device keeps its name, its requests, its receipts and the approved file", async () => {
+      assert.equal(await device.run(({ address }) => address), expected.address);
+      assert.deepEqual(await device.run(statusesOn), ["approved", "open", "open", "rejected"]);
+      const [receipt, file] = await device.run(async (endpoint, _, { approvals }) => {
+        const { requests } = await approvals(endpoint).load();
+        const approved = requests.find(({ status }) => status === "approved");
+        return Promise.all([approved.receipt(), approved.files[0].blob()].map(async (blob) => (await blob).text()));
+      });
+      assert.deepEqual(JSON.parse(receipt).outcome, JSON.parse(expected.approved).outcome);
+      assert.match(file, /Order chairs/);
+    });
+
+    test("the open requests are approved, and so is a new one", async () => {
+      await starter.order("new-chairs");
+      for (let left = 3; left > 0; left -= 1) await device.run(decide, "approve");
+      assert.equal((await starter.ask("refund/open", 50)).status, "approved");
+      const thanks = async () =>
+        (await device.run(texts, "agent:shop")).filter((text) => text?.startsWith("Thank you"));
+      await until("`onApproval` to answer all three orders", async () => (await thanks()).length === 3);
+    });
+
+    test("the old backup is restored", async () => {
+      const devices = async () =>
+        JSON.stringify(await starter.command("operate", "devices", `user:${USER}`)).match(/u-\w+/g);
+      const before = await devices();
+      await (await starter.device("later.sqlite")).close();
+      assert.notDeepEqual(await devices(), before);
+      await device.close();
+      await starter.command("operate", "restore", "backup", "--yes");
+      assert.deepEqual(await devices(), before);
     });
   });
 }
