@@ -151,7 +151,7 @@ describe("the deployment of a store", () => {
     await page.reload();
     assert.equal(await open(page, "stale", { worker: "dedicated" }), UNTRUSTED);
     assert.equal(await open(page, "stale"), UNTRUSTED);
-    assert.match(await statically(page, "open", "stale"), /without its data.*`Endpoint\.reset`/);
+    assert.match(await statically(page, "open", "stale"), /without its data.*another `storageName`/);
     assert.equal(await statically(page, "reset", "stale"), undefined);
     assert.equal(await open(page, "stale"), undefined);
   });

@@ -149,8 +149,8 @@ impl Registry {
         }
         Err(untrusted(
             "this agent belongs to a deployment with another Registry key: the one at this address was started again without \
-             its data, or is a different one. To keep the agent, open with another name or `storageName`. If its deployment is \
-             gone for good, delete its key and history with `Endpoint.reset` and open again",
+             its data, or is a different one. Check the address. To use this deployment, open with another `storageName`: this \
+             store may have the only copy of its history and receipts",
         ))
     }
 

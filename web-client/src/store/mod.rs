@@ -10,6 +10,7 @@
 mod connection;
 mod failure;
 mod keys;
+mod migration;
 mod opening;
 mod requests;
 mod source;
@@ -71,7 +72,7 @@ impl HostStore {
         Ok((store, taken))
     }
 
-    /// The layout that the store was migrated from, if no endpoint has started since.
+    /// The layout that the store was migrated from, if it has a backup and no endpoint has started since.
     pub(crate) fn unverified_since(&self) -> Option<u32> {
         self.unverified_since
     }

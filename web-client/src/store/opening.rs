@@ -1,26 +1,21 @@
-//! Opens, migrates, backs up and restores a store's database, as the engine's `store::opening` and `store::migration`
-//! decide. Start at `open`.
+//! Opens, backs up and restores a store's database, as the engine's `store::opening` decides. Start at `open`.
 //!
 //! Every creation and migration raises IndexedDB's own version number. That notifies pages that still have the database
 //! open in an older release, and they close it. The layout of the rows is recorded separately, in the schema row.
 
-use conclave_conversation::engine::admit_outbox;
 use conclave_conversation::store::migration::Layouts;
-use conclave_conversation::store::opening::{
-    Backup, Found, FoundTables, Opening, OpeningRefusal, judge, judge_restore,
-};
+use conclave_conversation::store::opening::{Backup, Found, Opening, OpeningRefusal, judge, judge_restore};
 use conclave_conversation::store::rows::IdentityBindingRow;
-use conclave_conversation::store::{
-    Flush, Key, LiveRows, MirroredRows, Row as _, SchemaRow, Snapshot, Table,
-};
+use conclave_conversation::store::{Key, Row as _, SchemaRow, Snapshot, Table};
+use conclave_crypto::base64url;
 use conclave_crypto::randomness::random_array;
-use conclave_crypto::{WireVersions, base64url};
 use futures_util::future::try_join_all;
 
 use super::connection::{Connection, Watched};
 use super::failure::StoreFailure;
+use super::migration::migrate;
 use super::requests::{Change, Lookup, PAGE_ROWS, Rows};
-use super::{AGENT, LOCAL, change, store_names};
+use super::{AGENT, LOCAL, store_names};
 use crate::codes::Code;
 use crate::observer::{Observer, Phase};
 use crate::platform::BrowserRandomness;
@@ -39,7 +34,7 @@ const COMPLETE: &[u8] = b"complete";
 const SUPERSEDED: &str = "superseded by layout ";
 
 /// The layouts that this module opens.
-fn layouts() -> Layouts {
+pub(super) fn layouts() -> Layouts {
     #[cfg(feature = "store-suite")]
     if super::suite::IS_NEXT_RELEASE.get() {
         return conclave_conversation::test_support::NEXT_LAYOUTS;
@@ -49,7 +44,7 @@ fn layouts() -> Layouts {
 
 pub(super) struct Opened {
     pub(super) watched: Watched,
-    /// The layout that the store was migrated from, if no endpoint has started since.
+    /// The layout that the store was migrated from, if it has a backup and no endpoint has started since.
     pub(super) unverified_since: Option<u32>,
     pub(super) was_started: bool,
 }
@@ -58,7 +53,7 @@ pub(super) struct Opened {
 #[derive(Default)]
 struct Inspection {
     watched: Option<Watched>,
-    tables: Option<FoundTables>,
+    tables: Option<Vec<Table>>,
     schema: Option<Vec<u8>>,
     agent: Option<Vec<u8>>,
     key_store_id: Option<Vec<u8>>,
@@ -76,16 +71,9 @@ impl Inspection {
             return Ok(inspection);
         };
         let connection = &watched.0;
-        let (names, expected) = (connection.store_names(), store_names());
-        let is_expected = names.len() == expected.len()
-            && expected
-                .iter()
-                .all(|store| names.iter().any(|name| name == store));
-        inspection.tables = match names.len() {
-            0 => None,
-            _ if is_expected => Some(FoundTables::Expected),
-            _ => Some(FoundTables::Other),
-        };
+        let names = connection.store_names();
+        let known = tables_of(connection);
+        inspection.tables = (!names.is_empty()).then(|| known.clone());
         let meta = Table::SchemaMeta.name();
         let wanted = [
             (meta, SchemaRow::singleton_key(), &mut inspection.schema),
@@ -104,8 +92,11 @@ impl Inspection {
                 *value = connection.row(store, key).await?;
             }
         }
-        if inspection.schema.is_none() && is_expected {
-            inspection.holds_rows = !snapshot_of(read_all(connection).await?).is_empty();
+        if inspection.schema.is_none() {
+            for table in known.into_iter().map(Table::name) {
+                let first = connection.answers(&[table], vec![Lookup::Page(table, None, 1)]);
+                inspection.holds_rows |= first.await?.iter().any(|rows| !rows.is_empty());
+            }
         }
         inspection.watched = Some(watched);
         Ok(inspection)
@@ -113,7 +104,7 @@ impl Inspection {
 
     fn found(&self) -> Found<'_> {
         Found {
-            tables: self.tables.unwrap_or(FoundTables::None),
+            tables: self.tables.as_deref(),
             schema: self.schema.as_deref(),
             holds_rows: self.holds_rows,
             holds_key: self.agent.is_some(),
@@ -145,15 +136,23 @@ pub(super) async fn open(name: &str, observer: &Observer) -> Result<Opened, Stor
     let was_started = inspection.started.is_some();
     match (opening, inspection.watched.take()) {
         (Opening::Reopen { unverified_since }, Some(watched)) => Ok(Opened {
+            unverified_since: unverified_since.filter(|_| has_backups(&watched.0)),
             watched,
-            unverified_since,
             was_started,
         }),
-        (Opening::Migrate { from }, Some(watched)) => {
+        (Opening::Migrate { .. } | Opening::Resume, Some(watched)) => {
             observer.report_opening(Phase::Migrating);
+            let schema = SchemaRow::decode(
+                &SchemaRow::singleton_key(),
+                &inspection.schema.unwrap_or_default(),
+            )?;
+            let from = schema
+                .cursor
+                .as_ref()
+                .map_or(Some(schema.version), |_| schema.migrated_from);
             Ok(Opened {
-                watched: upgrade(name, from, watched).await?,
-                unverified_since: Some(from),
+                unverified_since: from.filter(|_| has_backups(&watched.0)),
+                watched: migrate(name, watched, schema, observer).await?,
                 was_started: false,
             })
         }
@@ -184,47 +183,19 @@ pub(crate) async fn inspect(name: &str) -> Result<&'static str, StoreFailure> {
     Ok(match judged {
         Ok(Opening::Initialize) => "create",
         Ok(Opening::Reopen { .. }) => "reopen",
-        Ok(Opening::Migrate { .. }) => "migrate",
+        Ok(Opening::Migrate { .. } | Opening::Resume) => "migrate",
         Err(refusal) => StoreFailure::from(refusal).code().text(),
     })
 }
 
-/// Checks the outbox's wire versions, backs up the store, then runs the due migrations in one transaction.
-async fn upgrade(name: &str, from: u32, (connection, _): Watched) -> Result<Watched, StoreFailure> {
-    let rows = read_all(&connection).await?;
-    let tables = snapshot_of(rows.clone());
-    let live = MirroredRows::new(tables.clone())?;
-    admit_outbox(live.rows(), &WireVersions::live()).map_err(|error| StoreFailure::from(&error))?;
-    back_up(name, rows).await?;
-    // A migration writes to the tables, where the journal must not hide its rows.
-    let flushed = live.decide(&[], &tables, Flush::Now);
-    let (_, mut writes) = flushed.map_err(|(index, refusal)| StoreFailure::Refused { index, refusal })?;
-    let migrated = layouts().migrate(live.rows(), from);
-    writes.extend(migrated.map_err(|error| migration_failed(&error.to_string()))?);
-    let mut changes: Vec<_> = writes.into_iter().map(change).collect();
-    changes.push(Change::Delete(LOCAL, Key::new([STARTED])));
-    let version = connection.next_version();
-    drop(connection);
-    Connection::upgrade(name, version, store_names(), changes)
-        .await
-        .map_err(|failure| {
-            if failure.is_retryable() {
-                failure
-            } else {
-                migration_failed(&failure.to_string())
-            }
-        })
-}
-
-fn migration_failed(cause: &str) -> StoreFailure {
-    StoreFailure::new(
-        Code::MigrationFailed,
-        format!("{cause}. Nothing was changed: the release that wrote the store still opens it"),
-    )
+/// Whether a store is copied before a migration. A Durable Object's is not: it may fit neither into memory, nor twice into its storage.
+pub(super) fn has_backups(connection: &Connection) -> bool {
+    !connection.answers_at_once()
 }
 
 /// Copies every row into the backup and marks it complete, in one transaction.
-async fn back_up(name: &str, rows: Vec<(&'static str, Rows)>) -> Result<(), StoreFailure> {
+pub(super) async fn back_up(name: &str, store: &Connection) -> Result<(), StoreFailure> {
+    let rows = read_all(store).await?;
     let name = backup_name(name);
     let version = match Connection::existing(&name).await? {
         Some((connection, _)) => connection.next_version(),
@@ -277,7 +248,7 @@ pub(crate) async fn restore(name: &str) -> Result<(), StoreFailure> {
         return Ok(());
     };
     let rows = puts(read_all(&backup).await?).collect();
-    replace(&connection, &store_names(), rows).await
+    replace(&connection, &stores_of(&connection), rows).await
 }
 
 /// Replaces the contents of `stores` with `rows`, in one transaction.
@@ -293,7 +264,20 @@ async fn replace(
 /// Reads every row, including local values. Paging is safe because the caller has exclusive access. The tables are read
 /// concurrently, so that the database keeps working while rows are copied into this module.
 async fn read_all(connection: &Connection) -> Result<Vec<(&'static str, Rows)>, StoreFailure> {
-    read_tables(connection, store_names()).await
+    read_tables(connection, stores_of(connection)).await
+}
+
+/// The names of a store's tables, in whichever layout it is.
+fn stores_of(connection: &Connection) -> Vec<&'static str> {
+    let tables = tables_of(connection).into_iter().map(Table::name);
+    tables.chain([LOCAL]).collect()
+}
+
+/// The engine's tables that a database has.
+fn tables_of(connection: &Connection) -> Vec<Table> {
+    let names = connection.store_names();
+    let exists = |table: &Table| names.iter().any(|name| name == table.name());
+    Table::ALL.into_iter().filter(exists).collect()
 }
 
 /// Reads whole tables concurrently.

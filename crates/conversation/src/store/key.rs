@@ -4,12 +4,15 @@ use std::cmp::Ordering;
 use std::fmt;
 
 use conclave_crypto::AgentId;
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
 
 use super::rows::{Feed, SubjectId};
 use crate::values::{AnchorHash, ConversationId, PostId, RecordHash};
 
-/// One part of a key.
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+/// One part of a key. In JSON it is a number or a string.
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(into = "Value", try_from = "Value")]
 pub enum KeyPart {
     /// A number, at most [`KeyPart::NUMBER_MAX`] so that a double represents it exactly.
     Number(u64),
@@ -58,6 +61,27 @@ impl From<&str> for KeyPart {
     }
 }
 
+impl From<KeyPart> for Value {
+    fn from(part: KeyPart) -> Self {
+        match part {
+            KeyPart::Number(number) => number.into(),
+            KeyPart::Text(text) => text.into(),
+        }
+    }
+}
+
+impl TryFrom<Value> for KeyPart {
+    type Error = &'static str;
+
+    fn try_from(value: Value) -> Result<Self, Self::Error> {
+        match (value.as_u64(), value) {
+            (Some(number @ ..=Self::NUMBER_MAX), _) => Ok(KeyPart::Number(number)),
+            (_, Value::String(text)) => Ok(KeyPart::Text(text)),
+            _ => Err("a part of a key is neither a text nor a whole number"),
+        }
+    }
+}
+
 /// Converts ids to key parts by their text form.
 macro_rules! text_parts {
     ($($id:ty),+) => {$(
@@ -85,7 +109,7 @@ text_parts!(
 );
 
 /// A row key: a sequence of parts. A prefix sorts before the keys that extend it.
-#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Key(Vec<KeyPart>);
 
 impl Key {

@@ -1,15 +1,33 @@
-//! The store layouts that a release can open, and the migrations between them.
+//! The store layouts that a release can open, and the migrations between them. Start at [`Layouts::RELEASED`].
 //!
-//! A migration is a pure function from the rows of one layout to the writes that produce the next layout. A store first
-//! checks its outbox ([`admit_outbox`](crate::engine::admit_outbox)) and makes a backup. Then it commits all migrations in
-//! one transaction, and verifies the result before anything is signed.
-//!
-//! To add a migration, write it in a file like `migration/v5_to_v6.rs` and append it to [`Layouts::RELEASED`].
+//! A migration adds tables, and may rewrite the rows of one table. One transaction adds the tables and raises the version, so
+//! that no older release opens the store again. The rows then follow in pages. Each page commits together with a cursor in the
+//! schema row, so a [`MigrationRun`] continues after a crash. No endpoint starts while there is a cursor.
 
-use super::{Corruption, Row as _, SchemaRow, Snapshot, Write};
+use serde::{Deserialize, Serialize};
 
-/// Returns the writes that turn one layout into the next. [`Layouts::migrate`] updates the schema row.
-pub type Migration = fn(&Snapshot) -> Result<Vec<Write>, Corruption>;
+use super::{Corruption, Key, Page, Row as _, SchemaRow, Table, Write};
+
+/// What turns one layout into the next.
+#[derive(Clone, Copy, Debug)]
+pub struct Migration {
+    /// The tables that the earlier layouts lack.
+    pub added: &'static [Table],
+    /// Without one, the migration reads no row.
+    pub rewrite: Option<Rewrite>,
+}
+
+/// A pass over the rows of one table.
+#[derive(Clone, Copy, Debug)]
+pub struct Rewrite {
+    /// The table that is read.
+    pub table: Table,
+    /// Returns the writes for one row. They must add no key to `table`, or the pass could meet its own result.
+    pub writes_for: RewriteRow,
+}
+
+/// See [`Rewrite::writes_for`].
+pub type RewriteRow = fn(&Key, &[u8]) -> Result<Vec<Write>, Corruption>;
 
 /// The layouts that a release can open.
 #[derive(Clone, Copy, Debug)]
@@ -18,6 +36,56 @@ pub struct Layouts {
     pub baseline: u32,
     /// One migration for each later layout, in order.
     pub migrations: &'static [Migration],
+}
+
+impl Layouts {
+    /// The layouts of this release. For a new one, append its migration, and run `tests/fixtures/record_store.mjs`.
+    pub const RELEASED: Layouts = Layouts {
+        baseline: 5,
+        migrations: &[Migration {
+            added: &[Table::Tombstones],
+            rewrite: None,
+        }],
+    };
+
+    /// The layout of new and migrated stores.
+    pub const fn current(self) -> u32 {
+        self.baseline + self.migrations.len() as u32
+    }
+
+    /// The tables of a layout.
+    pub fn tables(self, layout: u32) -> impl Iterator<Item = Table> {
+        let is_later = move |table: &Table| self.due(layout).any(|(_, due)| due.added.contains(table));
+        Table::ALL.into_iter().filter(move |table| !is_later(table))
+    }
+
+    /// The migrations that a store of layout `from` needs, each with the layout that it starts from.
+    fn due(self, from: u32) -> impl Iterator<Item = (u32, &'static Migration)> {
+        let all = (self.baseline..).zip(self.migrations);
+        all.filter(move |(layout, _)| *layout >= from)
+    }
+
+    /// The first rewrite that a store of layout `from` needs.
+    fn first_rewrite(self, from: u32) -> Option<(u32, Rewrite)> {
+        self.due(from)
+            .find_map(|(layout, migration)| Some((layout, migration.rewrite?)))
+    }
+
+    fn first_cursor(self, from: u32) -> Option<Cursor> {
+        let after = Key::default();
+        self.first_rewrite(from)
+            .map(|(layout, _)| Cursor { layout, after })
+    }
+}
+
+/// How far an unfinished migration is.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Cursor {
+    /// The layout that the running rewrite starts from.
+    pub layout: u32,
+    /// The last row that it has rewritten. The key is empty before the first.
+    pub after: Key,
 }
 
 /// A migration failed.
@@ -30,100 +98,161 @@ pub struct MigrationError {
     pub source: Corruption,
 }
 
-impl Layouts {
-    /// The layouts of this release. Layout 5 is the first that a release writes, so there is no migration yet.
-    pub const RELEASED: Layouts = Layouts {
-        baseline: 5,
-        migrations: &[],
-    };
+/// Takes one store to the current layout.
+#[derive(Clone, Debug)]
+pub struct MigrationRun {
+    layouts: Layouts,
+    schema: SchemaRow,
+}
 
-    /// The layout of new and migrated stores.
-    pub const fn current(self) -> u32 {
-        self.baseline + self.migrations.len() as u32
+impl MigrationRun {
+    /// Begins with a store's schema row, or continues at its cursor. An earlier release may have left that cursor.
+    pub fn new(layouts: Layouts, stored: SchemaRow) -> Self {
+        let (migrated_from, cursor) = match stored.cursor {
+            Some(cursor) => (stored.migrated_from, Some(cursor)),
+            None => (Some(stored.version), layouts.first_cursor(stored.version)),
+        };
+        let schema = SchemaRow {
+            migrated_from,
+            cursor,
+            ..SchemaRow::fresh(layouts, &stored.store_id)
+        };
+        MigrationRun { layouts, schema }
     }
 
-    /// Returns the writes that bring a store from layout `from` to the current one. Commit them together.
+    /// The write to commit together with the new tables, before the first page.
+    pub fn first_write(&self) -> Write {
+        self.schema.put()
+    }
+
+    /// The table to read next, and the key after which to read. `None` when the store has the current layout.
+    pub fn next_page(&self) -> Option<(Table, Key)> {
+        let cursor = self.schema.cursor.as_ref()?;
+        let (_, rewrite) = self.layouts.first_rewrite(cursor.layout)?;
+        Some((rewrite.table, cursor.after.clone()))
+    }
+
+    /// Returns the writes for the page that [`next_page`](Self::next_page) has named, with the new cursor. Commit them together.
     ///
     /// # Errors
     /// [`MigrationError`] names the first row that cannot be read.
-    pub fn migrate(self, rows: &Snapshot, from: u32) -> Result<Vec<Write>, MigrationError> {
-        let old = schema_row(rows).map_err(|source| MigrationError { from, source })?;
-        let mut rows = rows.clone();
-        let mut writes = Vec::new();
-        let due = (self.baseline..)
-            .zip(self.migrations)
-            .filter(|(layout, _)| *layout >= from);
-        for (from, migration) in due {
-            let more = migration(&rows).map_err(|source| MigrationError { from, source })?;
-            rows.apply(&more);
-            writes.extend(more);
-        }
-        let new = SchemaRow {
-            migrated_from: Some(from),
-            ..SchemaRow::fresh(self, &old.store_id)
+    pub fn rewrite(&mut self, page: Page) -> Result<Vec<Write>, MigrationError> {
+        let cursor = self.schema.cursor.as_ref();
+        let Some((layout, rewrite)) = cursor.and_then(|cursor| self.layouts.first_rewrite(cursor.layout))
+        else {
+            return Ok(Vec::new());
         };
-        writes.push(new.put());
+        let mut writes = Vec::new();
+        for (key, bytes) in &page.rows {
+            let more = (rewrite.writes_for)(key, bytes);
+            writes.extend(more.map_err(|source| MigrationError { from: layout, source })?);
+        }
+        self.schema.cursor = match page.next {
+            Some(after) => Some(Cursor { layout, after }),
+            None => self.layouts.first_cursor(layout + 1),
+        };
+        writes.push(self.schema.put());
         Ok(writes)
     }
-}
-
-fn schema_row(rows: &Snapshot) -> Result<SchemaRow, Corruption> {
-    rows.required(&SchemaRow::singleton_key())
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::store::{Key, Table};
+    use crate::store::Snapshot;
+    use crate::test_support::migrate_one_row;
 
-    /// Appends an `x` to one row, and fails when the row has two already.
-    fn append(rows: &Snapshot) -> Result<Vec<Write>, Corruption> {
-        let (table, key) = (Table::Anchors, Key::new(["a"]));
-        let old = rows.bytes(table, &key).unwrap_or_default();
-        if old == b"xx" {
-            return Err(Corruption::at(table, &key, "full"));
-        }
-        let bytes = [old, b"x"].concat();
-        Ok(vec![Write::Put { table, key, bytes }])
-    }
+    /// Appends an `x` to each row, and fails at a row that has two already.
+    const APPEND: Migration = Migration {
+        added: &[],
+        rewrite: Some(Rewrite {
+            table: Table::Anchors,
+            writes_for: |key, old| {
+                let (table, key) = (Table::Anchors, key.clone());
+                if old == b"xx" {
+                    return Err(Corruption::at(table, &key, "full"));
+                }
+                let bytes = [old, b"x"].concat();
+                Ok(vec![Write::Put { table, key, bytes }])
+            },
+        }),
+    };
 
-    /// Migrates a store of layout `from` in a release whose baseline is 7.
-    fn migrated(migrations: &'static [Migration], from: u32) -> Result<Snapshot, MigrationError> {
-        let layouts = Layouts {
+    const ADD_NOTICES: Migration = Migration {
+        added: &[Table::Notices],
+        rewrite: None,
+    };
+
+    fn release(migrations: &'static [Migration]) -> Layouts {
+        Layouts {
             baseline: 7,
             migrations,
-        };
+        }
+    }
+
+    /// A store with three empty rows.
+    fn store(version: u32) -> Snapshot {
         let schema = SchemaRow {
-            version: from,
-            ..SchemaRow::fresh(layouts, "id")
+            version,
+            ..SchemaRow::fresh(release(&[]), "id")
         };
         let mut rows = Snapshot::new();
-        rows.insert(Table::SchemaMeta, schema.key(), schema.encode());
-        rows.apply(&layouts.migrate(&rows, from)?);
-        Ok(rows)
+        rows.apply(&[schema.put()]);
+        for number in 0..3_u64 {
+            rows.insert(Table::Anchors, Key::of("a").with(number), Vec::new());
+        }
+        rows
+    }
+
+    fn schema_of(rows: &Snapshot) -> SchemaRow {
+        rows.required(&SchemaRow::singleton_key()).unwrap()
+    }
+
+    fn texts(rows: &Snapshot) -> Vec<&[u8]> {
+        let all = rows.keys(Table::Anchors);
+        all.filter_map(|key| rows.bytes(Table::Anchors, key)).collect()
+    }
+
+    fn finish(layouts: Layouts, rows: &mut Snapshot) -> Result<(), MigrationError> {
+        while migrate_one_row(layouts, rows)? {}
+        Ok(())
     }
 
     // CONV-G14
     #[test]
-    fn the_migrations_that_are_due_run_in_order_and_the_store_keeps_its_id() {
-        for (from, expected) in [(7, "xx"), (8, "x")] {
-            let rows = migrated(&[append, append], from).unwrap();
-            assert_eq!(
-                rows.bytes(Table::Anchors, &Key::new(["a"])),
-                Some(expected.as_bytes())
-            );
-            let schema = schema_row(&rows).unwrap();
-            assert_eq!((schema.version, schema.migrated_from), (9, Some(from)));
-            assert_eq!(schema.store_id, "id");
+    fn each_due_migration_rewrites_each_row_once_with_a_crash_after_every_page() {
+        for (from, expected) in [(7, "xx"), (8, "x"), (9, "x")] {
+            let mut rows = store(from);
+            finish(release(&[APPEND, ADD_NOTICES, APPEND]), &mut rows).unwrap();
+            assert_eq!(texts(&rows), [expected.as_bytes(); 3]);
+            let schema = schema_of(&rows);
+            assert_eq!((schema.version, schema.migrated_from), (10, Some(from)));
+            assert_eq!((schema.store_id.as_str(), schema.cursor), ("id", None));
         }
+    }
+
+    #[test]
+    fn a_later_release_finishes_what_an_earlier_one_began() {
+        let mut rows = store(7);
+        assert_eq!(migrate_one_row(release(&[APPEND]), &mut rows), Ok(true));
+        assert_eq!(texts(&rows), [&b"x"[..], b"", b""]);
+        finish(release(&[APPEND, APPEND]), &mut rows).unwrap();
+        assert_eq!(texts(&rows), [b"xx"; 3]);
+        assert_eq!(schema_of(&rows).migrated_from, Some(7));
+    }
+
+    #[test]
+    fn a_migration_that_only_adds_a_table_reads_nothing() {
+        let layouts = release(&[ADD_NOTICES]);
+        assert_eq!(MigrationRun::new(layouts, schema_of(&store(7))).next_page(), None);
+        let has_notices = |layout| layouts.tables(layout).any(|table| table == Table::Notices);
+        assert_eq!([7, 8].map(has_notices), [false, true]);
     }
 
     // CONV-G14
     #[test]
     fn a_failed_migration_names_its_layout_and_its_row() {
-        let failed = migrated(&[append, append, append], 7).unwrap_err();
-        assert_eq!((failed.from, failed.source.table), (9, Table::Anchors));
-        let failed = Layouts::RELEASED.migrate(&Snapshot::new(), 4).unwrap_err();
-        assert_eq!((failed.from, failed.source.table), (4, Table::SchemaMeta));
+        let failed = finish(release(&[APPEND, APPEND, APPEND]), &mut store(7)).unwrap_err();
+        assert_eq!((failed.from, failed.source.key.as_str()), (9, "a/0"));
     }
 }

@@ -3,20 +3,9 @@
 //! An agent's key is only safe to use with the store that records what it signed. So the store's id is saved twice:
 //! next to the key, and in the store. If the ids differ or one is missing, the key must never sign again.
 
-use super::migration::Layouts;
+use super::migration::{Cursor, Layouts};
 use super::schema::declared_version;
-use super::{Row as _, SchemaRow};
-
-/// Which tables were found.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum FoundTables {
-    /// The database is absent or has no tables.
-    None,
-    /// Exactly the tables used by every layout since the baseline.
-    Expected,
-    /// Any other set of tables.
-    Other,
-}
+use super::{Row as _, SchemaRow, Table};
 
 /// A copy of the store from before a migration.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -33,8 +22,8 @@ pub enum Backup {
 /// Facts about the existing database, collected before it is opened as a store.
 #[derive(Clone, Copy, Debug)]
 pub struct Found<'a> {
-    /// The tables.
-    pub tables: FoundTables,
+    /// Those of its tables that this release knows. `None` if the database is absent or has no table at all.
+    pub tables: Option<&'a [Table]>,
     /// The row of `schema_meta`.
     pub schema: Option<&'a [u8]>,
     /// Whether any engine table has a row. Used only if there is no schema row.
@@ -54,7 +43,7 @@ pub struct Found<'a> {
 impl Found<'_> {
     /// No database exists.
     pub const NOTHING: Found<'static> = Found {
-        tables: FoundTables::None,
+        tables: None,
         schema: None,
         holds_rows: false,
         holds_key: false,
@@ -80,6 +69,8 @@ pub enum Opening {
         /// The store's layout version.
         from: u32,
     },
+    /// A migration was interrupted, and must be finished.
+    Resume,
 }
 
 /// Why a store cannot be opened. The store stays unchanged.
@@ -93,7 +84,7 @@ pub enum OpeningRefusal {
     },
     /// `pre-reset`.
     #[error(
-        "this store (layout {version}) is older than any this release migrates: reset it and take a new name"
+        "this store (layout {version}) is older than any that this release migrates: keep it, and open it with an earlier release first"
     )]
     PreReset {
         /// The store's layout version.
@@ -104,12 +95,12 @@ pub enum OpeningRefusal {
     Incompatible(&'static str),
     /// The key exists, but the history of what it signed is lost.
     #[error(
-        "the key of this agent is here and what it signed is gone ({0}): it must not sign again. Reset the store and take a new name"
+        "the key of this agent is here and what it signed is gone ({0}): it must not sign again. Keep the store, and continue under a new name"
     )]
     Evicted(&'static str),
     /// The store was restored to a state from before its last use.
     #[error(
-        "this store was put back to a state from before it last signed: it must not sign again. Reset the store and take a new name"
+        "this store was put back to a state from before it last signed: it must not sign again. Keep the store, and continue under a new name"
     )]
     RolledBack,
 }
@@ -119,9 +110,9 @@ pub enum OpeningRefusal {
 /// # Errors
 /// [`OpeningRefusal`]; nothing may then be written.
 pub fn judge(found: &Found<'_>, layouts: Layouts) -> Result<Opening, OpeningRefusal> {
-    if found.tables == FoundTables::None {
+    let Some(tables) = found.tables else {
         return Ok(Opening::Initialize);
-    }
+    };
     let version = found.schema.and_then(declared_version);
     // Check the version first: another release may have different tables and a different schema row.
     match version {
@@ -136,7 +127,9 @@ pub fn judge(found: &Found<'_>, layouts: Layouts) -> Result<Opening, OpeningRefu
             OpeningRefusal::Incompatible(what)
         })
     };
-    if found.tables == FoundTables::Other {
+    // It may have more tables: those of an undone migration stay.
+    let mut expected = layouts.tables(version.unwrap_or(layouts.baseline));
+    if !expected.all(|table| tables.contains(&table)) {
         return lost("its tables are not those of a store");
     }
     let (Some(row), Some(version)) = (found.schema, version) else {
@@ -156,6 +149,12 @@ pub fn judge(found: &Found<'_>, layouts: Layouts) -> Result<Opening, OpeningRefu
     }
     if found.was_started && !found.is_bound {
         return lost("the tables belong to no agent any more");
+    }
+    if let Some(Cursor { layout, .. }) = row.cursor {
+        if layout < layouts.baseline {
+            return Err(OpeningRefusal::PreReset { version: layout });
+        }
+        return Ok(Opening::Resume);
     }
     if version < layouts.current() {
         return match found.backup {
@@ -177,9 +176,12 @@ pub fn judge_restore(found: &Found<'_>, layouts: Layouts) -> Result<(), RestoreR
         None => Err(RestoreRefusal::NoBackup),
         Some(Backup::Superseded { .. }) => Err(RestoreRefusal::Superseded),
         Some(Backup::Complete) => match judge(found, layouts) {
-            Ok(Opening::Reopen {
-                unverified_since: Some(_),
-            }) => Ok(()),
+            Ok(
+                Opening::Resume
+                | Opening::Reopen {
+                    unverified_since: Some(_),
+                },
+            ) => Ok(()),
             Ok(Opening::Migrate { .. }) => Err(RestoreRefusal::NothingChanged),
             _ => Err(RestoreRefusal::Superseded),
         },
@@ -197,7 +199,7 @@ pub enum RestoreRefusal {
     NothingChanged,
     /// The migrated store was started. Restoring would lose the record of anything signed since.
     #[error(
-        "the store was started since it was migrated: to put the backup back would forget what it signed. Reset the store and take a new name"
+        "the store was started since it was migrated: to put the backup back would forget what it signed. Open it with the release that migrated it"
     )]
     Superseded,
 }

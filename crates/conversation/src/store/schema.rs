@@ -3,7 +3,7 @@
 use conclave_crypto::canonical_json;
 use serde::{Deserialize, Serialize};
 
-use super::migration::Layouts;
+use super::migration::{Cursor, Layouts};
 use super::{Key, Row, Table};
 
 /// The one row of `schema_meta`.
@@ -21,6 +21,9 @@ pub struct SchemaRow {
     pub store_id: String,
     /// The layout that the store was migrated from, if any.
     pub migrated_from: Option<u32>,
+    /// Present while a migration has rows left to rewrite.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub cursor: Option<Cursor>,
 }
 row!(SchemaRow, SchemaMeta, |_row| SchemaRow::singleton_key());
 
@@ -38,6 +41,7 @@ impl SchemaRow {
             baseline: layouts.baseline,
             store_id: store_id.to_owned(),
             migrated_from: None,
+            cursor: None,
         }
     }
 }

@@ -16,8 +16,8 @@ use sha2::{Digest, Sha256};
 use crate::binding::TopicKeys;
 use crate::certificates::{SignerMap, Subject, VerifiedEvidence};
 use crate::membership::Membership;
-use crate::store::migration::Layouts;
-use crate::store::{Corruption, Snapshot, Table, Write};
+use crate::store::migration::{Layouts, Migration, MigrationError, MigrationRun, Rewrite};
+use crate::store::{Journal, Key, Read, SchemaRow, Snapshot, Table, Write};
 use crate::values::*;
 use crate::verification::{
     VerifiedAction, VerifiedActionCertifiedRecord, VerifiedCertifiedRecord, VerifiedCompletedReanchor,
@@ -35,13 +35,37 @@ pub fn history() -> WireVersions {
 /// The layouts of an invented next release, to test migrations, backups and restores. Its migration deletes the cursors.
 pub const NEXT_LAYOUTS: Layouts = Layouts {
     baseline: Layouts::RELEASED.current(),
-    migrations: &[delete_cursors],
+    migrations: &[Migration {
+        added: &[],
+        rewrite: Some(Rewrite {
+            table: Table::TransportCursors,
+            writes_for: |key, _| {
+                let (table, key) = (Table::TransportCursors, key.clone());
+                Ok(vec![Write::Delete { table, key }])
+            },
+        }),
+    }],
 };
 
-fn delete_cursors(rows: &Snapshot) -> Result<Vec<Write>, Corruption> {
-    let table = Table::TransportCursors;
-    let keys = rows.keys(table).cloned();
-    Ok(keys.map(|key| Write::Delete { table, key }).collect())
+/// Begins or continues a migration as after a crash, and rewrites a page of one row. Returns whether pages are left.
+///
+/// # Errors
+/// If the row cannot be rewritten.
+pub fn migrate_one_row(layouts: Layouts, rows: &mut Snapshot) -> Result<bool, MigrationError> {
+    let schema = rows.required(&SchemaRow::singleton_key());
+    let mut run = MigrationRun::new(layouts, schema.expect("a store has a schema row"));
+    rows.apply(&[run.first_write()]);
+    if let Some((table, after)) = run.next_page() {
+        let all = rows.read(&Read::Prefix(table, Key::default()));
+        let next = all.into_iter().find(|(key, _)| *key > after);
+        rows.apply(&run.rewrite(Journal::default().overlay_page(
+            table,
+            &after,
+            1,
+            next.into_iter().collect(),
+        ))?);
+    }
+    Ok(run.next_page().is_some())
 }
 
 /// The Registry's key.

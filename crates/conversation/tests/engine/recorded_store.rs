@@ -1,4 +1,4 @@
-//! Opens a recorded store of layout 5. Once that layout is published, a change that breaks it needs a migration.
+//! Opens a recorded store of layout 5. A change that breaks it needs a migration.
 
 use conclave_conversation::engine::{Context, Engine, Local, OpenError, Startup, admit_outbox, history};
 use conclave_conversation::store::migration::Layouts;
@@ -6,7 +6,7 @@ use conclave_conversation::store::rows::{
     CertifiedRecordRow, OutboundRow, Sequence, SequenceRow, TransportCursorRow,
 };
 use conclave_conversation::store::{Key, KeyPart, MirroredRows, Row, SchemaRow, Snapshot, Table};
-use conclave_conversation::test_support::{NEXT_LAYOUTS, SECOND_VERSION};
+use conclave_conversation::test_support::{NEXT_LAYOUTS, SECOND_VERSION, migrate_one_row};
 use conclave_crypto::randomness::SeededRandomness;
 use conclave_crypto::{AgentKey, EncodedAgentCard, PublicJwk, WireVersions, base64url};
 use serde_json::Value;
@@ -64,10 +64,28 @@ fn open(rows: &Snapshot) -> Result<usize, OpenError> {
     Ok(engine.conversations().map(|held| held.records as usize).sum())
 }
 
+/// Fails if `Table` gains a table that no migration adds.
+#[test]
+fn the_baseline_has_the_tables_of_the_recorded_store() {
+    let recorded: Value = serde_json::from_str(STORE).unwrap();
+    let layouts = Layouts::RELEASED;
+    let mut names: Vec<_> = layouts
+        .tables(layouts.baseline)
+        .map(Table::name)
+        .chain(["local"])
+        .collect();
+    names.sort_unstable();
+    assert_eq!(
+        recorded["stores"].as_object().unwrap().keys().collect::<Vec<_>>(),
+        names
+    );
+}
+
 // CONV-G09
 #[test]
 fn the_recorded_store_verifies_with_all_its_posts() {
-    let rows = recorded().0;
+    let mut rows = recorded().0;
+    while migrate_one_row(Layouts::RELEASED, &mut rows).unwrap() {}
     let schema: SchemaRow = rows.row(&SchemaRow::singleton_key()).unwrap().unwrap();
     assert_eq!(schema.version, Layouts::RELEASED.current());
     assert_eq!(open(&rows), Ok(4));
@@ -95,9 +113,10 @@ fn the_recorded_store_verifies_with_all_its_posts() {
 #[test]
 fn the_recorded_store_verifies_after_a_migration_that_changes_its_rows() {
     let (mut rows, _) = recorded();
+    while migrate_one_row(Layouts::RELEASED, &mut rows).unwrap() {}
     let from = Layouts::RELEASED.current();
     assert_ne!(rows.rows::<TransportCursorRow>().unwrap(), []);
-    rows.apply(&NEXT_LAYOUTS.migrate(&rows, from).unwrap());
+    while migrate_one_row(NEXT_LAYOUTS, &mut rows).unwrap() {}
     assert_eq!(rows.rows::<TransportCursorRow>().unwrap(), []);
     let schema: SchemaRow = rows.row(&SchemaRow::singleton_key()).unwrap().unwrap();
     assert_eq!((schema.version, schema.migrated_from), (from + 1, Some(from)));

@@ -1,16 +1,18 @@
 //! Tests the decision to initialize, reopen, migrate or reject a store.
 
-use conclave_conversation::store::opening::{
-    self, Backup, Found, FoundTables, Opening, OpeningRefusal, RestoreRefusal,
-};
-use conclave_conversation::store::{Row, SchemaRow, migration::Layouts};
+use conclave_conversation::store::migration::{Cursor, Layouts, Migration};
+use conclave_conversation::store::opening::{self, Backup, Found, Opening, OpeningRefusal, RestoreRefusal};
+use conclave_conversation::store::{Key, Row, SchemaRow, Table};
 
 const ID: &str = "id of the store";
 
-/// A release with one migration.
+/// A release with one migration, which adds a table.
 const LAYOUTS: Layouts = Layouts {
     baseline: BASELINE,
-    migrations: &[|_| Ok(Vec::new())],
+    migrations: &[Migration {
+        added: &[Table::Notices],
+        rewrite: None,
+    }],
 };
 const BASELINE: u32 = 7;
 const CURRENT: u32 = 8;
@@ -35,7 +37,7 @@ fn row(version: u32, migrated_from: Option<u32>) -> Vec<u8> {
 /// Describes a previously used store with this schema row.
 fn used(schema: &[u8]) -> Found<'_> {
     Found {
-        tables: FoundTables::Expected,
+        tables: Some(&Table::ALL),
         schema: Some(schema),
         holds_key: true,
         key_store_id: Some(ID.as_bytes()),
@@ -50,7 +52,7 @@ fn used(schema: &[u8]) -> Found<'_> {
 fn a_store_is_made_reopened_migrated_or_refused_for_one_of_three_reasons() {
     assert_eq!(judge(&Found::NOTHING), Ok(Opening::Initialize));
     let empty = Found {
-        tables: FoundTables::Expected,
+        tables: Some(&Table::ALL),
         ..Found::NOTHING
     };
     assert_eq!(judge(&empty), Ok(Opening::Initialize));
@@ -73,7 +75,7 @@ fn a_store_is_made_reopened_migrated_or_refused_for_one_of_three_reasons() {
         Err(OpeningRefusal::PreReset { version: older })
     );
     let foreign = Found {
-        tables: FoundTables::Other,
+        tables: Some(&[Table::SchemaMeta]),
         ..Found::NOTHING
     };
     assert!(matches!(judge(&foreign), Err(OpeningRefusal::Incompatible(_))));
@@ -87,7 +89,7 @@ fn a_store_is_made_reopened_migrated_or_refused_for_one_of_three_reasons() {
     ));
     for schema in [&b"{}"[..], b"no json", b"{\"version\":8,\"more\":1}"] {
         let garbled = Found {
-            tables: FoundTables::Expected,
+            tables: Some(&Table::ALL),
             schema: Some(schema),
             ..Found::NOTHING
         };
@@ -100,7 +102,7 @@ fn a_store_is_made_reopened_migrated_or_refused_for_one_of_three_reasons() {
 fn a_newer_release_may_have_other_tables_and_say_more_in_its_schema_row() {
     let row = format!(r#"{{"version":{},"tables":["a"]}}"#, CURRENT + 5);
     let newer = Found {
-        tables: FoundTables::Other,
+        tables: Some(&[Table::SchemaMeta]),
         ..used(row.as_bytes())
     };
     let version = CURRENT + 5;
@@ -127,6 +129,54 @@ fn a_store_that_an_earlier_release_migrated_can_be_migrated_again() {
         ..used(&schema)
     };
     assert_eq!(judge(&found), Ok(Opening::Migrate { from: BASELINE }));
+}
+
+// CONV-G01
+#[test]
+fn a_store_needs_the_tables_of_its_own_layout() {
+    let judged = |version, missing| {
+        let tables: Vec<_> = Table::ALL.into_iter().filter(|table| *table != missing).collect();
+        judge(&Found {
+            tables: Some(&tables),
+            ..used(&row(version, None))
+        })
+    };
+    assert_eq!(
+        judged(BASELINE, Table::Notices),
+        Ok(Opening::Migrate { from: BASELINE })
+    );
+    for refused in [judged(CURRENT, Table::Notices), judged(BASELINE, Table::Anchors)] {
+        assert!(matches!(refused, Err(OpeningRefusal::Evicted(_))));
+    }
+}
+
+// CONV-G14
+#[test]
+fn a_store_with_a_cursor_is_finished_or_restored_and_never_started() {
+    let at = |layout| {
+        let cursor = Some(Cursor {
+            layout,
+            after: Key::of("a").with(3_u64),
+        });
+        SchemaRow {
+            cursor,
+            ..SchemaRow::fresh(LAYOUTS, ID)
+        }
+        .encode()
+    };
+    let schema = at(BASELINE);
+    let found = Found {
+        was_started: false,
+        backup: Some(Backup::Complete),
+        ..used(&schema)
+    };
+    assert_eq!(judge(&found), Ok(Opening::Resume));
+    assert_eq!(judge_restore(&found), Ok(()));
+    let version = BASELINE - 1;
+    assert_eq!(
+        judge(&used(&at(version))),
+        Err(OpeningRefusal::PreReset { version })
+    );
 }
 
 // CONV-N04
@@ -157,7 +207,7 @@ fn a_key_beside_another_store_or_none_signs_nothing() {
             ..store
         },
         Found {
-            tables: FoundTables::Other,
+            tables: Some(&[Table::SchemaMeta]),
             ..store
         },
         Found {

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use conclave_conversation::store::migration::Layouts;
 use conclave_conversation::store::rows::*;
 use conclave_conversation::store::{Key, KeyPart, Row, SchemaRow, Table};
 use conclave_crypto::base64url;
@@ -73,7 +74,10 @@ fn every_row_of_the_recorded_store_is_written_back_unchanged() {
     let store: Value = include_str!("../../../../tests/fixtures/store_v5.json")
         .parse()
         .unwrap();
-    for table in Table::ALL.into_iter().filter(|table| *table != Table::Journal) {
+    for table in Layouts::RELEASED
+        .tables(5)
+        .filter(|table| *table != Table::Journal)
+    {
         for row in store["stores"][table.name()].as_array().unwrap() {
             let text = row[1].as_str().unwrap();
             assert_eq!(rewritten(table, &row[0], text), text);

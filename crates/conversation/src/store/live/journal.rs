@@ -177,10 +177,7 @@ impl Journal {
         let mut text = Vec::new();
         for Change { write, .. } in &self.changes {
             let (table, key) = write.target();
-            let parts = key.parts().iter().map(|part| match part {
-                KeyPart::Number(number) => Value::from(*number),
-                KeyPart::Text(text) => Value::from(text.as_str()),
-            });
+            let parts = key.parts().iter().cloned().map(Value::from);
             let target: Value = [Value::from(table.name())].into_iter().chain(parts).collect();
             text.extend_from_slice(target.to_string().as_bytes());
             if let Write::Put { bytes, .. } = write {
@@ -200,13 +197,7 @@ fn decode_line(line: &[u8]) -> Option<Write> {
     let table = Table::ALL
         .into_iter()
         .find(|table| table.is_short_lived() && name.as_str() == Some(table.name()))?;
-    let part = |part: &Value| match part.as_str() {
-        Some(text) => Some(KeyPart::from(text)),
-        None => part
-            .as_u64()
-            .filter(|number| *number <= KeyPart::NUMBER_MAX)
-            .map(KeyPart::Number),
-    };
+    let part = |part: &Value| KeyPart::try_from(part.clone()).ok();
     let key = Key::new(parts.iter().map(part).collect::<Option<Vec<_>>>()?);
     Some(match halves.next() {
         Some(bytes) => Write::Put {

@@ -1,0 +1,112 @@
+//! Migrates a store's database, as the engine's `store::migration` decides. Start at `migrate`.
+
+use conclave_conversation::engine::admit_outbox;
+use conclave_conversation::store::migration::MigrationRun;
+use conclave_conversation::store::{
+    Flush, Journal, Key, LiveRows as _, Page, Read, ReadThroughRows, SchemaRow, Snapshot, Table, Write,
+};
+use conclave_crypto::WireVersions;
+
+use super::connection::{Connection, Watched};
+use super::failure::StoreFailure;
+use super::opening::{STARTED, back_up, has_backups, layouts, read_tables, snapshot_of};
+use super::requests::{Change, Lookup};
+use super::{LOCAL, change, store_names};
+use crate::codes::Code;
+use crate::observer::Observer;
+
+/// A row can have 100 KB, and a Durable Object has little memory.
+const PAGE_ROWS: u32 = 64;
+
+/// Brings the store with this schema row to the current layout, or continues to. The caller must have exclusive access.
+pub(super) async fn migrate(
+    name: &str,
+    (connection, _): Watched,
+    schema: SchemaRow,
+    observer: &Observer,
+) -> Result<Watched, StoreFailure> {
+    let mut writes = match schema.cursor {
+        None => prepare(name, &connection).await?,
+        Some(_) => Vec::new(),
+    };
+    let mut run = MigrationRun::new(layouts(), schema);
+    writes.push(run.first_write());
+    let mut changes: Vec<_> = writes.into_iter().map(change).collect();
+    changes.push(Change::Delete(LOCAL, Key::new([STARTED])));
+    let version = connection.next_version();
+    drop(connection);
+    let watched = Connection::upgrade(name, version, store_names(), changes)
+        .await
+        .map_err(|failure| failed(failure, "Nothing was changed"))?;
+    let advice = if has_backups(&watched.0) {
+        "`Endpoint.restore` puts the store back as it was, for the release that wrote it"
+    } else {
+        "Keep the store: the next opening continues where this one stopped"
+    };
+    rewrite_rows(&watched.0, &mut run, observer)
+        .await
+        .map_err(|failure| failed(failure, advice))?;
+    Ok(watched)
+}
+
+/// Checks the outbox, and makes the backup. Returns the writes that flush the journal, which must not hide a migration's rows.
+async fn prepare(name: &str, connection: &Connection) -> Result<Vec<Write>, StoreFailure> {
+    let journal = read_tables(connection, vec![Table::Journal.name()]).await?;
+    let live = ReadThroughRows::new(snapshot_of(journal))?;
+    check_outbox(connection, live.journal()).await?;
+    if has_backups(connection) {
+        back_up(name, connection).await?;
+    }
+    let flushed = live.decide(&[], &Snapshot::new(), Flush::Now);
+    let (_, writes) = flushed.map_err(|(index, refusal)| StoreFailure::Refused { index, refusal })?;
+    Ok(writes)
+}
+
+/// Fails if a waiting message has a wire version that only the older release can send.
+async fn check_outbox(connection: &Connection, journal: &Journal) -> Result<(), StoreFailure> {
+    let mut next = Some(Key::default());
+    while let Some(after) = next {
+        let page = read_page(connection, journal, Table::OutboundMessages, &after).await?;
+        let mut rows = Snapshot::new();
+        rows.add_answer(&Read::Prefix(Table::OutboundMessages, Key::default()), page.rows);
+        admit_outbox(&rows, &WireVersions::live()).map_err(|error| StoreFailure::from(&error))?;
+        next = page.next;
+    }
+    Ok(())
+}
+
+async fn rewrite_rows(
+    connection: &Connection,
+    run: &mut MigrationRun,
+    observer: &Observer,
+) -> Result<(), StoreFailure> {
+    while let Some((table, after)) = run.next_page() {
+        let page = read_page(connection, &Journal::default(), table, &after).await?;
+        let writes = run
+            .rewrite(page)
+            .map_err(|error| StoreFailure::new(Code::Corrupt, error.to_string()))?;
+        let changes = writes.into_iter().map(change).collect();
+        connection.write(&store_names(), changes).await?;
+        // A Durable Object commits only between tasks. Without this, reaching its limit of CPU time would undo every page.
+        observer.next_task().await;
+    }
+    Ok(())
+}
+
+async fn read_page(
+    connection: &Connection,
+    journal: &Journal,
+    table: Table,
+    after: &Key,
+) -> Result<Page, StoreFailure> {
+    let lookup = Lookup::Page(table.name(), Some(after.clone()), PAGE_ROWS);
+    let rows = connection.answers(&[table.name()], vec![lookup]).await?.pop();
+    Ok(journal.overlay_page(table, after, PAGE_ROWS, rows.unwrap_or_default()))
+}
+
+fn failed(failure: StoreFailure, advice: &str) -> StoreFailure {
+    if failure.is_retryable() {
+        return failure;
+    }
+    StoreFailure::new(Code::MigrationFailed, format!("{failure}. {advice}"))
+}
