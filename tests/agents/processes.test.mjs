@@ -7,7 +7,7 @@ import net from "node:net";
 import path from "node:path";
 import { after, afterEach, before, test } from "node:test";
 import { transformSync } from "esbuild";
-import { Machine, RUNTIMES, send, take, texts } from "../support/machine.mjs";
+import { Machine, Member, RUNTIMES, send, take, texts } from "../support/machine.mjs";
 import { makeProject, OLDEST_NODE, root } from "../support/project.mjs";
 import { until } from "../support/until.mjs";
 
@@ -89,8 +89,7 @@ test("an open store is refused under another name, without sharing, and for rese
   );
 });
 
-test("a process of another release is told to restart, and garbage does not disturb the owner", async (t) => {
-  const owner = await machine.member("frank", { store: "frank.db" });
+test("processes give way to a newer release and are told to restart", async (t) => {
   const later = makeProject({ "member.mjs": fs.readFileSync(machine.file("member.mjs")) });
   t.after(later.remove);
   const protocol = fs
@@ -100,11 +99,20 @@ test("a process of another release is told to restart, and garbage does not dist
     "node_modules/@conclave/client/dist/endpoint/tabs/protocol.js",
     transformSync(protocol, { loader: "ts" }).code,
   );
-  const options = JSON.stringify({ url: machine.url, name: "frank", store: machine.file("frank.db") });
-  await machine.spawn([process.execPath, "member.mjs", options], { cwd: later.path }).line(/"store-locked".*restart/);
+  const store = machine.file("fiona.db");
+  const older = [await machine.member("fiona", { store }), await machine.member("fiona", { store })];
+  const options = JSON.stringify({ url: machine.url, name: "fiona", store });
+  const newer = machine.spawn([process.execPath, "member.mjs", options], { cwd: later.path }, Member);
+  await newer.opened;
+  assert.equal(await newer.run(role), "owner");
+  for (const member of older) assert.equal(await member.run(async ({ closed }) => (await closed).code), "newer-schema");
+  await assert.rejects(machine.member("fiona", { store }), { code: "newer-schema", message: /restart/ });
+});
 
+test("garbage and a newer release do not disturb an owner that does not share", async () => {
+  const owner = await machine.member("frank", { store: "frank.db", share: false });
   const socket = net.connect(JSON.parse(fs.readFileSync(machine.file("frank.db.owner"))).address).resume();
-  socket.write('null\n{"message":7}\n["no type"]\n');
+  socket.write('null\n{"message":7}\n{"message":{"protocol":1000,"kind":"hello"}}\n["no type"]\n');
   await once(socket, "close");
   assert.deepEqual(await owner.run((endpoint) => endpoint.conversations()), []);
 });

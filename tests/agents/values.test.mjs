@@ -4,8 +4,13 @@ import assert from "node:assert/strict";
 import path from "node:path";
 import { after, before, test } from "node:test";
 import { Endpoint } from "../../target/client-package/dist/node.js";
+import { SqliteDatabase } from "../../target/client-package/dist/endpoint/node/database.js";
+import { inFile } from "../../target/client-package/dist/endpoint/node/medium.js";
 import { memory } from "../../target/client-package/dist/endpoint/node/memory_host.js";
-import { ANY, listValues, writeValue } from "../../target/client-package/dist/endpoint/owner/value_rows.js";
+import { ANY, listValues, readValue, writeValue } from "../../target/client-package/dist/endpoint/owner/value_rows.js";
+import { migrateValues, readValuesVersion } from "../../target/client-package/dist/endpoint/owner/values_version.js";
+import { INDEX, indexesOfAsked } from "../../target/client-package/dist/rules/approvals/asked.js";
+import { VALUE_MIGRATIONS } from "../../target/client-package/dist/rules/value_migrations.js";
 import { Deployment, temporaryFolder } from "../support/deployment.mjs";
 import { until } from "../support/until.mjs";
 
@@ -111,4 +116,54 @@ test("a list reads no row that lacks its prefix", async () => {
   const transact = (...[isWrite, tables, lookups, decide]) =>
     database.transact(isWrite, tables, lookups, (rows) => ((read = rows.flat().length), decide(rows)));
   assert.deepEqual([(await listValues({ transact }, "a/", "", 64)).length, read], [2, 2]);
+});
+
+/** Migrates a database's values as an opening does, with a crash before the commit of that number. */
+async function migrate(name, database, fatalCommit) {
+  let commits = 0;
+  const transact = async (isWrite, ...rest) => {
+    if (isWrite && ++commits === fatalCommit) throw new Error("planted");
+    return database.transact(isWrite, ...rest);
+  };
+  await migrateValues({ transact }, await readValuesVersion(memory, name), true, new AbortController().signal);
+  return commits;
+}
+
+test("values without a version get the index by addressee, in pages that survive a crash, and their bytes are counted", async () => {
+  const name = "memory:older";
+  const database = await memory.upgrade(name, 1, ["local"], () => []);
+  const all = Array.from({ length: 100 }, (_, number) => {
+    const payload = { key: `order/${number}`, to: ["user:a@b"], at: "2026-01-01T00:00:00.000Z" };
+    return { request: { hash: `hash-${number}`, statement: { payload } } };
+  });
+  let bytes = 0;
+  for (const asked of all) {
+    const value = [`approvals/asked/${asked.request.statement.payload.key}`, JSON.stringify(asked)];
+    await writeValue(database, value, ANY);
+    bytes += value.join("").length;
+  }
+  await assert.rejects(migrate(name, database, 2), /planted/);
+  assert.equal((await readValuesVersion(memory, name)).version, 1, "an older release must refuse it already");
+  assert.equal(await migrate(name, database), VALUE_MIGRATIONS.length, "only the last page is left");
+  assert.equal(await migrate(name, database), 0);
+
+  for (const asked of all) {
+    const entry = indexesOfAsked(asked).find((key) => key.startsWith(INDEX.to("user:a@b")));
+    const target = await readValue(database, entry);
+    assert.equal(target, JSON.stringify(asked.request.statement.payload.key));
+    bytes += (entry + target).length;
+  }
+  await assert.rejects(writeValue(database, ["a", "1"], ANY, [], bytes + 1), { code: "quota-exceeded" });
+  await writeValue(database, ["a", "1"], ANY, [], bytes + 2);
+});
+
+test("a value that cannot be migrated is named, and the opening frees the store", async () => {
+  const store = path.join(folder.path, "unreadable");
+  const first = await open("erin", store);
+  await first.values.put("approvals/asked/odd", 7);
+  await first.close();
+  const database = SqliteDatabase.existing(inFile(store));
+  await database.transact(true, ["local"], [], () => [["local", ["note-version"]]]).finally(() => database.close());
+  for (const _ of ["first", "again"])
+    await assert.rejects(open("erin", store), { code: "migration-failed", message: /approvals\/asked\/odd/ });
 });

@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
+import { PROTOCOL } from "../../target/client-package/dist/endpoint/tabs/protocol.js";
 import { programsOf } from "../support/programs.mjs";
 import { inBrowser } from "../support/suite.mjs";
 import { tabsOf } from "../support/tabs.mjs";
@@ -235,18 +236,21 @@ describe("many tabs", () => {
   test("a tab more than an owner serves is refused by a typed error that says how many it may be", async () => {
     const [owner, second] = await tabs(2, "crowded", { worker: false });
     // Fill all remaining slots with fake tabs, each holding its liveness lock.
-    await second.evaluate(async (store) => {
-      const channel = new BroadcastChannel(`conclave/${store}`);
-      for (let at = 1; at < 256; at += 1) {
-        const name = `conclave-tab/${store}/${at}`;
-        await new Promise((held) => void navigator.locks.request(name, () => new Promise(held)));
-        const tabChannel = new BroadcastChannel(name);
-        const welcome = new Promise((resolve) => tabChannel.addEventListener("message", resolve, { once: true }));
-        channel.postMessage({ protocol: 3, kind: "hello", tab: String(at) });
-        await welcome;
-        tabChannel.close();
-      }
-    }, `conclave ${suite.deployment.url} crowded`);
+    await second.evaluate(
+      async ([store, protocol]) => {
+        const channel = new BroadcastChannel(`conclave/${store}`);
+        for (let at = 1; at < 256; at += 1) {
+          const name = `conclave-tab/${store}/${at}`;
+          await new Promise((held) => void navigator.locks.request(name, () => new Promise(held)));
+          const tabChannel = new BroadcastChannel(name);
+          const welcome = new Promise((resolve) => tabChannel.addEventListener("message", resolve, { once: true }));
+          channel.postMessage({ protocol, kind: "hello", tab: String(at) });
+          await welcome;
+          tabChannel.close();
+        }
+      },
+      [`conclave ${suite.deployment.url} crowded`, PROTOCOL],
+    );
     const one = await tab(owner.context());
     const refusal = await one.evaluate(async () => {
       const { Endpoint } = await import("/client/index.js");
@@ -292,26 +296,38 @@ describe("many tabs", () => {
     );
   });
 
-  test("an owner of another release is a typed error for a tab that opens, and for one that was attached", async () => {
-    const [owner, other] = await tabs(2, "mixed");
-    const foreign = await tab(owner.context());
-    await foreign.evaluate((store) => {
-      const channel = new BroadcastChannel(store);
-      channel.postMessage({ protocol: 0, kind: "hello", tab: "older" });
-      channel.postMessage("nonsense");
-      channel.postMessage({ protocol: 3, kind: "owner", epoch: 7 });
-    }, `conclave/conclave ${suite.deployment.url} mixed`);
-    assert.deepEqual(
-      await other.evaluate(() => window.endpoint.conversations()),
-      [],
-      "what is not understood is not heard",
-    );
-    await owner.close();
-    const [, attached] = await tabs(2, "unmixed");
-    const newer = await tab(attached.context());
-    await newer.evaluate((store) => {
-      new BroadcastChannel(store).postMessage({ protocol: 4, kind: "owner", epoch: "newer", state: "open" });
-    }, `conclave/conclave ${suite.deployment.url} unmixed`);
-    assert.equal(await attached.evaluate(async () => (await window.endpoint.closed).code), "store-locked");
-  });
+  for (const worker of [true, false]) {
+    test(`all tabs give way to a newer release and say so, and an older one is told, ${worker ? "with" : "without"} workers`, async () => {
+      const name = `mixed-${worker}`;
+      const [owner, attached] = await tabs(2, name, { worker });
+      const store = `conclave/conclave ${suite.deployment.url} ${name}`;
+      const foreign = await tab(owner.context());
+      const answer = await foreign.evaluate(
+        ([store, protocol]) => {
+          const channel = new BroadcastChannel(store);
+          channel.postMessage("nonsense");
+          channel.postMessage({ protocol, kind: "owner", epoch: 7 });
+          channel.postMessage({ protocol: protocol - 1, kind: "hello", tab: "older" });
+          return new Promise((resolve) => (channel.onmessage = ({ data }) => resolve(data)));
+        },
+        [store, PROTOCOL],
+      );
+      assert.partialDeepStrictEqual(answer, { protocol: PROTOCOL, kind: "owner", state: "open" });
+      assert.deepEqual(await attached.evaluate(() => window.endpoint.conversations()), []);
+
+      await foreign.evaluate(
+        ([store, protocol]) => {
+          new BroadcastChannel(store).postMessage({ protocol, kind: "hello", tab: "newer" });
+          return navigator.locks.request(store, () => undefined);
+        },
+        [store, PROTOCOL + 1],
+      );
+      for (const page of [owner, attached]) {
+        const ending = await page.evaluate(() =>
+          window.endpoint.closed.then(({ code, message }) => `${code}: ${message}`),
+        );
+        assert.match(ending, /^newer-schema: .*reload this page/);
+      }
+    });
+  }
 });

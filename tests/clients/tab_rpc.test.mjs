@@ -6,9 +6,11 @@ import { describe, test } from "node:test";
 import { fileURLToPath } from "node:url";
 
 const dist = fileURLToPath(new URL("../../target/client-package/dist/", import.meta.url));
-const { parse, withVersion, IN_FLIGHT_MAX } = await import(`${dist}endpoint/tabs/protocol.js`);
+const { parse, withVersion, IN_FLIGHT_MAX, PROTOCOL } = await import(`${dist}endpoint/tabs/protocol.js`);
 const { RpcClient, DISCONNECTED } = await import(`${dist}endpoint/tabs/rpc_client.js`);
 const { RpcServer } = await import(`${dist}endpoint/tabs/rpc_server.js`);
+const { OPERATIONS } = await import(`${dist}endpoint/owner/local_endpoint.js`);
+const { VALUE_MIGRATIONS } = await import(`${dist}rules/value_migrations.js`);
 const { OWNER_ENDED } = await import(`${dist}endpoint/owner/messages.js`);
 const { HandedOut } = await import(`${dist}endpoint/posts/handed_out.js`);
 const { Messages } = await import(`${dist}endpoint/posts/messages.js`);
@@ -64,12 +66,12 @@ describe("messages between tabs", () => {
       { kind: "events", epoch: "e", number: 1, events: [] },
     ]) {
       const { protocol, ...read } = parse(withVersion(message));
-      assert.equal(protocol, 3);
+      assert.equal(protocol, PROTOCOL);
       assert.deepEqual(read, message);
     }
   });
 
-  test("anything else is nothing, and only an owner of another protocol is foreign", () => {
+  test("anything else is nothing, and another protocol shows only its owners and its hellos", () => {
     const good = withVersion({ kind: "response", epoch: "e", number: 1, result: "" });
     for (const data of [
       undefined,
@@ -83,16 +85,34 @@ describe("messages between tabs", () => {
       { ...good, epoch: undefined },
       { ...good, kind: "events", events: {} },
       { ...good, kind: "toString" },
-      { ...good, protocol: "3" },
-      { protocol: 3, kind: "failure", epoch: "e", number: 1, failure: null },
-      { ...good, protocol: 4 },
-      { protocol: 4, kind: "hello", tab: "a" },
-      { protocol: 4, kind: "owner", state: "leaving" },
+      { ...good, protocol: String(PROTOCOL) },
+      { protocol: PROTOCOL, kind: "failure", epoch: "e", number: 1, failure: null },
+      { ...good, protocol: PROTOCOL + 1 },
+      { protocol: PROTOCOL + 1, kind: "owner", state: "leaving" },
     ]) {
       assert.equal(parse(data), undefined, JSON.stringify(data));
     }
-    assert.equal(parse({ protocol: 4, kind: "owner", state: "open" }), "foreign");
-    assert.equal(parse({ protocol: 1, kind: "welcome" }), "foreign");
+    assert.equal(parse({ protocol: PROTOCOL + 1, kind: "owner", state: "open" }), "newer");
+    assert.equal(parse({ protocol: PROTOCOL + 1, kind: "hello" }), "newer");
+    assert.equal(parse({ protocol: 1, kind: "welcome" }), "older-owner");
+    assert.equal(parse({ protocol: 1, kind: "hello" }), "older-hello");
+  });
+
+  test("the protocol's number stands for these operations and this version of the values", () => {
+    assert.deepEqual(
+      { protocol: PROTOCOL, values: VALUE_MIGRATIONS.length, operations: Object.keys(OPERATIONS).sort() },
+      {
+        // Raise `PROTOCOL` with any change below.
+        protocol: 4,
+        values: 1,
+        operations: `acknowledge admitAddress agents checkRegistryKey choose choosePush clearStatistics clockOffset
+          contacts conversations createUpload drain findSent history invitations isRegistered isSigned
+          listValues markDue name next nudge peek preview principal pushRound pushServerKey pushTarget
+          readState readValue refreshHeads registryKey reportedOpen retire safetyNumber scrub send
+          sendOnce settled signHead signStatement statistics subscribe sweep timestamp unloadAll
+          unsubscribe userId wake writeValue`.split(/\s+/),
+      },
+    );
   });
 });
 

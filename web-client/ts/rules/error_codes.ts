@@ -83,8 +83,8 @@ export type ErrorCode =
    */
   | "no-user"
   /**
-   * This device is retired. Its posts will not be certified. Final: delete the store with `Endpoint.reset`, and open a
-   * new device.
+   * This device is retired. Its posts will not be certified. Final: export what you still need, because
+   * `Endpoint.reset` deletes it. Then call that, and open a new device.
    */
   | "device-retired"
   /** The name belongs to another key. Registration is first come, first served. Final: open under another name. */
@@ -102,7 +102,7 @@ export type ErrorCode =
   /**
    * The Registry's key is not the one given or the one pinned at first use, or its answer differs from a signed card.
    * The deployment lost its data, or is a different one. Final: check the address and ask the operator. Another name or
-   * `storageName` keeps the stored agent; `Endpoint.reset` deletes it.
+   * `storageName` keeps the stored agent.
    */
   | "registry-untrusted"
   // The deployment
@@ -173,8 +173,7 @@ export type ErrorCode =
    */
   | "store-unavailable"
   /**
-   * Another page, worker or process has the store open and does not share it. Retryable: close it, or wait for it. The
-   * error is final if the other one runs another release: reload or restart the older one.
+   * Another page, worker or process has the store open and does not share it. Retryable: close it, or wait for it.
    */
   | "store-locked"
   /**
@@ -199,8 +198,8 @@ export type ErrorCode =
   | "corrupt"
   /**
    * The store can no longer sign for its agent: its key cannot be decrypted, or its history is gone or was rolled back,
-   * so that its earlier signatures are unknown. Final: call `Endpoint.reset`, and open under another name. A copy is
-   * not a backup; use `move`.
+   * so that its earlier signatures are unknown. Final: keep the store, which may have the only copy of a receipt, and open
+   * under another name. A copy is not a backup; use `move`.
    */
   | "agent-lost"
   /**
@@ -215,13 +214,13 @@ export type ErrorCode =
    */
   | "moved"
   /**
-   * A newer release wrote this store. It was not touched. Final: update the package to the release that wrote the
-   * store.
+   * A newer release wrote this store, or has opened it in another tab or process. Nothing is lost. Final: reload the page,
+   * or update the package.
    */
   | "newer-schema"
   /**
-   * A release from before the migration baseline wrote this store. It was not touched. Final: open with another
-   * `storageName`.
+   * A release from before the migration baseline wrote this store. It was not touched. Final: open it with an earlier
+   * release first, which migrates it.
    */
   | "pre-reset"
   /** The database is not a Conclave store. It was not touched. Final: open with another `storageName`. */
@@ -232,8 +231,8 @@ export type ErrorCode =
    */
   | "outbox-too-old"
   /**
-   * The store could not be migrated to this release's layout. It is either unchanged or can be restored. Final: call
-   * `Endpoint.restore` if the message says so, open with the release that wrote the store, and report the bug.
+   * The store could not be migrated to this release's layout. Nothing is lost. Final: keep the store, do what the
+   * message says, and report the bug.
    */
   | "migration-failed"
   // Files

@@ -8,6 +8,7 @@ import { checkPassphrase, packStore } from "../host/keys/move.js";
 import { readValues } from "../host/keys/tables.js";
 import { selectHost } from "../host/select.js";
 import { loadStoreCore } from "../host/store_core.js";
+import { isNewer, readValuesVersion } from "../owner/values_version.js";
 import { baseAddress } from "../transport/address.js";
 import type { Credential } from "../transport/credential.js";
 import type { HttpOptions } from "../transport/http_options.js";
@@ -68,6 +69,7 @@ export class SelectedStore implements Store {
 
   async inspect(): Promise<StoreInspection> {
     const [host, name] = await this.#find(identify);
+    if (isNewer(await readValuesVersion(host, name))) return "newer-schema";
     const module = await loadStoreCore(host, this.#options.wasm);
     return module.inspect(name).catch(throwFromCore);
   }

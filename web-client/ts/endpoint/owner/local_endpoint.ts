@@ -26,6 +26,7 @@ import { OBJECT_BACKLOG_BYTES } from "./backlog.js";
 import { EventHub } from "./event_hub.js";
 import { withStoreNamed } from "./name_taken.js";
 import { listValues, type RawValue, readValue, writeValue } from "./value_rows.js";
+import { isNewer, migrateValues, newerValues, readValuesVersion } from "./values_version.js";
 import { OpenedReports } from "./opened_reports.js";
 import { PushReconciler } from "./push/reconciler.js";
 import type { Target } from "./push/recipient.js";
@@ -97,8 +98,11 @@ const strings = (value: unknown): string[] => (Array.isArray(value) ? value.map(
 /** The module refuses any other text. */
 const choice = String as (value: unknown) => "accept" | "admit" | "know" | "block" | "unblock";
 
-/** Every call that a tab can make. A new method of `Endpoint` needs a line here, and usually a method of `Handle` in Rust. */
-const OPERATIONS = {
+/**
+ * Every call that a tab can make. A new method of `Endpoint` needs a line here, and usually a method of `Handle` in Rust. After any
+ * change to a name, an argument or a result, raise `PROTOCOL` in `tabs/protocol.ts`.
+ */
+export const OPERATIONS = {
   send: operation([String, String, String, flag], (context, ...post) => send(context, ...post, undefined)),
   sendOnce: operation([String, String, String, flag, String], send),
   findSent: operation([String, String], ({ handle }, to, key) => handle.find_sent(to, key)),
@@ -217,7 +221,11 @@ export async function openLocalEndpoint(
   signal: AbortSignal,
 ): Promise<LocalEndpoint> {
   const { name, principalId, store, wasm } = settings;
-  const core = await abortable(loadStoreCore(host, wasm), signal);
+  const [core, values] = await abortable(
+    Promise.all([loadStoreCore(host, wasm), readValuesVersion(host, store)]),
+    signal,
+  );
+  if (isNewer(values)) throw newerValues(values);
   const log = connection.log.child(settings.user ?? name);
   const pool = new CheckerPool(startThreads, log);
   const events = new EventHub(host, store, onOpening, pool, log);
@@ -237,7 +245,7 @@ export async function openLocalEndpoint(
   const openedReports =
     principalId === undefined ? undefined : new OpenedReports(transport.connection, reporting.signal);
   transport.onNewInstance = () => openedReports?.reportAgain();
-  return new LocalEndpoint({
+  const endpoint = new LocalEndpoint({
     core,
     handle,
     events,
@@ -249,6 +257,13 @@ export async function openLocalEndpoint(
     store,
     retired,
   });
+  await migrateValues(handle.database(), values, host.valuesQuota === undefined, signal).catch(
+    async (thrown: unknown) => {
+      await endpoint.close();
+      throw thrown;
+    },
+  );
+  return endpoint;
 }
 
 /** An endpoint that runs in this page or worker. */

@@ -9,7 +9,7 @@ const VALUES_BYTES_MAX = 256 << 20;
 export const PAGE_ROWS_MAX = 64;
 
 /** See `src/store/mod.rs`. */
-const TABLE = "local";
+export const TABLE = "local";
 const SCOPE = "note";
 /** The row that counts the bytes, in decimal digits. */
 const USED: Lookup = [TABLE, "at", ["note-bytes"], 1];
@@ -23,6 +23,12 @@ export type RawValue = readonly [key: string, json: string];
 const at = (key: string): Lookup => [TABLE, "at", [SCOPE, key], 1];
 const bytesOf = (text: string): Uint8Array => new TextEncoder().encode(text);
 const textOf = (row: Row | undefined): string => new TextDecoder().decode(row?.[1] as Uint8Array | undefined);
+const sizeOf = (key: string, json: string): number => (json ? bytesOf(key + json).length : 0);
+const changeOf = ([key, json]: RawValue): Change => [TABLE, [SCOPE, key], json ? bytesOf(json) : undefined];
+
+/** `found` has the row that each write replaces. */
+const growthOf = (writes: readonly RawValue[], found: readonly (readonly Row[])[]): number =>
+  writes.reduce((sum, [key, json], at) => sum + sizeOf(key, json) - sizeOf(key, textOf(found[at]?.[0])), 0);
 
 export async function readValue(database: Database, key: string): Promise<string> {
   let json = "";
@@ -72,22 +78,39 @@ export async function writeValue(
   bytesMax = VALUES_BYTES_MAX,
   storeBytes?: () => number,
 ): Promise<[before: string, after: string]> {
-  const sizeOf = (key: string, value: string): number => (value ? bytesOf(key + value).length : 0);
   const writes = [[key, json] as const, ...others];
   let [before, after] = ["", ""];
   await database.transact(true, [TABLE], [USED, ...writes.map(([key]) => at(key))], ([used, ...found]): Change[] => {
-    const stored = found.map((rows) => textOf(rows[0]));
-    before = after = stored[0] ?? "";
+    before = after = textOf(found[0]?.[0]);
     if (before === json || (expected !== ANY && expected !== before)) return [];
-    const growth = writes.reduce((sum, [key, json], at) => sum + sizeOf(key, json) - sizeOf(key, stored[at] ?? ""), 0);
+    const growth = growthOf(writes, found);
     const total = (storeBytes?.() ?? Number(textOf(used?.[0]))) + growth;
     if (growth > 0 && total > bytesMax) {
       const limited = storeBytes ? "the store" : "the values";
       throw new ConclaveError("quota-exceeded", `${limited} may have ${bytesMax} bytes in all: delete some values`);
     }
     after = json;
-    const changes = writes.map(([key, json]): Change => [TABLE, [SCOPE, key], json ? bytesOf(json) : undefined]);
+    const changes = writes.map(changeOf);
     return storeBytes ? changes : [...changes, [TABLE, USED[2], bytesOf(String(total))]];
   });
   return [before, after];
+}
+
+/**
+ * Writes values and another row of their table in one commit, whatever the quota says. Of two writes to a key, the last counts.
+ *
+ * @param isCounted Whether the store counts the bytes of its values. One with `storeBytes` does not.
+ */
+export function writeValues(
+  database: Database,
+  given: readonly RawValue[],
+  [key, text]: readonly [Key, string],
+  isCounted: boolean,
+): Promise<void> {
+  const writes = [...new Map(given)];
+  return database.transact(true, [TABLE], [USED, ...writes.map(([key]) => at(key))], ([used, ...found]): Change[] => {
+    const growth = isCounted ? growthOf(writes, found) : 0;
+    const counter: Change = [TABLE, USED[2], bytesOf(String(Number(textOf(used?.[0])) + growth))];
+    return [...writes.map(changeOf), [TABLE, key, bytesOf(text)], ...(growth === 0 ? [] : [counter])];
+  });
 }

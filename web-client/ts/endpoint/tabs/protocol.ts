@@ -6,8 +6,11 @@
  * `response`, `failure` and `events`. These carry an epoch that names one period of ownership, so stale messages are dropped.
  */
 
-/** The version of the tab protocol. Tabs with different versions do not work together. */
-export const PROTOCOL = 3;
+/**
+ * The version of the tab protocol. Tabs with different versions do not work together: the lower one gives way. Raise it when an
+ * operation or the version of the values changes, because an attached tab writes values through an owner that has not migrated them.
+ */
+export const PROTOCOL = 4;
 
 /** The maximum number of open calls per tab, including watches. */
 export const IN_FLIGHT_MAX = 1024;
@@ -56,20 +59,21 @@ export function withVersion(message: TabMessage): object {
   return { protocol: PROTOCOL, ...message };
 }
 
-/**
- * Validates an incoming message. Returns `"foreign"` if it is from an owner with another protocol version, and
- * `undefined` for anything else that is not valid.
- */
-export function parse(data: unknown): TabMessage | "foreign" | undefined {
+/** A sign of life from a tab with another protocol version. */
+export type ForeignMessage = "newer" | "older-owner" | "older-hello";
+
+/** Validates an incoming message. Returns `undefined` for one that is not valid, or that says nothing across versions. */
+export function parse(data: unknown): TabMessage | ForeignMessage | undefined {
   if (typeof data !== "object" || data === null) return undefined;
   const message = data as Record<string, unknown>;
   const { protocol, kind, state } = message;
   if (typeof kind !== "string" || !Object.hasOwn(FIELDS, kind)) return undefined;
-  // `welcome` and `owner` must be recognizable in every protocol version.
-  if (protocol !== PROTOCOL)
-    return typeof protocol === "number" && (kind === "welcome" || (kind === "owner" && state !== "leaving"))
-      ? "foreign"
-      : undefined;
+  if (protocol !== PROTOCOL) {
+    // `hello`, `welcome` and `owner` must be recognizable in every protocol version.
+    const isOwner = kind === "welcome" || (kind === "owner" && state !== "leaving");
+    if (typeof protocol !== "number" || !(isOwner || kind === "hello")) return undefined;
+    return protocol > PROTOCOL ? "newer" : isOwner ? "older-owner" : "older-hello";
+  }
   for (const [name, type] of Object.entries(FIELDS[kind as keyof Fields])) {
     const value = message[name];
     const actual = Array.isArray(value) ? "array" : typeof value;

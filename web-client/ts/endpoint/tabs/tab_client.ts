@@ -18,7 +18,7 @@ import type { EndpointClient, Subscription } from "./endpoint_client.js";
 import type { Watcher } from "../owner/messages.js";
 import { locked } from "../host/lock.js";
 import { onResume, onSuspend } from "../host/page_lifecycle.js";
-import { type OwnerState, parse, type TabMessage, TABS_MAX, withVersion } from "./protocol.js";
+import { type ForeignMessage, type OwnerState, parse, type TabMessage, TABS_MAX, withVersion } from "./protocol.js";
 import { alreadyListening, Ended } from "./call_errors.js";
 import { CallQueue } from "./call_queue.js";
 import { RpcClient } from "./rpc_client.js";
@@ -343,9 +343,9 @@ export class TabClient implements EndpointClient {
   }
 
   /** Handles a message on the store's channel. */
-  #onStoreMessage(message: TabMessage | "foreign" | undefined): void {
-    if (message === "foreign") {
-      if (this.#epoch === undefined) this.#end(incompatible());
+  #onStoreMessage(message: TabMessage | ForeignMessage | undefined): void {
+    if (typeof message === "string") {
+      this.#onForeignMessage(message);
     } else if (message?.kind === "hello") {
       if (this.#ownership !== undefined) this.#acceptTab(message.tab, this.#ownership.server);
       else this.#announce("opening");
@@ -357,10 +357,24 @@ export class TabClient implements EndpointClient {
     }
   }
 
+  /** The older release gives way, so that a deploy never locks a person out until she finds her other tabs. */
+  #onForeignMessage(message: ForeignMessage): void {
+    const isOwner = this.#epoch !== undefined;
+    if (message === "older-hello") this.#announce(this.#ownership === undefined ? "opening" : "open");
+    // That owner may have missed the first `hello`. The timer of `#attach` limits the wait for it to leave.
+    else if (message === "older-owner") this.#sendHello();
+    else if (!isOwner) this.#end(superseded());
+    // Expected: a failure to close, which `#leave` has already passed to `giveUp`.
+    else if (this.#options.isShared)
+      void this.#leave()
+        .catch(nothing)
+        .then(() => this.#end(superseded()));
+  }
+
   /** Handles a message from the owner on this tab's own channel. */
-  #onOwnerMessage(channel: Channel, message: TabMessage | "foreign" | undefined): void {
+  #onOwnerMessage(channel: Channel, message: TabMessage | ForeignMessage | undefined): void {
     if (this.#epoch !== undefined || message === undefined) return;
-    if (message === "foreign") return this.#end(incompatible());
+    if (typeof message === "string") return this.#onForeignMessage(message);
     if (message.kind !== "welcome") {
       if ("epoch" in message && message.epoch === this.#rpc?.epoch) this.#rpc.receive(message);
       return;
@@ -382,8 +396,8 @@ export class TabClient implements EndpointClient {
     try {
       theirs = JSON.parse(agent) as Partial<AgentIdentity> | null;
     } catch {
-      // Expected: a SyntaxError, if the owner runs another release.
-      return incompatible();
+      // Expected: a SyntaxError, if the message is not from this package.
+      return locked();
     }
     const { name, registryKey } = this.#options.agent;
     if (theirs?.name === name && (registryKey ?? theirs.registryKey) === theirs.registryKey) return undefined;
@@ -428,9 +442,9 @@ const TOO_MANY_TABS = "too-many-tabs";
 
 function nothing(): void {}
 
-function incompatible(): ConclaveError {
+function superseded(): ConclaveError {
   return new ConclaveError(
-    "store-locked",
-    "the tab or process that owns this store runs another release; reload or restart those of the older one",
+    "newer-schema",
+    "a newer release has opened this store in another tab or process: reload this page, or update and restart this program",
   );
 }
