@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import fs from "node:fs";
 import { DatabaseSync } from "node:sqlite";
 import { after, afterEach, before, describe, test } from "node:test";
+import { pathToFileURL } from "node:url";
 import { SqliteDatabase } from "../../target/client-package/dist/endpoint/node/database.js";
 import { inFile } from "../../target/client-package/dist/endpoint/node/medium.js";
 import { files } from "../../target/client-package/dist/endpoint/node/host.js";
@@ -12,8 +13,8 @@ import { decodeKey, encodeKey } from "../../target/client-package/dist/endpoint/
 import * as suite from "../../target/store-suite/index.js";
 import { launch } from "../support/browser.mjs";
 import { Machine, send, take, texts } from "../support/machine.mjs";
-import { importNextRelease } from "../support/next_release.mjs";
-import { recordedStore } from "../support/stores.mjs";
+import { writeNextRelease } from "../support/next_release.mjs";
+import { recordedStore, rowsOf } from "../support/stores.mjs";
 
 suite.initSync({ module: fs.readFileSync(new URL("../../target/store-suite/index_bg.wasm", import.meta.url)) });
 
@@ -29,10 +30,7 @@ const openOffline = (store, release = Endpoint) =>
 function recordedFile(name, change = () => undefined) {
   const { version, stores } = recordedStore();
   change(stores);
-  const rows = Object.entries(stores).flatMap(([table, all]) =>
-    all.map(([key, value]) => [table, key, Buffer.from(value, table === "certified_records" ? "base64url" : "utf8")]),
-  );
-  SqliteDatabase.upgrade(inFile(machine.file(name)), version, Object.keys(stores), rows).close();
+  SqliteDatabase.upgrade(inFile(machine.file(name)), version, Object.keys(stores), rowsOf({ stores })).close();
   return machine.file(name);
 }
 
@@ -93,7 +91,8 @@ test("encoded keys keep their order, and malformed ones are corrupt", () => {
 describe("an invented next release", () => {
   let Next;
   before(async () => {
-    Next = (await importNextRelease(machine.file("next-release"))).Endpoint;
+    writeNextRelease(machine.file("next-release"));
+    Next = (await import(pathToFileURL(machine.file("next-release/dist/node.js")))).Endpoint;
   });
 
   // CONV-G14
@@ -142,14 +141,23 @@ for (const [what, code, damage] of [
     (file) =>
       execute(file, "UPDATE schema_meta SET value = CAST(json_set(CAST(value AS TEXT), '$.version', 99) AS BLOB)"),
   ],
+  [
+    "a store with a newer release's values",
+    "newer-schema",
+    (file) => {
+      const key = Buffer.from(encodeKey(["note-version"])).toString("hex");
+      execute(file, `REPLACE INTO local VALUES (x'${key}', CAST('{"version":99}' AS BLOB))`);
+    },
+  ],
   ["a key without its history", "agent-lost", (file) => execute(file, "DROP TABLE certified_records")],
   ["half a file", "corrupt", (file) => fs.truncateSync(file, fs.statSync(file).size / 2)],
 ]) {
   test(`${what} is refused as ${code} and left unchanged`, async () => {
-    const store = recordedFile(`${code}.db`);
+    const store = recordedFile(`${what}.db`);
     damage(store);
     const bytes = fs.readFileSync(store);
     await assert.rejects(openOffline(store), { name: "ConclaveError", code });
+    assert.equal(await Endpoint.inspect({ store }).catch((error) => error.code), code);
     assert.ok(fs.readFileSync(store).equals(bytes));
   });
 }

@@ -1,4 +1,4 @@
-// Tests migrations, their backups and `Endpoint.restore` in a real browser, with an invented next release.
+// Tests migrations, their backups and `Endpoint.restore` in a real browser: from layout 5, and to an invented next release.
 
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
@@ -16,6 +16,7 @@ import {
   texts,
   withStore,
 } from "../support/store_page.mjs";
+import { LAYOUT, withManyCursors } from "../support/stores.mjs";
 import { inBrowser } from "../support/suite.mjs";
 import { until } from "../support/until.mjs";
 
@@ -37,6 +38,52 @@ describe("a store's migration in a browser", () => {
     await loadNextRelease(opened);
     return opened;
   };
+
+  /** Opens the store, and closes the page inside the transaction that writes the schema row for the `nth` time. Returns a new page. */
+  async function closeInTransaction(opened, nth) {
+    await opened.evaluate(
+      ([name, left]) => {
+        const { put } = IDBObjectStore.prototype;
+        IDBObjectStore.prototype.put = function (...row) {
+          // A transaction cannot commit while it has a request.
+          const hold = () => (this.count().onsuccess = hold);
+          if (this.name === "schema_meta" && this.transaction.db.name === name && --left === 0) window.held = hold();
+          return put.apply(this, row);
+        };
+      },
+      [STORE, nth],
+    );
+    const opening = open(opened).catch(() => undefined);
+    await until("the transaction to begin", () => opened.evaluate(() => window.held !== undefined));
+    await opened.close();
+    await opening;
+    return storePage(suite, { context: opened.context() });
+  }
+
+  // CONV-G14
+  test("a store of layout 5 gets the new table, also if a page closes during the migration", async () => {
+    const before = browserStore(5);
+    const opened = await closeInTransaction(await withStore(suite, before), 1);
+    assert.deepEqual(await dump(opened), before);
+    assert.equal(await inspect(opened), "migrate");
+    assert.equal((await open(opened)).code, undefined);
+    assert.deepEqual(await texts(opened), ["one", "two", "three", "four"]);
+    await close(opened);
+    assert.deepEqual((await dump(opened)).stores.tombstones, []);
+    assert.equal(await inspect(opened), "reopen");
+  });
+
+  // CONV-G14
+  test("a rewrite continues in the next page", async () => {
+    const before = withManyCursors(browserStore());
+    const opened = await closeInTransaction(await inNextRelease(before), 3);
+    const cursors = async () => (await dump(opened)).stores.transport_cursors.length;
+    assert.equal(await cursors(), before.stores.transport_cursors.length - 64);
+    await loadNextRelease(opened);
+    assert.equal((await open(opened)).code, undefined);
+    await close(opened);
+    assert.equal(await cursors(), 0);
+  });
 
   // CONV-G14, CONV-G02
   test("a store of the previous layout is copied, migrated, verified and goes on; there is no way back then", async () => {
@@ -65,7 +112,7 @@ describe("a store's migration in a browser", () => {
 
     assert.equal(await restore(opened), "not-found");
     const backup = await dump(opened, `${STORE} backup`);
-    assert.deepEqual(Object.values(backup.stores).flat(), [[["backup"], "superseded by layout 6"]]);
+    assert.deepEqual(Object.values(backup.stores).flat(), [[["backup"], `superseded by layout ${LAYOUT + 1}`]]);
     // Restore the old rows manually.
     await opened.evaluate(
       async ([name, rows]) => {

@@ -4,7 +4,6 @@
 /** @import { Page } from "playwright-core" */
 import fs from "node:fs";
 import path from "node:path";
-import { pathToFileURL } from "node:url";
 
 const TARGET = path.resolve(import.meta.dirname, "../../target");
 const GLUE = "conclave_web_client.js";
@@ -34,16 +33,22 @@ export async function loadNextRelease(page) {
 }
 
 /**
- * Writes the next release to `folder`, and imports its entry for Node.
+ * Writes the next release's package to `folder`.
  * @param {string} folder
  */
-export async function importNextRelease(folder) {
+export function writeNextRelease(folder) {
   fs.cpSync(path.join(TARGET, "client-package"), folder, { recursive: true });
   /** @param {string} name */
   const inDist = (name) => path.join(folder, "dist", name);
-  for (const [name, file] of Object.entries(REPLACED)) fs.copyFileSync(file, inDist(name));
-  const core = await import(pathToFileURL(inDist(GLUE)).href);
-  core.initSync({ module: fs.readFileSync(inDist(MODULE)) });
-  core.actAsNextRelease();
-  return import(pathToFileURL(inDist("node.js")).href);
+  fs.copyFileSync(REPLACED[MODULE], inDist(MODULE));
+  fs.copyFileSync(REPLACED[GLUE], inDist("suite.js"));
+  // Each instance of the module must be told.
+  fs.writeFileSync(
+    inDist(GLUE),
+    `import * as first from "./suite.js";
+    export * from "./suite.js";
+    const starter = (glue) => (options) => glue.default(options).then(() => glue.actAsNextRelease());
+    export default starter(first);
+    export const createGlue = (glue = first.createGlue()) => ({ ...glue, default: starter(glue) });`,
+  );
 }

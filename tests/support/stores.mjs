@@ -7,12 +7,33 @@ import fs from "node:fs";
  * A whole database. The text of a certified record is its base64url.
  */
 
+/** The layout of this release. */
+export const LAYOUT = 6;
+
 /**
  * Alice's store: four certified posts with bob, and one post that was still on its way. Its seed is not encrypted.
  * @returns {Content}
  */
-export const recordedStore = () =>
-  JSON.parse(fs.readFileSync(new URL("../fixtures/store_v5.json", import.meta.url), "utf8"));
+export const recordedStore = (layout = LAYOUT) =>
+  JSON.parse(fs.readFileSync(new URL(`../fixtures/store_v${layout}.json`, import.meta.url), "utf8"));
+
+/**
+ * The rows of a database, as the changes that write them.
+ * @param {Content} content
+ */
+export const rowsOf = ({ stores }) =>
+  Object.entries(stores).flatMap(([table, all]) =>
+    all.map(([key, value]) => [table, key, Buffer.from(value, table === "certified_records" ? "base64url" : "utf8")]),
+  );
+
+/**
+ * Adds several pages of rows that the invented next release deletes. A store that still has one of them does not start.
+ * @param {Content} content
+ */
+export function withManyCursors(content) {
+  for (let number = 0; number < 200; number += 1) content.stores.transport_cursors.push([["old", number], "no cursor"]);
+  return content;
+}
 
 /** Runs in every page of a context before its own scripts: `window.stores`. */
 export function storesInPage() {

@@ -1,0 +1,142 @@
+// Migrations that are killed half way, in a file and in a Durable Object: the real one from layout 5, and an invented one that
+// rewrites rows. `browser/store_migration.test.mjs` does the same in IndexedDB.
+
+import assert from "node:assert/strict";
+import { spawnSync } from "node:child_process";
+import fs from "node:fs";
+import path from "node:path";
+import { DatabaseSync } from "node:sqlite";
+import { after, before, describe, test } from "node:test";
+import { pathToFileURL } from "node:url";
+import { SqliteDatabase } from "../../target/client-package/dist/endpoint/node/database.js";
+import { inFile } from "../../target/client-package/dist/endpoint/node/medium.js";
+import { Endpoint } from "../../target/client-package/dist/node.js";
+import { AgentObjects } from "../support/agent_objects.mjs";
+import { temporaryFolder } from "../support/deployment.mjs";
+import { texts } from "../support/machine.mjs";
+import { writeNextRelease } from "../support/next_release.mjs";
+import { root } from "../support/project.mjs";
+import { recordedStore, rowsOf, withManyCursors } from "../support/stores.mjs";
+
+const POSTS = ["one", "two", "three", "four"];
+const OFFLINE = { url: "http://127.0.0.1:1", name: "alice", confirmAddress: true };
+
+const folder = temporaryFolder();
+const [THIS, NEXT] = ["this", "next"].map((name) => path.join(folder.path, name));
+before(() => {
+  fs.cpSync(path.join(root, "target/client-package"), THIS, { recursive: true });
+  writeNextRelease(NEXT);
+});
+after(folder.remove);
+
+describe("in a file", () => {
+  function fileOf(name, content) {
+    const store = path.join(folder.path, `${name}.db`);
+    SqliteDatabase.upgrade(inFile(store), content.version, Object.keys(content.stores), rowsOf(content)).close();
+    return store;
+  }
+
+  function count(store, table) {
+    using database = new DatabaseSync(store);
+    return database.prepare(`SELECT count(*) AS rows FROM ${table}`).get().rows;
+  }
+
+  /** Runs in a process of its own: opens the store, and dies just before the commit of that number. */
+  const openAndDie = async ([entry, options, fatalCommit]) => {
+    const { prototype } = process.getBuiltinModule("node:sqlite").DatabaseSync;
+    const { exec } = prototype;
+    let [commits, isWrite] = [0, false];
+    prototype.exec = function (sql) {
+      if (sql.startsWith("BEGIN")) isWrite = sql === "BEGIN IMMEDIATE";
+      if (sql === "COMMIT" && isWrite && ++commits === fatalCommit) process.kill(process.pid, "SIGKILL");
+      return exec.call(this, sql);
+    };
+    await (await (await import(entry)).Endpoint.open(options)).close();
+  };
+
+  const entryOf = (release) => pathToFileURL(path.join(release, "dist/node.js")).href;
+
+  function kill(release, store, fatalCommit) {
+    const script = `(${openAndDie})(${JSON.stringify([entryOf(release), { ...OFFLINE, store }, fatalCommit])})`;
+    const { signal, stderr } = spawnSync(process.execPath, ["-e", script], { encoding: "utf8" });
+    assert.equal(signal, "SIGKILL", stderr);
+  }
+
+  async function postsIn(store, release = Endpoint) {
+    await using endpoint = await release.open({ ...OFFLINE, store });
+    return await texts(endpoint, "agent:bob");
+  }
+
+  // CONV-G14
+  test("a store of layout 5 gets the new table, whichever commit of its migration is killed", async () => {
+    const seen = [];
+    // Two commits make the backup, and one migrates. Then the agent starts.
+    for (const fatalCommit of [1, 2, 3, 4, 5]) {
+      const store = fileOf(`real-${fatalCommit}`, recordedStore(5));
+      kill(THIS, store, fatalCommit);
+      seen.push(await Endpoint.inspect({ store }));
+      assert.deepEqual(await postsIn(store), POSTS);
+      assert.equal(count(store, "tombstones"), 0);
+    }
+    assert.deepEqual(seen, ["migrate", "migrate", "migrate", "reopen", "reopen"]);
+  });
+
+  // CONV-G14
+  test("a killed rewrite is continued or undone, and the older release refuses the store meanwhile", async () => {
+    const { Endpoint: Next } = await import(entryOf(NEXT));
+    const content = withManyCursors(recordedStore());
+    const store = fileOf("rewritten", content);
+    kill(NEXT, store, 5);
+    assert.equal(count(store, "transport_cursors"), content.stores.transport_cursors.length - 64);
+    assert.deepEqual([await Endpoint.inspect({ store }), await Next.inspect({ store })], ["newer-schema", "migrate"]);
+    await Next.restore({ store });
+    assert.equal(count(store, "transport_cursors"), content.stores.transport_cursors.length);
+    assert.equal(await Endpoint.inspect({ store }), "reopen");
+
+    kill(NEXT, store, 6);
+    assert.deepEqual(await postsIn(store, Next), POSTS);
+    assert.equal(count(store, "transport_cursors"), 0);
+  });
+});
+
+describe("in a Durable Object", () => {
+  /** Starts the Worker on a release, with an object `alice` whose store has `content`. Returns a function that calls it. */
+  async function objectWith(t, release, content) {
+    const entry = path.join(release, "dist/migrating.js");
+    fs.copyFileSync(path.join(root, "tests/support/agent_objects/migrating.js"), entry);
+    const objects = await new AgentObjects().listen();
+    t.after(() => objects.stop());
+    await objects.start(OFFLINE.url, path.relative(root, entry));
+    const call = (...args) => objects.call("alice", ...args);
+    const rows = rowsOf(content).map(([table, key, bytes]) => [table, key, [...bytes]]);
+    await call("plant", content.version, Object.keys(content.stores), rows);
+    return call;
+  }
+
+  // CONV-G14
+  test("a store of layout 5 gets the new table after a reset, and its history is neither read nor copied", async (t) => {
+    const call = await objectWith(t, THIS, recordedStore(5));
+    await assert.rejects(call("open", 1), /planted/);
+    assert.equal(await call("rows", "tombstones"), null);
+    assert.deepEqual(await call("open"), {
+      texts: POSTS,
+      read: ["identity_binding", "local", "outbound_messages", "recent_changes", "schema_meta"],
+    });
+    assert.deepEqual(await call("rows", "tombstones"), []);
+    assert.equal(await call("rows", "local", "agent backup"), null);
+  });
+
+  // CONV-G14
+  test("a rewrite keeps its finished pages across resets", async (t) => {
+    const content = withManyCursors(recordedStore());
+    const call = await objectWith(t, NEXT, content);
+    const rewritten = async () =>
+      content.stores.transport_cursors.length - (await call("rows", "transport_cursors")).length;
+    for (const rows of [64, 128]) {
+      await assert.rejects(call("open", 3), /planted/);
+      assert.equal(await rewritten(), rows);
+    }
+    assert.deepEqual((await call("open")).texts, POSTS);
+    assert.equal(await rewritten(), content.stores.transport_cursors.length);
+  });
+});
