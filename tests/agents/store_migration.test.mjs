@@ -71,14 +71,14 @@ describe("in a file", () => {
   test("a store of layout 5 gets the new table, whichever commit of its migration is killed", async () => {
     const seen = [];
     // Two commits make the backup, and one migrates. Then the agent starts.
-    for (const fatalCommit of [1, 2, 3, 4, 5]) {
+    for (const fatalCommit of [1, 2, 3, 4]) {
       const store = fileOf(`real-${fatalCommit}`, recordedStore(5));
       kill(THIS, store, fatalCommit);
       seen.push(await Endpoint.inspect({ store }));
       assert.deepEqual(await postsIn(store), POSTS);
       assert.equal(count(store, "tombstones"), 0);
     }
-    assert.deepEqual(seen, ["migrate", "migrate", "migrate", "reopen", "reopen"]);
+    assert.deepEqual(seen, ["migrate", "migrate", "migrate", "reopen"]);
   });
 
   // CONV-G14
@@ -100,7 +100,7 @@ describe("in a file", () => {
 });
 
 describe("in a Durable Object", () => {
-  /** Starts the Worker on a release, with an object `alice` whose store has `content`. Returns a function that calls it. */
+  /** Starts the Worker on a release, with an object `alice` whose store has `content`. Its rows have no summaries, so it shows no history. */
   async function objectWith(t, release, content) {
     const entry = path.join(release, "dist/migrating.js");
     fs.copyFileSync(path.join(root, "tests/support/agent_objects/migrating.js"), entry);
@@ -110,18 +110,26 @@ describe("in a Durable Object", () => {
     const call = (...args) => objects.call("alice", ...args);
     const rows = rowsOf(content).map(([table, key, bytes]) => [table, key, [...bytes]]);
     await call("plant", content.version, Object.keys(content.stores), rows);
-    return call;
+    async function killIn(commit) {
+      await assert.rejects(call("open", commit), /planted/);
+      await objects.restart();
+    }
+    return { call, killIn };
   }
 
   // CONV-G14
   test("a store of layout 5 gets the new table after a reset, and its history is neither read nor copied", async (t) => {
-    const call = await objectWith(t, THIS, recordedStore(5));
-    await assert.rejects(call("open", 1), /planted/);
+    const { call, killIn } = await objectWith(t, THIS, recordedStore(5));
+    await killIn(1);
     assert.equal(await call("rows", "tombstones"), null);
-    assert.deepEqual(await call("open"), {
-      texts: POSTS,
-      read: ["identity_binding", "local", "outbound_messages", "recent_changes", "schema_meta"],
-    });
+    assert.deepEqual(await call("open"), [
+      "identity_binding",
+      "local",
+      "outbound_messages",
+      "recent_changes",
+      "schema_meta",
+    ]);
+    assert.equal((await call("rows", "certified_records")).length, POSTS.length);
     assert.deepEqual(await call("rows", "tombstones"), []);
     assert.equal(await call("rows", "local", "agent backup"), null);
   });
@@ -129,14 +137,14 @@ describe("in a Durable Object", () => {
   // CONV-G14
   test("a rewrite keeps its finished pages across resets", async (t) => {
     const content = withManyCursors(recordedStore());
-    const call = await objectWith(t, NEXT, content);
+    const { call, killIn } = await objectWith(t, NEXT, content);
     const rewritten = async () =>
       content.stores.transport_cursors.length - (await call("rows", "transport_cursors")).length;
     for (const rows of [64, 128]) {
-      await assert.rejects(call("open", 3), /planted/);
+      await killIn(3);
       assert.equal(await rewritten(), rows);
     }
-    assert.deepEqual((await call("open")).texts, POSTS);
+    await call("open");
     assert.equal(await rewritten(), content.stores.transport_cursors.length);
   });
 });

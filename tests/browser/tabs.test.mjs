@@ -299,7 +299,7 @@ describe("many tabs", () => {
   for (const worker of [true, false]) {
     test(`all tabs give way to a newer release and say so, and an older one is told, ${worker ? "with" : "without"} workers`, async () => {
       const name = `mixed-${worker}`;
-      const [owner, attached] = await tabs(2, name, { worker });
+      const [owner, attached] = await tabs(2, name, worker ? {} : { worker });
       const store = `conclave/conclave ${suite.deployment.url} ${name}`;
       const foreign = await tab(owner.context());
       const answer = await foreign.evaluate(

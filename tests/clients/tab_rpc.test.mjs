@@ -106,7 +106,7 @@ describe("messages between tabs", () => {
         protocol: 4,
         values: 1,
         operations: `acknowledge admitAddress agents checkRegistryKey choose choosePush clearStatistics clockOffset
-          contacts conversations createUpload drain findSent history invitations isRegistered isSigned
+          contacts conversations createUpload drain findSent forget history invitations isRegistered isSigned
           listValues markDue name next nudge peek preview principal pushRound pushServerKey pushTarget
           readState readValue refreshHeads registryKey reportedOpen retire safetyNumber scrub send
           sendOnce settled signHead signStatement statistics subscribe sweep timestamp unloadAll

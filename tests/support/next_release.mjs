@@ -42,13 +42,13 @@ export function writeNextRelease(folder) {
   const inDist = (name) => path.join(folder, "dist", name);
   fs.copyFileSync(REPLACED[MODULE], inDist(MODULE));
   fs.copyFileSync(REPLACED[GLUE], inDist("suite.js"));
-  // Each instance of the module must be told.
+  // Unlike the package, it has one instance for all openings.
   fs.writeFileSync(
     inDist(GLUE),
-    `import * as first from "./suite.js";
+    `import * as suite from "./suite.js";
     export * from "./suite.js";
-    const starter = (glue) => (options) => glue.default(options).then(() => glue.actAsNextRelease());
-    export default starter(first);
-    export const createGlue = (glue = first.createGlue()) => ({ ...glue, default: starter(glue) });`,
+    const start = (options) => suite.default(options).then(() => suite.actAsNextRelease());
+    export default start;
+    export const createGlue = () => ({ ...suite, default: start });`,
   );
 }

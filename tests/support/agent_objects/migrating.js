@@ -20,7 +20,7 @@ export class Agent extends DurableObject {
     return database.readNow([[table, "below", [], 1_000]])[0].map(([, bytes]) => new TextDecoder().decode(bytes));
   }
 
-  /** Opens the agent offline, with a reset inside the commit of that number. Returns its posts, and what it read before its first commit. */
+  /** Opens the agent offline, with a reset inside the commit of that number. Returns the tables that it read before its first commit. */
   async open(fatalCommit) {
     const { storage } = this.ctx;
     const read = new Set();
@@ -38,10 +38,9 @@ export class Agent extends DurableObject {
       });
     const watched = { kv: storage.kv, sql: { exec, databaseSize: 0 }, transactionSync };
     const options = { url: "http://127.0.0.1:1", name: "alice", confirmAddress: true, wasm };
-    const endpoint = await openInObject(watched, options, console.error);
-    const texts = await Array.fromAsync(endpoint.history("agent:bob"), ({ content }) => content[0].text);
+    const endpoint = await openInObject(watched, options, console.error, "");
     await endpoint.close();
-    return { texts, read: [...read].sort() };
+    return [...read].sort();
   }
 }
 

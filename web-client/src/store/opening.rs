@@ -94,8 +94,9 @@ impl Inspection {
         }
         if inspection.schema.is_none() {
             for table in known.into_iter().map(Table::name) {
-                let first = connection.answers(&[table], vec![Lookup::Page(table, None, 1)]);
-                inspection.holds_rows |= first.await?.iter().any(|rows| !rows.is_empty());
+                let first = vec![Lookup::Page(table, None, 1)];
+                let answers = connection.answers(&[table], first).await?;
+                inspection.holds_rows |= answers.iter().any(|rows| !rows.is_empty());
             }
         }
         inspection.watched = Some(watched);
