@@ -81,6 +81,13 @@ describe("in a file", () => {
     assert.deepEqual(seen, ["migrate", "migrate", "migrate", "reopen"]);
   });
 
+  test("an opening for reading only shows a store of layout 5, and leaves it so", async () => {
+    const store = fileOf("read", recordedStore(5));
+    await using endpoint = await Endpoint.open({ ...OFFLINE, store, readOnly: true });
+    assert.deepEqual(await texts(endpoint, "agent:bob"), POSTS);
+    assert.equal(await Endpoint.inspect({ store }), "migrate");
+  });
+
   // CONV-G14
   test("a killed rewrite is continued or undone, and the older release refuses the store meanwhile", async () => {
     const { Endpoint: Next } = await import(entryOf(NEXT));
