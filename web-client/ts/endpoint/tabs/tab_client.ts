@@ -14,6 +14,7 @@ import { isPlatform } from "../host/select.js";
 import type { ArgumentsOf, LocalEndpoint, Operation, ResultOf } from "../owner/local_endpoint.js";
 import { abortable, whenAborted } from "../../rules/util/abort.js";
 import { Deferred } from "../../rules/util/deferred.js";
+import { settlementOf } from "../../rules/util/settlement.js";
 import type { EndpointClient, Subscription } from "./endpoint_client.js";
 import type { Watcher } from "../owner/messages.js";
 import { locked } from "../host/lock.js";
@@ -364,11 +365,7 @@ export class TabClient implements EndpointClient {
     // That owner may have missed the first `hello`. The timer of `#attach` limits the wait for it to leave.
     else if (message === "older-owner") this.#sendHello();
     else if (!isOwner) this.#end(superseded());
-    // Expected: a failure to close, which `#leave` has already passed to `giveUp`.
-    else if (this.#options.isShared)
-      void this.#leave()
-        .catch(nothing)
-        .then(() => this.#end(superseded()));
+    else if (this.#options.isShared) void settlementOf(this.#leave()).then(() => this.#end(superseded()));
   }
 
   /** Handles a message from the owner on this tab's own channel. */
