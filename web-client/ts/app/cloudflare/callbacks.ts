@@ -66,12 +66,13 @@ export class Callbacks {
     return first?.at ?? Infinity;
   }
 
-  /** Stores the callback of a request, or replaces its `state`. */
+  /** Stores the callback of a request, or replaces its `state`. A request that repeats a lost one replaces that one's callback. */
   expect(key: string, id: string, state: string): void {
     if (!this.#storage.kv.get(HAS_TABLE_KEY)) {
       this.#storage.sql.exec(SCHEMA);
       this.#storage.kv.put(HAS_TABLE_KEY, true);
     }
+    this.#query("DELETE FROM conclave_callbacks WHERE key = ? AND id <> ?", key, id);
     this.#query(
       "INSERT INTO conclave_callbacks (key, id, body) VALUES (?, ?, ?) ON CONFLICT DO UPDATE SET body = excluded.body",
       key,
@@ -103,7 +104,9 @@ export class Callbacks {
     const problem = await this.#post(row).then(() => undefined, describeError);
     const isLast = row.attempts + 1 >= ATTEMPTS_MAX;
     this.#sending.delete(row.key);
-    if (problem === undefined || isLast) this.#query("DELETE FROM conclave_callbacks WHERE key = ?", row.key);
+    // The receiver may have asked again with this key.
+    if (problem === undefined || isLast)
+      this.#query("DELETE FROM conclave_callbacks WHERE key = ? AND id = ?", row.key, row.id);
     this.sendDue();
     if (problem !== undefined)
       throw new Error(`the callback for ${row.key} ${isLast ? "is given up" : "will be tried again"}: ${problem}`);
