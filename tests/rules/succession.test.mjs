@@ -10,7 +10,7 @@ import {
   storeFor,
   withOpened,
 } from "../../target/client-package/dist/rules/object/succession.js";
-import { restoring } from "../../target/client-package/dist/rules/receipts/stage.js";
+import { provesLoss, restoring } from "../../target/client-package/dist/rules/receipts/stage.js";
 
 const DAY_MS = 86_400_000;
 
@@ -66,4 +66,12 @@ test("a restore replaces only a former agent's open request", () => {
   ];
   for (const [given, stored, expected] of cases)
     assert.equal(restoring(given, stored), expected, JSON.stringify([given, stored]));
+});
+
+test("only a receipt of its own that the agent lacks proves that it has lost its store", () => {
+  const own = { outcome: "yes", isOwn: true };
+  assert.equal(provesLoss(own, undefined), true);
+  for (const stored of [own, "erased"]) assert.equal(provesLoss(own, stored), false);
+  assert.equal(provesLoss({ ...own, isOwn: false }, undefined), false);
+  assert.equal(provesLoss({ ...own, outcome: undefined }, undefined), false);
 });

@@ -56,7 +56,7 @@ const AFTERWARDS = "If you have erased a user since the backup, run `erase-user`
 function additionsText({ added, known, erased, problems, stopped }, askers) {
   const counts = `Entries of the receipt store: ${added} added, ${known} already there, ${erased} erased, ${problems.length} with a problem.`;
   const lines = [counts, ...shortened(problems.toSorted()).map((problem) => `warning: ${problem}`)];
-  // An agent that has opened before the restore trusts another Registry, and refuses every receipt.
+  // Without a seed, an agent that has opened before the restore trusts another Registry, and refuses every receipt.
   if (stopped === undefined && added + known + erased >= problems.length) return lines;
   const names = askers.map((asker) => quoted(asker.replace(/^agent:/, "")));
   return [

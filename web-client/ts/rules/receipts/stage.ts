@@ -40,6 +40,13 @@ export interface Compared {
  */
 export type Restored = "added" | "known" | "conflict" | "erased";
 
+/**
+ * Whether a backup's entry proves that the present agent has lost its store, or is an older copy. An agent stores each request before
+ * it can end, so it lacks no row for a receipt of its own.
+ */
+export const provesLoss = (given: Compared, stored: Compared | "erased" | undefined): boolean =>
+  given.isOwn && given.outcome !== undefined && stored === undefined;
+
 /** Decides about an entry of a backup. It replaces only a former agent's open request, and never a receipt. */
 export function restoring(given: Compared, stored: Compared | "erased" | undefined): Restored {
   if (stored === "erased") return stored;

@@ -1,9 +1,10 @@
 /** What the operator's commands do in an `AgentObject`: copy its receipt store, restore it, and erase a user. Each call is safe to repeat. */
 import type { Endpoint, ObjectStorage } from "../../../endpoint/index.js";
 import type { Party } from "../../../rules/content/statement.js";
+import { ConclaveError } from "../../../rules/errors.js";
 import type { Erasure } from "../../../rules/http/body.js";
 import { type Entry, type VerifiedEntry, verifyEntry } from "../../../rules/receipts/entry.js";
-import { hasReceipt, type Restored, restoring, stageOf } from "../../../rules/receipts/stage.js";
+import { hasReceipt, provesLoss, type Restored, restoring, stageOf } from "../../../rules/receipts/stage.js";
 import type { AgentAddress, UserAddress } from "../../../rules/types.js";
 import { forgetUser, withdrawAllOf } from "../../approvals/erasure.js";
 import { SentRequests } from "../../approvals/sent_requests.js";
@@ -70,7 +71,7 @@ export class OperatorCalls {
     return { entries: [...entries, ...hashes.map((erased) => ({ erased }))], next };
   }
 
-  /** Verifies an entry of a backup, and adds it. @throws `invalid-file` */
+  /** Verifies an entry of a backup, and adds it. @throws `invalid-file`, or `agent-lost` if the agent needs a successor. */
   restore(given: unknown): Promise<{ key: string | null; result: Restored }> {
     return this.#host.use(async (endpoint) => {
       const former = [...this.#lineage.former, ...this.#formerly()].map((name): AgentAddress => `agent:${name}`);
@@ -89,9 +90,12 @@ export class OperatorCalls {
       outcome: hasReceipt(one.stage) ? receiptIn(one).outcome.jws : undefined,
       isOwn: one.asker === agent,
     });
-    const stored = this.#store.find(row.key);
+    const found = this.#store.find(row.key);
     // A restore can add a key's hash beside its row. That approval is not erased, and must keep its files.
-    const result = restoring(compared(row), stored ? compared(stored) : isErased ? "erased" : undefined);
+    const [given, stored] = [compared(row), found ? compared(found) : isErased ? ("erased" as const) : undefined];
+    if (provesLoss(given, stored))
+      throw new ConclaveError("agent-lost", `${agent} does not know a request of its own: it needs a successor`);
+    const result = restoring(given, stored);
     if (result === "added") this.#store.put(row);
     return { key: row.key, result };
   }
