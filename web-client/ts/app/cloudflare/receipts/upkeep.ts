@@ -68,6 +68,8 @@ export class Upkeep {
   }
 
   #reportDueAt(): number {
+    // The advice is to deploy a successor. That has happened, and the former store goes before the room is needed.
+    if (this.#lineage.deletionDueAt < Infinity) return Infinity;
     return reportDueAt(this.#storage.sql.databaseSize, this.#storage.kv.get<number>(REPORTED_KEY) ?? 0);
   }
 
