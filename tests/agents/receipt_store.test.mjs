@@ -83,6 +83,15 @@ describe("the receipt store", { timeout: 16 * SOON_MS }, () => {
     assert.equal((await operate("shop", "receipts")).entries[0].receipt, first.receipt);
   });
 
+  test("a backup has the receipt of a result that waits behind a hanging handler", async () => {
+    for (const key of ["hanging", "behind"]) {
+      await objects.call("queue", "order", "user:ben", key);
+      await objects.call("queue", "cancel", key);
+    }
+    const hasReceipts = async () => (await operate("queue", "receipts")).entries.every(({ receipt }) => receipt);
+    await eventually("both receipts", hasReceipts);
+  });
+
   test("a receipt that the Registry could not date gets its date later", async () => {
     const clock = callerOf("clock");
     await deploy("clock", { isDatingRefused: true });

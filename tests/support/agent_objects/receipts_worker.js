@@ -19,7 +19,7 @@ export class Agent extends Plain {
 
   onApproval(result) {
     if (result.key.startsWith("unhandled")) throw new Error("refused by the app");
-    return super.onApproval(result);
+    return result.key === "hanging" ? new Promise(() => undefined) : super.onApproval(result);
   }
 
   orderWithFile(to, key) {

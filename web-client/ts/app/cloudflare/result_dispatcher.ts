@@ -3,8 +3,8 @@
  * whose reply it posts. Start at `handleAll`.
  *
  * The index `handOver` is a durable queue of the undelivered results, sorted by due time. Causers are served round robin. The
- * retry is scheduled before the handler runs and removed after it has succeeded, so a crash loses no result. The receipt is stored
- * before the handler runs.
+ * retry is scheduled before the handler runs and removed after it has succeeded, so a crash loses no result. A receipt is stored
+ * as soon as its approval has ended, and is dated before the handler runs.
  */
 import type { Endpoint } from "../../endpoint/index.js";
 import { type Asked, belongsTo, idsOf, handingOver, INDEX, partyAt } from "../../rules/approvals/asked.js";
@@ -12,6 +12,7 @@ import { LIMITS } from "../../rules/limits.js";
 import type { Fields } from "../../rules/log/line.js";
 import { RoundRobin } from "../../rules/object/round_robin.js";
 import { isHandedOver } from "../../rules/receipts/stage.js";
+import { CoalescingTask } from "../../rules/util/coalescing_task.js";
 import { Deferred } from "../../rules/util/deferred.js";
 import { Asker } from "../approvals/asker.js";
 import { sendReply } from "../approvals/sending.js";
@@ -46,6 +47,9 @@ export class ResultDispatcher {
   readonly #kept: KeptApprovals;
   readonly #runExclusive: RunExclusive;
   readonly #roundRobin = new RoundRobin();
+  /** The approvals that have changed, and so may have ended. */
+  readonly #changedKeys = new Set<string>();
+  readonly #receiptWrites = new CoalescingTask(() => this.#writeReceipts());
   #changed = new Deferred();
 
   constructor(
@@ -63,7 +67,11 @@ export class ResultDispatcher {
     const outbox = endpoint.part(Outbox);
     outbox.budget = budget;
     outbox.report = (error, ids) => handlers.onError(error, ids);
-    this.#sentRequests.watch(() => this.#changed.resolve());
+    this.#sentRequests.watch((key) => {
+      this.#changed.resolve();
+      if (key !== undefined) this.#changedKeys.add(key);
+      void this.#receiptWrites.run();
+    });
     endpoint.part(Asker).onFailure = (error) => handlers.onError(error);
   }
 
@@ -93,6 +101,18 @@ export class ResultDispatcher {
     const times = [firstTime(endpoint, INDEX.due), firstTime(endpoint, INDEX.handOver), endpoint.part(Outbox).dueAt()];
     const waitMs = Math.min(...(await Promise.all(times))) - endpoint.now();
     return Date.now() + (waitMs < -OVERDUE_WAIT_MS ? OVERDUE_WAIT_MS : waitMs);
+  }
+
+  /** A result can wait long behind the app's handlers. A backup or a successor must find its receipt meanwhile. */
+  async #writeReceipts(): Promise<void> {
+    for (const key of this.#changedKeys) {
+      this.#changedKeys.delete(key);
+      // `#handle` writes the receipt if this fails.
+      await this.#sentRequests
+        .find(key)
+        .then((asked) => asked?.handOver && this.#kept.writeReceipt(this.#endpoint, asked))
+        .catch(this.#endpoint.log.onFailure("storing a receipt", { key }));
+    }
   }
 
   async #due(without: ReadonlySet<string>): Promise<{ key: string; party: string }[]> {

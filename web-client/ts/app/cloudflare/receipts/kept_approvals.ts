@@ -145,12 +145,13 @@ export class KeptApprovals implements Archive {
 
   /** Writes the receipt of an approval that has ended, and lets the Registry date it. Safe to repeat. */
   async keepReceipt(endpoint: Endpoint, asked: Asked): Promise<Row> {
-    await this.#writeReceipt(endpoint, asked);
+    await this.writeReceipt(endpoint, asked);
     await this.date(endpoint, idsOf(asked).key);
     return this.#rowOf(asked);
   }
 
-  async #writeReceipt(endpoint: Endpoint, asked: Asked): Promise<void> {
+  /** Like `keepReceipt`, but needs no network and adds no date. Does nothing for an open request. */
+  async writeReceipt(endpoint: Endpoint, asked: Asked): Promise<void> {
     const { request, ending } = asked;
     if (ending === undefined || hasReceipt(this.#rowOf(asked).stage)) return;
     const text = canonicalJson(await undatedReceipt(endpoint, statementsOf(request, ending)));
@@ -192,7 +193,7 @@ export class KeptApprovals implements Archive {
     for await (const asked of sentRequests.all()) {
       const { key } = idsOf(asked);
       if (this.#store.find(key) === undefined) this.#store.put(openRow(asked));
-      await this.#writeReceipt(endpoint, asked);
+      await this.writeReceipt(endpoint, asked);
       if (asked.ending === undefined || asked.handOver !== undefined) continue;
       await this.handedOver(endpoint, asked);
       if (asked.pass !== undefined) await sentRequests.change(key, (stored) => handingOver(stored, endpoint.now()));
