@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { lacksQuorum, successorOf } from "../../target/client-package/dist/rules/threads/ending.js";
+import { lacksQuorum, continuationOf } from "../../target/client-package/dist/rules/threads/ending.js";
 
 test("a thread that has begun bears as many retired members as its quorum leaves out, and a new one none", () => {
   const borne = (members, posts) => [0, 1, 2, 3].findLast((retired) => !lacksQuorum(members, retired, posts));
@@ -16,7 +16,7 @@ test("a thread that has begun bears as many retired members as its quorum leaves
 test("a group continues with each retired member's newest device that is active and accepted", () => {
   const device = (name, state, isAccepted = true) => ({ agent: `agent:${name}`, user: "user:ann", state, isAccepted });
   const lost = device("lost", "retired");
-  const after = (...devices) => successorOf("agent:own", ["agent:ben", lost.agent], [lost], [lost, ...devices]);
+  const after = (...devices) => continuationOf("agent:own", ["agent:ben", lost.agent], [lost], [lost, ...devices]);
   const unusable = [device("idle", "idle"), device("held", "active", false)];
   assert.equal(after(...unusable), undefined);
   assert.equal(after(device("old", "active"), device("new", "active"), ...unusable), "group:ben,new,own");

@@ -63,8 +63,8 @@ export class Agent extends Plain {
   async ageFormerStores() {
     const { kv } = this.ctx.storage;
     const lineage = kv.get("conclave.lineage");
-    const leftovers = lineage.leftovers.map((store) => ({ ...store, since: store.since - 30 * 86_400_000 }));
-    kv.put("conclave.lineage", { ...lineage, leftovers });
+    const formerStores = lineage.formerStores.map((store) => ({ ...store, since: store.since - 30 * 86_400_000 }));
+    kv.put("conclave.lineage", { ...lineage, formerStores });
     await this.ctx.storage.setAlarm(Date.now());
   }
 }

@@ -35,7 +35,7 @@ export class SimulatedObject {
 
     const host = { use: async (action) => action(endpoint), agent: async () => lineage.current };
     const kept = new KeptApprovals(new ReceiptStore(storage), host);
-    endpoint.part(SentRequests).archive = kept;
+    endpoint.part(SentRequests).keeper = kept;
     this.operatorCalls = new OperatorCalls(storage, host, () => formerly);
     lineage.opened(agent, endpoint.clock.now());
     storage.onCommit = () => {

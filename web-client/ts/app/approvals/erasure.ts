@@ -1,5 +1,5 @@
 /**
- * Erases a user from an asker that has an archive (decision 0082). Call `withdrawAllOf` until it finds nothing, and then `forgetUser`
+ * Erases a user from an asker that has a receipt store (decision 0082). Call `withdrawAllOf` until it finds nothing, and then `forgetUser`
  * until it is done. Her devices must be retired before. Every step is safe to repeat.
  */
 import type { Endpoint } from "../../endpoint/index.js";

@@ -16,7 +16,7 @@ import { abortable } from "../../rules/util/abort.js";
 import { optionCheck } from "../../rules/util/options.js";
 import { sortable } from "../../rules/util/time.js";
 import { scan, timeIn } from "../tables/table.js";
-import type { Listing } from "./archive.js";
+import type { Listing } from "./receipt_keeper.js";
 import { Asker } from "./asker.js";
 import { tryToRead } from "./catching_up.js";
 import { Filter, type ListApprovalsOptions } from "./filter.js";
@@ -168,7 +168,7 @@ export async function withdrawAs(
  * @throws {@link client!ConclaveError ConclaveError} for an invalid key, or if the endpoint is closed.
  */
 export function findApproval(endpoint: Endpoint, key: string): Promise<AskedApproval | undefined> {
-  return endpoint.part(SentRequests).archive?.find(["app"], key) ?? findAs(endpoint, ["app"], key);
+  return endpoint.part(SentRequests).keeper?.find(["app"], key) ?? findAs(endpoint, ["app"], key);
 }
 
 /** @internal */
@@ -197,7 +197,7 @@ export async function* listApprovals(
   endpoint: Endpoint,
   options: ListApprovalsOptions = {},
 ): AsyncIterableIterator<AskedApproval> {
-  const listing = endpoint.part(SentRequests).archive?.list(["app"], options) ?? listOfValues(endpoint, options);
+  const listing = endpoint.part(SentRequests).keeper?.list(["app"], options) ?? listOfValues(endpoint, options);
   for await (const [, approval] of listing) if (approval) yield approval;
 }
 

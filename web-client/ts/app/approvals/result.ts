@@ -143,7 +143,7 @@ export interface ResultSource {
 }
 
 export const sourceOf = (endpoint: Endpoint): ResultSource =>
-  endpoint.part(SentRequests).archive ?? {
+  endpoint.part(SentRequests).keeper ?? {
     receipt: ({ request, ending }) => receiptOf(endpoint, request, ending),
     download: (file, options) => endpoint.download(file, options),
   };

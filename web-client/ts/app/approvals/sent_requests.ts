@@ -2,8 +2,8 @@
  * The repository of the approval requests that this endpoint has sent. It has two tables: one `Asked` for each request, and one
  * `Recipient` for each device that a request goes to. `rules/approvals/asked.ts` defines both records and their indexes.
  *
- * It also enforces the limits for each causer and addressee when a request is created, and notifies listeners of changes. With an
- * `Archive`, an approval that has left the tables is read from there.
+ * It also enforces the limits for each causer and addressee when a request is created, and notifies listeners of changes. With a
+ * `ReceiptKeeper`, an approval that has left the tables is read from there.
  */
 import type { Endpoint } from "../../endpoint/index.js";
 import {
@@ -24,7 +24,7 @@ import { KeyedQueue } from "../../rules/util/keyed_queue.js";
 import { sortable } from "../../rules/util/time.js";
 import { Outbox } from "../delivery/outbox.js";
 import { scan, Table } from "../tables/table.js";
-import type { Archive } from "./archive.js";
+import type { ReceiptKeeper } from "./receipt_keeper.js";
 
 type Listener = (key: string | undefined) => void;
 
@@ -52,7 +52,7 @@ interface OpenLimit {
 /** The target of each index entry is an approval's key. */
 export class SentRequests {
   /** An `AgentObject` sets it when its endpoint has opened. */
-  archive: Archive | undefined;
+  keeper: ReceiptKeeper | undefined;
 
   readonly #endpoint: Endpoint;
   /** The quota of the values refuses only new requests, so that an open one can always end. */
@@ -66,7 +66,7 @@ export class SentRequests {
 
   constructor(endpoint: Endpoint) {
     this.#endpoint = endpoint;
-    const layout = { ...ASKED, indexesOf: (asked: Asked) => (this.archive ? workIndexesOf : indexesOfAsked)(asked) };
+    const layout = { ...ASKED, indexesOf: (asked: Asked) => (this.keeper ? workIndexesOf : indexesOfAsked)(asked) };
     this.#newlyAsked = new Table(endpoint.values, layout);
     this.#asked = new Table(endpoint.exemptValues, layout);
     this.#recipients = new Table(endpoint.exemptValues, {
@@ -78,7 +78,7 @@ export class SentRequests {
   }
 
   async find(key: string): Promise<Asked | undefined> {
-    return (await this.#asked.find(key)) ?? this.archive?.findEnded(key);
+    return (await this.#asked.find(key)) ?? this.keeper?.findEnded(key);
   }
 
   /** Whether the tables have the approval. */
@@ -116,7 +116,7 @@ export class SentRequests {
     return this.#creations.run(key, async () => {
       const found = await this.find(key);
       if (found !== undefined) return found;
-      await this.archive?.requireFree(parties.owner, key);
+      await this.keeper?.requireFree(parties.owner, key);
       this.#requireBudget(parties.causer ?? this.#endpoint.address);
       const [ahead, limits] = [[...this.#making], this.#limitsOf(parties)];
       this.#making.set(
@@ -131,7 +131,7 @@ export class SentRequests {
         const made = await make();
         if (made.ending !== undefined) return made;
         const store = () => this.#newlyAsked.change(key, (stored = made) => stored);
-        return await (this.archive?.add(made, store) ?? store());
+        return await (this.keeper?.add(made, store) ?? store());
       } finally {
         this.#making.delete(key);
       }
@@ -170,7 +170,7 @@ export class SentRequests {
   async getWhenCreated(owner: Owner, key: string): Promise<Asked> {
     await this.#creations.drained([key]);
     const asked = await this.findOwned([owner], key);
-    if (asked === undefined && (await this.archive?.find([owner], key))?.status === "lost")
+    if (asked === undefined && (await this.keeper?.find([owner], key))?.status === "lost")
       throw new ConclaveError(
         "not-found",
         "the request is lost: a former agent has made it, and only that agent could end it",
@@ -179,7 +179,7 @@ export class SentRequests {
   }
 
   /**
-   * An approval that only the archive has does not change.
+   * An approval that only the receipt store has does not change.
    *
    * @throws `not-found`
    */
@@ -187,7 +187,7 @@ export class SentRequests {
     return (await this.#asked.change(key, (asked) => asked && change(asked))) ?? this.get(key);
   }
 
-  /** Deletes an approval that the archive has. Its record goes last, so a crash leaves it to be deleted again. */
+  /** Deletes an approval that the receipt store has. Its record goes last, so a crash leaves it to be deleted again. */
   async remove(asked: Asked): Promise<void> {
     for (const recipient of await this.recipientsOf(asked)) await this.removeRecipient(recipient);
     // An earlier release has written all indexes.

@@ -347,7 +347,7 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
       throw hasCode(thrown, "name-taken") ? nameTaken(name, thrown) : thrown;
     });
     try {
-      endpoint.part(SentRequests).archive = this.#kept;
+      endpoint.part(SentRequests).keeper = this.#kept;
       if (!this.#lineage.exists) await this.#kept.adoptAll(endpoint);
       if (this.#lineage.opened(agent, Date.now())) restartMaintenance(storage);
       return endpoint;

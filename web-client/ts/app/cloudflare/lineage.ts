@@ -4,7 +4,7 @@ import {
   deletionDueAt,
   type Lineage,
   NO_LINEAGE,
-  type Occupant,
+  type NamedStore,
   storeFor,
   withOpened,
   withoutOldestStore,
@@ -42,12 +42,12 @@ export class StoredLineage {
   }
 
   /** @throws `wrong-store` */
-  storeFor(name: string, formerly: readonly string[]): Occupant {
+  storeFor(name: string, formerly: readonly string[]): NamedStore {
     return storeFor(this.#read(), name, formerly);
   }
 
   /** Returns whether the agent has opened for the first time. */
-  opened(agent: Occupant, now: number): boolean {
+  opened(agent: NamedStore, now: number): boolean {
     const lineage = this.#read() ?? NO_LINEAGE;
     if (lineage.current?.name === agent.name) return false;
     this.#storage.kv.put(KEY, withOpened(lineage, agent, now));
@@ -62,7 +62,7 @@ export class StoredLineage {
   /** Deletes a part of the oldest former store. */
   deleteSome(): void {
     const lineage = this.#read();
-    const oldest = lineage?.leftovers[0];
+    const oldest = lineage?.formerStores[0];
     if (lineage && oldest && shrinkStore(this.#storage, oldest.prefix) === "gone")
       this.#storage.kv.put(KEY, withoutOldestStore(lineage));
   }

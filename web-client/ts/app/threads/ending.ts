@@ -2,7 +2,7 @@
 import type { Endpoint } from "../../endpoint/index.js";
 import { isUser } from "../../rules/addresses.js";
 import { othersIn } from "../../rules/threads/address.js";
-import { lacksQuorum, successorOf } from "../../rules/threads/ending.js";
+import { lacksQuorum, continuationOf } from "../../rules/threads/ending.js";
 import type { ThreadAddress, ThreadState } from "../../rules/threads/types.js";
 import { looksLikeDevice } from "../../rules/users/principal.js";
 import { listDevices } from "../users/devices.js";
@@ -21,5 +21,5 @@ export async function endingOf(endpoint: Endpoint, thread: ThreadAddress): Promi
   const posts = (await endpoint.conversations()).find(({ address }) => address === thread)?.posts ?? 0;
   if (!lacksQuorum(others.length + 1, retired.length, posts)) return NOT_ENDED;
   const lists = await Promise.all(retired.map(({ user }) => listDevices(endpoint, user, { maxAgeMs: Infinity })));
-  return { isEnded: true, continuesAt: successorOf(endpoint.address, others, retired, lists.flat()) };
+  return { isEnded: true, continuesAt: continuationOf(endpoint.address, others, retired, lists.flat()) };
 }

@@ -3,7 +3,7 @@ import { isObject } from "../content/schema.js";
 import { ConclaveError, type ErrorCode } from "../errors.js";
 import { sortable } from "../util/time.js";
 
-const ENTRIES_MAX = 50;
+export const ENTRIES_MAX = 50;
 const CURSOR = /^[!-~]{1,256}$/;
 
 /** More than 50 of the largest receipts need, with their files' parts and JSON's escapes. */

@@ -11,7 +11,7 @@ import { isCrowded } from "./capacity.js";
 const FORMER_STORE_MS = 30 * DAY_MS;
 
 /** An agent, and what the names of its databases begin with. */
-export interface Occupant {
+export interface NamedStore {
   readonly name: string;
   readonly prefix: string;
 }
@@ -19,14 +19,14 @@ export interface Occupant {
 /** What an object stores. */
 export interface Lineage {
   /** Absent until an agent has opened. */
-  readonly current?: Occupant;
+  readonly current?: NamedStore;
   /** The names that have opened here before. */
   readonly former: readonly string[];
   /** The stores that are not deleted yet, oldest first. `since` is in milliseconds since the epoch. */
-  readonly leftovers: readonly { readonly prefix: string; readonly since: number }[];
+  readonly formerStores: readonly { readonly prefix: string; readonly since: number }[];
 }
 
-export const NO_LINEAGE: Lineage = { former: [], leftovers: [] };
+export const NO_LINEAGE: Lineage = { former: [], formerStores: [] };
 
 /** @throws `invalid-options` */
 export function parseFormerly(name: string, given: unknown = []): readonly string[] {
@@ -43,7 +43,7 @@ export function parseFormerly(name: string, given: unknown = []): readonly strin
  *
  * @throws `wrong-store`
  */
-export function storeFor(lineage: Lineage | undefined, name: string, formerly: readonly string[]): Occupant {
+export function storeFor(lineage: Lineage | undefined, name: string, formerly: readonly string[]): NamedStore {
   const refusal = (message: string) => new ConclaveError("wrong-store", message);
   const { current, former } = lineage ?? NO_LINEAGE;
   if (current?.name === name) return current;
@@ -60,27 +60,27 @@ export function storeFor(lineage: Lineage | undefined, name: string, formerly: r
 }
 
 /** Records an agent that has opened. Only now does its predecessor end. */
-export function withOpened(lineage: Lineage, opened: Occupant, now: number): Lineage {
-  const { current, former, leftovers } = lineage;
+export function withOpened(lineage: Lineage, opened: NamedStore, now: number): Lineage {
+  const { current, former, formerStores } = lineage;
   // An agent that has never got its name has left a store too.
   const prefix = current?.prefix ?? "";
   if (prefix === opened.prefix) return { ...lineage, current: opened };
   return {
     current: opened,
     former: current ? [...former, current.name] : former,
-    leftovers: [...leftovers, { prefix, since: now }],
+    formerStores: [...formerStores, { prefix, since: now }],
   };
 }
 
 /** When the oldest former store is to be deleted. It goes at once if the successor needs its room. */
-export function deletionDueAt({ leftovers: [oldest] }: Lineage, objectBytes: number): number {
+export function deletionDueAt({ formerStores: [oldest] }: Lineage, objectBytes: number): number {
   if (oldest === undefined) return Infinity;
   return isCrowded(objectBytes) ? 0 : oldest.since + FORMER_STORE_MS;
 }
 
 export const withoutOldestStore = (lineage: Lineage): Lineage => ({
   ...lineage,
-  leftovers: lineage.leftovers.slice(1),
+  formerStores: lineage.formerStores.slice(1),
 });
 
 /** After a restore, the Registry has the name, and no store has its key. */

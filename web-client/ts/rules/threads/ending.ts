@@ -12,7 +12,7 @@ export const lacksQuorum = (members: number, retired: number, posts: number): bo
  * The thread of the same users, with the newest active device in place of each `retired` one. `devices` are those of their users,
  * oldest first. Returns `undefined` while one of these users has no active device.
  */
-export function successorOf(
+export function continuationOf(
   own: AgentAddress,
   others: readonly AgentAddress[],
   retired: readonly Device[],

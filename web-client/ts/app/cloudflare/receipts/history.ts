@@ -1,4 +1,5 @@
 /** Reads a user's receipts for her devices. `routeApprovals` has authenticated her. */
+import { ENTRIES_MAX } from "../../../rules/approvals/history_page.js";
 import { ConclaveError } from "../../../rules/errors.js";
 import { type Answer, failure } from "../../../rules/http/answer.js";
 import { parseCursor } from "../../../rules/http/call.js";
@@ -7,8 +8,6 @@ import { hasReceipt } from "../../../rules/receipts/stage.js";
 import type { UserAddress } from "../../../rules/types.js";
 import type { ReceiptStore } from "./receipt_store.js";
 
-const PAGE = 50;
-
 /** A cursor is only a place in the user's own list, so another user's cursor shows her nothing of his. */
 export function historyOf(store: ReceiptStore, user: UserAddress, after: string | undefined): Answer {
   const entries: ReceiptWithFiles[] = [];
@@ -16,7 +15,7 @@ export function historyOf(store: ReceiptStore, user: UserAddress, after: string 
   try {
     for (const row of store.scan({ of: { to: user }, after: parseCursor(after), newestFirst: true })) {
       if (!hasReceipt(row.stage)) continue;
-      if (entries.length === PAGE) return { status: 200, body: { entries, next: last } };
+      if (entries.length === ENTRIES_MAX) return { status: 200, body: { entries, next: last } };
       entries.push({ receipt: row.text, files: row.files });
       last = row.position;
     }

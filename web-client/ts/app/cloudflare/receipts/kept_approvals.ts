@@ -16,7 +16,7 @@ import { hasReceipt, isHandedOver, stageOf } from "../../../rules/receipts/stage
 import type { AgentAddress } from "../../../rules/types.js";
 import { KeyedQueue } from "../../../rules/util/keyed_queue.js";
 import { sortable } from "../../../rules/util/time.js";
-import type { Archive, Listing } from "../../approvals/archive.js";
+import type { ReceiptKeeper, Listing } from "../../approvals/receipt_keeper.js";
 import { Filter, type ListApprovalsOptions } from "../../approvals/filter.js";
 import { findAs } from "../../approvals/request.js";
 import { type AskedApproval, resultOf, statementsOf, termsOf } from "../../approvals/result.js";
@@ -39,7 +39,7 @@ export interface AgentHost {
   agent(): Promise<AgentAddress | undefined>;
 }
 
-export class KeptApprovals implements Archive {
+export class KeptApprovals implements ReceiptKeeper {
   readonly #store: ReceiptStore;
   readonly #host: AgentHost;
   /** A row is dated by one call at a time, so all readers get the same bytes. */

@@ -9,7 +9,7 @@ import type { AskedApproval, ResultSource } from "./result.js";
  */
 export type Listing = AsyncIterableIterator<[cursor: string, approval: AskedApproval | undefined]>;
 
-export interface Archive extends ResultSource {
+export interface ReceiptKeeper extends ResultSource {
   /** Returns the approval that has ended with this key, also if a former agent has asked. */
   findEnded(key: string): Promise<Asked | undefined>;
   /** @throws `idempotency-conflict` if `owner` may not ask with this key, although no approval has ended with it. */
