@@ -36,7 +36,7 @@ export async function eraseUser(/** @type {Context} */ context) {
       `Devices: ${devices.length}`,
       found === undefined
         ? "No agent takes part, so no conversation or receipt is erased."
-        : `Approvals of this user alone: ${found.own}, whose receipts and files ${withReceipts ? "are DELETED" : "stay"}. With a team: ${found.shared}, which stay.`,
+        : `Approvals of this user alone: ${found.own}, whose receipts and files ${withReceipts ? "are DELETED" : "stay"}. With a team: ${found.shared}, which stay.\nA former agent's store is deleted as a whole.`,
     ].join("\n"),
     "erase",
   );

@@ -198,7 +198,7 @@ export type ErrorCode =
   | "corrupt"
   /**
    * The store can no longer sign for its agent: its key cannot be decrypted, or its history is gone or was rolled back,
-   * so that its earlier signatures are unknown. Final: keep the store, which may have the only copy of a receipt, and open
+   * so that its earlier signatures are unknown. Final: keep the store, which may have the only copy of its history, and open
    * under another name. A copy is not a backup; use `move`.
    */
   | "agent-lost"

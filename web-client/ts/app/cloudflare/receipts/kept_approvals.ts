@@ -145,6 +145,8 @@ export class KeptApprovals implements ReceiptKeeper {
 
   /** Writes the receipt of an approval that has ended, and lets the Registry date it. Safe to repeat. */
   async keepReceipt(endpoint: Endpoint, asked: Asked): Promise<Row> {
+    // A failed write or an erasure may have removed the row just as the values got the request.
+    if (await endpoint.part(SentRequests).has(idsOf(asked).key)) this.#ensureRow(asked);
     await this.writeReceipt(endpoint, asked);
     await this.date(endpoint, idsOf(asked).key);
     return this.#rowOf(asked);
@@ -192,12 +194,16 @@ export class KeptApprovals implements ReceiptKeeper {
     const sentRequests = endpoint.part(SentRequests);
     for await (const asked of sentRequests.all()) {
       const { key } = idsOf(asked);
-      if (this.#store.find(key) === undefined) this.#store.put(openRow(asked));
+      this.#ensureRow(asked);
       await this.writeReceipt(endpoint, asked);
       if (asked.ending === undefined || asked.handOver !== undefined) continue;
       await this.handedOver(endpoint, asked);
       if (asked.pass !== undefined) await sentRequests.change(key, (stored) => handingOver(stored, endpoint.now()));
     }
+  }
+
+  #ensureRow(asked: Asked): void {
+    if (this.#store.find(idsOf(asked).key) === undefined) this.#store.put(openRow(asked));
   }
 
   #rowOf(asked: Asked): Row {

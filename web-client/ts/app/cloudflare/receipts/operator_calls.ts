@@ -113,10 +113,14 @@ export class OperatorCalls {
       const { conversations, isDone } = await forgetUser(endpoint, user, devices);
       if (!isDone) return { ...nothing, conversations };
       new ReplyBudget(this.#storage, endpoint.address).forget(user);
-      // A former agent's store never opens again, so it can only go as a whole.
-      this.#lineage.deleteSome();
+      // A former agent's store never opens again, so it can only go as a whole. A mistyped id must not cost it.
+      const isKnown = devices.length > 0 || !this.#store.scan({ of: { to: user } }).next().done;
+      if (isKnown && this.#lineage.deletionDueAt < Infinity) {
+        this.#lineage.deleteSome();
+        return { ...nothing, conversations };
+      }
       const { receipts, kept } = await this.#eraseReceipts(endpoint, user, withReceipts);
-      const isOver = receipts < ERASED_AT_ONCE && this.#lineage.deletionDueAt === Infinity;
+      const isOver = receipts < ERASED_AT_ONCE;
       return { ...nothing, isDone: isOver, conversations, receipts, kept: isOver ? kept : [] };
     });
   }
