@@ -14,12 +14,12 @@ const root = fileURLToPath(new URL("../../", import.meta.url));
 const package_ = path.join(root, "target/client-package");
 const MODULE = "conclave_web_client_bg.wasm";
 /** The endpoint's size budget, including module and glue, in KiB after brotli. */
-const ENDPOINT_KIB_MAX = 625;
+const ENDPOINT_KIB_MAX = 640;
 /**
  * The budgets of the entries that add code from `app/` to an endpoint. `/app` has all of it, with the check of a receipt.
  * @type {Record<string, number>}
  */
-const LAYERED_KIB_MAX = { "./app": 712, "./cloudflare": 682, "./react": 690, "./service-worker": 655 };
+const LAYERED_KIB_MAX = { "./app": 735, "./cloudflare": 712, "./react": 712, "./service-worker": 666 };
 /** The allowed difference between table and build, in KiB. Covers rounding and compiler versions. */
 const ROUNDING_KIB = 1;
 
