@@ -8,6 +8,7 @@ import { approvals, retireDevice, verifyApproval } from "../../target/client-pac
 import { Endpoint } from "../../target/client-package/dist/node.js";
 import { AgentObjects } from "../support/agent_objects.mjs";
 import { Deployment } from "../support/deployment.mjs";
+import { operate as operateBackend, OPERATOR } from "../support/operator.mjs";
 import { SOON_MS, until } from "../support/until.mjs";
 import { loginOf, PROGRAM_KEY, WITH_USERS } from "../support/users.mjs";
 
@@ -21,6 +22,7 @@ describe("the receipt store", { timeout: 16 * SOON_MS }, () => {
     await objects.listen();
     const variables = {
       ...WITH_USERS,
+      ...OPERATOR,
       CONCLAVE_PUSH_LOCAL_ORIGINS: objects.url,
       CONCLAVE_LIMITS_FACTOR: 100,
       CONCLAVE_FILES_ENABLED: "true",
@@ -172,6 +174,14 @@ describe("the receipt store", { timeout: 16 * SOON_MS }, () => {
     assert.equal((await heir("find", "one")).receipt, one.receipt);
     assert.equal(await heir("fileOf", "one"), "an offer");
     assert.deepEqual((await heir("log")).results, ["two approved"]);
+  });
+
+  test("a restore says so if the Registry no longer lists the agent", async () => {
+    await objects.call("unlisted", "start");
+    await operateBackend(deployment.url, "suspend-name", "unlisted");
+    const { code, retryable, message } = await operate("unlisted", "receipts", { erased: "A".repeat(43) });
+    assert.deepEqual([code, retryable], ["unknown-agent", false]);
+    assert.match(message, /needs a successor/);
   });
 
   test("erasing a user withdraws her requests, keeps her keys used, and leaves no row with her id", async (t) => {

@@ -65,6 +65,7 @@ function additionsText({ added, known, erased, problems, stopped }, askers) {
     "If the agent has lost its store, has gone back in time, or has opened before the backend was restored, it needs a successor:",
     `  1. Run \`conclave operate suspend-name\` for ${names.join(" and for ") || "its name"}.`,
     `  2. Return { name: "A-NEW-NAME", formerly: [${names.join(", ")}] } from the agent's \`options\`, and deploy. Give your page both names too.`,
+    "     If the agent has another name by now, put that into `formerly` as well.",
     "Once the agent opens, run this command with --receipts-only. Without that option it would replace the backend again.",
   ];
 }

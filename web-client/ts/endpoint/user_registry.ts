@@ -91,15 +91,23 @@ export class UserRegistry {
 
   /** Asks now whether an agent is suspended. The Registry answers for a suspended name as for an unknown one, so both count. */
   async isSuspended(agent: AgentAddress, signal: AbortSignal): Promise<boolean> {
-    const { card, isSuspended } = (await callOnce(
-      this.#connection,
-      LOOKUP,
-      { agentName: nameOf(agent) },
-      { signal },
-    ).catch((thrown: unknown) => {
-      throw failureOf(`${agent} cannot be looked up`, thrown);
-    })) as { card?: string; isSuspended: boolean };
+    const { card, isSuspended } = await this.#lookUpName(agent, signal);
     return card === undefined || isSuspended;
+  }
+
+  /** Asks now whether the Registry has this endpoint's own card under its name. A restore can take it away, and so does a suspension of the name. */
+  async hasOwnCard(signal: AbortSignal): Promise<boolean> {
+    // Only this operation returns the card. Its signature is of no statement, and is thrown away.
+    const [own] = await this.#client.call("signStatement", ["null"]);
+    return (await this.#lookUpName(this.#own, signal)).card === own;
+  }
+
+  async #lookUpName(agent: AgentAddress, signal: AbortSignal): Promise<{ card?: string; isSuspended: boolean }> {
+    return (await callOnce(this.#connection, LOOKUP, { agentName: nameOf(agent) }, { signal }).catch(
+      (thrown: unknown) => {
+        throw failureOf(`${agent} cannot be looked up`, thrown);
+      },
+    )) as { card?: string; isSuspended: boolean };
   }
 
   /** Ends a device of this endpoint's user. It can also throw the signal's reason. */

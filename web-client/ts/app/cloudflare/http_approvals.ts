@@ -20,6 +20,7 @@ import { type CallbackHandlers, Callbacks } from "./callbacks.js";
 import { readBody } from "../../rules/util/read_body.js";
 import { LongPolls } from "./long_polls.js";
 import type { KeptApprovals } from "./receipts/kept_approvals.js";
+import { ListingCheck } from "./receipts/listing_check.js";
 import type { OperatorCalls } from "./receipts/operator_calls.js";
 
 const WAITS_MAX = 256;
@@ -92,7 +93,11 @@ export class HttpApprovals {
     if (call.kind === "list") return this.#lists.run(1, () => pageOf(kept, owners, call));
     if (call.kind === "copy") return this.#lists.run(1, () => operator.copy(call));
     if (call.kind === "restore")
-      return this.#withParts(call.body, body, (parts) => operator.restore(parseEntry(parts)));
+      return this.#withParts(call.body, body, async (parts) => {
+        const entry = parseEntry(parts);
+        await this.#host.use((endpoint) => endpoint.part(ListingCheck).require());
+        return operator.restore(entry);
+      });
     if (call.kind === "erase") return this.#withParts(call.body, body, (parts) => operator.erase(parseErasure(parts)));
     if (call.kind === "withdraw") return this.#withParts(call.body, body, (parts) => this.#withdraw(parts));
     // A Worker of a later version may have made the call.
