@@ -90,6 +90,14 @@ describe("backup and restore", () => {
     assert.equal(calls.filter((call) => call.endsWith("/delete-file")).length, 1);
   });
 
+  test("a restore gives the agent the receipts before the hashes of erased keys", async () => {
+    const [place, entries] = [path.join(folder.path, "reused"), [{ erased: "hash" }, ended("a")]];
+    onList = () => [200, { entries, next: null }];
+    await operate(url, "backup", place);
+    await operate(url, "restore", place, "--receipts-only");
+    assert.deepEqual(posted, entries.toReversed());
+  });
+
   test("a changed file, a refusal and a conflict are reported, and stop no other entry", async () => {
     const place = path.join(folder.path, "damaged");
     fs.cpSync(whole, place, { recursive: true });

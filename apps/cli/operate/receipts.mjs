@@ -98,14 +98,22 @@ export async function addReceipts(route, archive, copy, onErased) {
     if (!(error instanceof Damage)) throw error;
     done.problems.push(error.message);
   };
+  const isHash = (/** @type {Entry} */ entry) => entry.erased !== undefined;
+  const add = async (/** @type {Entry} */ entry) => {
+    const result = await addEntry(route, archive, entry).catch(noteProblem);
+    if (result === "erased") await onErased(entry);
+    if (result) done[result] += 1;
+    count();
+  };
   try {
     for (const page of copy.pages) {
-      await forEachInParallel((await archive.readEntries(page).catch(noteProblem)) ?? [], async (entry) => {
-        const result = await addEntry(route, archive, entry).catch(noteProblem);
-        if (result === "erased") await onErased(entry);
-        if (result) done[result] += 1;
-        count();
-      });
+      const entries = (await archive.readEntries(page).catch(noteProblem)) ?? [];
+      // A successor may have used an erased key again. Its hash must not overtake that receipt.
+      await forEachInParallel(
+        entries.filter((entry) => !isHash(entry)),
+        add,
+      );
+      await forEachInParallel(entries.filter(isHash), add);
     }
     return done;
   } catch (error) {
