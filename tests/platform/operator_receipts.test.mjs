@@ -190,6 +190,7 @@ describe("erase-user", () => {
 
     /** Forgets one conversation in each call. */
     #erase({ devices, receipts }) {
+      if (devices.length > 1_000) throw new Failure("too-large");
       const isDone = !devices.some((device) => this.conversations.delete(device));
       if (receipts) this.entries = this.entries.slice(-1);
       return { isDone, withdrawn: 0, conversations: Number(!isDone), receipts: 0, kept: isDone ? ["team"] : [] };
@@ -226,6 +227,13 @@ describe("erase-user", () => {
       await world.run();
       assert.deepEqual(world.left, [0, 0, 1, [digestOf("team")]], `killed after call ${failing}`);
     }
+  });
+
+  test("a user with more devices than one call can name is erased", async () => {
+    const world = new World();
+    world.devices = Array.from({ length: 4_000 }, (_, index) => `u-${4_000 - index}`);
+    await world.run();
+    assert.deepEqual(world.left, [0, 0, 1, [digestOf("team")]]);
   });
 
   test("without --receipts, no file is deleted", async () => {

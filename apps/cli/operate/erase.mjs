@@ -18,6 +18,9 @@ import { requestOf } from "./receipts.mjs";
  *   `kept` has the keys of the approvals that name other people too.
  */
 
+/** A user can register any number of devices, and a call's body has a limit. */
+const DEVICES_AT_ONCE = 250;
+
 const LEFT =
   "Not erased: your app's own rows and logs, other agents, other people's devices, the user's own devices, and older backups.";
 
@@ -46,7 +49,10 @@ export async function eraseUser(/** @type {Context} */ context) {
   try {
     const addresses = await retireDevices(deployment, id);
     if (agent && withReceipts) erased.files = await deleteFiles(deployment, agent, user);
-    if (agent) await eraseInAgent(agent, { user, devices: addresses, receipts: withReceipts }, erased);
+    for (let at = 0; agent && (at === 0 || at < addresses.length); at += DEVICES_AT_ONCE) {
+      const devices = addresses.slice(at, at + DEVICES_AT_ONCE);
+      await eraseInAgent(agent, { user, devices, receipts: withReceipts }, erased);
+    }
     const json = { ...erased, ...(await deployment.call("erase-user", { user: id })), hasAgent: agent !== undefined };
     return { json, text: resultText(user, json, withReceipts) };
   } catch (error) {
