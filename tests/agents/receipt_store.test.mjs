@@ -214,7 +214,9 @@ describe("the receipt store", { timeout: 16 * SOON_MS }, () => {
     await desk("order", [finn.user, gus.user], "team");
     await approvals(gus, { from: ["agent:desk"] }).next();
     await retireDevice(gus, gus.address);
-    assert.deepEqual(await erase("desk", gus.user, [gus.address]), [0, 1, 0, ["team"]]);
+    // As after a restore of the Registry, no list has his device.
+    await desk("deleteValue", "users/list/gus");
+    assert.deepEqual(await erase("desk", gus.user, []), [0, 1, 0, ["team"]]);
     await (await approvals(finn, { from: ["agent:desk"] }).next()).approve();
     await eventually("its end", async () => (await desk("find", "team")).status === "approved");
   });

@@ -44,6 +44,10 @@ export class Agent extends Plain {
     return this.use(async ({ values }) => (await values.list(prefix)).map(([key]) => key));
   }
 
+  deleteValue(key) {
+    return this.use(({ values }) => values.delete(key));
+  }
+
   tables() {
     const rows = this.ctx.storage.sql.exec(
       "SELECT name FROM sqlite_master WHERE type = 'table' AND name GLOB 'conclave*'",

@@ -62,7 +62,8 @@ export async function forgetUser(
   await outbox.clear(user);
   await outbox.takeOverPayments(user);
   const stored = (await directory.stored(user))?.map(({ agent }) => agent) ?? [];
-  const devices = [...new Set([...listed, ...stored])];
+  // A restored Registry lacks the devices that are younger than its backup, and so does a list that was stored since.
+  const devices = [...new Set([...listed, ...stored, ...(await directory.storedDevicesOf(user))])];
   directory.stopStoring(user, devices);
   let conversations = 0;
   for (const device of devices) {

@@ -162,6 +162,14 @@ export class Directory {
     return this.#values.get<UserAddress>(userKey(agent));
   }
 
+  /** Every device whose card was found to name a user, also one that her list has lost. It reads the entries of all users. */
+  async storedDevicesOf(user: UserAddress): Promise<AgentAddress[]> {
+    const [prefix, devices] = [userKey(""), [] as AgentAddress[]];
+    for await (const [key, owner] of this.#values.scan<UserAddress>(prefix, ""))
+      if (owner === user) devices.push(key.slice(prefix.length) as AgentAddress);
+    return devices;
+  }
+
   /** Call it before a user's values are deleted. A lookup that is in flight would store them again. */
   stopStoring(user: UserAddress, devices: readonly AgentAddress[]): void {
     this.#erased.set(user, [...new Set([...(this.#erased.get(user) ?? []), ...devices])]);
