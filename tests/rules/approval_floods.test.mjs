@@ -31,7 +31,9 @@ test("a reader goes on acknowledging after somebody else has come first", async 
     yield { message: hello("a"), acknowledge: () => Promise.reject(new ConclaveError("not-found", "it is gone")) };
     yield { message: hello("b"), acknowledge: async () => acknowledged.push("b") };
   }
-  await readerOf({ inbox, log: new Log({}) }, async () => undefined).acknowledge(new AbortController().signal);
+  await readerOf({ inbox, log: new Log({}), state: { connection: {} } }, async () => undefined).acknowledge(
+    new AbortController().signal,
+  );
   assert.deepEqual(acknowledged, ["b"]);
 });
 

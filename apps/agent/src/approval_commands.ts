@@ -28,6 +28,8 @@ const EXIT_BY_STATUS = {
   withdrawn: EXIT.otherOutcome,
   expired: EXIT.otherOutcome,
   open: EXIT.timeout,
+  // Only an `AgentObject` has such a request.
+  lost: EXIT.failure,
 };
 
 const RECEIPT = "save the receipt into --files or this folder, under a name made from its hash";
