@@ -50,7 +50,7 @@ export async function restore(/** @type {Context} */ context) {
   };
 }
 
-const AFTERWARDS = "If you have erased a user since the backup, run `erase-user` again.";
+const AFTERWARDS = "If you have suspended a name or erased a user since the backup, do that again.";
 
 /** @param {Additions} additions @param {string[]} askers */
 function additionsText({ added, known, erased, problems, stopped }, askers) {
