@@ -6,6 +6,7 @@ import { once } from "node:events";
 import http from "node:http";
 import { after, before, test } from "node:test";
 import { approvals, requestApproval, submitApproval, withdrawApproval } from "../../target/client-package/dist/app.js";
+import { unseenPosts } from "../../target/client-package/dist/app/notifications/unseen.js";
 import { makeReceipt, signStatement } from "../../target/client-package/dist/app/receipt/statements.js";
 import { Endpoint, readFiles } from "../../target/client-package/dist/node.js";
 import { Deployment } from "../support/deployment.mjs";
@@ -188,6 +189,9 @@ test("a former asker's receipts come from the route and the store, its open requ
   await until("the thief's post", async () =>
     JSON.stringify(await Array.fromAsync(endpoint.history("agent:old"))).includes("by a thief"),
   );
+  // A service worker reads every known agent's posts.
+  await unseenPosts(endpoint, async ({ posts }) => assert.equal(posts.size, 0));
+  await approvals(endpoint).load();
   const state = await list.load();
   assert.deepEqual(statuses(state), { "from the route": "withdrawn", open: "unknown" });
   const unknown = state.requests.find(({ key }) => key === "open");

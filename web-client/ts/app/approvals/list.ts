@@ -17,6 +17,7 @@ import { Deferred } from "../../rules/util/deferred.js";
 import { optionCheck } from "../../rules/util/options.js";
 import { type Live, LiveValue } from "../threads/live.js";
 import { type Approval, functionsOf, type Shown, shownOf } from "./approval.js";
+import { rememberAskers } from "./former_askers.js";
 import { History } from "./history.js";
 import { ReceivedRequests, nameOf } from "./received_requests.js";
 import { RequestReceiver } from "./request_receiver.js";
@@ -117,6 +118,8 @@ export class ApprovalList {
     this.#receivedRequests = endpoint.part(ReceivedRequests);
     this.#receiver = new RequestReceiver(endpoint, from && new Set(from));
     void this.#follow();
+    if (from !== undefined && !endpoint.state.connection.isReadOnly)
+      rememberAskers(endpoint, from, formerly).catch(endpoint.log.onFailure("storing the former askers"));
     this.#live = new LiveValue<ApprovalsState>(
       endpoint.log,
       {
