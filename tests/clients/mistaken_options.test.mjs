@@ -73,7 +73,8 @@ function takingOptions(file) {
 
 test("every public function that takes options refuses unknown ones, before it looks at anything else", async () => {
   const checked = [];
-  const idle = { limits: {}, closed: new Promise(() => {}), part: (Part) => new Part(idle), events: () => [] };
+  const state = { connection: {} };
+  const idle = { state, limits: {}, closed: new Promise(() => {}), part: (Part) => new Part(idle), events: () => [] };
   const list = approvals.approvals(idle);
   for (const [file, ...holders] of [
     ["endpoint/endpoint.d.ts", Endpoint, Endpoint.prototype],
