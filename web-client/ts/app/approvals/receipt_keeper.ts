@@ -1,6 +1,6 @@
 /** The interface by which an asker keeps its ended approvals outside its values. Only an `AgentObject` has one (decision 0080). */
 import type { Asked, Owner } from "../../rules/approvals/asked.js";
-import type { ListApprovalsOptions } from "./filter.js";
+import type { Filter } from "./filter.js";
 import type { AskedApproval, ResultSource } from "./result.js";
 
 /**
@@ -18,5 +18,5 @@ export interface ReceiptKeeper extends ResultSource {
   add(asked: Asked, store: () => Promise<Asked>): Promise<Asked>;
   find(owners: readonly Owner[], key: string): Promise<AskedApproval | undefined>;
   /** `after` is a cursor of an earlier listing. */
-  list(owners: readonly Owner[], options: ListApprovalsOptions, after?: string): Listing;
+  list(owners: readonly Owner[], filter: Filter, after?: string): Listing;
 }

@@ -197,12 +197,12 @@ export async function* listApprovals(
   endpoint: Endpoint,
   options: ListApprovalsOptions = {},
 ): AsyncIterableIterator<AskedApproval> {
-  const listing = endpoint.part(SentRequests).keeper?.list(["app"], options) ?? listOfValues(endpoint, options);
+  const filter = new Filter(options);
+  const listing = endpoint.part(SentRequests).keeper?.list(["app"], filter) ?? listOfValues(endpoint, filter);
   for await (const [, approval] of listing) if (approval) yield approval;
 }
 
-async function* listOfValues(endpoint: Endpoint, options: ListApprovalsOptions): Listing {
-  const filter = new Filter(options);
+async function* listOfValues(endpoint: Endpoint, filter: Filter): Listing {
   const { status, to, since, until } = filter;
   endpoint.part(Asker);
   const index = status === "open" ? INDEX.open : to === undefined ? INDEX.all : INDEX.to(to);

@@ -8,7 +8,7 @@
 import { hasCode, invalidOptions } from "../../rules/errors.js";
 import { DurableObject } from "cloudflare:workers";
 import { errorFields, type Fields } from "../../rules/log/line.js";
-import type { ListApprovalsOptions } from "../approvals/filter.js";
+import { Filter, type ListApprovalsOptions } from "../approvals/filter.js";
 import { submitApproval, withdrawApproval, type WithdrawOptions } from "../approvals/request.js";
 import type { ApprovalResult, AskedApproval } from "../approvals/result.js";
 import { SentRequests } from "../approvals/sent_requests.js";
@@ -242,7 +242,7 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
     options: ListApprovalsOptions & { readonly includeHttp?: boolean | undefined } = {},
   ): AsyncIterableIterator<AskedApproval> {
     const { includeHttp, ...filter } = options;
-    for await (const [, approval] of this.#kept.list(includeHttp ? ALL_OWNERS : ["app"], filter))
+    for await (const [, approval] of this.#kept.list(includeHttp ? ALL_OWNERS : ["app"], new Filter(filter)))
       if (approval !== undefined) yield approval;
   }
 

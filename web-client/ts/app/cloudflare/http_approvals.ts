@@ -12,6 +12,7 @@ import { Bulkhead } from "../../rules/http/bulkhead.js";
 import { type Answer, failure } from "../../rules/http/answer.js";
 import { parseAsking, parseEntry, parseErasure, type Parts, partsOf, parseWithdrawal } from "../../rules/http/body.js";
 import { type BodyLabel, type Call, type ListCall, type Role, tooLarge } from "../../rules/http/call.js";
+import { Filter } from "../approvals/filter.js";
 import { SentRequests } from "../approvals/sent_requests.js";
 import { submitAs, withdrawAs } from "../approvals/request.js";
 import type { AskedApproval } from "../approvals/result.js";
@@ -171,7 +172,7 @@ async function pageOf(kept: KeptApprovals, owners: readonly Owner[], call: ListC
   const { status, to, since, until, limit, after } = call;
   const approvals = [];
   let [left, length] = [limit, 0];
-  for await (const [cursor, found] of kept.list(owners, { since, until, status, to }, after)) {
+  for await (const [cursor, found] of kept.list(owners, new Filter({ since, until, status, to }), after)) {
     if (found !== undefined) {
       const view = viewOf(found);
       approvals.push(view);

@@ -17,7 +17,7 @@ import type { AgentAddress } from "../../../rules/types.js";
 import { KeyedQueue } from "../../../rules/util/keyed_queue.js";
 import { sortable } from "../../../rules/util/time.js";
 import type { ReceiptKeeper, Listing } from "../../approvals/receipt_keeper.js";
-import { Filter, type ListApprovalsOptions } from "../../approvals/filter.js";
+import type { Filter } from "../../approvals/filter.js";
 import { findAs } from "../../approvals/request.js";
 import { type AskedApproval, resultOf, statementsOf, termsOf } from "../../approvals/result.js";
 import { addresseesOf } from "../../approvals/sending.js";
@@ -57,8 +57,8 @@ export class KeptApprovals implements ReceiptKeeper {
     return row && this.#latest(owners, row, agent);
   }
 
-  async *list(owners: readonly Owner[], options: ListApprovalsOptions, after?: string): Listing {
-    const [filter, agent] = [new Filter(options), await this.#host.agent()];
+  async *list(owners: readonly Owner[], filter: Filter, after?: string): Listing {
+    const agent = await this.#host.agent();
     const { status, to, since, until } = filter;
     const of = status === "open" && agent !== undefined ? { openBy: agent } : to && { to };
     // An agent that cannot open reports that itself. It must not hide the receipts that follow an open request.
