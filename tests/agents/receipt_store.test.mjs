@@ -94,6 +94,12 @@ describe("the receipt store", { timeout: 16 * SOON_MS }, () => {
     await eventually("both receipts", hasReceipts);
   });
 
+  test("a second instance of an object opens its agent only when the first has closed it", async () => {
+    assert.equal(await objects.call("saved", "reload"), true);
+    await objects.call("saved", "order", "user:ben", "chairs");
+    assert.deepEqual((await objects.call("saved", "log")).errors, []);
+  });
+
   test("a receipt that the Registry could not date gets its date later", async () => {
     const clock = callerOf("clock");
     await deploy("clock", { isDatingRefused: true });

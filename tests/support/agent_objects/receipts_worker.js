@@ -22,6 +22,13 @@ export class Agent extends Plain {
     return result.key === "hanging" ? new Promise(() => undefined) : super.onApproval(result);
   }
 
+  /** Does what Vite's plugin does after a save. Returns whether the first instance's endpoint had closed when the second's opened. */
+  async reload() {
+    let hasClosed = false;
+    await this.use((endpoint) => void endpoint.closed.then(() => (hasClosed = true)));
+    return new Agent(this.ctx, this.env).use(() => hasClosed);
+  }
+
   orderWithFile(to, key) {
     return this.requestApproval(to, { key, text: "Buy?", files: [new File(["an offer"], "offer.txt")] });
   }

@@ -32,6 +32,7 @@ import { isUrl } from "../../rules/util/kinds.js";
 import type { Reply } from "../serve/reply.js";
 import type { MessageContext } from "../serve/types.js";
 import { AwakeAgent } from "./awake_agent.js";
+import { awakeAgents } from "./awake_agents.js";
 import type { ApprovalCallback } from "./callbacks.js";
 import { HistoryGate } from "./history_gate.js";
 import { ALL_OWNERS, HttpApprovals } from "./http_approvals.js";
@@ -301,10 +302,15 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
     }).finally(() => over.abort());
   }
 
-  /** Calls `work` with an agent that is opening or open. If one is closing, it waits for that and opens another. */
+  /** Calls `work` with an agent that is opening or open. If one is closing, or belongs to an earlier instance, it waits for its end. */
   async #whenAwake<T>(work: (agent: AwakeAgent) => Promise<T>): Promise<T> {
-    while (this.#awake?.isClosing) await this.#awake.closed;
-    return work(this.#awake ?? this.#wake());
+    while (this.#awake?.isClosing !== false) {
+      const other = awakeAgents().get(this.ctx);
+      if (other === undefined) return work(this.#wake());
+      if (other !== this.#awake) other.giveWay();
+      await other.closed;
+    }
+    return work(this.#awake);
   }
 
   #wake(): AwakeAgent {
@@ -315,7 +321,11 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
       onError: this.#report,
     });
     // This runs before anybody who waits for `closed`, and frees the wasm instance.
-    void agent.closed.then(() => (this.#awake = undefined));
+    void agent.closed.then(() => {
+      this.#awake = undefined;
+      awakeAgents().delete(this.ctx);
+    });
+    awakeAgents().set(this.ctx, agent);
     return (this.#awake = agent);
   }
 

@@ -39,6 +39,9 @@ const OFFLINE_WAIT_MS_MAX = 60_000;
 /** How long a message waits after its first failure. The agent usually closes before that, and an alarm opens it again. */
 const FIRST_RETRY_MS = 60_000;
 
+/** Why an agent closes that gives way. That is no failure. */
+const RELOADED = /* @__PURE__ */ new Error("the Worker's code was reloaded");
+
 interface Opened {
   readonly endpoint: Endpoint;
   readonly webhook: WebhookTarget;
@@ -90,6 +93,7 @@ export class AwakeAgent {
     this.closed = this.#run().then(
       (dueAt) => schedule.closed(dueAt),
       (error: unknown) => {
+        if (error === RELOADED) return schedule.closed(Date.now());
         schedule.failed();
         app.onError(error);
       },
@@ -100,6 +104,11 @@ export class AwakeAgent {
   /** A closing agent takes no more work. */
   get isClosing(): boolean {
     return this.#closing.signal.aborted;
+  }
+
+  /** Closes the agent when the app's running handler has ended, so that another instance of its object can open it. */
+  giveWay(): void {
+    void this.#runExclusive(async () => this.#closing.abort(RELOADED));
   }
 
   /** Passes the stored webhooks to the endpoint, in the background. */

@@ -1,0 +1,16 @@
+/**
+ * The open agent of each Durable Object in this isolate, whichever copy of this package has opened it.
+ *
+ * When a source file is saved, Vite's plugin makes a new instance of the object on the same state, and leaves the old one running. Two
+ * endpoints on one store would each take the other's posts for those of a stolen key.
+ */
+import type { AwakeAgent } from "./awake_agent.js";
+
+/** Another copy of the package may have made it, so this shape must stay. */
+type Shared = Pick<AwakeAgent, "closed" | "giveWay">;
+
+const KEY = Symbol.for("conclave.awake-agents");
+
+/** The key is the object's `ctx`. */
+export const awakeAgents = (): WeakMap<object, Shared> =>
+  ((globalThis as { [KEY]?: WeakMap<object, Shared> })[KEY] ??= new WeakMap());
