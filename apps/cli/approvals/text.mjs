@@ -23,7 +23,7 @@ const MEANINGS = new Map([
   ["sent", "It is posted, and no device has stored it yet. It arrives when the user opens the app."],
   ["stored", "A device has it. That does not mean that the person has seen it."],
   ["decided", "The addressee has approved or rejected it."],
-  ["unknown", "A former agent has sent it, and only its store could tell."],
+  ["unknown", "A former agent has sent it, or the agent cannot open. The Worker's log then says why."],
 ]);
 
 /** @type {[string, string]} */

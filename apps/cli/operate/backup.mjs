@@ -93,16 +93,20 @@ export function readPages(archive, manifest, verb, use) {
   });
 }
 
+const NO_ENTRIES =
+  "The agent has no approvals. If it should have some, check that `authenticateOperator` names its object.";
+
 /** Follows `headline` with what the backup has of the receipt store, and with all that it leaves out. */
 export function report(/** @type {Manifest} */ manifest, /** @type {string} */ headline) {
   const { pages, ...receiptStore } = manifest.receiptStore ?? noReceipts();
-  const { state, reason, receipts, askers } = receiptStore;
+  const { state, reason, entries, receipts, askers } = receiptStore;
   const whose = askers.length > 0 ? ` of ${askers.map(quoted).join(", ")}` : "";
   const lines = [
     headline,
     state === "absent"
       ? "The backup has no receipts. Only an agent whose `routeApprovals` has an `authenticateOperator` can give them."
       : `Receipts${whose} in its folder ${RECEIPTS}/: ${receipts.toLocaleString("en")}`,
+    ...(state === "whole" && entries === 0 ? [NO_ENTRIES] : []),
     "Not in the backup: agents' keys and conversations, other agents' receipts, your app's own rows, your settings and secrets.",
     ...(state === "incomplete" ? [`warning: the backup lacks receipts, because ${reason}`] : []),
   ];

@@ -138,6 +138,8 @@ function resultText(
         : "The user's receipts and their files stay. --receipts deletes them.",
     );
   }
+  if (devices + withdrawn + conversations + receipts + kept.length === 0)
+    lines.push("Nothing was found. The id is erased already, or is spelled differently: `Dana` is not `dana`.");
   if (kept.length > 0)
     lines.push(
       "These approvals still name the user, because they are other people's evidence too:",

@@ -41,7 +41,7 @@ export async function restore(/** @type {Context} */ context) {
     manifest,
     receiptsOnly
       ? `Read the receipts of ${describe(manifest)}.`
-      : `Restored ${describe(manifest)}.\nThe Router instance is now ${routerInstance}. Conversations continue by themselves.`,
+      : `Restored ${describe(manifest)}.\nThe Router instance is now ${routerInstance}. Files that were uploaded since the backup are gone.`,
   );
   return {
     json: { ...json, routerInstance, entries: additions },
@@ -62,6 +62,7 @@ function additionsText({ added, known, erased, problems, stopped }, askers) {
   return [
     ...lines,
     ...(stopped === undefined ? [] : [`warning: the agent has not got all receipts, because ${stopped}`]),
+    "If a restore of the backend was interrupted, run this command without --receipts-only. If `formerly` lacks an asker, add it and deploy.",
     "If the agent has lost its store, has gone back in time, or has opened before the backend was restored, it needs a successor:",
     `  1. Run \`conclave operate suspend-name\` for ${names.join(" and for ") || "its name"}.`,
     `  2. Return { name: "A-NEW-NAME", formerly: [${names.join(", ")}] } from the agent's \`options\`, and deploy. Give your page both names too.`,

@@ -51,7 +51,8 @@ export function storeFor(lineage: Lineage | undefined, name: string, formerly: r
     throw refusal(`${name} has a successor, and never opens again: deploy with the name ${current?.name}`);
   if (current !== undefined && !formerly.includes(current.name))
     throw refusal(
-      `this object's agent is ${current.name}, not ${name}. To start a successor, add \`formerly: ["${current.name}"]\` to its options`,
+      `this object's agent is ${current.name}, not ${name}. If that is a mistake, put the name back. To start a successor, which ` +
+        `cannot be undone and loses the open requests, add \`formerly: ["${current.name}"]\` to its options`,
     );
   if (formerly.length === 0) return { name, prefix: "" };
   if (lineage === undefined)
@@ -87,7 +88,8 @@ export const withoutOldestStore = (lineage: Lineage): Lineage => ({
 export const nameTaken = (name: string, cause: unknown): ConclaveError =>
   new ConclaveError(
     "name-taken",
-    `the name ${name} belongs to a key that this object does not have. If its storage was lost, suspend that name, and start a ` +
-      `successor: return \`{ name: "NEW-NAME", formerly: ["${name}"] }\` from \`options\`. Then restore the receipts from a backup`,
+    `the name ${name} belongs to a key that this object does not have. If you have changed the name in \`getByName\`, change it back. ` +
+      `If the storage was lost, suspend that name, and start a successor: return a new \`name\` from \`options\`, with "${name}" and all ` +
+      "earlier names in `formerly`. Then restore the receipts from a backup",
     { cause },
   );

@@ -1,4 +1,4 @@
-import { type Approval, ApprovalCard, useApprovals } from "@conclave/client/react";
+import { type Approval, ApprovalCard, useApprovals, useConnection } from "@conclave/client/react";
 import { nameOf } from "./names.ts";
 import { Action } from "./parts.tsx";
 import { APPROVALS, cancelOrder, startOrder } from "./shop.ts";
@@ -11,6 +11,7 @@ const hasEnded = ({ status }: Approval) => !["open", "sending", "sent"].includes
 /** The open requests, and below them the history. Keep the list's order: `isReady` relies on it. */
 export function Approvals() {
   const { isCatchingUp, requests, hasOlder, loadOlder, historyError } = useApprovals(APPROVALS);
+  const { status } = useConnection();
   const open = requests.filter((request) => !hasEnded(request));
   const ended = requests.filter(hasEnded);
 
@@ -21,7 +22,7 @@ export function Approvals() {
           <h2 id="approvals">Approvals</h2>
           <Action run={startOrder}>Start a purchase</Action>
         </div>
-        {open.length === 0 && (
+        {open.length === 0 && status !== "failed" && (
           <p className="empty">
             {isCatchingUp ? "Catching up…" : "Nothing to approve. Start a purchase, and the shop asks you."}
           </p>

@@ -15,7 +15,10 @@ export class Shop extends AgentObject<Env> {
   /** Starts a user's purchase. A second call with the same `orderId` asks nothing new. Returns false if that id is taken. */
   async order(user: string, orderId: string): Promise<boolean> {
     const buyer = await buyerHash(user, orderId);
-    const isNew = !(await this.findApproval(orderId)) && this.#buyerOf(orderId) === undefined;
+    const found = await this.findApproval(orderId);
+    // After a restore, a user can ask again for an order that was open.
+    const isFree = found === undefined || (found.status === "lost" && found.to.includes(`user:${user}`));
+    const isNew = isFree && this.#buyerOf(orderId) === undefined;
     // Before the request, so that a crash cannot leave an order without its buyer.
     if (isNew) this.ctx.storage.kv.put(`buyer/${orderId}`, buyer);
     if (this.#buyerOf(orderId) !== buyer) return false;
