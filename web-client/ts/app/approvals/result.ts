@@ -4,7 +4,7 @@ import type { AddresseeState } from "../../rules/approvals/addressee.js";
 import { type Asked, decisionIn, type Ending } from "../../rules/approvals/asked.js";
 import type { Checked } from "../../rules/approvals/check.js";
 import { inputAfter } from "../../rules/approvals/outcome.js";
-import type { Statements } from "../../rules/approvals/receipt.js";
+import { statementsIn } from "../../rules/approvals/receipt.js";
 import { deadlineOf, timeOf } from "../../rules/approvals/times.js";
 import type { FilePart } from "../../rules/content/read.js";
 import type {
@@ -127,15 +127,6 @@ export const fileOf = (source: Pick<ResultSource, "download">, file: FilePart): 
   blob: (options) => source.download(file, options),
 });
 
-export const statementsOf = (request: Checked<RequestPayload>, ending: Ending): Statements => ({
-  request: request.statement,
-  decisions: ending.decisions.map(({ statement }) => statement),
-  outcome: ending.outcome.statement,
-});
-
-export const receiptOf = (endpoint: Endpoint, request: Checked<RequestPayload>, ending: Ending): Promise<Blob> =>
-  makeReceipt(endpoint, statementsOf(request, ending));
-
 /** Where a result gets its receipt and its files. */
 export interface ResultSource {
   receipt(asked: Asked & { readonly ending: Ending }): Promise<Blob>;
@@ -144,7 +135,7 @@ export interface ResultSource {
 
 export const sourceOf = (endpoint: Endpoint): ResultSource =>
   endpoint.part(SentRequests).keeper ?? {
-    receipt: ({ request, ending }) => receiptOf(endpoint, request, ending),
+    receipt: ({ request, ending }) => makeReceipt(endpoint, statementsIn({ request, ...ending })),
     download: (file, options) => endpoint.download(file, options),
   };
 

@@ -24,6 +24,12 @@ export interface Statements {
   readonly outcome: Statement<OutcomePayload>;
 }
 
+export const statementsIn = ({ request, decisions, outcome }: Ended): Statements => ({
+  request: request.statement,
+  decisions: decisions.map(({ statement }) => statement),
+  outcome: outcome.statement,
+});
+
 /** A well-formed receipt. Its signatures may be false. */
 export interface Receipt extends Statements {
   /** The Registry's first key, in base64url. */

@@ -11,7 +11,7 @@ import type { AgentAddress } from "../types.js";
 import type { Ending } from "./asked.js";
 import type { Checked } from "./check.js";
 import { type Ended, outcomeProblem } from "./outcome.js";
-import type { Receipt, Statements } from "./receipt.js";
+import { type Receipt, type Statements, statementsIn } from "./receipt.js";
 import { END_OF_TIME, sortable } from "../util/time.js";
 import { deadlineOf, timeOf } from "./times.js";
 
@@ -72,9 +72,7 @@ export function withOutcome(received: Received, ending: Ending): Received {
 
 /** The statements of the first ending; `undefined` without one. */
 export function statementsOf({ delivered, endings: [first] }: Received): Statements | undefined {
-  if (delivered === undefined || first === undefined) return undefined;
-  const decisions = first.decisions.map(({ statement }) => statement);
-  return { request: delivered.request.statement, decisions, outcome: first.outcome.statement };
+  return delivered && first && statementsIn({ request: delivered.request, ...first });
 }
 
 /** The receipt that the record has; `undefined` until it has a date. */

@@ -8,6 +8,7 @@
 import type { DownloadOptions, Endpoint } from "../../../endpoint/index.js";
 import type { AddresseeState } from "../../../rules/approvals/addressee.js";
 import { type Asked, belongsTo, handingOver, idsOf, type Owner } from "../../../rules/approvals/asked.js";
+import { statementsIn } from "../../../rules/approvals/receipt.js";
 import { canonicalJson } from "../../../rules/content/canonical.js";
 import type { FilePart } from "../../../rules/content/read.js";
 import type { Party } from "../../../rules/content/statement.js";
@@ -19,7 +20,7 @@ import { sortable } from "../../../rules/util/time.js";
 import type { ReceiptKeeper, Listing } from "../../approvals/receipt_keeper.js";
 import type { Filter } from "../../approvals/filter.js";
 import { findAs } from "../../approvals/request.js";
-import { type AskedApproval, resultOf, statementsOf, termsOf } from "../../approvals/result.js";
+import { type AskedApproval, resultOf, termsOf } from "../../approvals/result.js";
 import { addresseesOf } from "../../approvals/sending.js";
 import { SentRequests } from "../../approvals/sent_requests.js";
 import { conflict, parseKey } from "../../approvals/subject.js";
@@ -156,7 +157,7 @@ export class KeptApprovals implements ReceiptKeeper {
   async writeReceipt(endpoint: Endpoint, asked: Asked): Promise<void> {
     const { request, ending } = asked;
     if (ending === undefined || hasReceipt(this.#rowOf(asked).stage)) return;
-    const text = canonicalJson(await undatedReceipt(endpoint, statementsOf(request, ending)));
+    const text = canonicalJson(await undatedReceipt(endpoint, statementsIn({ request, ...ending })));
     const addressees = await addresseesIn(endpoint, asked);
     const row = this.#rowOf(asked);
     if (!hasReceipt(row.stage)) this.#store.put({ ...row, stage: "ended", text, addressees });
