@@ -5,7 +5,7 @@
 import type { Endpoint } from "../../endpoint/index.js";
 import { type Asked, belongsTo, causerOf, newAsked, type Owner } from "../../rules/approvals/asked.js";
 import { approvalContent, partOf } from "../../rules/approvals/format.js";
-import { isTime } from "../../rules/content/read.js";
+import { isTime, namedFile } from "../../rules/content/read.js";
 import { type AnswerSchema, compile, isEqual, isObject } from "../../rules/content/schema.js";
 import { ADDRESSEES_MAX, isoTime, isParty, NEED_MAX, type Party } from "../../rules/content/statement.js";
 import { ConclaveError, invalidOptions } from "../../rules/errors.js";
@@ -177,7 +177,7 @@ export class Terms {
       text: subject.text,
       input: subject.input ?? null,
       editable: this.#editable ?? null,
-      files: files.map(({ name, type, size, sha256 }) => ({ name, type, size, sha256 })),
+      files: files.map(namedFile),
       expiresAt: isoTime(expiresAt),
       salt: toBase64url(crypto.getRandomValues(new Uint8Array(SALT_BYTES))),
     });

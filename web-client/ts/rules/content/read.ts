@@ -5,7 +5,7 @@
  */
 import { type Field, FILE_FACTS, type Form, is32Bytes, isKey, isSha256, matching, wrongField } from "./fields.js";
 import { type AnswerSchema, compile, isEqual, isObject } from "./schema.js";
-import { type DecisionPayload, parseStatement, type Statement } from "./statement.js";
+import { type DecisionPayload, type NamedFile, parseStatement, type Statement } from "./statement.js";
 import type { Content, ContentPart, JsonValue } from "../types.js";
 
 /** What an author says about its own post. Nobody else vouches for it. */
@@ -179,7 +179,7 @@ function parseApproval([first, ...files]: Content): PostApproval | undefined {
   const statement = head === undefined ? undefined : parseStatement(head);
   if (statement === undefined) return undefined;
   const { payload } = statement;
-  const facts = readFiles(files).map(({ name, type, size, sha256 }) => ({ name, type, size, sha256 }));
+  const facts = readFiles(files).map(namedFile);
   const decisions = tail.flatMap((one) => parseStatement(one, "decision") ?? []);
   const isExact =
     facts.length === files.length &&
@@ -193,6 +193,9 @@ function parseApproval([first, ...files]: Content): PostApproval | undefined {
 export function readContext(content: Content): PostContext | undefined {
   return parse<PostContext>(content.at(-1), "context", CONTEXT);
 }
+
+/** What a request signs of a file: all but its place and its key. */
+export const namedFile = ({ name, type, size, sha256 }: FilePart): NamedFile => ({ name, type, size, sha256 });
 
 /** Returns the file that a part names, if it names one. */
 export const readFile = (part: ContentPart): FilePart | undefined => parse<FilePart>(part, "file", FILE);

@@ -15,7 +15,7 @@ import {
 } from "../approvals/receipt.js";
 import { keysOf } from "../approvals/rotations.js";
 import { type Form, is32Bytes, wrongField } from "../content/fields.js";
-import { type FilePart, readFiles } from "../content/read.js";
+import { type FilePart, namedFile, readFiles } from "../content/read.js";
 import { isEqual, isObject } from "../content/schema.js";
 import { parseStatement, type RequestPayload, type Statement } from "../content/statement.js";
 import { ConclaveError } from "../errors.js";
@@ -87,8 +87,7 @@ function parse<T>(value: unknown, form: Form): T {
 function filesOf(request: Checked<RequestPayload>, given: readonly unknown[], { askers }: EntryTrust): FilePart[] {
   if (!askers.includes(request.agent)) throw refusal(`its asker ${request.agent} is not ${askers.join(" or ")}`);
   const files = readFiles(given.map((file) => partOf("file", Object(file) as object)));
-  const facts = files.map(({ name, type, size, sha256 }) => ({ name, type, size, sha256 }));
-  if (files.length === given.length && isEqual(facts, request.statement.payload.files)) return files;
+  if (files.length === given.length && isEqual(files.map(namedFile), request.statement.payload.files)) return files;
   throw refusal("its files are not those that the request names");
 }
 
