@@ -6,7 +6,7 @@ import { env } from "cloudflare:workers";
 import { createLog, withDeadline } from "../../endpoint/index.js";
 import { isUserId } from "../../rules/addresses.js";
 import { ConclaveError, type ErrorCode } from "../../rules/errors.js";
-import { type Answer, failure } from "../../rules/http/answer.js";
+import { type Answer, failure, workerFailure } from "../../rules/http/answer.js";
 import { originProblem } from "../../rules/http/origins.js";
 import { errorFields } from "../../rules/log/line.js";
 import type { UserAddress } from "../../rules/types.js";
@@ -58,11 +58,8 @@ export async function routeHistory(
   if (request.method === "OPTIONS")
     return new Response(null, { status: 204, headers: { ...HEADERS, ...PREFLIGHT_HEADERS } });
   const { status, body } = await answer(request, agents as Agents, options).catch((thrown: unknown) => {
-    // The text may be the app's, so only the log gets it.
     log.error("call for the history failed", errorFields(thrown));
-    return failure(
-      new ConclaveError("unavailable", "the Worker has failed, and its log says why", { retryable: true }),
-    );
+    return workerFailure();
   });
   return Response.json(body, {
     status,

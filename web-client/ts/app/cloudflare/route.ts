@@ -4,7 +4,7 @@
  */
 import { createLog } from "../../endpoint/index.js";
 import { ConclaveError, hasCode } from "../../rules/errors.js";
-import { type Answer, failure } from "../../rules/http/answer.js";
+import { type Answer, failure, workerFailure } from "../../rules/http/answer.js";
 import { type Call, mayMake, parseCall, resourceOf, type Role } from "../../rules/http/call.js";
 import { errorFields } from "../../rules/log/line.js";
 import { HISTORY_PATH, type ReceiptsOptions, routeHistory } from "./history_route.js";
@@ -100,9 +100,8 @@ async function answer(request: Request, agents: Agents, options: RouteApprovalsO
 
 function answerError(message: string, thrown: unknown): Answer {
   if (thrown instanceof ConclaveError) return failure(thrown, hasCode(thrown, "unimplemented") ? 405 : undefined);
-  // The text may be the app's, so only the log gets it.
   log.error(message, errorFields(thrown));
-  return failure(new ConclaveError("unavailable", "the Worker has failed, and its log says why", { retryable: true }));
+  return workerFailure();
 }
 
 /**

@@ -1,5 +1,5 @@
 /** The answers to calls for approvals, as plain data. An error's class would not survive the way from the object to the Worker. */
-import type { ConclaveError, ErrorCode } from "../errors.js";
+import { ConclaveError, type ErrorCode } from "../errors.js";
 
 export interface Answer {
   readonly status: number;
@@ -25,3 +25,7 @@ export function failure({ code, message, retryable: mayPass }: ConclaveError, st
   const retryable = mayPass || code === "closed";
   return { status: status ?? (retryable ? 503 : 500), body: { code, message, retryable } };
 }
+
+/** The answer to an unexpected error. Its text may be the app's, so only the log gets it. */
+export const workerFailure = (): Answer =>
+  failure(new ConclaveError("unavailable", "the Worker has failed, and its log says why", { retryable: true }));
