@@ -1,10 +1,10 @@
 /** The host in a Durable Object. The platform runs one instance of an object, and that opens one endpoint at a time: no lock is needed. */
 import { OBJECT_FILE_BYTES_MAX } from "../../rules/content/fields.js";
 import { NEARLY_FULL_BYTES, QUOTA_BYTES } from "../../rules/object/capacity.js";
-import { cacheDatabase } from "../files/cache.js";
 import type { Host } from "../host/host.js";
 import { NO_PEERS } from "../host/no_peers.js";
 import { PASSED_STORE } from "../host/select.js";
+import { storeDatabases } from "../opening/store_databases.js";
 import { ObjectDatabase } from "./database.js";
 import type { ObjectStorage } from "./storage.js";
 
@@ -32,7 +32,7 @@ export function objectHost(storage: ObjectStorage, onError: (error: Error) => vo
 
 /** Deletes a part of the store with this prefix, so that no call takes long. */
 export function shrinkStore(storage: ObjectStorage, prefix: string): "smaller" | "gone" {
-  for (const name of [PASSED_STORE, `${PASSED_STORE} backup`, cacheDatabase(PASSED_STORE)]) {
+  for (const name of storeDatabases(PASSED_STORE)) {
     const database = ObjectDatabase.existing(storage, prefix + name);
     if (database?.deleteSomeRows()) return "smaller";
     database?.remove();

@@ -2,12 +2,12 @@
 import { checkOpenOptions, type EndpointOptions } from "../deployment/open_options.js";
 import { throwFromCore } from "../module/core_errors.js";
 import { ConclaveError, invalidOptions } from "../../rules/errors.js";
-import { cacheDatabase } from "../files/cache.js";
 import type { Host } from "../host/host.js";
 import { checkPassphrase, packStore } from "../host/keys/move.js";
 import { readValues } from "../host/keys/tables.js";
 import { selectHost } from "../host/select.js";
 import { loadStoreCore } from "../host/store_core.js";
+import { storeDatabases } from "./store_databases.js";
 import { isNewer, readValuesVersion } from "../owner/values_version.js";
 import { baseAddress } from "../transport/address.js";
 import type { Credential } from "../transport/credential.js";
@@ -85,9 +85,7 @@ export class SelectedStore implements Store {
     const [host, name] = await this.#find((_, connection) => fetchIdentifier(connection));
     await this.#requireKnownAddress(host, name);
     await host.withLock(name, async () => {
-      await host.remove(cacheDatabase(name));
-      await host.remove(name);
-      await host.remove(`${name} backup`);
+      for (const database of storeDatabases(name)) await host.remove(database);
       await host.vault(name).destroy();
     });
   }

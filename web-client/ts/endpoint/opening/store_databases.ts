@@ -1,0 +1,4 @@
+import { cacheDatabase } from "../files/cache.js";
+
+/** The databases that belong to a store, in the order in which they are deleted: its kept files, itself, and its backup. */
+export const storeDatabases = (store: string): string[] => [cacheDatabase(store), store, `${store} backup`];
