@@ -66,7 +66,7 @@ describe("approvals in a Durable Object", { concurrency: true, timeout: 8 * SOON
     await request.approve();
     await eventually("the result", async () => (await restored.call("relic", "log")).results.length > 0);
     await request.receipt();
-    // No webhook wakes the older copy, so the withdrawal is the first thing that it does.
+    // Without a webhook, the withdrawal is usually the first thing that the older copy does. Its alarm may also come first.
     restored.lost.add("/relic/webhook");
     await restored.restart((state) => {
       fs.rmSync(state, { recursive: true });

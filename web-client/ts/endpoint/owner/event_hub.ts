@@ -20,6 +20,8 @@ import type { Check, CheckerPool } from "./stored_records/pool.js";
 export class EventHub {
   readonly watchers = new Set<Watcher>();
   readonly ended = new Deferred<ConclaveError | undefined>();
+  /** The value of `ended`, for code that cannot wait for it. */
+  failure: ConclaveError | undefined;
   readonly live = new LiveState<RawPostEvent>();
   readonly storage: StorageUse;
   /** The log of the store's owner. Each tab subscribes to it. */
@@ -114,9 +116,9 @@ export class EventHub {
   }
 
   closed(failure: unknown): void {
-    const error = fromCore(failure) as ConclaveError | undefined;
-    if (error !== undefined) this.storage.failed(error);
-    this.ended.resolve(error);
+    this.failure = fromCore(failure) as ConclaveError | undefined;
+    if (this.failure !== undefined) this.storage.failed(this.failure);
+    this.ended.resolve(this.failure);
     this.deliveries.end();
   }
 

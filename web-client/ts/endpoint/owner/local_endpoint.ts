@@ -9,7 +9,7 @@ import type { OpenOptions, Policy } from "../deployment/open_options.js";
 import type { Handle } from "../../conclave_web_client.js";
 import type { Core } from "../module/core.js";
 import { fromCore } from "../module/core_errors.js";
-import { ConclaveError } from "../../rules/errors.js";
+import { ConclaveError, hasCode } from "../../rules/errors.js";
 import type { SentPost } from "../../rules/types.js";
 import type { Host } from "../host/host.js";
 import type { SeedVault } from "../host/keys/seed_vault.js";
@@ -281,9 +281,11 @@ export class LocalEndpoint {
   /** Runs a call of any tab. Rejects with a typed error, or with the signal's reason. */
   call(operation: string, args: readonly unknown[], signal?: AbortSignal): Promise<unknown> {
     const result = abortable(this.#dispatch(operation, args, signal), signal).catch((thrown: unknown) => {
-      const error = fromCore(thrown);
-      if (error instanceof ConclaveError) this.#parts.events.storage.failed(error);
-      throw error;
+      const [error, { storage, failure }] = [fromCore(thrown), this.#parts.events];
+      if (error instanceof ConclaveError) storage.failed(error);
+      if (failure === undefined || !hasCode(error, "closed")) throw error;
+      // A failure closes the store before the tabs learn of it. A call in between must name that failure, as later calls do.
+      throw new ConclaveError(failure.code, failure.message, { retryable: false, cause: failure });
     });
     this.#pending.add(result);
     void settlementOf(result).then(() => this.#pending.delete(result));
