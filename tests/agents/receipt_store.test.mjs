@@ -56,7 +56,12 @@ describe("the receipt store", { timeout: 16 * SOON_MS }, () => {
   /** Resolves when the result is handed over. */
   async function approve(device, object, key, agent = object) {
     await objects.call(object, "orderWithFile", device.user, key);
-    await (await approvals(device, { from: [`agent:${agent}`] }).next()).approve();
+    // An older request looks open until its outcome has reached the device.
+    const request = await eventually("the request", async () => {
+      const oldest = await approvals(device, { from: [`agent:${agent}`] }).next();
+      return oldest.key === key && oldest;
+    });
+    await request.approve();
     await eventually(
       "the hand-over",
       async () => (await objects.call(object, "valueKeys", `approvals/asked/${key}`)).length === 0,
