@@ -7,8 +7,29 @@ import type { AgentAddress } from "../../rules/types.js";
 
 const KEY = "approvals/former";
 
-export async function formerAskers({ values }: Endpoint): Promise<readonly AgentAddress[]> {
-  return (await values.get<AgentAddress[]>(KEY)) ?? [];
+/** A cache of the stored list, because every request and outcome is checked against it. */
+export class FormerAskers {
+  readonly #endpoint: Endpoint;
+  #cached: Promise<AgentAddress[] | undefined> | undefined;
+
+  /** Use `endpoint.part(FormerAskers)`. */
+  constructor(endpoint: Endpoint) {
+    this.#endpoint = endpoint;
+    void this.#follow();
+  }
+
+  async get(): Promise<readonly AgentAddress[]> {
+    this.#cached ??= this.#endpoint.values.get<AgentAddress[]>(KEY).catch((thrown: unknown) => {
+      this.#cached = undefined;
+      throw thrown;
+    });
+    return (await this.#cached) ?? [];
+  }
+
+  async #follow(): Promise<void> {
+    for await (const event of this.#endpoint.events())
+      if (event.kind === "missed" || (event.kind === "value" && event.key === KEY)) this.#cached = undefined;
+  }
 }
 
 /** An asker in `from` counts again, so a page can take back a mistake. */

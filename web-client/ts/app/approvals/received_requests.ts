@@ -53,7 +53,7 @@ import {
   withDate,
 } from "../receipt/statements.js";
 import { storeOnce } from "../posts/store_once.js";
-import { formerAskers } from "./former_askers.js";
+import { FormerAskers } from "./former_askers.js";
 import { idsOfPost, type ReadPost } from "./post_reader.js";
 import { PostStack } from "./post_stack.js";
 import { scan, Table, timeIn } from "../tables/table.js";
@@ -100,7 +100,7 @@ export class ReceivedRequests {
   take(post: ReadPost): Promise<void> {
     const isRequest = post.reading.approval?.statement.payload.kind === "request";
     return this.untaken.push(post.author, async () => {
-      if ((await formerAskers(this.#endpoint)).includes(post.author))
+      if ((await this.#endpoint.part(FormerAskers).get()).includes(post.author))
         return this.#endpoint.log.debug("post ignored", { ...idsOfPost(post), reason: "its asker has a successor" });
       return isRequest ? this.#takeRequest(post) : this.#takeOutcome(post);
     });

@@ -7,7 +7,7 @@ import type { Endpoint } from "../../endpoint/index.js";
 import type { PostEvent } from "../../rules/events.js";
 import type { AgentAddress, Delivery, Message, UserAddress } from "../../rules/types.js";
 import { kindOf } from "../../rules/users/judgement.js";
-import { formerAskers } from "../approvals/former_askers.js";
+import { FormerAskers } from "../approvals/former_askers.js";
 import { judgePost } from "../users/judge.js";
 import { openRequests } from "./requests.js";
 
@@ -40,7 +40,7 @@ export interface Unseen {
 export async function unseenPosts(endpoint: Endpoint, show: (unseen: Unseen) => Promise<void>): Promise<void> {
   const contacts = await endpoint.contacts();
   const known = new Set(contacts.filter(({ standing }) => standing === "known").map(({ agent }) => agent));
-  for (const asker of await formerAskers(endpoint)) known.delete(asker);
+  for (const asker of await endpoint.part(FormerAskers).get()) known.delete(asker);
   let { from, hashes } = (await endpoint.values.get<Seen>(SEEN)) ?? { from: 0, hashes: [] };
   const passed = new Set(hashes);
   const posts: [PostEvent | Message, AgentAddress | UserAddress][] = [];
