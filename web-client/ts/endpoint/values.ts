@@ -35,10 +35,11 @@ export interface Values {
   list<T = unknown>(prefix: string): Promise<[key: string, value: T][]>;
   /**
    * Like `list`, from the first key after `after`. It reads ever longer pages, so a caller that stops early has read few rows.
+   * The first page has `expected` rows.
    *
    * @internal
    */
-  scan<T>(prefix: string, after: string): AsyncGenerator<[key: string, value: T], undefined>;
+  scan<T>(prefix: string, after: string, expected?: number): AsyncGenerator<[key: string, value: T], undefined>;
   /**
    * Like `update`. The same commit deletes the index entries of the old value, and writes those of the new one. `entriesOf` returns
    * their keys and values. Nothing else may write those keys, and their changes are not reported.
@@ -50,6 +51,19 @@ export interface Values {
     change: (current: T | undefined) => T | undefined,
     entriesOf: (value: T) => ReadonlyMap<string, string>,
   ): Promise<T | undefined>;
+  /**
+   * An optimistic transaction. `work` returns the new value and the `others` to write with it, or `undefined` to write nothing. The
+   * value guards whatever `work` reads, so it must change with each commit. Only its change is reported.
+   *
+   * @internal
+   */
+  transact<T>(key: string, work: (current: T | undefined) => Promise<Commit<T> | undefined>): Promise<void>;
+}
+
+/** `undefined` deletes a value. @internal */
+export interface Commit<T> {
+  readonly value: T | undefined;
+  readonly others: ReadonlyMap<string, unknown>;
 }
 
 const parse = <T>(json: string): T => (json ? JSON.parse(json) : undefined) as T;
@@ -66,15 +80,16 @@ function jsonOf(value: unknown): string {
   throw invalidOptions(`a value is JSON of at most ${VALUE_LENGTH_MAX} characters`);
 }
 
+const rawOf = (value: unknown): string => (value === undefined ? "" : jsonOf(value));
+
 type Entries = ReadonlyMap<string, string>;
 
 const NO_ENTRIES: Entries = /* @__PURE__ */ new Map();
 
 /** The writes that turn one set of index entries into another. */
-function writesBetween(before: Entries, after: Entries): RawValue[] {
-  return [...new Set([...before.keys(), ...after.keys()])]
-    .filter((key) => before.get(key) !== after.get(key))
-    .map((key) => [keyOf(key), JSON.stringify(after.get(key)) ?? ""]);
+function writesBetween(before: Entries, after: Entries): Map<string, unknown> {
+  const changed = [...before.keys(), ...after.keys()].filter((key) => before.get(key) !== after.get(key));
+  return new Map(changed.map((key) => [key, after.get(key)]));
 }
 
 /** @internal */
@@ -96,21 +111,32 @@ export function valuesOf(client: EndpointClient, isExempt = false): Values {
     putIfAbsent: async (key, value) => parse((await write(key, jsonOf(value), ""))[1]),
     update: (key, change) => values.updateIndexed(key, change, () => NO_ENTRIES),
 
-    async updateIndexed(key, change, entriesOf) {
-      const entriesIn = (json: string): Entries => (json ? entriesOf(parse(json)) : NO_ENTRIES);
+    async updateIndexed<T>(key: string, change: (current?: T) => T | undefined, entriesOf: (value: T) => Entries) {
+      const entriesIn = (value: T | undefined): Entries => (value === undefined ? NO_ENTRIES : entriesOf(value));
+      let value: T | undefined;
+      await values.transact<T>(key, async (current) => {
+        const before = entriesIn(current);
+        value = change(current);
+        return { value, others: writesBetween(before, entriesIn(value)) };
+      });
+      return value;
+    },
+
+    async transact(key, work) {
       let current = await read(key);
       for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
-        const value = change(parse(current));
-        const wanted = value === undefined ? "" : jsonOf(value);
-        if (wanted === current) return value;
-        const [before] = await write(key, wanted, current, writesBetween(entriesIn(current), entriesIn(wanted)));
-        if (before === current) return value;
+        const commit = await work(parse(current));
+        const wanted = commit === undefined ? current : rawOf(commit.value);
+        if (commit === undefined || wanted === current) return;
+        const others = [...commit.others].map(([other, value]): RawValue => [keyOf(other), rawOf(value)]);
+        const [before] = await write(key, wanted, current, others);
+        if (before === current) return;
         current = before;
       }
       throw new ConclaveError("persistence-failed", "other writers keep changing this value", { retryable: true });
     },
 
-    scan: (prefix, after) => scanFrom(prefix, after, 2),
+    scan: (prefix, after, expected = 2) => scanFrom(prefix, after, Math.min(expected, PAGE_ROWS_MAX)),
 
     async list<T>(prefix: string) {
       const all: [string, T][] = [];
