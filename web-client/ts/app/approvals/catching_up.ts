@@ -10,20 +10,11 @@ import type { Stored } from "../../rules/approvals/planner.js";
 import { ConclaveError, hasCode } from "../../rules/errors.js";
 import { errorFields } from "../../rules/log/line.js";
 import type { AgentAddress } from "../../rules/types.js";
-import { backoffMs } from "../../rules/util/time.js";
+import { untilRead } from "../posts/until_read.js";
 import type { PostReader } from "./post_reader.js";
-
-/** The exponential backoff between two looks at a conversation that is behind. */
-const POLL_MS = { first: 5, longest: 250 };
 
 /** How long a withdrawal, a rejection or an expiry waits for unread conversations. */
 const READING_LIMIT = { ms: 10_000, late: () => new Error("it was not read in time") };
-
-const OBSTACLES = {
-  blocked: "it is blocked",
-  "over-quota": "its quota is used up",
-  "notices-full": "it has too many uncertified posts",
-};
 
 /** Resolves when every decision that these devices have published is stored. */
 export async function catchUp(
@@ -70,19 +61,4 @@ export async function tryToRead(endpoint: Endpoint, { asked, recipients }: Store
       );
     return Promise.all(recipients.map(({ device }) => read(device)));
   });
-}
-
-async function untilRead(
-  endpoint: Endpoint,
-  device: AgentAddress,
-  signal: AbortSignal,
-  isOffline?: () => boolean,
-): Promise<void> {
-  for (let polls = 1; ; polls++) {
-    const state = await endpoint.readState(device, signal);
-    if (state === "complete") return;
-    if (state !== "behind") throw new Error(OBSTACLES[state]);
-    if (isOffline?.()) throw new Error("the endpoint is offline");
-    await endpoint.clock.sleepOrThrow(backoffMs(POLL_MS, polls), signal);
-  }
 }

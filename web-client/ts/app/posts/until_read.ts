@@ -1,0 +1,29 @@
+/** Waits until a direct conversation is read to its end. */
+import type { Endpoint } from "../../endpoint/index.js";
+import type { AgentAddress } from "../../rules/types.js";
+import { backoffMs } from "../../rules/util/time.js";
+
+/** The exponential backoff between two looks at a conversation that is behind. */
+const POLL_MS = { first: 5, longest: 250 };
+
+const OBSTACLES = {
+  blocked: "it is blocked",
+  "over-quota": "its quota is used up",
+  "notices-full": "it has too many uncertified posts",
+};
+
+/** @throws if it cannot be read, or the signal's reason. */
+export async function untilRead(
+  endpoint: Endpoint,
+  device: AgentAddress,
+  signal: AbortSignal,
+  isOffline?: () => boolean,
+): Promise<void> {
+  for (let polls = 1; ; polls++) {
+    const state = await endpoint.readState(device, signal);
+    if (state === "complete") return;
+    if (state !== "behind") throw new Error(OBSTACLES[state]);
+    if (isOffline?.()) throw new Error("the endpoint is offline");
+    await endpoint.clock.sleepOrThrow(backoffMs(POLL_MS, polls), signal);
+  }
+}
