@@ -43,6 +43,7 @@ export { serve } from "./app/serve/serve.js";
 export type * from "./app/serve/types.js";
 export { thread, threads } from "./app/threads/threads.js";
 export type * from "./app/threads/types.js";
+export type { ExportedThread } from "./app/messages/exporter.js";
 export { valueElement } from "./app/value_view/value_element.js";
 export type { MarkWords } from "./app/value_view/value_view.js";
 export { judgePost } from "./app/users/judge.js";

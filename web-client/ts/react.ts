@@ -23,3 +23,4 @@ export { useApprovals } from "./app/react/use_approvals.js";
 export { useThread, type UseThreadOptions, useThreads } from "./app/react/use_threads.js";
 export { type DevicesState, type OwnDevice, useDevices } from "./app/react/use_devices.js";
 export type * from "./app/threads/types.js";
+export type { ExportedThread } from "./app/messages/exporter.js";

@@ -23,6 +23,10 @@ interface AskedInVersion0 {
   };
 }
 
+interface EntryInVersion1 {
+  readonly payload: { readonly message?: { readonly body: unknown[]; readonly at: number; readonly after?: object } };
+}
+
 /** A store without a number has version 0, and the present version is the length of this list. */
 export const VALUE_MIGRATIONS: readonly ValueMigration[] = [
   // Some approvals of version 0 are missing from the index by addressee.
@@ -32,6 +36,16 @@ export const VALUE_MIGRATIONS: readonly ValueMigration[] = [
       const { key, at, to } = statement.payload;
       const place = `${sortable(Date.parse(at))}/${hash}`;
       return to.map((addressee) => [`approvals/sorted/addressee/${encodeURIComponent(addressee)}/${place}`, key]);
+    },
+  },
+  // A waiting message of version 1 has the fields of its posts, and not their content. It stays a plain post.
+  {
+    prefix: "delivery/entries/",
+    writesFor(key, entry: EntryInVersion1) {
+      if (entry.payload.message === undefined) return [];
+      const { body, at, after } = entry.payload.message;
+      const content = [...body, { type: "data", value: { conclave: "context", at, after: null } }];
+      return [[key, { ...entry, payload: { kind: "message", content, after } }]];
     },
   },
 ];

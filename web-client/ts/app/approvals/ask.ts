@@ -8,7 +8,8 @@
 import { checkResponse, type QuestionResponse } from "../../rules/content/question.js";
 import { type AnswerSchema, type Check, compile, isEqual, isObject } from "../../rules/content/schema.js";
 import { closingOf, type Endpoint, HandedOut, type KeyedPost } from "../../endpoint/index.js";
-import { type FilePart, isTime, readContent } from "../../rules/content/read.js";
+import { isTime } from "../../rules/content/fields.js";
+import { type FilePart, readContent } from "../../rules/content/read.js";
 import { ConclaveError, invalidOptions } from "../../rules/errors.js";
 import type { AgentAddress, Content } from "../../rules/types.js";
 import { abortable, linkedController } from "../../rules/util/abort.js";

@@ -7,7 +7,6 @@ import { approvalContent } from "../../rules/approvals/format.js";
 import type { Stored } from "../../rules/approvals/planner.js";
 import { deadlineOf } from "../../rules/approvals/times.js";
 import { withContext } from "../../rules/content/context.js";
-import { readContent } from "../../rules/content/read.js";
 import type { Party } from "../../rules/content/statement.js";
 import { KEEP_MS, type NewEntry } from "../../rules/delivery/entry.js";
 import type { Obstacle } from "../../rules/delivery/mailbox.js";
@@ -54,13 +53,12 @@ export async function sendOutcome(endpoint: Endpoint, stored: Stored): Promise<F
  * @throws `content-invalid`, or if the store fails.
  */
 export async function sendReply(endpoint: Endpoint, asked: Asked, reply: string | Content): Promise<void> {
-  const [id, at] = [postKey("reply", asked), endpoint.now()];
+  const at = endpoint.now();
+  const content = parseContent(withContext(reply, { at, after: null }));
   const recipients = await endpoint.part(SentRequests).recipientsOf(asked);
-  const { body, context } = readContent(parseContent(withContext(reply, { at, after: null, id })));
   const after = Object.fromEntries(recipients.map(({ device, heard }) => [device, heard]));
-  const replyTo = Object.fromEntries(recipients.map(({ device }) => [device, context?.replyTo]));
-  const payload = { kind: "message", message: { id, body, at, after, replyTo } } as const;
-  await sendToRecipients(endpoint, { asked, recipients }, { key: id, payload, until: at + KEEP_MS });
+  const entry = { key: postKey("reply", asked), payload: { kind: "message", content, after } } as const;
+  await sendToRecipients(endpoint, { asked, recipients }, { ...entry, until: at + KEEP_MS });
 }
 
 function sendToRecipients(

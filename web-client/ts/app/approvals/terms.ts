@@ -5,7 +5,8 @@
 import type { Endpoint } from "../../endpoint/index.js";
 import { type Asked, belongsTo, causerOf, newAsked, type Owner } from "../../rules/approvals/asked.js";
 import { approvalContent, partOf } from "../../rules/approvals/format.js";
-import { isTime, namedFile } from "../../rules/content/read.js";
+import { isTime } from "../../rules/content/fields.js";
+import { namedFile } from "../../rules/content/read.js";
 import { type AnswerSchema, compile, isEqual, isObject } from "../../rules/content/schema.js";
 import { ADDRESSEES_MAX, isoTime, isParty, NEED_MAX, type Party } from "../../rules/content/statement.js";
 import { ConclaveError, invalidOptions } from "../../rules/errors.js";

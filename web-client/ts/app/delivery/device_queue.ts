@@ -2,13 +2,12 @@
 import type { Endpoint } from "../../endpoint/index.js";
 import { isAgent } from "../../rules/addresses.js";
 import {
+  contentFor,
   type Entry,
   INDEX,
   isExpired,
-  KEEP_MS,
   type Kind,
   KINDS,
-  type NewEntry,
   type Payer,
   queueOf,
   type StatementPayload,
@@ -17,7 +16,6 @@ import {
   withRefusal,
 } from "../../rules/delivery/entry.js";
 import type { DeviceResult } from "../../rules/delivery/mailbox.js";
-import { copyOf, postFor } from "../../rules/delivery/message.js";
 import { failureReason, refusesMessage, type WaitReason } from "../../rules/delivery/wait.js";
 import { type DeviceFacts, obstacleTo } from "../../rules/delivery/window.js";
 import { ConclaveError } from "../../rules/errors.js";
@@ -58,7 +56,6 @@ export type StatementSource = (
 export interface QueueOwner {
   readonly budget: Budget | undefined;
   readonly statements: StatementSource | undefined;
-  add(entry: NewEntry): Promise<unknown>;
   report(error: unknown, ids: Fields): void;
 }
 
@@ -171,7 +168,6 @@ export class DeviceQueue {
       if (entry.audience !== "first") this.#owner.report(thrown, { conversation: device });
       return store.change(entry, (stored) => withRefusal(stored, device, refusal));
     }
-    await this.#copyToOwnUser(entry);
     await store.change(entry, (stored) => withPost(stored, device, endpoint.now()));
   }
 
@@ -180,7 +176,7 @@ export class DeviceQueue {
     const [endpoint, { device }, { key, payload }] = [this.#endpoint, this.#target, entry];
     const post =
       payload.kind === "message"
-        ? { content: postFor(payload.message, device), ids: { message: payload.message.id } }
+        ? { content: contentFor(payload, device), ids: { message: key } }
         : await this.#owner.statements?.({ ...entry, payload }, device, payer);
     if (post === undefined) return false;
     const { postId } = await endpoint.clock.withDeadline(POST_LIMIT, undefined, (signal) =>
@@ -190,20 +186,6 @@ export class DeviceQueue {
     this.#owner.budget?.charge(payer, payload.kind, post.content);
     this.#posted.push(payload.kind);
     return true;
-  }
-
-  /** No device of the own user may show a message as sent that nobody has. */
-  async #copyToOwnUser({ to, key, payload, payer, audience }: Entry): Promise<void> {
-    if (payload.kind !== "message" || payload.copyTo === undefined || audience !== "first") return;
-    await this.#owner.add({
-      to: payload.copyTo,
-      key,
-      payload: { kind: "message", message: copyOf(payload.message, to) },
-      until: this.#endpoint.now() + KEEP_MS,
-      audience: "current",
-      payer,
-      posted: isAgent(to) ? [to] : [],
-    });
   }
 
   /** Drops all but the latest messages, which bounds what a device that never returns costs. A message that no device has is bounded by its thread. */

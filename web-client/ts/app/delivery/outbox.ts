@@ -12,6 +12,7 @@ import type { Endpoint } from "../../endpoint/index.js";
 import { isAgent } from "../../rules/addresses.js";
 import {
   type Destination,
+  type Entry,
   INDEX,
   isPaidBy,
   type Kind,
@@ -111,11 +112,26 @@ export class Outbox implements QueueOwner {
    */
   async add(given: NewEntry, after = 0): Promise<FirstAttempt> {
     const [{ to, audience, payload }, now] = [given, this.#endpoint.clock.now()];
-    const order = (this.#lastOrder = Math.max(now, this.#lastOrder + 1, after + 1));
-    await this.store.add(newEntry(given, await boxOf(to), order));
+    await this.store.add(await this.#newEntry(given, after));
     // A request that was stored before is not new to the fan-out, which would then see no need for a lookup.
     const lookup = payload.kind === "request" ? { since: now, heard: [] } : STORED;
     return { result: this.#inBackground(audience === "fixed" ? this.#post(to) : this.#deliver(to, lookup)) };
+  }
+
+  /** Like `add`, for a caller that stores a new message's entry in a commit of its own, and then calls `start`. */
+  async writesFor(given: NewEntry, after = 0): Promise<[key: string, value: unknown][]> {
+    const entry = await this.#newEntry(given, after);
+    return this.store.entries.writesFor(nameOf(entry.box, given.payload.kind, given.key), entry);
+  }
+
+  start(to: Destination): void {
+    void this.#inBackground(this.#deliver(to, STORED));
+    this.#timer.update();
+  }
+
+  async #newEntry(given: NewEntry, after: number): Promise<Entry> {
+    const order = (this.#lastOrder = Math.max(this.#endpoint.clock.now(), this.#lastOrder + 1, after + 1));
+    return newEntry(given, await boxOf(given.to), order);
   }
 
   /** No further device gets the entry. */

@@ -6,7 +6,6 @@ import { readContent } from "../../rules/content/read.js";
 import type { Endpoint } from "../../endpoint/index.js";
 import type { PostEvent } from "../../rules/events.js";
 import type { AgentAddress, Delivery, Message, UserAddress } from "../../rules/types.js";
-import { kindOf } from "../../rules/users/judgement.js";
 import { FormerAskers } from "../approvals/former_askers.js";
 import { judgePost } from "../users/judge.js";
 import { openRequests } from "./requests.js";
@@ -36,6 +35,12 @@ export interface Unseen {
   readonly open: ReadonlySet<string>;
 }
 
+/** Whether a post is a signal, or says that the own user wrote it in a thread. A false claim only silences its author. */
+function isQuiet({ content }: PostEvent | Message, own: UserAddress | undefined): boolean {
+  const { signal, message } = readContent(content);
+  return signal !== undefined || (message !== undefined && message.payload.by === own);
+}
+
 /** Passes what is new to `show`, and then remembers it. */
 export async function unseenPosts(endpoint: Endpoint, show: (unseen: Unseen) => Promise<void>): Promise<void> {
   const contacts = await endpoint.contacts();
@@ -49,10 +54,10 @@ export async function unseenPosts(endpoint: Endpoint, show: (unseen: Unseen) => 
   const take = async (post: PostEvent | Message): Promise<void> => {
     if (passed.has(post.hash)) return;
     passed.add(post.hash);
-    // A stranger's post causes no lookup. One that calls itself a copy only silences its author.
-    if (!known.has(post.author)) return void (hasOthers ||= kindOf(readContent(post.content), true) !== "copy");
+    // A stranger's post causes no lookup.
+    if (!known.has(post.author)) return void (hasOthers ||= !isQuiet(post, endpoint.user));
     const { kind, from, device } = await judgePost(endpoint, post.address, post);
-    if (kind === "copy" || kind === "signal") return;
+    if (kind === "signal" || (from === endpoint.user && isQuiet(post, from))) return;
     if (device !== "ok") hasOthers = true;
     else if (kind === "approval" && !open.has(post.hash)) hasSilent = true;
     else if (posts.push([post, from]) > POSTS_MAX) posts.shift();

@@ -3,8 +3,8 @@ import { useEffect, useMemo } from "react";
 import { ConclaveError } from "../../rules/errors.js";
 import { thread, threads } from "../threads/threads.js";
 import { LOADING } from "../../rules/threads/state.js";
-import type { Thread, ThreadActions } from "../threads/types.js";
-import type { ThreadAddress, ThreadState, ThreadSummary } from "../../rules/threads/types.js";
+import type { Thread, ThreadActions, ThreadsOptions } from "../threads/types.js";
+import type { ThreadAddress, ThreadState, ThreadSummary, ThreadTarget } from "../../rules/threads/types.js";
 import { optionCheck } from "../../rules/util/options.js";
 import { useEndpoint } from "./provider.js";
 import { useLive } from "./use_live.js";
@@ -18,9 +18,9 @@ export interface UseThreadOptions {
 const checkOptions = /* @__PURE__ */ optionCheck<UseThreadOptions>({ markRead: true });
 
 /** Returns the threads, the newest first. It is `undefined` until they have been read. */
-export function useThreads(): readonly ThreadSummary[] | undefined {
+export function useThreads(options: ThreadsOptions = {}): readonly ThreadSummary[] | undefined {
   const endpoint = useEndpoint();
-  return useLive(endpoint && threads(endpoint), undefined);
+  return useLive(endpoint && threads(endpoint, options), undefined);
 }
 
 /** The actions of a component that has rendered `state`. */
@@ -34,6 +34,12 @@ function actionsOf(opened: Thread | undefined, { rows, error }: ThreadState): Th
     send: async (content, options) => open().send(content, { ...options, shown: options?.shown ?? rows }),
     markRead: async (shown) => opened?.markRead(Array.isArray(shown) ? shown : rows),
     loadOlder: async () => opened?.loadOlder(),
+    loadNewer: async () => opened?.loadNewer(),
+    openAt: async (key) => open().openAt(key),
+    scan: () => open().scan(),
+    shareHistory: async (device) => open().shareHistory(device),
+    declineHistory: async (device) => open().declineHistory(device),
+    export: async (options) => open().export(options),
     discard: async (row) => open().discard(row),
     accept: async () => open().accept(),
     acceptDevice: async (device) => open().acceptDevice(device),
@@ -43,7 +49,7 @@ function actionsOf(opened: Thread | undefined, { rows, error }: ThreadState): Th
 
 /**
  * Returns a thread's rows, and what a person can do in it. `send` and `markRead` take the rows of this render as shown.
- * An invalid address is reported in `error`. Without an address, the thread stays loading.
+ * An invalid address is reported in `error`. Without one, the thread stays loading. A target may be a new object at each render.
  *
  * @example
  * ```tsx
@@ -51,18 +57,18 @@ function actionsOf(opened: Thread | undefined, { rows, error }: ThreadState): Th
  * ```
  */
 export function useThread(
-  address: ThreadAddress | undefined,
+  target: ThreadAddress | ThreadTarget | undefined,
   options: UseThreadOptions = {},
 ): ThreadState & ThreadActions {
   checkOptions(options);
   const endpoint = useEndpoint();
   const [opened, initial] = useMemo((): [Thread | undefined, ThreadState] => {
     try {
-      return [endpoint && address !== undefined ? thread(endpoint, address) : undefined, LOADING];
+      return [endpoint && target !== undefined ? thread(endpoint, target) : undefined, LOADING];
     } catch (error) {
       return [undefined, { ...LOADING, isLoading: false, error: error as ConclaveError }];
     }
-  }, [endpoint, address]);
+  }, [endpoint, JSON.stringify(target)]);
   const state = useLive(opened, initial);
   const actions = useMemo(() => actionsOf(opened, state), [opened, state.rows, initial]);
   const isDue = options.markRead === true && state.unread > 0;

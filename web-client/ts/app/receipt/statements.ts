@@ -12,6 +12,7 @@ import { keysOf, mergeRotations } from "../../rules/approvals/rotations.js";
 import { canonicalJson } from "../../rules/content/canonical.js";
 import { encodeContent } from "../../rules/content/encode.js";
 import {
+  type Common,
   invalidField,
   parseStatement,
   type Payload,
@@ -65,7 +66,7 @@ export async function signStatement<Kind extends Payload["kind"]>(
  *
  * @throws the errors of `Endpoint.isRegistered`, but only for a card that no known key has signed. Check it again later.
  */
-export async function checkStatement<Said extends Payload>(
+export async function checkStatement<Said extends Common>(
   endpoint: Endpoint,
   statement: Statement<Said>,
 ): Promise<Checked<Said> | undefined> {
@@ -77,11 +78,20 @@ export async function checkStatement<Said extends Payload>(
   return typeof checked === "string" ? undefined : checked;
 }
 
+/** Like {@link checkStatement}, but only with the keys of the Registry that this endpoint knows. It makes no lookup. */
+export async function checkOffline<Said extends Common>(
+  endpoint: Endpoint,
+  statement: Statement<Said>,
+): Promise<Checked<Said> | undefined> {
+  const checked = await verifyStatement(statement, await trustOf(endpoint));
+  return typeof checked === "string" ? undefined : checked;
+}
+
 /**
  * Like {@link checkStatement}, for a statement that counts only if the author of its post has signed it. Another's card causes no
  * lookup, so an author cannot make its reader ask the Registry for name after name.
  */
-export async function checkAuthored<Said extends Payload>(
+export async function checkAuthored<Said extends Common>(
   endpoint: Endpoint,
   statement: Statement<Said>,
   author: AgentAddress,

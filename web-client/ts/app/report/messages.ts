@@ -6,7 +6,6 @@
  * mark speaks only about its own post, and never says that an author saw another.
  */
 import { compile } from "../../rules/content/schema.js";
-import { markedJson } from "../../rules/content/hidden.js";
 import { type ContentReading, type PostContext, readContent } from "../../rules/content/read.js";
 import { type ShownPart, shownParts, timeText } from "../../rules/content/text.js";
 import type { HistoryEntry } from "../../rules/types.js";
@@ -155,10 +154,7 @@ function impossibleTime(
   return undefined;
 }
 
-function writtenText({ at, copyOf }: PostContext): string {
-  const copy = copyOf === undefined ? "" : `, as a copy of a message to ${markedJson(copyOf)}`;
-  return `Written on ${timeText(at)}${copy}, by its author's word.`;
-}
+const writtenText = ({ at }: PostContext): string => `Written on ${timeText(at)}, by its author's word.`;
 
 function quote(target: IndexedPost, { number, parts }: ReportedMessage): ReportedMessage["repliesTo"] {
   const words = parts.filter(({ kind }) => kind !== "sentence" || target.response !== undefined);

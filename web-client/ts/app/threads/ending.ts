@@ -13,7 +13,7 @@ type Ending = Pick<ThreadState, "isEnded" | "continuesAt">;
 const NOT_ENDED: Ending = { isEnded: false, continuesAt: undefined };
 
 export async function endingOf(endpoint: Endpoint, thread: ThreadAddress): Promise<Ending> {
-  if (isUser(thread)) return NOT_ENDED;
+  if (isUser(thread) || thread.startsWith("thread:")) return NOT_ENDED;
   const others = othersIn(thread, endpoint.address);
   const found = others.filter(looksLikeDevice).map((agent) => Directory.of(endpoint).findRetired(agent));
   const retired = (await Promise.all(found)).flatMap((device) => device ?? []);

@@ -46,7 +46,7 @@ export function keepUnchanged<T>(previous: unknown, next: T): T {
 
 /**
  * Implements {@link Live}. `watch` runs when the first subscriber comes, and returns what to run when the last one leaves. If `read`
- * fails, the snapshot stays, and only `load` reports the error.
+ * fails, the snapshot stays, and only `load` reports the error. `load` first waits for `prepare`.
  *
  * @internal
  */
@@ -55,10 +55,18 @@ export class LiveValue<T> implements Live<T> {
   readonly #log: Log;
   readonly #reads: CoalescingTask<T>;
   readonly #watch: (refresh: () => void) => () => void;
+  readonly #prepare: (() => Promise<void>) | undefined;
   readonly #listeners = new Set<() => void>();
   #stopWatching: (() => void) | undefined;
 
-  constructor(log: Log, initial: T, read: () => Promise<T>, watch: (refresh: () => void) => () => void) {
+  constructor(
+    log: Log,
+    initial: T,
+    read: () => Promise<T>,
+    watch: (refresh: () => void) => () => void,
+    prepare?: () => Promise<void>,
+  ) {
+    this.#prepare = prepare;
     bindMembers(this);
     this.#log = log;
     this.#value = initial;
@@ -88,13 +96,14 @@ export class LiveValue<T> implements Live<T> {
     };
   }
 
-  load(): Promise<T> {
+  async load(): Promise<T> {
+    if (this.#prepare) await this.#prepare();
     return this.#reads.run();
   }
 
-  /** Like `load`, for a caller that does not wait. */
+  /** Reads the store, for a caller that does not wait. */
   refresh(): void {
-    this.load().catch(this.#log.onFailure("refreshing a list"));
+    this.#reads.run().catch(this.#log.onFailure("refreshing a list"));
   }
 
   /** Publishes a snapshot without a read. */

@@ -3,7 +3,7 @@
  * never waits long for the Registry.
  */
 import { isUser } from "../../rules/addresses.js";
-import { looksLikeDevice } from "../../rules/users/principal.js";
+import { looksLikeDevice, userKey } from "../../rules/users/principal.js";
 import type { Endpoint } from "../../endpoint/index.js";
 import type { Address, AgentAddress, Post, UserAddress } from "../../rules/types.js";
 import { acceptDevice, listDevices, userOf, watchDevices } from "../users/devices.js";
@@ -38,8 +38,15 @@ export function peopleOf(endpoint: Endpoint, onChange: () => void): People {
   void endpoint.closed.then(() => cache.close());
   const devicesOf = (user: UserAddress) =>
     cache.get(keyOf(user), () => listDevices(endpoint, user, { maxAgeMs: Infinity }));
-  const partyOf = async (agent: AgentAddress) =>
-    looksLikeDevice(agent) ? cache.get(agent, async () => (await userOf(endpoint, agent)) ?? agent) : agent;
+  // One read for all devices, however many threads there are.
+  let stored: Promise<Map<string, UserAddress>> | undefined;
+  const readStored = () =>
+    endpoint.values.list<UserAddress>(userKey("")).catch(endpoint.log.onFailure("reading the stored devices"));
+  const partyOf = async (agent: AgentAddress) => {
+    if (!looksLikeDevice(agent)) return agent;
+    const user = (await (stored ??= readStored().then((all) => new Map(all)))).get(userKey(agent));
+    return user ?? cache.get(agent, async () => (await userOf(endpoint, agent)) ?? agent);
+  };
 
   return {
     own: endpoint.user,

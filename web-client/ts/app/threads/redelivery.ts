@@ -2,19 +2,20 @@
  * Gives a user's next device the messages that none of that user's devices has certified. The outbox forgets a message when it is
  * posted, and the device that it was posted to may never return.
  *
- * The message keeps its `id` and its key. So its thread still shows one row, and no device gets it twice.
+ * The message keeps its key, so no device gets it twice.
  */
 import type { Endpoint } from "../../endpoint/index.js";
-import { readContext } from "../../rules/content/read.js";
+import { hashOf } from "../../rules/approvals/check.js";
 import { KEEP_MS } from "../../rules/delivery/entry.js";
 import type { PostEvent } from "../../rules/events.js";
+import { messageKey } from "../../rules/messages/message.js";
+import { readingOf } from "../../rules/threads/rows.js";
 import type { UserAddress } from "../../rules/types.js";
 import { KeyedQueue } from "../../rules/util/keyed_queue.js";
 import { LIST_AGE_MS_MAX } from "../delivery/fan_out.js";
 import { Outbox } from "../delivery/outbox.js";
 import { watchDevices } from "../users/devices.js";
 import { Directory } from "../users/directory.js";
-import { messageKey } from "./unsent.js";
 
 export class Redelivery {
   readonly #endpoint: Endpoint;
@@ -39,26 +40,24 @@ export class Redelivery {
 
   async #review(user: UserAddress): Promise<void> {
     const endpoint = this.#endpoint;
-    const devices = ((await Directory.of(endpoint).stored(user)) ?? []).filter(
-      ({ agent }) => agent !== endpoint.address,
-    );
+    // This device has its user's messages, and shares them only with consent.
+    const devices = (user === endpoint.user ? [] : await Directory.of(endpoint).stored(user)) ?? [];
     for (const { address, content } of this.#uncertified()) {
-      const { id, at = 0, copyOf } = readContext(content) ?? {};
-      if (id === undefined || copyOf !== undefined || !devices.some(({ agent }) => agent === address)) continue;
+      const { payload } = (devices.some(({ agent }) => agent === address) && readingOf(content).message) || {};
+      const at = Date.parse(payload?.at ?? "");
       // The list by which the message was sent may have been this much older than the message.
       const next = devices.filter(
         ({ state, registeredAt }) => state === "active" && registeredAt > at - LIST_AGE_MS_MAX,
       );
       if (next.length === 0 || endpoint.now() > at + KEEP_MS) continue;
-      const key = messageKey(id);
+      const key = messageKey(await hashOf(payload));
       const sent = await Promise.all(devices.map(({ agent }) => endpoint.findSent(agent, key)));
       const posted = devices.flatMap(({ agent }, index) => (sent[index] ? [agent] : []));
       // Without a post under this key, the app has sent it with `Endpoint.send`, to that one device.
       if (posted.length === 0 || sent.some((post) => post?.isCertified)) continue;
       if (next.every(({ agent }) => posted.includes(agent))) continue;
-      const payload = { kind: "message", message: { id, at, body: content.slice(0, -1) } } as const;
-      const entry = { to: user, key, payload, posted, until: at + KEEP_MS, payer: endpoint.address };
-      await endpoint.part(Outbox).add({ ...entry, audience: "current" });
+      const entry = { to: user, key, posted, until: at + KEEP_MS, payer: endpoint.address };
+      await endpoint.part(Outbox).add({ ...entry, payload: { kind: "message", content }, audience: "current" });
     }
   }
 }

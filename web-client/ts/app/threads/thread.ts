@@ -1,70 +1,76 @@
 /**
  * The view model of one chat thread: its observable state, its pagination, and actions such as `send` and `markRead`. It reads
- * through the shared `Source`. `types.ts` documents the methods. Start at `#read`.
+ * through `Contents`, and writes through `Composer`. `types.ts` documents the methods. Start at `#read`.
  */
 import { isUser } from "../../rules/addresses.js";
+import { hashOf } from "../../rules/approvals/check.js";
+import { is32Bytes } from "../../rules/content/fields.js";
 import { contentText } from "../../rules/content/text.js";
 import { messageWindow } from "../../rules/delivery/window.js";
 import { ConclaveError, invalidOptions } from "../../rules/errors.js";
-import type { Address, AgentAddress, Content } from "../../rules/types.js";
-import { toBase64url } from "../../rules/util/base64url.js";
+import { type StoredThread, withRead } from "../../rules/messages/stored.js";
+import { isGroup } from "../../rules/threads/address.js";
+import type { Overview } from "../../rules/threads/overview.js";
+import { LOADING } from "../../rules/threads/state.js";
+import type { Row, ThreadAddress, ThreadInvitation, ThreadState } from "../../rules/threads/types.js";
+import { waitingFor } from "../../rules/threads/waiting.js";
+import type { Address, AgentAddress, Content, Invitation } from "../../rules/types.js";
 import { describeError } from "../../rules/util/foreign_error.js";
-import { isBlob, isError } from "../../rules/util/kinds.js";
+import { isError } from "../../rules/util/kinds.js";
 import { optionCheck } from "../../rules/util/options.js";
 import { bindMembers } from "../../rules/util/proxy.js";
-import { isGroup } from "../../rules/threads/address.js";
+import { type ExportedThread, Exporter } from "../messages/exporter.js";
+import { Historian } from "../messages/historian.js";
+import { grantQuota } from "../messages/quotas.js";
+import { Reader } from "../messages/reader.js";
+import { Repairer } from "../messages/repairer.js";
+import { ThreadStore } from "../messages/thread_store.js";
+import { Composer } from "./composer.js";
+import { Contents, type Move, type Reading } from "./contents.js";
 import { endingOf } from "./ending.js";
 import { LiveValue } from "./live.js";
-import { outgoingOf, parseContent } from "../../rules/threads/outgoing.js";
-import type { ConversationInfo, Overview } from "../../rules/threads/overview.js";
-import { ownKey } from "../../rules/threads/rows.js";
-import type { Reading, Source } from "./source.js";
-import { LOADING } from "../../rules/threads/state.js";
-import { Tail } from "./tail.js";
-import type { Party, Row, ThreadAddress, ThreadInvitation, ThreadState } from "../../rules/threads/types.js";
-import type { Thread, ThreadSendOptions } from "./types.js";
+import type { Source } from "./source.js";
+import type { Thread, ThreadExportOptions, ThreadSendOptions } from "./types.js";
 
-/** How many posts are read from each conversation, at first and at each `loadOlder`. */
+/** How many messages, and posts of each conversation, are read at first and at each `loadOlder`. */
 const PAGE = 50;
 /** `loadOlder` reads on while it finds only posts without a row, but not for ever. */
 const PAGES_AT_ONCE_MAX = 10;
+const EXPORT_MS = { usual: 10_000, longest: 240_000 };
 
-const checkSend = /* @__PURE__ */ optionCheck<ThreadSendOptions>({
-  files: true,
-  replyTo: true,
-  shown: true,
-  signal: true,
-  onProgress: true,
-});
+const checkExport = /* @__PURE__ */ optionCheck<ThreadExportOptions>({ within: true, signal: true });
 
 /** @internal */
 export class OpenThread implements Thread {
   readonly address: ThreadAddress;
   readonly #source: Source;
+  readonly #contents: Contents;
+  readonly #composer: Composer;
   readonly #live: LiveValue<ThreadState>;
-  readonly #tails = new Map<Address, Tail>();
   /** The first message of each waiting invitation; `undefined` while it is fetched. */
   readonly #previews = new Map<Address, string | undefined>();
-  /** How many older posts the next read adds. */
-  #older = 0;
+  #move: Move = "stay";
   #reading: Reading | undefined;
   /** The rows that the app has taken last. */
   #shown: readonly Row[] = [];
+  #cancelRefresh: (() => void) | undefined;
 
   constructor(source: Source, address: ThreadAddress) {
     bindMembers(this);
     this.address = address;
     this.#source = source;
-    this.#live = new LiveValue(
-      source.endpoint.log,
-      LOADING,
-      () => this.#read().catch((thrown: unknown) => this.#failed(thrown)),
-      (refresh) => {
-        // The reader should learn of a new device without having to write first.
-        for (const user of [address, source.people.own]) if (user && isUser(user)) source.people.lookUp(user);
-        return source.watch(refresh);
-      },
-    );
+    this.#contents = new Contents(source, address, PAGE);
+    this.#composer = new Composer(source, address, this.#contents.name);
+    const read = () => this.#read().catch((thrown: unknown) => this.#failed(thrown));
+    const watch = (refresh: () => void) => {
+      this.#lookAround();
+      const stop = source.watch(refresh);
+      return () => {
+        this.#cancelRefresh?.();
+        stop();
+      };
+    };
+    this.#live = new LiveValue(source.endpoint.log, LOADING, read, watch, () => source.untilRead());
   }
 
   get isWatched(): boolean {
@@ -87,57 +93,98 @@ export class OpenThread implements Thread {
   }
 
   async send(content: string | Content, options: ThreadSendOptions = {}): Promise<void> {
-    checkSend(options);
-    const { replyTo, shown = this.#shown, signal, onProgress } = options;
-    if (isBlob(options.files)) throw invalidOptions("`files` is a list, such as `[file]`");
-    const { endpoint, unsent, people } = this.#source;
-    if (endpoint.state.connection.isRetired) throw new ConclaveError("device-retired", "this device is retired");
-    const files = Array.from(options.files ?? []);
-    const parts = content === "" && files.length > 0 ? [] : parseContent(content);
-    const id = toBase64url(crypto.getRandomValues(new Uint8Array(16)));
-    const hasCopies = people.own !== undefined && !isGroup(this.address);
-    // Only this message waits for its files. Without files nothing is awaited, so messages keep the order of their calls.
-    const upload = (file: Blob) => endpoint.attach(file, { signal, onProgress });
-    const attached = files.length > 0 ? await Promise.all(files.map(upload)) : [];
-    signal?.throwIfAborted();
-    const draft = { id, thread: this.address, at: endpoint.now(), shown, replyTo, content: [...parts, ...attached] };
-    await unsent.add(outgoingOf(draft, endpoint.address, hasCopies));
+    const isInThePast = this.#reading?.page.hasNewer === true;
+    await this.#composer.send(content, options, options?.shown ?? this.#shown, this.#reading);
+    if (isInThePast) await this.openAt();
   }
 
   async markRead(shown: readonly Row[] = this.#shown): Promise<void> {
     // `onClick={markRead}` passes an event.
     const read = new Set((Array.isArray(shown) ? shown : this.#shown).map(({ hash }) => hash));
     if (this.#reading === undefined || read.size === 0) return;
-    const { rows, deliveries } = this.#reading;
-    const unseen = new Set(rows.flatMap(({ hash }) => (read.has(hash) ? [] : [hash])));
-    const notices = rows.filter(({ hash, isUnread, entry }) => isUnread && entry === undefined && read.has(hash));
-    await this.#source.unread.see(notices.flatMap(({ hash }) => hash ?? []));
-    await this.#source.unread.acknowledge(deliveries.filter(({ hash }) => !unseen.has(hash)));
+    const [{ rows, page, stored, deliveries }, { unread, endpoint }] = [this.#reading, this.#source];
+    const messages = page.messages.map(({ message }) => message);
+    const last = messages.findLast(({ hash }) => read.has(hash));
+    if (stored && last)
+      await endpoint
+        .part(ThreadStore)
+        .change(stored.name, async (commit) => (commit.thread = withRead(commit.thread, last)));
+    // A message's delivery has the hash of its post.
+    const posts = new Map(
+      messages.flatMap(({ hash, origin }) => (origin.kind === "post" ? [[hash, origin.hash]] : [])),
+    );
+    const postOf = ({ hash = "" }: Row): string => posts.get(hash) ?? hash;
+    const unseen = new Set(rows.filter(({ hash }) => !read.has(hash)).map(postOf));
+    await unread.see(rows.filter((row) => row.isUnread && row.status === "sent" && read.has(row.hash)).map(postOf));
+    if (!page.hasNewer) await unread.acknowledge(deliveries.filter(({ hash }) => !unseen.has(hash)));
   }
 
   async loadOlder(): Promise<void> {
     let state = await this.#live.load();
-    const oldest = state.rows[0]?.key;
-    for (let page = 0; page < PAGES_AT_ONCE_MAX && state.hasOlder && state.rows[0]?.key === oldest; page++) {
-      this.#older = PAGE;
-      if (!isGroup(this.address)) this.#source.loadOlderCopies();
-      state = await this.#live.load();
+    const { length } = state.rows;
+    for (let page = 0; page < PAGES_AT_ONCE_MAX && state.hasOlder && state.rows.length === length; page++)
+      state = await this.#load("older");
+  }
+
+  async loadNewer(): Promise<void> {
+    await this.#load("newer");
+  }
+
+  async openAt(key?: string): Promise<void> {
+    const [{ endpoint }, id] = [this.#source, await this.#id()];
+    const message = id && key && is32Bytes(key) ? await endpoint.part(ThreadStore).find(id, key) : undefined;
+    let state = await this.#load(message ? { at: message.index } : "newest");
+    const isShown = () => key === undefined || state.rows.some((row) => row.key === key);
+    while (!isShown() && !is32Bytes(key) && state.hasOlder && !state.error) state = await this.#load("older");
+    if (!isShown()) throw state.error ?? new ConclaveError("not-found", "this device has no such row in the thread");
+  }
+
+  async *scan(): AsyncGenerator<Row, undefined> {
+    const [contents, passed] = [new Contents(this.#source, this.address, 10 * PAGE), new Set<string>()];
+    await this.#source.untilRead();
+    for (let move: Move = "stay"; ; move = "older") {
+      const [{ rows, hasOlder }] = await this.#readInto(contents, move);
+      yield* rows.filter(({ kind, key }) => kind === "post" && !passed.has(key)).reverse();
+      for (const { key } of rows) passed.add(key);
+      if (!hasOlder) return;
     }
   }
 
-  async discard({ key }: Row): Promise<void> {
-    await this.#source.unsent.discard(({ id }) => ownKey(id) === key);
+  async shareHistory(device: AgentAddress): Promise<void> {
+    await this.#source.endpoint.part(Historian).answer((await this.#id()) ?? "", device, true);
+  }
+
+  async declineHistory(device: AgentAddress): Promise<void> {
+    await this.#source.endpoint.part(Historian).answer((await this.#id()) ?? "", device, false);
+  }
+
+  async export(options: ThreadExportOptions = {}): Promise<ExportedThread> {
+    checkExport(options);
+    const [{ endpoint }, { within = EXPORT_MS.usual, signal }, id] = [this.#source, options, await this.#id()];
+    if (!(within >= 0 && within <= EXPORT_MS.longest))
+      throw invalidOptions(`\`within\` is not from 0 to ${EXPORT_MS.longest} milliseconds`);
+    if (id === undefined)
+      throw new ConclaveError("invalid-address", "export a plain conversation with `Endpoint.export`");
+    await this.#source.untilRead();
+    const stored = await this.#stored();
+    if (!stored?.graph.count) throw new ConclaveError("not-found", "this device has no signed message of the thread");
+    return new Exporter(endpoint, stored, signal).run(within);
+  }
+
+  async discard(row: Row): Promise<void> {
+    await this.#composer.discard(row);
   }
 
   async accept(): Promise<void> {
-    const { overview } = await this.#source.snapshot();
-    const asked = overview
-      .conversationsOf(this.address)
-      .flatMap(({ address, invitation }) => (invitation ? [address] : []));
-    const waiting = [...asked, ...overview.fullIn(this.address)];
+    const [{ endpoint }, { address }] = [this.#source, this];
+    const [{ overview }, stored] = [await this.#source.snapshot(), await this.#stored()];
+    const asked = overview.carriersOf(address).flatMap((one) => (one.invitation ? [one.address] : []));
+    const waiting = [...asked, ...overview.fullIn(address)];
     // Accepting one device of a user accepts them all.
-    const addresses = waiting.length > 0 ? waiting : [await this.#someAddress(overview)];
-    for (const address of new Set(addresses)) await this.#source.endpoint.accept(address);
+    const other = waiting.length > 0 ? undefined : (stored?.invitedBy ?? (await this.#otherSide(overview)));
+    for (const one of new Set(other ? [other] : waiting)) await endpoint.accept(one);
+    for (const member of overview.fullMembers(address)) await grantQuota(endpoint, member);
+    this.#lookAround();
   }
 
   acceptDevice(device: AgentAddress): Promise<void> {
@@ -145,55 +192,84 @@ export class OpenThread implements Thread {
   }
 
   async block(): Promise<void> {
-    const { overview } = await this.#source.snapshot();
-    const address = await this.#someAddress(overview);
-    const agent = isGroup(address) ? overview.conversationsOf(address)[0]?.invitation?.from : address;
+    const [{ overview }, stored] = [await this.#source.snapshot(), await this.#stored()];
+    const other = await this.#otherSide(overview);
+    const agent = other && !isGroup(other) ? other : overview.invitationOf(this.address, stored)?.from;
     if (agent === undefined)
-      throw new ConclaveError("invalid-address", "block a member of a group with `Endpoint.block`");
+      throw new ConclaveError("invalid-address", "block one of several members with `Endpoint.block`");
     await this.#source.endpoint.block(agent);
   }
 
-  /** The thread's conversation, or one device of its user. */
-  async #someAddress(overview: Overview): Promise<Address> {
-    const { address } = this;
-    if (!isUser(address)) return address;
+  /** The thread's conversation, or one device of its only other member. */
+  async #otherSide(overview: Overview): Promise<Address | undefined> {
+    const [other, ...more] = isGroup(this.address) ? [this.address] : overview.membersOf(this.address);
+    if (other === undefined || more.length > 0) return undefined;
+    if (!isUser(other)) return other;
     const device =
-      overview.conversationsOf(address)[0]?.address ?? (await this.#source.people.devicesOf(address))?.[0]?.agent;
+      overview.conversationsOf(other)[0]?.address ?? (await this.#source.people.devicesOf(other))?.[0]?.agent;
     if (device === undefined) throw new ConclaveError("invalid-address", "this user has never opened the app");
     return device;
   }
 
+  /** The reader should learn of a new device without having to write first, and a new device should get what it lacks. */
+  #lookAround(): void {
+    const [{ endpoint, people }, { name }] = [this.#source, this.#contents];
+    for (const user of name?.members.filter(isUser) ?? []) people.lookUp(user);
+    if (name !== undefined) endpoint.part(Repairer).askSoon(name);
+  }
+
+  async #id(): Promise<string | undefined> {
+    return this.#contents.name && hashOf(this.#contents.name);
+  }
+
+  async #stored(): Promise<StoredThread | undefined> {
+    const id = await this.#id();
+    return id === undefined ? undefined : this.#source.endpoint.part(ThreadStore).get(id);
+  }
+
+  #load(move: Move): Promise<ThreadState> {
+    this.#move = move;
+    return this.#live.load();
+  }
+
+  async #readInto(contents: Contents, move: Move): Promise<[Reading, Overview]> {
+    const [{ endpoint }, snapshot] = [this.#source, await this.#source.snapshot()];
+    const cursorOf = (conversation: Address) => endpoint.part(Reader).cursorOf(conversation);
+    return [await contents.read(snapshot, await this.#stored(), cursorOf, move), snapshot.overview];
+  }
+
   async #read(): Promise<ThreadState> {
-    const { address } = this;
-    const older = this.#older;
-    this.#older = 0;
-    const snapshot = await this.#source.snapshot();
-    const { overview } = snapshot;
-    const reading = await this.#source.read(address, snapshot, (conversation) => this.#entriesOf(conversation, older));
-    const waitingFor = this.#waitingFor(overview, reading);
+    const [{ address }, { endpoint, people }, move, isFirst] = [this, this.#source, this.#move, !this.#reading];
+    this.#move = "stay";
+    const [reading, overview] = await this.#readInto(this.#contents, move);
+    const { stored, rows, page, hasOlder, unread, devices } = (this.#reading = reading);
+    const waiting = waitingFor(address, reading, overview, endpoint.now());
+    this.#cancelRefresh?.();
+    if (waiting.changesInMs < Infinity && this.isWatched && !this.#source.isClosed)
+      this.#cancelRefresh = endpoint.clock.startTimer(() => this.#live.refresh(), waiting.changesInMs);
     // A member that does not answer may be retired, or have a new device. The first read asks about every member.
     const members = overview.membersOf(address).map((member) => (isUser(member) ? member : overview.partyOf(member)));
-    for (const party of this.#reading ? waitingFor : members) if (isUser(party)) this.#source.people.lookUp(party);
-    this.#reading = reading;
-    const ending = await endingOf(this.#source.endpoint, address);
-    const { rows, hasOlder, unread, devices } = reading;
-    const conversations = overview.conversationsOf(address);
+    for (const party of isFirst ? members : waiting.members) if (isUser(party)) people.lookUp(party);
+    if (isFirst && !this.isWatched) this.#lookAround();
+    const [ending, invitation] = [await endingOf(endpoint, address), overview.invitationOf(address, stored)];
     const inUse = devices.filter(({ state }) => state !== "retired");
-    const window = messageWindow(this.#source.endpoint.limits.unfinishedPosts);
-    const isFull = (agent: AgentAddress) =>
-      conversations.some((conversation) => conversation.address === agent && conversation.unfinished >= window);
+    const window = messageWindow(endpoint.limits.unfinishedPosts);
+    const isLeftOut = (agent: AgentAddress) =>
+      overview.carriersOf(address).some((one) => one.address === agent && one.unfinished >= window);
     return {
+      ...LOADING,
       isLoading: false,
-      error: undefined,
       rows,
       hasOlder,
+      hasNewer: page.hasNewer,
       unread,
-      waitingFor: ending.isEnded ? [] : waitingFor,
-      leftOut: inUse.map(({ agent }) => agent).filter(isFull),
+      waitingFor: ending.isEnded ? [] : waiting.members,
+      leftOut: inUse.map(({ agent }) => agent).filter(isLeftOut),
       heldDevices: inUse.flatMap(({ agent, isAccepted }) => (isAccepted ? [] : [agent])),
-      invitation: this.#invitationOf(overview),
-      isFull: overview.fullIn(address).length > 0,
-      isBlocked: overview.isBlocked(address),
+      ...(stored && (await endpoint.part(Historian).stateOf(stored.id))),
+      invitation: invitation && this.#shownInvitation(invitation, overview),
+      isFull: overview.isFull(address),
+      isBlocked: overview.isBlocked(address, stored),
       ...ending,
     };
   }
@@ -204,29 +280,7 @@ export class OpenThread implements Thread {
     return { ...state, isLoading: false, error: isError(thrown) ? thrown : new Error(describeError(thrown)) };
   }
 
-  #entriesOf({ address, posts }: ConversationInfo, older: number) {
-    const tail = this.#tails.get(address) ?? new Tail(this.#source.endpoint, address);
-    this.#tails.set(address, tail);
-    return tail.read((tail.start ?? posts - PAGE) - older, posts);
-  }
-
-  #waitingFor(overview: Overview, { rows, devices }: Reading): Party[] {
-    const { address } = this;
-    if (!isUser(address)) return overview.absentFrom(address);
-    // A device that is never opened again stalls its conversation for ever. That matters only if no other device has signed.
-    const open = rows.filter(({ author, kind, status }) => {
-      return author === this.#source.endpoint.address && kind === "post" && (status === "waiting" || status === "sent");
-    });
-    const hasDevice = devices.some(({ user, state }) => user === address && state === "active");
-    const isStalled = open.some(({ conversation }) => conversation && overview.absentFrom(conversation).length > 0);
-    return isStalled || (open.length > 0 && !hasDevice) ? [address] : [];
-  }
-
-  #invitationOf(overview: Overview): ThreadInvitation | undefined {
-    const invitation = overview
-      .conversationsOf(this.address)
-      .find((conversation) => conversation.invitation)?.invitation;
-    if (invitation === undefined) return undefined;
+  #shownInvitation(invitation: Invitation, overview: Overview): ThreadInvitation {
     const { address, from, isWaiting } = invitation;
     if (isWaiting && !this.#previews.has(address)) {
       this.#previews.set(address, undefined);

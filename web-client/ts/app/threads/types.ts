@@ -2,6 +2,7 @@
 import type { AttachOptions } from "../../endpoint/index.js";
 import type { Row, ThreadAddress, ThreadState } from "../../rules/threads/types.js";
 import type { AgentAddress, Content } from "../../rules/types.js";
+import type { ExportedThread } from "../messages/exporter.js";
 import type { Live } from "./live.js";
 
 /** How to send in a thread. `signal` and `onProgress` apply to the upload of each file. */
@@ -14,16 +15,29 @@ export interface ThreadSendOptions extends Omit<AttachOptions, "name"> {
   readonly shown?: readonly Row[] | undefined;
 }
 
+/** How to export a thread. */
+export interface ThreadExportOptions {
+  /** Milliseconds to wait for the members: 0 to 240,000, by default 10,000. A reader takes a confirmation as old after five minutes. */
+  readonly within?: number | undefined;
+  readonly signal?: AbortSignal | undefined;
+}
+
+/** Which threads to list. */
+export interface ThreadsOptions {
+  /** Lists only this many, the newest. Raise it to show more: there may be more if the list is this long. */
+  readonly limit?: number | undefined;
+}
+
 /** What a person can do in a thread. The functions need no `this`. */
 export interface ThreadActions {
   /**
-   * Sends a message, with its time and the last post that its author was shown. Resolves when the message is stored, which needs
+   * Signs and sends a message of up to 24 KiB, with its time and what its author was shown. Resolves when the message is stored, which needs
    * no network. From then on it is sent once, also after a crash. If it is refused, for example for an unknown agent, its row is `failed`.
    *
    * A message with files is stored when they are uploaded. Until then it has no row, and a reload loses it. Later messages do not
    * wait for it.
    *
-   * At most 256 messages can wait in one thread, and 4,096 in all threads together. In a script, call `Endpoint.settled` before you
+   * At most 256 messages can wait for one member, and 4,096 for all together. In a script, call `Endpoint.settled` before you
    * close the endpoint, so that the messages have left.
    *
    * @throws {@link client!ConclaveError ConclaveError} if the message is invalid, an upload fails, too many messages wait, the thread
@@ -37,14 +51,46 @@ export interface ThreadActions {
   markRead(shown?: readonly Row[]): Promise<void>;
   /** Adds about 50 older rows. */
   loadOlder(): Promise<void>;
-  /** Removes a row that has no `conversation` yet. A post that a conversation has cannot be taken back. */
+  /** Adds about 50 newer rows, while `hasNewer` is set. */
+  loadNewer(): Promise<void>;
+  /**
+   * Shows the rows around the one with this `key`, in place of the others. Without a key, it shows the newest rows again, and so does
+   * `send`. For a plain post, it loads all rows from that one on.
+   *
+   * @throws {@link client!ConclaveError ConclaveError} `not-found` if this device has no such row.
+   */
+  openAt(key?: string): Promise<void>;
+  /** Iterates over all rows that this device has, about from the newest to the oldest, for a search. It does not change what is shown. */
+  scan(): AsyncIterableIterator<Row>;
+  /**
+   * Sends the old messages, with the keys of their files, to a device in `historyRequests`. For a device of the own user, it sends all
+   * threads. Resolves when the consent is stored: sending goes on after a reload, and the request shows its progress.
+   *
+   * @throws {@link client!ConclaveError ConclaveError} `not-found` if that device has no open request.
+   */
+  shareHistory(device: AgentAddress): Promise<void>;
+  /** Removes a request from `historyRequests`. Its device is not told. It throws like {@link shareHistory}. */
+  declineHistory(device: AgentAddress): Promise<void>;
+  /**
+   * Asks one device of each member to confirm the thread's signed messages, and returns them as a file for `checkFile`. It is green only
+   * if all members are online. It has no plain posts, and nothing of another thread.
+   *
+   * @throws {@link client!ConclaveError ConclaveError} `not-found` if this device has no message of the thread, and `invalid-address`
+   * for a plain conversation, which `Endpoint.export` takes. Or the signal's reason.
+   */
+  export(options?: ThreadExportOptions): Promise<ExportedThread>;
+  /**
+   * Removes a row that is `waiting` or `failed`. If a signed message cannot be removed, its `error` is.
+   *
+   * @throws {@link client!ConclaveError ConclaveError} `not-found` if a later message names it, or another device has it.
+   */
   discard(row: Row): Promise<void>;
   /** Accepts the invitation, grants another storage quota, or ends the block. */
   accept(): Promise<void>;
   /** Lets one of the `heldDevices` take part. */
   acceptDevice(device: AgentAddress): Promise<void>;
   /**
-   * Blocks the other side. In a group, blocks the stranger who sent the invitation.
+   * Blocks the other side. Among more members, blocks the stranger who sent the invitation.
    *
    * @throws {@link client!ConclaveError ConclaveError} `invalid-address` if there is nobody to block.
    */

@@ -1,6 +1,6 @@
 /**
- * Tracks which posts are unread, with an in-memory index of the inbox. A certified post is unread until its delivery is
- * acknowledged.
+ * Tracks which posts are unread, with an in-memory index of the inbox. A certified plain post is unread until its delivery is
+ * acknowledged. Signed messages have a read marker in their thread's record, and their deliveries are acknowledged when it passes them.
  *
  * A person can also read a post before it is certified, when it has no delivery yet. The hashes of such posts are stored, and
  * `source.ts` acknowledges their deliveries when they arrive.
@@ -10,7 +10,11 @@ import type { Endpoint } from "../../endpoint/index.js";
 import { ConclaveError } from "../../rules/errors.js";
 import type { Address, AgentAddress } from "../../rules/types.js";
 import { CoalescingTask } from "../../rules/util/coalescing_task.js";
-import { credibleTime, isSilent, readingOf } from "../../rules/threads/rows.js";
+import { type ContentReading, readContent } from "../../rules/content/read.js";
+import { isPlain } from "../../rules/messages/cursor.js";
+import { addressOf } from "../../rules/threads/address.js";
+import type { Party, ThreadAddress } from "../../rules/threads/types.js";
+import { partyOf } from "../messages/members.js";
 
 const SEEN = "threads/seen";
 const SEEN_MAX = 2_048;
@@ -24,11 +28,18 @@ export interface Unacknowledged {
   readonly address: Address;
   readonly author: AgentAddress;
   readonly hash: string;
-  /** The author's time, if it was credible when the delivery was first read. */
-  readonly at: number | undefined;
-  readonly isSilent: boolean;
-  readonly claimsCopy: boolean;
+  /** `quiet` is for no reader: a thread's signal, or a message that the own user wrote on another device. */
+  readonly kind: "plain" | "message" | "hello" | "quiet";
+  /** The thread that a message claims to be in. */
+  readonly thread: ThreadAddress | undefined;
   acknowledge(): Promise<void>;
+}
+
+function meaningOf(address: Address, reading: ContentReading, own: Party): Pick<Unacknowledged, "kind" | "thread"> {
+  const { signal, message } = reading;
+  if (isPlain(address, reading)) return { kind: "plain", thread: undefined };
+  if (message && message.payload.by !== own) return { kind: "message", thread: addressOf(message.payload.thread, own) };
+  return { kind: signal?.kind === "hello" ? "hello" : "quiet", thread: undefined };
 }
 
 export interface UnreadPosts {
@@ -97,9 +108,8 @@ export class Unread {
     }
     for await (const { id, sequence, message, acknowledge } of this.#endpoint.inbox({ from: this.#nextSequence })) {
       const { address, author, hash, content } = message;
-      const kind = { isSilent: isSilent(content), claimsCopy: readingOf(content).context?.copyOf !== undefined };
-      const at = credibleTime(content, this.#endpoint.now());
-      this.#deliveries.set(id, { id, sequence, address, author, hash, at, acknowledge, ...kind });
+      const meaning = meaningOf(address, readContent(content), partyOf(this.#endpoint));
+      this.#deliveries.set(id, { id, sequence, address, author, hash, acknowledge, ...meaning });
       this.#nextSequence = sequence + 1;
     }
     return { deliveries: [...this.#deliveries.values()], seen: this.#seen };

@@ -1,26 +1,20 @@
-/** The threads' view of the outbox: it adds their messages, and caches those that no device has yet. */
+/** The threads' view of the outbox: it bounds their messages, and caches those that no device has yet. */
 import type { Endpoint } from "../../endpoint/index.js";
-import { type Entry, INDEX, type MessagePayload } from "../../rules/delivery/entry.js";
+import { type Destination, type Entry, INDEX, type MessagePayload } from "../../rules/delivery/entry.js";
 import { ConclaveError } from "../../rules/errors.js";
 import type { EndpointEvent } from "../../rules/events.js";
-import { isGroup } from "../../rules/threads/address.js";
 import type { Outgoing } from "../../rules/threads/outgoing.js";
 import { CoalescingTask } from "../../rules/util/coalescing_task.js";
 import { settlementOf } from "../../rules/util/settlement.js";
-import { END_OF_TIME } from "../../rules/util/time.js";
 import { Outbox } from "../delivery/outbox.js";
 import { scan } from "../tables/table.js";
-import { endingOf } from "./ending.js";
 
-/** How many messages may be unsent. One thread cannot take the room of all. */
-const UNSENT_MAX = { inThread: 256, inAll: 4_096 };
+/** How many messages may be unsent. One member cannot take the room of all. */
+const UNSENT_MAX = { forOne: 256, inAll: 4_096 };
 
 type UnsentEntry = Entry & { readonly payload: MessagePayload };
 
-/** The key of a message in the outbox, and for `sendOnce` in each conversation. */
-export const messageKey = (id: string): string => `threads/${id}`;
-
-const outgoingIn = ({ to, payload, refusal }: UnsentEntry): Outgoing => ({ ...payload.message, thread: to, refusal });
+const outgoingIn = ({ payload, ...entry }: UnsentEntry): Outgoing => ({ ...entry, content: payload.content });
 
 export class Unsent {
   readonly #endpoint: Endpoint;
@@ -49,9 +43,19 @@ export class Unsent {
     return (await this.#reads.run()).map(outgoingIn);
   }
 
-  /** Resolves when a message is stored, behind those of earlier calls. It is posted in the background. */
-  async add(outgoing: Outgoing): Promise<void> {
-    const adding = this.#adding.then(() => this.#add(outgoing));
+  /**
+   * Runs `store`, behind the earlier calls, if there is room for another message to these destinations. It gets the `order` that its
+   * entries must follow.
+   */
+  async add(to: readonly Destination[], store: (after: number | undefined) => Promise<unknown>): Promise<void> {
+    const add = async (): Promise<void> => {
+      const unsent = await this.#reads.run();
+      const isFull = (one: Destination) => unsent.filter((entry) => entry.to === one).length >= UNSENT_MAX.forOne;
+      if (to.some(isFull) || unsent.length >= UNSENT_MAX.inAll)
+        throw new ConclaveError("certification-unavailable", "too many messages are waiting", { retryable: true });
+      await store(unsent.at(-1)?.order);
+    };
+    const adding = this.#adding.then(add);
     this.#adding = settlementOf(adding);
     return adding;
   }
@@ -65,24 +69,6 @@ export class Unsent {
   async discard(isMeant: (outgoing: Outgoing) => boolean): Promise<void> {
     for (const entry of await this.#reads.run())
       if (isMeant(outgoingIn(entry))) await this.#outbox.remove(entry.to, "message", entry.key);
-  }
-
-  async #add({ thread, ...message }: Outgoing): Promise<void> {
-    const [{ user, address }, unsent] = [this.#endpoint, await this.#reads.run()];
-    if (unsent.filter(({ to }) => to === thread).length >= UNSENT_MAX.inThread || unsent.length >= UNSENT_MAX.inAll)
-      throw new ConclaveError("certification-unavailable", "too many messages are waiting", { retryable: true });
-    if ((await endingOf(this.#endpoint, thread)).isEnded)
-      throw new ConclaveError(
-        "certification-unavailable",
-        "the thread has ended, because too many of its devices are retired",
-      );
-    const payload = {
-      kind: "message",
-      message,
-      copyTo: isGroup(thread) || thread === user ? undefined : user,
-    } as const;
-    const entry = { to: thread, key: messageKey(message.id), payload, until: END_OF_TIME, payer: address };
-    await this.#outbox.add({ ...entry, audience: "first" }, unsent.at(-1)?.order);
   }
 
   async #read(): Promise<UnsentEntry[]> {

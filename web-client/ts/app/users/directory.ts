@@ -146,15 +146,15 @@ export class Directory {
   }
 
   /** A user's stored devices, without a lookup. */
-  async stored(user: UserAddress): Promise<DeviceList["devices"] | undefined> {
-    return (await this.#values.get<DeviceList>(listKey(user)))?.devices;
+  async stored(user: UserAddress): Promise<readonly Device[] | undefined> {
+    const list = await this.#values.get<DeviceList>(listKey(user));
+    return list && devicesOf(list, user, this.asks);
   }
 
   /** Returns the agent if a stored list has it as a retired device. It makes no lookup. */
   async findRetired(agent: AgentAddress): Promise<Device | undefined> {
     const user = await this.#values.get<UserAddress>(RETIRED + agent);
-    const list = user && (await this.#values.get<DeviceList>(listKey(user)));
-    return list && devicesOf(list, user, this.asks).find((device) => device.agent === agent);
+    return user && (await this.stored(user))?.find((device) => device.agent === agent);
   }
 
   /** A device's user, if its card has been checked. It makes no lookup. */

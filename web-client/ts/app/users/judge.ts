@@ -41,7 +41,7 @@ export async function judgePost(
   const maxAgeMs = maxAgeOf(options);
   checkAgent(post?.author);
   const author = await abortable(authorOf(endpoint, conversation, post, maxAgeMs), options.signal);
-  return judge(conversation, post, author, endpoint.user);
+  return judge(post, author);
 }
 
 /** Looks the author up. The high-water mark is a position in the history, because a thief could backdate a post's time. */

@@ -66,6 +66,11 @@ export interface EndpointOptions extends InvitationOptions {
    */
   readonly newDevices?: "accept" | "ask";
   /**
+   * Who gets a thread's old messages from this agent. With `"ask"`, the default, a member's new device gets them only after
+   * `Thread.shareHistory`. With `"members"`, it gets them by itself, and so does a thief of that member's login.
+   */
+  readonly shareHistory?: "ask" | "members";
+  /**
    * The Registry's expected key, as an object or as JSON text, or its fingerprint, or its thumbprint URI
    * (`urn:ietf:params:oauth:jwk-thumbprint:sha-256:…`). Any other key is rejected. By default, the first key seen is pinned.
    * This stays the Registry's first key after a rotation.
@@ -171,6 +176,7 @@ const OPEN: Names<OpenOptions> = {
   user: true,
   readOnly: true,
   newDevices: true,
+  shareHistory: true,
   url: true,
   backend: true,
   credential: true,

@@ -42,7 +42,7 @@ const READS: readonly Operation[] = [
 ];
 
 /** The values that threads and approvals derive from a history while they read it. They change only in the snapshot. */
-const DERIVED_VALUES = ["approvals/got/", "approvals/taken/", "threads/arrivals/", "users/counted/"];
+const DERIVED_VALUES = ["approvals/got/", "approvals/taken/", "threads/cursors/", "threads/records/", "users/counted/"];
 
 const refusal = (): ConclaveError =>
   new ConclaveError("permission-denied", `${REASON}, so it cannot use the network, sign or change anything`);

@@ -54,8 +54,9 @@ export interface EndpointSettings extends Partial<Login> {
   readonly store: string;
   readonly isShared: boolean;
   readonly policy: Policy;
-  /** Only the tab reads this. */
+  /** Only the tab reads these two. */
   readonly asksAboutNewDevices?: boolean;
+  readonly sharesHistoryWithMembers?: boolean;
   readonly wasm: WasmSource | undefined;
 }
 

@@ -4,13 +4,7 @@ import type { Content, ContentPart } from "../types.js";
 import { optionCheck } from "../util/options.js";
 import { type PostContext, readContext } from "./read.js";
 
-const checkNames = /* @__PURE__ */ optionCheck<PostContext>({
-  at: true,
-  after: true,
-  replyTo: true,
-  id: true,
-  copyOf: true,
-});
+const checkNames = /* @__PURE__ */ optionCheck<PostContext>({ at: true, after: true, replyTo: true });
 
 /**
  * Returns `content` with a context as its last part. A context that is already there is replaced, but keeps its `replyTo`.
@@ -23,19 +17,15 @@ const checkNames = /* @__PURE__ */ optionCheck<PostContext>({
  * await bob.send(message.address, withContext("Yes, I agree", { at: bob.now(), after: message.hash }));
  * ```
  *
- * @throws {@link ConclaveError} `content-invalid` if `at` is not a time, or `after` or `replyTo` is not a post's `hash`,
- * or `id` or `copyOf` has another form.
+ * @throws {@link ConclaveError} `content-invalid` if `at` is not a time, or `after` or `replyTo` is not a post's `hash`.
  * The code is `invalid-options` if `context` has any other name.
  */
 export function withContext(content: string | Content, context: PostContext): Content {
   checkNames(context);
   const parts: Content = typeof content === "string" ? [{ type: "text", text: content }] : content;
   const earlier = readContext(parts);
-  const { at, after, replyTo = earlier?.replyTo, id, copyOf } = context;
-  const given = Object.entries({ replyTo, id, copyOf }).filter(
-    (field): field is [string, string] => field[1] !== undefined,
-  );
-  const value = { conclave: "context", at, after, ...Object.fromEntries(given) };
+  const { at, after, replyTo = earlier?.replyTo } = context;
+  const value = { conclave: "context", at, after, ...(replyTo !== undefined && { replyTo }) };
   const part: ContentPart = { type: "data", value };
   if (readContext([part]) === undefined)
     throw new ConclaveError(

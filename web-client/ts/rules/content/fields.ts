@@ -1,4 +1,5 @@
 /** Tests the fields of a part or a statement. Both count only in their exact form. */
+import { isObject } from "./schema.js";
 
 /** The largest file, in bytes: 25 MiB. */
 export const FILE_BYTES_MAX = 26_214_400;
@@ -23,6 +24,28 @@ export function wrongField(fields: object, form: Form): string | undefined {
     Object.keys(form).find((name) => !form[name]?.(values[name], values))
   );
 }
+
+/** Makes the test for an object of this form. */
+export const has =
+  (form: Form) =>
+  (value: unknown): boolean =>
+    isObject(value) && wrongField(value, form) === undefined;
+
+/** Whether a value is a list of `least` to `most` items that pass `isItem`. */
+export const isList = (
+  value: unknown,
+  least: number,
+  most: number,
+  isItem: (item: unknown) => boolean,
+): value is string[] =>
+  Array.isArray(value) && value.length >= least && value.length <= most && value.every((item) => isItem(item));
+
+/** The end of the year 9999. */
+const TIME_MS_MAX = 253_402_300_799_999;
+
+/** Whether a value is a time that a post can name, in milliseconds since the epoch. */
+export const isTime = (value: unknown): value is number =>
+  typeof value === "number" && value >= 0 && value <= TIME_MS_MAX;
 
 /** Makes the test for a text of this pattern. */
 export const matching =

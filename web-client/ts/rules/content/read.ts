@@ -3,7 +3,18 @@
  *
  * A part counts only in its exact form and place. Otherwise a post could carry words that one reader shows and another leaves out.
  */
-import { type Field, FILE_FACTS, type Form, is32Bytes, isKey, isSha256, matching, wrongField } from "./fields.js";
+import {
+  type Field,
+  FILE_FACTS,
+  type Form,
+  is32Bytes,
+  isKey,
+  isSha256,
+  isTime,
+  matching,
+  wrongField,
+} from "./fields.js";
+import { type MessagePayload, parseMessage, THREAD_SIGNALS, type ThreadSignal } from "./message.js";
 import { type AnswerSchema, compile, isEqual, isObject } from "./schema.js";
 import { type DecisionPayload, type NamedFile, parseStatement, type Statement } from "./statement.js";
 import type { Content, ContentPart, JsonValue } from "../types.js";
@@ -20,10 +31,6 @@ export interface PostContext {
   readonly after: string | null;
   /** The `hash` of the post that this one answers. */
   readonly replyTo?: string;
-  /** The same in all posts that a thread makes of one message, for several devices. Up to 64 letters, digits, `-` and `_`. */
-  readonly id?: string;
-  /** In a copy for another device of the author's user: the address of the thread that the message was written in. */
-  readonly copyOf?: string;
 }
 
 /**
@@ -51,10 +58,8 @@ export type PostResponse =
   | { readonly kind: "answer"; readonly question: string; readonly value: JsonValue }
   | { readonly kind: "refusal"; readonly question: string; readonly reason: string };
 
-/** A post between programs. With a `hello`, a new device asks for its user's requests for approval. @inline */
-export interface PostSignal {
-  readonly kind: "hello";
-}
+/** A post between programs. With a `hello`, a new device asks for its user's requests for approval, or for its user's threads. */
+export type PostSignal = { readonly kind: "hello" } | ThreadSignal;
 
 /** A request for approval, a decision or an outcome. **Its signatures are not verified:** only show it as its author's word. */
 export interface PostApproval {
@@ -86,7 +91,7 @@ export interface FilePart {
 
 /** The meaning of a post's content. */
 export interface ContentReading {
-  /** The parts other than the context, the question's form, the response, the signal and the approval. */
+  /** The parts other than the context, the question's form, the response, the signal, the approval and the message's statement. */
   readonly body: Content;
   /** The text parts, one line after the other; or the text of a request for approval. */
   readonly text: string;
@@ -103,18 +108,12 @@ export interface ContentReading {
   readonly signal: PostSignal | undefined;
   /** Set if the post has a step of an approval, a request's files, and nothing else but a context. */
   readonly approval: PostApproval | undefined;
+  /** Set if the post is a message of a thread. **Nothing in it is verified:** `serve` and threads do that. */
+  readonly message: Statement<MessagePayload> | undefined;
 }
 
-/** The end of the year 9999. */
-const TIME_MS_MAX = 253_402_300_799_999;
-
 const isHash = (value: unknown) => typeof value === "string" && /^pit_[\w-]{43}$/.test(value);
-/** Whether a value is a time that a post can name, in milliseconds since the epoch. */
-export const isTime = (value: unknown): value is number =>
-  typeof value === "number" && value >= 0 && value <= TIME_MS_MAX;
-
 const isId: Field = (value) => value === undefined || matching(/^[\w-]{1,64}$/)(value);
-const isThread = /* @__PURE__ */ matching(/^(?:(?:agent|group):[a-z0-9,-]{1,1100}|user:\P{Cs}{1,256})$/u);
 
 function isSchema(value: unknown): boolean {
   try {
@@ -130,8 +129,8 @@ const CONTEXT: Form = {
   at: isTime,
   after: (value) => value === null || isHash(value),
   replyTo: (value) => value === undefined || isHash(value),
+  // Threads wrote it before their messages were signed. It means nothing now.
   id: isId,
-  copyOf: (value) => value === undefined || isThread(value),
 };
 const QUESTION: Form = {
   answers: isSchema,
@@ -144,7 +143,7 @@ const RESPONSES: Record<PostResponse["kind"], Form> = {
   answer: { question: isHash, value: (value) => value !== undefined },
   refusal: { question: isHash, reason: (value) => typeof value === "string" },
 };
-const SIGNALS: Record<PostSignal["kind"], Form> = { hello: {} };
+const SIGNALS: Record<PostSignal["kind"], Form> = { hello: {}, ...THREAD_SIGNALS };
 const APPROVAL: Form = { statements: (value) => Array.isArray(value) };
 const FILE: Form = {
   ...FILE_FACTS,
@@ -225,13 +224,12 @@ export function readFiles(content: Content): FilePart[] {
 export function readContent(content: Content): ContentReading {
   const context = readContext(content);
   const rest = context === undefined ? content : content.slice(0, -1);
-  // A copy is only shown. It asks and answers nothing.
-  const meant = context?.copyOf === undefined ? rest : [];
-  const question = parseQuestion(meant);
-  const response = parseOnly<PostResponse>(meant, RESPONSES);
-  const signal = parseOnly<PostSignal>(meant, SIGNALS);
-  const approval = parseApproval(meant);
-  const body = approval ? rest.slice(1) : (question ?? response ?? signal) ? rest.slice(0, -1) : rest;
+  const question = parseQuestion(rest);
+  const response = parseOnly<PostResponse>(rest, RESPONSES);
+  const signal = parseOnly<PostSignal>(rest, SIGNALS);
+  const approval = parseApproval(rest);
+  const message = parseMessage(content);
+  const body = approval ? rest.slice(1) : (question ?? response ?? signal ?? message) ? rest.slice(0, -1) : rest;
   const said = approval?.statement.payload;
   const texts = body.flatMap((part) => (part.type === "text" ? [part.text] : []));
   return {
@@ -244,5 +242,6 @@ export function readContent(content: Content): ContentReading {
     response,
     signal,
     approval,
+    message,
   };
 }

@@ -7,7 +7,7 @@ import type { AgentAddress, JsonValue, UserAddress } from "../types.js";
 import { isAgent, userIdOf } from "../addresses.js";
 import { canonicalBytes, isJson } from "./canonical.js";
 import { CONTENT_BYTES_MAX } from "./encode.js";
-import { type Field, FILE_FACTS, type Form, is32Bytes, isKey, matching, wrongField } from "./fields.js";
+import { type Field, FILE_FACTS, type Form, has, is32Bytes, isKey, isList, matching, wrongField } from "./fields.js";
 import { type AnswerSchema, isObject } from "./schema.js";
 
 /** Somebody who asks or decides: a user, or a program that is no user's device. */
@@ -32,7 +32,8 @@ export interface NamedFile {
   readonly sha256: string;
 }
 
-interface Common {
+/** What every statement says, also that of a thread's message. */
+export interface Common {
   readonly version: 1;
   /** The signer's clock, as `Date.toISOString` writes it. Such times compare as texts. */
   readonly at: string;
@@ -88,7 +89,7 @@ export type Payload = RequestPayload | DecisionPayload | OutcomePayload;
 export type PayloadOf<Kind extends Payload["kind"]> = Extract<Payload, { readonly kind: Kind }>;
 
 /** A well-formed statement. Its signatures may be false. */
-export interface Statement<Said extends Payload = Payload> {
+export interface Statement<Said extends Common = Payload> {
   /** The signer's card, from the Registry. */
   readonly card: GeneralJws;
   readonly payload: Said;
@@ -120,12 +121,10 @@ export const isParty = (value: unknown): value is Party => isAgent(value) || use
 const isText = (value: unknown): boolean => typeof value === "string";
 const isNote: Field = (value) => value === null || isText(value);
 const isFilled = (value: unknown): value is Edit => isObject(value) && Object.keys(value).length > 0;
-const has = (form: Form) => (value: unknown) => isObject(value) && wrongField(value, form) === undefined;
 
-const isList = (value: unknown, least: number, most: number, isItem: (item: unknown) => boolean): value is string[] =>
-  Array.isArray(value) && value.length >= least && value.length <= most && value.every((item) => isItem(item));
+export const isSalt = /* @__PURE__ */ matching(/^[\w-]{21}[AQgw]$/);
 
-const COMMON: Form = { kind: isText, version: (value) => value === 1, at: isIsoTime, by: isParty };
+export const COMMON: Form = { kind: isText, version: (value) => value === 1, at: isIsoTime, by: isParty };
 
 const PAYLOADS: Readonly<Record<Payload["kind"], Form>> = {
   request: {
@@ -145,7 +144,7 @@ const PAYLOADS: Readonly<Record<Payload["kind"], Form>> = {
         Object.entries(editable).every(([key, schema]) => Object.hasOwn(input, key) && isObject(schema))),
     files: (files) => isList(files, 0, Infinity, has(FILE_FACTS)),
     expiresAt: isIsoTime,
-    salt: /* @__PURE__ */ matching(/^[\w-]{21}[AQgw]$/),
+    salt: isSalt,
   },
   decision: {
     ...COMMON,
@@ -165,14 +164,17 @@ const PAYLOADS: Readonly<Record<Payload["kind"], Form>> = {
 
 const isBase64url = /* @__PURE__ */ matching(/^[\w-]+$/);
 
-const STATEMENT: Form = {
-  card: /* @__PURE__ */ has({
+/** The form of a statement whose payload passes `payload`. */
+export const statementForm = (payload: Field): Form => ({
+  card: has({
     payload: isBase64url,
     signatures: (list) => isList(list, 1, 1, has({ protected: isBase64url, signature: isBase64url })),
   }),
-  payload: (payload) => invalidField(payload) === undefined,
-  jws: /* @__PURE__ */ matching(/^[\w-]+\.\.[\w-]+$/),
-};
+  payload,
+  jws: matching(/^[\w-]+\.\.[\w-]+$/),
+});
+
+const STATEMENT = /* @__PURE__ */ statementForm((payload) => invalidField(payload) === undefined);
 
 /** Returns the name of a payload's first field that is unknown, missing or invalid. */
 export function invalidField(payload: unknown): string | undefined {

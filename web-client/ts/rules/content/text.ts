@@ -8,6 +8,7 @@ import {
   type FilePart,
   type PostApproval,
   type PostResponse,
+  type PostSignal,
   readContent,
   readFile,
 } from "./read.js";
@@ -29,6 +30,13 @@ const SIMPLE_FORMS = new Map([
   ['{"type":"number"}', "a number"],
   ['{"type":"integer"}', "a whole number"],
 ]);
+
+const SIGNAL_TEXTS: Readonly<Record<PostSignal["kind"], string>> = {
+  hello: "Reports a new device.",
+  want: "Asks about the messages of a thread.",
+  history: "Passes on messages of a thread, which are not shown here.",
+  confirmation: "Confirms the messages of a thread.",
+};
 
 /** Formats a time as "21 October 2026, 12:00:00 UTC", so that readers in all time zones see the same. */
 export function timeText(time: string | number): string {
@@ -100,7 +108,7 @@ export function shownParts({ body, text, question, response, signal, approval }:
     ? formText(question.answers, question.deadline)
     : response
       ? responseText(response)
-      : signal && "Reports a new device.";
+      : signal && SIGNAL_TEXTS[signal.kind];
   return sentence === undefined ? parts : [...parts, { kind: "sentence", text: sentence }];
 }
 

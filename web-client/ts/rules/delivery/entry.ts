@@ -5,11 +5,12 @@
  * The outbox calls each conversation that an entry goes to a *device*. An agent or a group is its own only device.
  */
 import { isUser } from "../addresses.js";
+import { withContext } from "../content/context.js";
+import { readContext } from "../content/read.js";
 import type { Party } from "../content/statement.js";
 import type { ErrorCode } from "../errors.js";
-import type { Address, UserAddress } from "../types.js";
+import type { Address, Content, UserAddress } from "../types.js";
 import { DAY_MS, sortable } from "../util/time.js";
-import type { OutboxMessage } from "./message.js";
 
 /** Whom an entry is for. */
 export type Destination = Address | UserAddress;
@@ -32,9 +33,15 @@ export interface StatementPayload {
 
 export interface MessagePayload {
   readonly kind: "message";
-  readonly message: OutboxMessage;
-  /** The own user, whose other devices get a copy as soon as a device has the message. */
-  readonly copyTo?: UserAddress | undefined;
+  readonly content: Content;
+  /** For a content with a context: its `after` in each conversation. A hash means nothing in another one. */
+  readonly after?: Readonly<Partial<Record<Address, string>>> | undefined;
+}
+
+/** The post of a message for one device. */
+export function contentFor({ content, after }: MessagePayload, device: Address): Content {
+  const context = after && readContext(content);
+  return context ? withContext(content, { at: context.at, after: after[device] ?? null }) : content;
 }
 
 /**

@@ -1,52 +1,41 @@
 /**
- * Orders the list of threads. Does no I/O.
+ * Chooses the threads of the list, and orders them, without reading a history. Does no I/O.
  *
- * A message is placed at the time that its author gives. If it has none, or one that is still to come, it is placed at its *arrival*:
- * the time at which this device first saw it. So the order never depends on what is read, and no author can stay on top.
+ * A thread is placed at the time that the author gave its newest message, but not later than that message's arrival. So the order never
+ * depends on what is read, and no author can stay on top.
  */
+import type { Cursor } from "../messages/cursor.js";
+import type { StoredThread } from "../messages/stored.js";
 import type { Address } from "../types.js";
-import type { ThreadSummary } from "./types.js";
+import { addressOf, nameOf } from "./address.js";
+import type { Overview } from "./overview.js";
+import type { ThreadAddress } from "./types.js";
 
-/** The newest post of a conversation is not always the one that its thread shows last, so a few arrivals are kept. */
-const ARRIVALS_MAX = 8;
-
-/** When this device first saw some posts of one conversation, oldest first. Times are in milliseconds since the epoch. */
-export type ArrivalList = readonly (readonly [hash: string, at: number])[];
-
-/** A post, with the credible time that its author gives. */
-export interface Dated {
-  readonly hash: string;
-  readonly at: number | undefined;
-}
-
-/** The time by which a post is sorted; `undefined` if it needs an arrival, and has none yet. */
-export function timeOf({ hash, at }: Dated, arrivals: ArrivalList, now: number): number | undefined {
-  return arrivals.find(([known]) => known === hash)?.[1] ?? (at !== undefined && at <= now ? at : undefined);
-}
-
-/** Adds a post's arrival, unless it has one. */
-export function withArrival(arrivals: ArrivalList, hash: string, at: number): ArrivalList {
-  return arrivals.some(([known]) => known === hash)
-    ? arrivals
-    : [...arrivals, [hash, at] as const].slice(-ARRIVALS_MAX);
-}
-
-/** Keeps the last item of each conversation, in their order. */
-export function lastOfEach<T>(items: readonly T[], conversationOf: (item: T) => Address | undefined): T[] {
-  const last = new Map(items.map((item) => [conversationOf(item), item]));
-  return items.filter((item) => last.get(conversationOf(item)) === item);
-}
-
-/** A thread, and the time of its newest message if it has one. */
 export interface Listed {
-  readonly summary: ThreadSummary;
-  readonly time: number | undefined;
+  readonly address: ThreadAddress;
+  readonly stored: StoredThread | undefined;
 }
 
-/** A thread without a message comes first while it waits for the reader's consent, and last otherwise. */
-export function newestFirst(threads: readonly Listed[]): ThreadSummary[] {
-  const sortKeyOf = ({ summary, time }: Listed): number => time ?? (summary.isInvitation ? Number.MAX_SAFE_INTEGER : 0);
-  return [...threads]
-    .sort((one, other) => sortKeyOf(other) - sortKeyOf(one) || (one.summary.address < other.summary.address ? -1 : 1))
-    .map(({ summary }) => summary);
+/** A thread without a row comes first while it waits for the reader's consent, and last otherwise. */
+export function newestFirst(
+  overview: Overview,
+  threads: readonly StoredThread[],
+  cursorOf: (conversation: Address) => Cursor,
+): Listed[] {
+  const records = new Map(threads.map((stored) => [addressOf(stored.name, overview.own), stored]));
+  const timed = [...new Set([...overview.threads(), ...records.keys()])].flatMap((address) => {
+    const [stored, conversations] = [records.get(address), overview.conversationsOf(address)];
+    const time = Math.max(
+      stored?.graph.count ? stored.time : 0,
+      ...conversations.map((conversation) => cursorOf(conversation.address).time ?? 0),
+      ...overview.plainOutgoingOf(address).map(({ order }) => order),
+    );
+    const asks = conversations.some(({ invitation }) => invitation?.isWaiting) || overview.isFull(address);
+    // A conversation that only carries signals, or the messages of other threads, makes no thread.
+    const isEmpty = time === 0 && !asks && nameOf(address, overview.own) !== undefined;
+    if (isEmpty || address === overview.own || overview.isBlocked(address, stored)) return [];
+    const isInvitation = asks || overview.invitationOf(address, stored) !== undefined;
+    return [{ address, stored, time: time || (isInvitation ? Number.MAX_SAFE_INTEGER : 0) }];
+  });
+  return timed.sort((one, other) => other.time - one.time || (one.address < other.address ? -1 : 1));
 }

@@ -1,32 +1,17 @@
-/** Turns what a person sends in a thread into a message for the outbox. Does no I/O. */
+/** Checks what a person sends in a thread, and makes a plain post of it where the thread has no signed messages. Does no I/O. */
+import { withContext } from "../content/context.js";
 import { CONTENT_BYTES_MAX, encodeContent } from "../content/encode.js";
-import { readContent } from "../content/read.js";
-import type { Entry } from "../delivery/entry.js";
-import { copyOf, type OutboxMessage, postFor } from "../delivery/message.js";
+import { isContent } from "../content/message.js";
+import { readContext } from "../content/read.js";
+import { contentFor, type Destination, type Entry, type MessagePayload } from "../delivery/entry.js";
 import { ConclaveError } from "../errors.js";
-import type { Address, AgentAddress, Content, ContentPart } from "../types.js";
-import type { Row, ThreadAddress } from "./types.js";
+import type { AgentAddress, Content } from "../types.js";
+import type { Row } from "./types.js";
 
-/** A message that no device has yet. */
-export interface Outgoing extends OutboxMessage {
-  readonly thread: ThreadAddress;
-  readonly refusal?: Entry["refusal"];
-}
-
-/** What the author of a message did and saw. */
-export interface Draft extends Pick<Outgoing, "id" | "thread" | "at"> {
+/** A message that no device of `to` has yet. */
+export interface Outgoing extends Pick<Entry, "key" | "refusal" | "order"> {
+  readonly to: Destination;
   readonly content: Content;
-  readonly shown: readonly Row[];
-  readonly replyTo: Row | undefined;
-}
-
-/** For each conversation, the hash of its last row. */
-const lastHashes = (rows: readonly Row[]): NonNullable<Outgoing["after"]> =>
-  Object.fromEntries(rows.flatMap(({ conversation, hash }) => (conversation ? [[conversation, hash]] : [])));
-
-function isPart(part: ContentPart): boolean {
-  const isText = part.type === "text" && typeof part.text === "string";
-  return (isText || (part.type === "data" && "value" in part)) && Object.keys(part).length === 2;
 }
 
 /**
@@ -36,33 +21,37 @@ function isPart(part: ContentPart): boolean {
  */
 export function parseContent(content: string | Content): Content {
   const parts = JSON.parse(encodeContent(typeof content === "string" ? [{ type: "text", text: content }] : content));
-  if ((parts as Content).every(isPart)) return parts as Content;
-  throw new ConclaveError("content-invalid", 'a part is `{ type: "text", text }` or `{ type: "data", value }`');
+  if (isContent(parts)) return parts;
+  throw new ConclaveError(
+    "content-invalid",
+    'a message has at least one part, and a part is `{ type: "text", text }` or `{ type: "data", value }`',
+  );
 }
 
-/** @throws {@link ConclaveError} `content-invalid` if it is empty, or too large for one of its posts. */
-export function outgoingOf(
-  { id, thread, at, content, shown, replyTo }: Draft,
-  own: AgentAddress,
-  hasCopies: boolean,
-): Outgoing {
-  const body = readContent(content).context === undefined ? content : content.slice(0, -1);
-  const outgoing = {
-    id,
-    thread,
-    at,
-    body,
-    after: lastHashes(shown.filter(({ author }) => author !== own)),
-    replyTo: lastHashes(replyTo ? [replyTo] : []),
-  };
-  const named = [own, ...Object.keys(outgoing.after), ...Object.keys(outgoing.replyTo)] as Address[];
-  const posts = [
-    ...named.map((to) => postFor(outgoing, to)),
-    ...(hasCopies ? [postFor(copyOf(outgoing, thread), own)] : []),
-  ];
-  const bytes = Math.max(...posts.map((post) => new TextEncoder().encode(JSON.stringify(post)).length));
+/** A content without its context. A thread says itself what the author was shown. */
+export function bodyOf(content: Content): Content {
+  const body = readContext(content) === undefined ? content : content.slice(0, -1);
   if (body.length === 0) throw new ConclaveError("content-invalid", "the message has neither a part nor a file");
-  if (bytes > CONTENT_BYTES_MAX)
-    throw new ConclaveError("content-invalid", `the message has ${bytes} bytes, and may have ${CONTENT_BYTES_MAX}`);
-  return outgoing;
+  return body;
+}
+
+/** What the author of a plain post did and saw. */
+interface Draft {
+  readonly body: Content;
+  readonly at: number;
+  /** The plain posts among the rows. */
+  readonly shown: readonly Row[];
+  readonly replyTo: Row | undefined;
+}
+
+/** @throws {@link ConclaveError} `content-invalid` if it is too large for a post. */
+export function plainPost({ body, at, shown, replyTo }: Draft, own: AgentAddress): MessagePayload {
+  const theirs = shown.filter(({ author, conversation }) => author !== own && conversation !== undefined);
+  const after = Object.fromEntries(theirs.map(({ conversation, hash }) => [conversation, hash]));
+  const content = withContext(body, { at, after: null, ...(replyTo?.hash && { replyTo: replyTo.hash }) });
+  const payload = { kind: "message", content, after } as const;
+  const longest = contentFor(payload, theirs[0]?.conversation ?? own);
+  const bytes = new TextEncoder().encode(JSON.stringify(longest)).length;
+  if (bytes <= CONTENT_BYTES_MAX) return payload;
+  throw new ConclaveError("content-invalid", `the message has ${bytes} bytes, and may have ${CONTENT_BYTES_MAX}`);
 }

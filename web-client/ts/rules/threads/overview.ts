@@ -1,8 +1,9 @@
 /** Sorts everything that an endpoint has into threads, without reading a history. Does no I/O. */
-import { isUser } from "../addresses.js";
+import { readContext } from "../content/read.js";
+import type { StoredThread } from "../messages/stored.js";
 import type { Address, AgentAddress, Contact, Conversation, Invitation, UserAddress } from "../types.js";
 import type { EndpointState, PostEvent } from "../events.js";
-import { isGroup, othersIn } from "./address.js";
+import { isGroup, nameOf, othersIn } from "./address.js";
 import type { Outgoing } from "./outgoing.js";
 import type { Party, ThreadAddress } from "./types.js";
 
@@ -13,6 +14,7 @@ export interface Inventory {
   readonly conversations: readonly Conversation[];
   readonly invitations: readonly Invitation[];
   readonly contacts: readonly Contact[];
+  readonly fullSenders: readonly Party[];
 }
 
 /** A conversation, or an invitation for one. */
@@ -22,7 +24,6 @@ export interface ConversationInfo {
   readonly unfinished: number;
   readonly pending: PostEvent[];
   readonly invitation: Invitation | undefined;
-  readonly isOwnDevice: boolean;
 }
 
 /** Every conversation's address. */
@@ -31,13 +32,17 @@ export const addressesIn = ({ conversations, invitations, state }: Inventory): S
 
 export class Overview {
   readonly state: EndpointState;
-  readonly #own: AgentAddress;
-  readonly #ownUser: UserAddress | undefined;
+  /** The user or program that the endpoint speaks for. */
+  readonly own: Party;
+  readonly agent: AgentAddress;
   readonly #parties: ReadonlyMap<AgentAddress, Party>;
-  readonly #blocked: ReadonlySet<Address>;
-  readonly #byAddress = new Map<Address, ConversationInfo>();
+  readonly #blocked: readonly AgentAddress[];
+  readonly #byAddress = new Map<ThreadAddress, ConversationInfo>();
   readonly #byThread = new Map<ThreadAddress, ConversationInfo[]>();
-  readonly #outgoing: readonly Outgoing[];
+  readonly #plainOutgoing: readonly Outgoing[];
+  /** By key. */
+  readonly #refused: ReadonlyMap<string, Outgoing>;
+  readonly #fullSenders: readonly Party[];
 
   /** `parties` lacks an agent whose user could not be looked up. Its direct conversation is in no thread of the list until then. */
   constructor(
@@ -48,11 +53,13 @@ export class Overview {
   ) {
     const { outgoing, state, conversations, invitations, contacts } = inventory;
     this.state = state;
-    this.#own = own;
-    this.#ownUser = ownUser;
+    this.own = ownUser ?? own;
+    this.agent = own;
     this.#parties = parties;
-    this.#outgoing = outgoing;
-    this.#blocked = new Set(contacts.flatMap(({ agent, standing }) => (standing === "blocked" ? [agent] : [])));
+    this.#plainOutgoing = outgoing.filter(({ content }) => readContext(content) !== undefined);
+    this.#refused = new Map(outgoing.flatMap((one) => (one.refusal ? [[one.key, one]] : [])));
+    this.#fullSenders = inventory.fullSenders;
+    this.#blocked = contacts.flatMap(({ agent, standing }) => (standing === "blocked" ? [agent] : []));
     const counts = new Map(conversations.map((conversation) => [conversation.address, conversation]));
     const asked = new Map(invitations.map((invitation) => [invitation.address, invitation]));
     for (const address of addressesIn(inventory)) {
@@ -65,7 +72,6 @@ export class Overview {
         unfinished,
         pending: [],
         invitation: asked.get(address),
-        isOwnDevice: thread === ownUser,
       };
       this.#byAddress.set(address, conversation);
       this.#byThread.set(thread, [...(this.#byThread.get(thread) ?? []), conversation]);
@@ -73,51 +79,76 @@ export class Overview {
     for (const post of state.posts) this.#byAddress.get(post.address)?.pending.push(post);
   }
 
-  /** The threads that have a conversation or a waiting message. */
+  /** The threads that have a conversation or a waiting plain post. */
   threads(): ThreadAddress[] {
-    return [...new Set([...this.#byThread.keys(), ...this.#outgoing.map(({ thread }) => thread)])];
+    return [...new Set([...this.#byThread.keys(), ...this.#plainOutgoing.map(({ to }) => to)])];
   }
 
+  /** The conversations with a party, or that of a group. A `thread:` has none of its own. */
   conversationsOf(thread: ThreadAddress): readonly ConversationInfo[] {
-    const conversation = isUser(thread) ? undefined : this.#byAddress.get(thread);
+    const conversation = this.#byAddress.get(thread);
     return conversation ? [conversation] : (this.#byThread.get(thread) ?? []);
   }
 
-  /** The conversations with the own user's other devices. */
-  ownConversations(): readonly ConversationInfo[] {
-    return this.#ownUser ? this.conversationsOf(this.#ownUser) : [];
+  plainOutgoingOf(thread: ThreadAddress): Outgoing[] {
+    return this.#plainOutgoing.filter(({ to }) => to === thread);
   }
 
-  outgoingOf(thread: ThreadAddress): Outgoing[] {
-    return this.#outgoing.filter((outgoing) => outgoing.thread === thread);
+  /** Why a member has refused a message, if one has. */
+  refusalOf(key: string): Outgoing | undefined {
+    return this.#refused.get(key);
   }
 
   partyOf(agent: AgentAddress): Party {
-    return (agent === this.#own ? this.#ownUser : this.#parties.get(agent)) ?? agent;
+    return agent === this.agent ? this.own : (this.#parties.get(agent) ?? agent);
   }
 
+  /** The other members. */
   membersOf(thread: ThreadAddress): Party[] {
-    return isGroup(thread) ? [...new Set(othersIn(thread, this.#own).map((agent) => this.partyOf(agent)))] : [thread];
+    if (isGroup(thread)) return [...new Set(othersIn(thread, this.agent).map((agent) => this.partyOf(agent)))];
+    return nameOf(thread, this.own)?.members.filter((member) => member !== this.own) ?? [thread as Party];
   }
 
-  isBlocked(thread: ThreadAddress): boolean {
-    return [...this.#blocked].some((agent) => agent === thread || this.#parties.get(agent as AgentAddress) === thread);
+  /** The invitation for one of a thread's conversations, or that of the stranger who has begun it. */
+  invitationOf(thread: ThreadAddress, stored: StoredThread | undefined): Invitation | undefined {
+    return this.conversationsOf(stored?.invitedBy ?? thread).find(({ invitation }) => invitation)?.invitation;
   }
 
-  /** The conversations of a thread that are not read, because a storage quota at this agent is used up. */
+  /** Whether the other side is blocked. Among more members, that is the stranger who has begun the thread. */
+  isBlocked(thread: ThreadAddress, stored: StoredThread | undefined): boolean {
+    const [other, ...more] = isGroup(thread) ? [] : this.membersOf(thread);
+    const party = more.length === 0 ? other : stored?.invitedBy && this.partyOf(stored.invitedBy);
+    return party !== undefined && this.#blocked.some((agent) => agent === party || this.#parties.get(agent) === party);
+  }
+
+  /** The conversations that carry a thread. */
+  carriersOf(thread: ThreadAddress): ConversationInfo[] {
+    const parties = isGroup(thread) ? [thread] : this.membersOf(thread);
+    return parties.flatMap((party) => this.conversationsOf(party));
+  }
+
+  /** Those of them that are not read, because the engine's quota for a member is used up. */
   fullIn(thread: ThreadAddress): Address[] {
     return this.#about(thread, this.state.quotas).flatMap(({ kind, address }) => (kind === "quota" ? [address] : []));
+  }
+
+  /** The members that have used up their quota for messages. The own user's other devices have one too. */
+  fullMembers(thread: ThreadAddress): Party[] {
+    return this.#fullSenders.filter((sender) => nameOf(thread, this.own)?.members.includes(sender));
+  }
+
+  isFull(thread: ThreadAddress): boolean {
+    return this.fullIn(thread).length + this.fullMembers(thread).length > 0;
   }
 
   /** The members whose absence holds up one of a thread's conversations. */
   absentFrom(thread: ThreadAddress): Party[] {
     const waits = this.#about(thread, [...this.state.stalls, ...this.state.recoveries]);
-    const agents = waits.flatMap(({ waits }) => waits?.missing ?? []).filter((agent) => agent !== this.#own);
+    const agents = waits.flatMap(({ waits }) => waits?.missing ?? []).filter((agent) => agent !== this.agent);
     return [...new Set(agents.map((agent) => this.partyOf(agent)))];
   }
 
   #about<Event extends { readonly address: Address }>(thread: ThreadAddress, events: readonly Event[]): Event[] {
-    const conversations = this.conversationsOf(thread);
-    return events.filter((event) => conversations.some(({ address }) => address === event.address));
+    return events.filter((event) => this.carriersOf(thread).some(({ address }) => address === event.address));
   }
 }

@@ -1,19 +1,24 @@
 /**
  * Decides which rows a thread shows, and in which order. Does no I/O. Start at `arrange`.
  *
- * A context is its author's word. So `id` merges only this agent's own posts, `copyOf` counts only between the devices of the own
- * user, and `at` never changes the order within a conversation.
+ * The rows come from several lists: the signed messages, the plain posts of each conversation, and the new devices. A time is its
+ * author's word, so it orders rows only across these lists.
  */
 import { idOf } from "../addresses.js";
+import { is32Bytes } from "../content/fields.js";
 import { markHidden } from "../content/hidden.js";
 import { type ContentReading, readContent } from "../content/read.js";
 import { type ShownPart, shownParts } from "../content/text.js";
 import type { PostEvent } from "../events.js";
 import type { Address, AgentAddress, Content, HistoryEntry, UserAddress } from "../types.js";
 import type { Device } from "../users/device_list.js";
-import { type DeviceCheck, kindOf } from "../users/judgement.js";
+import { isPlain } from "../messages/cursor.js";
+import { payloadIn, placeOf } from "../messages/message.js";
+import { inOrder } from "../messages/order.js";
+import type { StoredMessage } from "../messages/stored.js";
+import type { DeviceCheck } from "../users/judgement.js";
 import type { Outgoing } from "./outgoing.js";
-import type { Party, Row, RowStatus, ThreadAddress } from "./types.js";
+import type { Party, Row, ThreadAddress } from "./types.js";
 
 /** How far an honest author's clock may be ahead of the reader's. */
 const AHEAD_MS_MAX = 300_000;
@@ -27,8 +32,21 @@ export interface Segment {
   readonly entries: readonly HistoryEntry[];
   /** The uncertified posts. They were read before `entries`, so a post can be in both. */
   readonly pending: readonly PostEvent[];
-  /** Whether the other member is a device of the own user. */
-  readonly isOwnDevice: boolean;
+  /** Whether the history may have plain posts before `entries`. */
+  readonly hasOlder: boolean;
+}
+
+/** A signed message, and how far it has come. */
+export interface ShownMessage
+  extends Pick<Row, "status" | "error" | "isUnread" | "conversation" | "postId" | "progress"> {
+  readonly message: StoredMessage;
+}
+
+/** The loaded messages of a thread. */
+export interface MessagePage {
+  readonly messages: readonly ShownMessage[];
+  readonly hasOlder: boolean;
+  readonly hasNewer: boolean;
 }
 
 /** Everything that decides a thread's rows. */
@@ -39,11 +57,10 @@ export interface Facts {
   readonly now: number;
   /** The thread's own conversations. */
   readonly segments: readonly Segment[];
-  /** The conversations with the own user's other devices, which have the copies of all threads. */
-  readonly copies: readonly Segment[];
-  /** Read before the segments, so a message can be in both. */
+  readonly page: MessagePage;
+  /** The waiting plain posts. They were read before the segments, so a post can be in both. */
   readonly outgoing: readonly Outgoing[];
-  /** The devices of the thread's user, and of the own user. */
+  /** The devices of the members, also of the own user. */
   readonly devices: readonly Device[];
   partyOf(agent: AgentAddress): Party;
   verdictOf(post: HistoryEntry | PostEvent): DeviceCheck;
@@ -71,11 +88,11 @@ export function readingOf(content: Content): Reading {
   return reading;
 }
 
-/** Whether a post is only a signal between programs. */
-export const isSilent = (content: Content): boolean => kindOf(readingOf(content), false) === "signal";
+/** Whether a row is a plain post, and so neither a signed message nor a new device. */
+export const isPlainRow = ({ kind, key }: Row): boolean => kind === "post" && !is32Bytes(key);
 
-/** The key of the row that this agent's message has before and after it is posted. */
-export const ownKey = (id: string): string => `own ${id}`;
+/** The key of the row that this agent's plain post has before and after it is posted. */
+export const ownKey = (content: Content): string => `own ${readingOf(content).context?.at}`;
 
 /** A segment's posts, each once. */
 export function postsOf({ entries, pending }: Segment): (HistoryEntry | PostEvent)[] {
@@ -83,20 +100,21 @@ export function postsOf({ entries, pending }: Segment): (HistoryEntry | PostEven
   return [...entries, ...pending.filter(({ author, postId }) => !certified.has(`${author} ${postId}`))];
 }
 
-const hasOlder = ({ entries }: Segment): boolean => (entries[0]?.position ?? 0) > 0;
-
 /** The time that a post's author gives, unless no honest author can give it. */
 export function credibleTime(content: Content, now: number): number | undefined {
-  const at = readingOf(content).context?.at ?? 0;
+  const { context, message } = readingOf(content);
+  const at = message ? Date.parse(message.payload.at) : (context?.at ?? 0);
   return at >= TIME_MS_MIN && at <= now + AHEAD_MS_MAX ? at : undefined;
 }
 
 /** The time of a segment's first loaded post that has one. */
-const startOf = ({ entries }: Segment, now: number): number =>
+export const startOf = ({ entries }: Pick<Segment, "entries">, now: number): number =>
   entries.map(({ content }) => credibleTime(content, now)).find((at) => at !== undefined) ?? 0;
 
-function baseRow(key: string, author: AgentAddress, content: Content, facts: Facts): Row {
-  const from = facts.partyOf(author);
+/** What every row needs to know. */
+type Viewer = Pick<Facts, "own" | "ownUser" | "now">;
+
+function baseRow(key: string, author: AgentAddress, from: Party, content: Content, facts: Viewer): Row {
   const { shown, parts, files, question, response, approval } = readingOf(content);
   return {
     key,
@@ -122,14 +140,14 @@ function baseRow(key: string, author: AgentAddress, content: Content, facts: Fac
   };
 }
 
-function postRow(post: HistoryEntry | PostEvent, conversation: Address, isCopy: boolean, facts: Facts): Row {
+function postRow(post: HistoryEntry | PostEvent, conversation: Address, facts: Facts): Row {
   const { author, postId, hash, content } = post;
-  const id = author === facts.own ? readingOf(content).context?.id : undefined;
-  const row = baseRow(id === undefined ? `${author} ${postId}` : ownKey(id), author, content, facts);
+  const key = author === facts.own && readingOf(content).context ? ownKey(content) : `${author} ${postId}`;
+  const row = baseRow(key, author, facts.partyOf(author), content, facts);
   const [progress, entry] = "stage" in post ? [post, undefined] : [undefined, post];
   return {
     ...row,
-    status: progress?.stage === "recorded" ? "waiting" : progress || isCopy ? "sent" : "certified",
+    status: progress?.stage === "recorded" ? "waiting" : progress ? "sent" : "certified",
     isUnread: !row.mine && facts.isUnread(hash),
     isRetired: facts.verdictOf(post) === "retired" || facts.verdictOf(post) === "suspended",
     conversation,
@@ -140,79 +158,75 @@ function postRow(post: HistoryEntry | PostEvent, conversation: Address, isCopy: 
   };
 }
 
-function isShown(post: HistoryEntry | PostEvent, { isOwnDevice }: Segment, isCopy: boolean, facts: Facts): boolean {
-  const verdict = facts.verdictOf(post);
-  const reading = readingOf(post.content);
-  const kind = kindOf(reading, isOwnDevice);
-  if (verdict === "unaccepted" || kind === "signal" || isCopy !== (kind === "copy")) return false;
-  return !isCopy || (reading.context?.copyOf === facts.thread && post.author !== facts.own && verdict === "ok");
+/** A message's hash is its key. */
+export function messageRow({ message, ...progress }: ShownMessage, viewer: Viewer): Row {
+  const { hash, agent, content, isRetired } = message;
+  return { ...baseRow(hash, agent, payloadIn(content).by, content, viewer), ...progress, hash, isRetired };
 }
 
-/** No row's time is before that of the row above it, so sorting by time keeps the conversation's order. */
-function timedRows(segment: Segment, isCopy: boolean, facts: Facts): TimedRow[] {
-  let time = startOf(segment, facts.now);
+/** No row's time is before that of the row above it, so sorting by time keeps the order of the list. */
+function timed(rows: readonly Row[], start: number): TimedRow[] {
+  return rows.map((row) => ({ row, time: (start = Math.max(start, row.at ?? 0)) }));
+}
+
+function plainRows(segment: Segment, facts: Facts): TimedRow[] {
   const keys = new Set<string>();
-  return postsOf(segment).flatMap((post) => {
-    time = Math.max(time, credibleTime(post.content, facts.now) ?? 0);
-    if (!isShown(post, segment, isCopy, facts)) return [];
-    const row = postRow(post, segment.address, isCopy, facts);
-    // An author can use one id twice. The second post must not hide behind the first.
-    const key = keys.has(row.key) ? `${row.key} ${row.entry?.position}` : row.key;
+  const rows = postsOf(segment).flatMap((post) => {
+    if (!isPlain(segment.address, readingOf(post.content)) || facts.verdictOf(post) === "unaccepted") return [];
+    const row = postRow(post, segment.address, facts);
+    // Two posts can have one time or one id. The second must not hide behind the first.
+    const key = keys.has(row.key) ? `${row.key} ${row.hash}` : row.key;
     keys.add(key);
-    return [{ row: { ...row, key }, time }];
+    return [{ ...row, key }];
   });
+  return timed(rows, startOf(segment, facts.now));
 }
 
-function outgoingRow({ id, body, at, refusal }: Outgoing, facts: Facts): TimedRow {
-  const row = baseRow(ownKey(id), facts.own, body, facts);
-  return { row: { ...row, at, status: refusal ? "failed" : "waiting", error: refusal?.message }, time: Infinity };
+function outgoingRow({ content, refusal }: Outgoing, facts: Facts): TimedRow {
+  const row = baseRow(ownKey(content), facts.own, facts.partyOf(facts.own), content, facts);
+  return { row: { ...row, status: refusal ? "failed" : "waiting", error: refusal?.message }, time: Infinity };
 }
 
 const NO_CONTENT: Content = [];
 
 function deviceRow({ agent, user, registeredAt }: Device, facts: Facts): TimedRow {
-  const mine = user === facts.ownUser;
-  const text = `${mine ? "You" : markHidden(idOf(user))} signed in on a new device`;
-  const row = baseRow(`device ${agent}`, agent, NO_CONTENT, facts);
-  return { row: { ...row, kind: "new-device", from: user, mine, at: registeredAt, text }, time: registeredAt };
+  const text = `${user === facts.ownUser ? "You" : markHidden(idOf(user))} signed in on a new device`;
+  const row = baseRow(`device ${agent}`, agent, user, NO_CONTENT, facts);
+  return { row: { ...row, kind: "new-device", at: registeredAt, text }, time: registeredAt };
 }
 
-const PROGRESS: readonly RowStatus[] = ["failed", "waiting", "sent", "certified"];
-
-/** Keeps, of the rows with one key, the first of those that have come furthest. */
-function furthest(all: readonly TimedRow[]): TimedRow[] {
+/** A plain post to a user is one post for each device. It has one row, which is certified if any of them is. */
+function distinct(all: readonly TimedRow[]): TimedRow[] {
   const best = new Map<string, TimedRow>();
-  for (const timed of all) {
-    const other = best.get(timed.row.key)?.row.status;
-    if (other === undefined || PROGRESS.indexOf(other) < PROGRESS.indexOf(timed.row.status))
-      best.set(timed.row.key, timed);
-  }
-  return all.filter((timed) => best.get(timed.row.key) === timed);
+  for (const one of all)
+    if (!best.has(one.row.key) || (one.row.entry && !best.get(one.row.key)?.row.entry)) best.set(one.row.key, one);
+  return all.filter((one) => best.get(one.row.key) === one);
 }
 
 /** Returns a thread's rows, oldest first. */
-export function arrange(facts: Facts): { rows: Row[]; hasOlder: boolean } {
-  const { segments, copies, now } = facts;
-  // Before this time, one conversation is not loaded. Showing the others there would leave a hole.
-  // A held or retired device does not set it, or a page of its posts could hide the whole thread.
+export function arrange(facts: Facts): Row[] {
+  const { segments, page, now } = facts;
+  const ordered = inOrder(page.messages, ({ message }) => placeOf(message));
+  const messages = timed(
+    ordered.map((shown) => messageRow(shown, facts)),
+    0,
+  );
+  // Outside these times, a list is not loaded. Showing the plain posts there would leave a hole.
+  // A held or retired device does not set them, or a page of its posts could hide the whole thread.
   const counts = ({ entries }: Segment): boolean => entries.every((entry) => facts.verdictOf(entry) === "ok");
-  const partial = segments.filter(hasOlder).filter(counts);
-  const horizon = Math.max(0, ...partial.map((segment) => startOf(segment, now)));
-  const posts = furthest([
-    ...segments.flatMap((segment) => timedRows(segment, false, facts)),
-    ...copies.flatMap((segment) => timedRows(segment, true, facts)),
+  const partial = segments.filter(({ hasOlder }) => hasOlder).filter(counts);
+  const from = Math.max(page.hasOlder ? (messages[0]?.time ?? 0) : 0, ...partial.map((one) => startOf(one, now)));
+  const until = page.hasNewer ? (messages.at(-1)?.time ?? 0) : Infinity;
+  const posts = distinct([
+    ...segments.flatMap((segment) => plainRows(segment, facts)),
     ...facts.outgoing.map((outgoing) => outgoingRow(outgoing, facts)),
   ]);
-  const begin = posts.reduce((first, { time }) => Math.min(first, time), Infinity);
+  const begin = [...messages, ...posts].reduce((first, { time }) => Math.min(first, time), Infinity);
   const devices = facts.devices
     .filter(({ agent, isNew }) => isNew && agent !== facts.own)
     .filter(({ user, registeredAt }) => user === facts.thread || registeredAt > begin)
     .map((device) => deviceRow(device, facts));
-  return {
-    rows: [...devices, ...posts]
-      .filter(({ time }) => time >= horizon)
-      .sort((one, other) => Math.sign(one.time - other.time) || 0)
-      .map(({ row }) => row),
-    hasOlder: segments.some(hasOlder) || copies.some(hasOlder),
-  };
+  return [...[...devices, ...posts].filter(({ time }) => time >= from && time <= until), ...messages]
+    .sort((one, other) => Math.sign(one.time - other.time) || 0)
+    .map(({ row }) => row);
 }

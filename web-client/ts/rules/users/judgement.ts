@@ -5,18 +5,17 @@
  * retirements and suspensions itself (decision 0073).
  */
 import { type ContentReading, readContent } from "../content/read.js";
-import type { Address, AgentAddress, Content, UserAddress } from "../types.js";
+import type { AgentAddress, Content, UserAddress } from "../types.js";
 import type { Device } from "./device_list.js";
 
 /**
- * - `message`: anything that is none of the others.
+ * - `message`: anything that is none of the others. One from the own user was written on another device: do not reply to it.
  * - `question`: it asks for an answer of a certain form. Read it with `readQuestion`.
  * - `response`: an answer to a question, or a refusal.
- * - `copy`: what this user has written to somebody else, from another device. Show it, and do not reply.
  * - `approval`: a step of an approval. Never act on it: only `requestApproval` says which decision counts.
  * - `signal`: a post between programs, such as the hello of a new device. Nobody needs to see it.
  */
-export type PostKind = "message" | "question" | "response" | "copy" | "approval" | "signal";
+export type PostKind = "message" | "question" | "response" | "approval" | "signal";
 
 /**
  * - `ok`: the post counts. So does every post of an agent that is no device.
@@ -55,12 +54,7 @@ export type Author =
   | { readonly kind: "cleared"; readonly user: UserAddress | undefined }
   | { readonly kind: "device"; readonly user: UserAddress; readonly device: Device | undefined };
 
-/** A post that calls itself a copy is one only between two devices of one user. From anybody else it is a message. */
-export function kindOf(
-  { context, question, response, signal, approval }: ContentReading,
-  isFromOwnUser: boolean,
-): PostKind {
-  if (isFromOwnUser && context?.copyOf !== undefined) return "copy";
+export function kindOf({ question, response, signal, approval }: ContentReading): PostKind {
   if (approval !== undefined) return "approval";
   if (signal !== undefined) return "signal";
   if (question !== undefined) return "question";
@@ -80,14 +74,7 @@ export function checkOf(author: Author): DeviceCheck {
   return author.kind === "unknown" && author.asks ? "unaccepted" : "ok";
 }
 
-/** `ownUser` is the user of the agent that reads the post. */
-export function judge(
-  conversation: Address,
-  post: JudgedPost,
-  author: Author,
-  ownUser: UserAddress | undefined,
-): Judgement {
+export function judge(post: JudgedPost, author: Author): Judgement {
   const from = ("user" in author ? author.user : undefined) ?? post.author;
-  const kind = kindOf(readContent(post.content), from === ownUser && conversation.startsWith("agent:"));
-  return { kind, from, device: checkOf(author) };
+  return { kind: kindOf(readContent(post.content)), from, device: checkOf(author) };
 }

@@ -1,0 +1,52 @@
+/** Enforces each sender's quota in threads (`rules/messages/usage.ts`), and remembers who has used it up. */
+import type { Endpoint } from "../../endpoint/index.js";
+import type { Party } from "../../rules/content/statement.js";
+import { ConclaveError, hasCode } from "../../rules/errors.js";
+import { errorFields } from "../../rules/log/line.js";
+import { added, isWithin, NO_USAGE, QUOTAS, type Usage } from "../../rules/messages/usage.js";
+import { isStranger, type Sender } from "./members.js";
+
+const USAGE = "threads/usage/";
+/** The senders whose posts are not read. */
+export const FULL = "threads/full/";
+
+const usageKey = (sender: Party): string => USAGE + encodeURIComponent(sender);
+const fullKey = (sender: Party): string => FULL + encodeURIComponent(sender);
+
+/**
+ * Returns the write that adds to a sender's usage.
+ *
+ * @throws `quota-exceeded`
+ */
+export async function charged(endpoint: Endpoint, { from, device }: Sender, more: Usage): Promise<[string, Usage]> {
+  const usage = added((await endpoint.values.get<Usage>(usageKey(from))) ?? NO_USAGE, more);
+  const fits =
+    isWithin(usage, QUOTAS.stranger) || (isWithin(usage, QUOTAS.known) && !(await isStranger(endpoint, device)));
+  if (!fits) throw new ConclaveError("quota-exceeded", "the sender's quota for threads is used up");
+  return [usageKey(from), usage];
+}
+
+/** Charges an asker for an answer. Resolves with `full` if its quota has no room. */
+export const chargeAnswer = (endpoint: Endpoint, asker: Sender, bytes: number): Promise<void | "full"> =>
+  charged(endpoint, asker, { bytes, threads: 0 })
+    .then((write) => endpoint.exemptValues.put(...write))
+    .catch((thrown: unknown) => markFull(endpoint, asker.from, thrown));
+
+/** Records that a sender's quota, or that of the values, is used up. Any other error is thrown again. */
+export async function markFull({ exemptValues, log }: Endpoint, sender: Party, thrown: unknown): Promise<"full"> {
+  if (!hasCode(thrown, "quota-exceeded")) throw thrown;
+  await exemptValues.update(fullKey(sender), (marked) => {
+    if (marked === undefined) log.warn("messages are not read", { from: sender, ...errorFields(thrown) });
+    return sender;
+  });
+  return "full";
+}
+
+export const fullSenders = async ({ values }: Endpoint): Promise<Party[]> =>
+  (await values.list<Party>(FULL)).map(([, sender]) => sender);
+
+/** Grants another quota. */
+export async function grantQuota(endpoint: Endpoint, sender: Party): Promise<void> {
+  await endpoint.values.delete(usageKey(sender));
+  await endpoint.values.delete(fullKey(sender));
+}

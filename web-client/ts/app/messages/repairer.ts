@@ -1,0 +1,83 @@
+/** Asks for the messages that are named and absent, and answers such requests where that needs nobody's consent. */
+import type { Endpoint } from "../../endpoint/index.js";
+import { hashOf } from "../../rules/approvals/check.js";
+import { HASHES_MAX, MESSAGES_BYTES_MAX, type ThreadName } from "../../rules/content/message.js";
+import { signalContent } from "../../rules/messages/message.js";
+import { historyOf, onePostOf } from "../../rules/messages/sharing.js";
+import { mayRepair, type StoredMessage, type StoredThread } from "../../rules/messages/stored.js";
+import type { AgentAddress } from "../../rules/types.js";
+import { KeyedQueue } from "../../rules/util/keyed_queue.js";
+import { Historian } from "./historian.js";
+import { isAccepted, type Sender, sendSignal } from "./members.js";
+import { chargeAnswer } from "./quotas.js";
+import { keysOf, ThreadStore } from "./thread_store.js";
+
+/** A parent is often still on its way in another conversation. It gets this long to arrive. */
+const SETTLING_MS = 500;
+
+export class Repairer {
+  readonly #endpoint: Endpoint;
+  readonly #store: ThreadStore;
+  readonly #runs = new KeyedQueue<string>();
+
+  /** Use `endpoint.part(Repairer)`. */
+  constructor(endpoint: Endpoint) {
+    this.#endpoint = endpoint;
+    this.#store = endpoint.part(ThreadStore);
+  }
+
+  /** Asks in the background for what a thread lacks: single messages, and on a new device the history. */
+  askSoon(name: ThreadName): void {
+    const endpoint = this.#endpoint;
+    if (endpoint.state.connection.isReadOnly) return;
+    const run = async (): Promise<void> => {
+      const id = await hashOf(name);
+      const thread = await this.#store.get(id);
+      if (thread !== undefined && (thread.graph.missing === 0 || !(await isAccepted(endpoint, thread)))) return;
+      await endpoint.part(Historian).ask(id, name);
+      if (thread === undefined) return;
+      await endpoint.clock.sleepOrThrow(SETTLING_MS, undefined);
+      await this.#askForWanted(id);
+    };
+    this.#runs.join(JSON.stringify(name), run).catch(endpoint.log.onFailure("asking for messages"));
+  }
+
+  /** Asks a device for those of these messages that are absent. */
+  async ask(id: string, device: AgentAddress, hashes: readonly string[], key: string): Promise<void> {
+    const absent: string[] = [];
+    for (const hash of hashes) if ((await this.#store.find(id, hash)) === undefined) absent.push(hash);
+    const want = signalContent({ kind: "want", thread: id, hashes: absent });
+    if (absent.length > 0) await sendSignal(this.#endpoint, device, `threads/want/${key}`, want);
+  }
+
+  /** Each hash is asked for once. A false one then costs nothing more. */
+  async #askForWanted(id: string): Promise<void> {
+    const [{ values }, { wanted }] = [this.#endpoint, keysOf(id)];
+    for (let all = await values.list<AgentAddress>(wanted); all[0] !== undefined; ) {
+      const [, device] = all[0];
+      const keys = all.flatMap(([key, asked]) => (asked === device ? [key] : [])).slice(0, HASHES_MAX);
+      const hashes = keys.map((key) => key.slice(wanted.length));
+      await this.ask(id, device, hashes, await hashOf(keys));
+      for (const key of keys) await values.delete(key);
+      all = all.filter(([key]) => !keys.includes(key));
+    }
+  }
+
+  /** Sends the messages that the asker may have. The rest of the last post is filled with earlier ones, because a gap is often long. */
+  async answer(thread: StoredThread, asker: Sender, hashes: readonly string[]): Promise<void> {
+    const isAllowed = (message: StoredMessage | undefined): message is StoredMessage =>
+      message !== undefined && mayRepair(thread, message, asker.device);
+    const found = await Promise.all(hashes.map((hash) => this.#store.find(thread.id, hash)));
+    const wanted = found.filter(isAllowed).sort((a, b) => b.index - a.index);
+    const end = wanted.at(-1)?.index ?? 0;
+    const earlier = wanted.length === 0 ? [] : await this.#store.range(thread.id, end - HASHES_MAX, end);
+    const all = [...wanted, ...earlier.filter(isAllowed).reverse()];
+    for (let sent = 0; sent < wanted.length; ) {
+      if ((await chargeAnswer(this.#endpoint, asker, MESSAGES_BYTES_MAX)) === "full") return;
+      const page = onePostOf(all.slice(sent));
+      const content = signalContent(historyOf(thread.id, page, null));
+      await sendSignal(this.#endpoint, asker.device, `threads/repair/${asker.post}/${sent}`, content, asker.from);
+      sent += page.length;
+    }
+  }
+}

@@ -1,0 +1,160 @@
+/**
+ * The repository of the threads' signed messages, on `Endpoint.values`. Start at `ThreadStore.change`.
+ *
+ * Every commit compares and swaps the thread's record, so tabs can store the same message at once, and it is stored once.
+ */
+import type { Endpoint, Values } from "../../endpoint/index.js";
+import { hashOf } from "../../rules/approvals/check.js";
+import type { ThreadName } from "../../rules/content/message.js";
+import { payloadIn } from "../../rules/messages/message.js";
+import {
+  type Arrival,
+  newThread,
+  type StoredMessage,
+  type StoredThread,
+  withMessage,
+} from "../../rules/messages/stored.js";
+import type { AgentAddress } from "../../rules/types.js";
+import { KeyedQueue } from "../../rules/util/keyed_queue.js";
+import { sortable } from "../../rules/util/time.js";
+import { devicesOf, isListed, partyOf } from "./members.js";
+
+const RECORDS = "threads/records/";
+
+/** The prefixes of the values of one thread, beside its record. */
+export const keysOf = (id: string) => ({
+  /** The messages, by index. */
+  messages: `threads/of/${id}/messages/`,
+  /** By hash: a message's index, or `null` for one that is named and absent. */
+  indexes: `threads/of/${id}/indexes/`,
+  /** By hash: the device to ask for an absent message, until it is asked. */
+  wanted: `threads/of/${id}/wanted/`,
+  /** By device: its latest certified confirmation. */
+  confirmations: `threads/of/${id}/confirmations/`,
+  sharing: `threads/of/${id}/sharing`,
+});
+
+/** Makes a negative index sort too. */
+const INDEX_OFFSET = 1e14;
+const keyAt = (id: string, index: number): string => keysOf(id).messages + sortable(index + INDEX_OFFSET);
+
+/** Collects the writes of one commit. It reads its own writes. */
+export class Transaction {
+  thread: StoredThread;
+  /** `undefined` deletes. */
+  readonly writes = new Map<string, unknown>();
+  readonly #endpoint: Endpoint;
+  #listed: Promise<AgentAddress[]> | undefined;
+
+  constructor(endpoint: Endpoint, thread: StoredThread) {
+    this.#endpoint = endpoint;
+    this.thread = thread;
+  }
+
+  /** A message's index; `null` if it is only named. */
+  indexOf(hash: string): Promise<number | null | undefined> {
+    return this.#get(keysOf(this.thread.id).indexes + hash);
+  }
+
+  async find(hash: string): Promise<StoredMessage | undefined> {
+    const index = await this.indexOf(hash);
+    return typeof index === "number" ? this.#get(keyAt(this.thread.id, index)) : undefined;
+  }
+
+  /** Adds a message that the thread does not have. Its unknown parents will be wanted from `asked`, if there is one. */
+  async add(arrival: Arrival, isOld: boolean, asked?: AgentAddress): Promise<StoredMessage> {
+    const [endpoint, { indexes, wanted }, unknown] = [this.#endpoint, keysOf(this.thread.id), [] as string[]];
+    for (const parent of payloadIn(arrival.content).parents)
+      if ((await this.indexOf(parent)) === undefined) unknown.push(parent);
+    const links = { isNamed: (await this.indexOf(arrival.hash)) === null, unknown };
+    const listed = await (this.#listed ??= devicesOf(endpoint, this.thread.name.members, isListed));
+    const facts = { own: partyOf(endpoint), now: endpoint.now(), isOld, links, listed };
+    const message = this.put(withMessage(this.thread, arrival, facts));
+    for (const parent of unknown) this.writes.set(indexes + parent, null);
+    if (asked !== undefined) for (const parent of unknown) this.writes.set(wanted + parent, asked);
+    if (links.isNamed) this.writes.set(wanted + arrival.hash, undefined);
+    this.writes.set(indexes + arrival.hash, message.index);
+    return message;
+  }
+
+  put([thread, message]: readonly [StoredThread, StoredMessage]): StoredMessage {
+    this.thread = thread;
+    this.writes.set(keyAt(thread.id, message.index), message);
+    return message;
+  }
+
+  delete(thread: StoredThread, { index, hash }: StoredMessage): void {
+    this.thread = thread;
+    this.writes.set(keyAt(thread.id, index), undefined).set(keysOf(thread.id).indexes + hash, undefined);
+  }
+
+  async #get<T>(key: string): Promise<T | undefined> {
+    return this.writes.has(key) ? (this.writes.get(key) as T) : this.#endpoint.values.get<T>(key);
+  }
+}
+
+export class ThreadStore {
+  readonly #endpoint: Endpoint;
+  readonly #values: Values;
+  /** Saves the retries that the commits of one tab would cause each other. */
+  readonly #commits = new KeyedQueue<string>();
+
+  /** Use `endpoint.part(ThreadStore)`. */
+  constructor(endpoint: Endpoint) {
+    this.#endpoint = endpoint;
+    this.#values = endpoint.values;
+  }
+
+  get(id: string): Promise<StoredThread | undefined> {
+    return this.#values.get(RECORDS + id);
+  }
+
+  async all(): Promise<StoredThread[]> {
+    return (await this.#values.list<StoredThread>(RECORDS)).map(([, thread]) => thread);
+  }
+
+  async find(id: string, hash: string): Promise<StoredMessage | undefined> {
+    const index = await this.#values.get<number | null>(keysOf(id).indexes + hash);
+    return typeof index === "number" ? this.at(id, index) : undefined;
+  }
+
+  at(id: string, index: number): Promise<StoredMessage | undefined> {
+    return this.#values.get(keyAt(id, index));
+  }
+
+  /** The messages from index `start` to before `end`. */
+  async range(id: string, start: number, end: number): Promise<StoredMessage[]> {
+    const messages: StoredMessage[] = [];
+    if (start >= end) return messages;
+    const rows = this.#values.scan<StoredMessage>(keysOf(id).messages, keyAt(id, start - 1), end - start);
+    for await (const [, message] of rows) {
+      if (message.index < end) messages.push(message);
+      if (message.index >= end - 1) break;
+    }
+    return messages;
+  }
+
+  async hashes(id: string): Promise<string[]> {
+    const { indexes } = keysOf(id);
+    const all = await this.#values.list<number | null>(indexes);
+    return all.flatMap(([key, index]) => (index === null ? [] : [key.slice(indexes.length)]));
+  }
+
+  /**
+   * Commits what `work` writes, if it writes anything. `work` runs again if another tab came first, and perhaps on its own result.
+   *
+   * @param invitedBy For a thread that is not stored yet.
+   */
+  async change<T>(name: ThreadName, work: (commit: Transaction) => Promise<T>, invitedBy?: AgentAddress): Promise<T> {
+    const id = await hashOf(name);
+    let result!: T;
+    const attempt = async (stored: StoredThread = newThread(id, name, invitedBy)) => {
+      const commit = new Transaction(this.#endpoint, stored);
+      result = await work(commit);
+      if (commit.thread === stored && commit.writes.size === 0) return undefined;
+      return { value: { ...commit.thread, revision: stored.revision + 1 }, others: commit.writes };
+    };
+    await this.#commits.run(id, () => this.#values.transact(RECORDS + id, attempt));
+    return result;
+  }
+}

@@ -1,0 +1,33 @@
+/** Chooses the confirmations for a thread's export, and says when its exporter has waited enough. Does no I/O. */
+import type { Confirmation } from "../content/message.js";
+import type { Party } from "../content/statement.js";
+import type { AgentAddress } from "../types.js";
+
+/** A confirmation that is certified in the direct conversation with `peer`. */
+export interface Confirmed extends Confirmation {
+  readonly from: Party;
+  readonly author: AgentAddress;
+  readonly peer: AgentAddress;
+  readonly postId: string;
+}
+
+/** The messages of the file. */
+export interface Exported {
+  readonly digest: string;
+  /** The earliest time that one of them has. */
+  readonly begin: number;
+}
+
+/** From the best to the worst. `marked` has the right digest, and still makes the file yellow. */
+const STANDINGS = ["clean", "marked", "differing"] as const;
+
+export function standingOf(one: Confirmation, { digest, begin }: Exported): (typeof STANDINGS)[number] {
+  if (one.digest !== digest) return "differing";
+  return one.since > begin || one.mixed || one.retired.length > 0 ? "marked" : "clean";
+}
+
+/** The best confirmation of one member's devices. */
+export function bestOf(member: Party, all: readonly Confirmed[], file: Exported): Confirmed | undefined {
+  const rank = (one: Confirmed): number => STANDINGS.indexOf(standingOf(one, file));
+  return all.filter(({ from }) => from === member).sort((a, b) => rank(a) - rank(b) || b.at - a.at)[0];
+}

@@ -1,0 +1,34 @@
+/**
+ * Decides from which time on a device has had the messages that its own user wrote on other devices. Before that time, it knows a
+ * thread only by the word of others, who could leave out its user's "I cancel". Does no I/O.
+ */
+import { needsHello } from "../approvals/hello.js";
+import type { AgentAddress } from "../types.js";
+import type { Listed } from "../users/device_list.js";
+import { DAY_MS } from "../util/time.js";
+
+/** Another device may send by a device list of this age. */
+const LIST_AGE_MS = 60_000;
+
+export interface Presence {
+  readonly since: number;
+  /** The device's last report to the Registry that this record knows. */
+  readonly openedAt: number;
+}
+
+/** Returns the record after a report. `devices` are the user's, oldest first. All times are the Registry's. */
+export function withReport(
+  stored: Presence | undefined,
+  own: AgentAddress,
+  devices: readonly Listed[],
+  now: number,
+): Presence {
+  const { registeredAt = now, openedAt = now } = devices.find(({ agent }) => agent === own) ?? {};
+  const others = devices.filter(({ agent }) => agent !== own);
+  const isFirst = others.length < devices.length && others.every((other) => other.registeredAt > registeredAt);
+  const before = stored ?? { since: isFirst ? 0 : registeredAt + LIST_AGE_MS, openedAt: registeredAt };
+  // An open device reports once a day. A device that was idle has missed nothing if its user has used no other.
+  const wasUsed = (other: Listed) => (other.retiredAt ?? (other.openedAt ?? now) + DAY_MS) > before.openedAt;
+  const hasMissed = needsHello(openedAt, before.openedAt, devices) && others.some(wasUsed);
+  return { since: hasMissed ? openedAt + LIST_AGE_MS : before.since, openedAt };
+}
