@@ -39,6 +39,7 @@ impl Family {
             Self::Node => "node",
             Self::Trips => "trips",
             Self::Approvals => "approvals",
+            Self::Threads => "threads",
             Self::Objects => "objects",
             Self::Sockets => "sockets",
             Self::Publish => "publish",
@@ -56,7 +57,7 @@ impl Family {
     fn parts(self) -> &'static [Part] {
         match self {
             Self::Sockets | Self::Publish | Self::Query | Self::Streams => &[Part::Worker],
-            Self::Approvals | Self::Objects => &[Part::Worker, Part::Client],
+            Self::Approvals | Self::Threads | Self::Objects => &[Part::Worker, Part::Client],
             Self::Node | Self::Trips => &[Part::Worker, Part::Client, Part::Site],
         }
     }
