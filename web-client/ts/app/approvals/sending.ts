@@ -81,10 +81,10 @@ export function statementSource(
   willAnswer: (device: AgentAddress) => Promise<void>,
 ): StatementSource {
   const sentRequests = endpoint.part(SentRequests);
-  return async ({ to, key: id, payload: { kind, approval: key } }, address, payer) => {
+  return async ({ to, payload: { kind, approval: key } }, address, payer) => {
     const [asked, device] = [await sentRequests.get(key), address as AgentAddress];
     const { request, files, ending } = asked;
-    const [context, ids] = [{ at: endpoint.now(), after: null, id }, idsOf(asked)];
+    const [context, ids] = [{ at: endpoint.now(), after: null }, idsOf(asked)];
     if (ending !== undefined) {
       const statements = [ending.outcome, ...ending.decisions].map(({ statement }) => statement);
       return kind === "outcome" ? { content: approvalContent(statements, [], context), ids } : undefined;
