@@ -73,13 +73,15 @@ export class Composer {
     return unsent.add(thread.members, (after) => writeMessage(endpoint, draft, { after }));
   }
 
-  async discard({ key, hash }: Row): Promise<void> {
+  async discard({ key, hash, conversation }: Row): Promise<void> {
     const [{ endpoint, unsent }, name] = [this.#source, this.#name];
     const message = name && hash === key ? await endpoint.part(ThreadStore).find(await hashOf(name), key) : undefined;
     if (name === undefined || message === undefined)
       return unsent.discard(({ to, content }) => to === this.#address && ownKey(content) === key);
     if (message.origin.kind === "own" && (await discardMessage(endpoint, name, message))) return;
-    await unsent.discard((outgoing) => outgoing.key === messageKey(key) && outgoing.refusal !== undefined);
+    // Without its refusal, a message that nobody has would be shown as waiting.
+    if (conversation !== undefined)
+      await unsent.discard((outgoing) => outgoing.key === messageKey(key) && outgoing.refusal !== undefined);
     throw new ConclaveError("not-found", "a later message names this one, or another device has it");
   }
 

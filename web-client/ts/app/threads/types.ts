@@ -80,7 +80,8 @@ export interface ThreadActions {
    */
   export(options?: ThreadExportOptions): Promise<ExportedThread>;
   /**
-   * Removes a row that is `waiting` or `failed`. If a signed message cannot be removed, its `error` is.
+   * Removes a row that is `waiting` or `failed`. Of several signed messages, remove the newest first. If one member has
+   * refused a message that another has, only its `error` is removed.
    *
    * @throws {@link client!ConclaveError ConclaveError} `not-found` if a later message names it, or another device has it.
    */

@@ -195,11 +195,14 @@ function deviceRow({ agent, user, registeredAt }: Device, facts: Facts): TimedRo
   return { row: { ...row, kind: "new-device", at: registeredAt, text }, time: registeredAt };
 }
 
-/** A plain post to a user is one post for each device. It has one row, which is certified if any of them is. */
+/** A plain post to a user is one post for each device. It has one row: that of the post that has come furthest. */
 function distinct(all: readonly TimedRow[]): TimedRow[] {
   const best = new Map<string, TimedRow>();
-  for (const one of all)
-    if (!best.has(one.row.key) || (one.row.entry && !best.get(one.row.key)?.row.entry)) best.set(one.row.key, one);
+  const rankOf = ({ row }: TimedRow): number => ["sent", "certified"].indexOf(row.status);
+  for (const one of all) {
+    const before = best.get(one.row.key);
+    if (before === undefined || rankOf(one) > rankOf(before)) best.set(one.row.key, one);
+  }
   return all.filter((one) => best.get(one.row.key) === one);
 }
 
