@@ -11,6 +11,7 @@ import {
   requestApproval,
   retireDevice,
   serve,
+  thread,
   withdrawApproval,
 } from "../../target/client-package/dist/app.js";
 import { contentText, Endpoint, readContent, readQuestion } from "../../target/client-package/dist/node.js";
@@ -73,29 +74,38 @@ test("`serve --reply` reports an output that is too long once, and handles the n
   assert.equal(fs.readFileSync(machine.file("wordy.txt"), "utf8").trim().split("\n").length, 2);
 });
 
-test("the reply of `serve --reply` reaches all devices of a user, and an answer only the device that asked", async (t) => {
+test("the reply to a thread's message reaches all devices of a user, and any other only the device that wrote", async (t) => {
   const [laptop, phone] = [await device(t, "cem", "laptop"), await device(t, "cem", "phone")];
   await machine.startCommand("desk", ["serve", "--reply", "--exec", "echo ok"]).line(/ready/);
   assert.partialDeepStrictEqual(await ask(laptop, ["agent:desk"], "Well?"), [{ value: "ok" }]);
-  await laptop.send("agent:desk", "hello");
-  for (const one of [laptop, phone]) await hasText(one, "agent:desk", "ok");
-  assert.deepEqual(await texts(phone, "agent:desk"), ["ok"]);
-  const contextOn = async (one) => readContent((await posts(one, "agent:desk")).at(-1).content).context;
-  const [first, copy] = [await contextOn(laptop), await contextOn(phone)];
-  assert.deepEqual(copy, { at: first.at, after: null, id: first.id });
+  await laptop.send("agent:desk", "plain");
+  await thread(laptop, "agent:desk").send("hello");
+  await until("three replies", async () => (await posts(laptop, "agent:desk")).length === 3);
+  await hasText(phone, "agent:desk", "ok");
+  const [last, all] = [(await posts(laptop, "agent:desk")).at(-1), await posts(phone, "agent:desk")];
+  assert.deepEqual(
+    all.map(({ content }) => content),
+    [last.content],
+  );
+  const { rows } = await thread(laptop, "agent:desk").load();
+  assert.equal(readContent(last.content).message.payload.replyTo, rows.find(({ text }) => text === "hello").hash);
 });
 
-test("after a crash that left one device with the reply, the others get the same, and the handler does not run", async (t) => {
-  const [shop, laptop, phone] = [
-    await program(t, "shop"),
-    await device(t, "dana", "laptop"),
-    await device(t, "dana", "phone"),
-  ];
-  const { hash } = await laptop.send(shop.address, "deal?");
-  await shop.sendOnce(laptop.address, hash, "yes");
-  void serve(shop, () => "no");
-  await until("the reply", async () => (await texts(phone, shop.address)).length > 0);
-  for (const one of [laptop, phone]) assert.deepEqual(await texts(one, shop.address), ["yes"]);
+test("after a crash before the acknowledgment, all devices get the stored reply, and the handler does not run", async (t) => {
+  const [laptop, phone] = [await device(t, "dana", "laptop"), await device(t, "dana", "phone")];
+  const start = (exec, env) => machine.startCommand("shop", ["serve", "--reply", "--exec", exec], env);
+  const dying = start("echo yes", {
+    NODE_OPTIONS: `--import=${new URL("../support/die_at_acknowledgment.mjs", import.meta.url)}`,
+  });
+  await dying.line(/ready/);
+  await thread(laptop, "agent:shop").send("deal?");
+  assert.equal(await dying.ended, null);
+  await start("echo no | tee handled.txt").line(/acknowledged/);
+  for (const one of [laptop, phone]) {
+    await hasText(one, "agent:shop", "yes");
+    assert.deepEqual(await texts(one, "agent:shop"), ["yes"]);
+  }
+  assert.equal(fs.existsSync(machine.file("handled.txt")), false);
 });
 
 test("requests and outcomes that `serve` has acknowledged are still listed", async (t) => {

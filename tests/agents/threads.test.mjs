@@ -184,14 +184,16 @@ test("a message waits through a restart for a user who has never opened the app"
 test("a message reaches every device of both users, and is one row on each", async () => {
   const [laptop, phone] = [await device("dana", "laptop"), await device("dana", "phone")];
   const [desk, tablet] = [await device("lee", "desk"), await device("lee", "tablet")];
+  const isMessage = ({ content }) => readContent(content).message !== undefined;
   const writer = watched(thread(laptop, "user:lee"));
   await writer.send("lunch?");
   await writer.shows("lunch? certified");
   for (const reader of [desk, tablet]) await watched(thread(reader, "user:dana")).shows("lunch? certified");
-  const [copy, ...others] = await watched(threads(phone)).when("the copy", ([first]) => first?.last?.entry);
-  assert.deepEqual([copy.address, copy.last.mine, copy.last.status, copy.unread], ["user:lee", true, "sent", 0]);
+  const [own, ...others] = await watched(threads(phone)).when("the message", ([first]) => first?.last);
+  assert.deepEqual([own.address, own.last.mine, own.last.status, own.unread], ["user:lee", true, "sent", 0]);
   assert.deepEqual(others, []);
-  await until("the copy to be acknowledged", async () => (await Array.fromAsync(phone.inbox())).length === 0);
+  await until("its certified post", async () => (await phone.history(laptop.address)).entries.some(isMessage));
+  await until("the acknowledgment", async () => (await Array.fromAsync(phone.inbox())).length === 0);
 });
 
 test("a new device is announced, and is held until it is accepted; a retired device's later post is marked", async () => {

@@ -5,7 +5,7 @@ import { test } from "node:test";
 import { setImmediate as nextTask } from "node:timers/promises";
 import { readContent, ConclaveError, withContext } from "../../target/client-package/dist/index.js";
 import { LookupCache } from "../../target/client-package/dist/app/threads/lookup_cache.js";
-import { threadList } from "../../target/client-package/dist/app/threads/list.js";
+import { Reader } from "../../target/client-package/dist/app/messages/reader.js";
 import { Source } from "../../target/client-package/dist/app/threads/source.js";
 import { OpenThread } from "../../target/client-package/dist/app/threads/thread.js";
 import { Clock } from "../../target/client-package/dist/endpoint/time/clock.js";
@@ -16,6 +16,7 @@ import { Log } from "../../target/client-package/dist/rules/log/log.js";
 import { Broadcast } from "../../target/client-package/dist/rules/util/broadcast.js";
 import { principalOf } from "../../target/client-package/dist/rules/users/principal.js";
 import { until } from "../support/until.mjs";
+import { UNSIGNED } from "../support/unsigned_messages.mjs";
 
 const [ME, MY_PHONE, LAPTOP, PHONE] = ["agent:me-laptop", "agent:me-phone", "agent:lee-laptop", "agent:lee-phone"];
 
@@ -33,7 +34,6 @@ class Store {
   /** By device: the verdict on its posts, and the number of unfinished posts for it. */
   verdicts = {};
   unfinished = {};
-  lookedUp = new Set();
   limits = LIMITS;
 
   append(address, author, content) {
@@ -88,7 +88,9 @@ class Store {
       closed: closed.promise,
       limits: this.limits,
       part: (Part) => parts.get(Part),
+      signatures: { signStatement: async () => [JSON.stringify(UNSIGNED.card), UNSIGNED.jws] },
       userRegistry: {
+        reportedOpen: async () => [{ agent: ME, state: "active", registeredAt: 0, openedAt: 0 }],
         principalOf: (agent) => principalOf(userIdOf(agent)),
         lookUp: async (user) => ({
           userId: userIdOf(user),
@@ -110,12 +112,15 @@ class Store {
         })),
       invitations: async () => [],
       contacts: async () => [],
-      history: async (to, { after, limit }) => ({ entries: this.histories.get(to).slice(after, after + limit) }),
+      history: (to, { after, limit = Infinity }) => {
+        const entries = (this.histories.get(to) ?? []).slice(after, after + limit);
+        return Object.assign(Promise.resolve({ entries }), { [Symbol.iterator]: () => entries.values() });
+      },
       inbox: ({ from }) =>
         [...this.inbox.values()]
           .filter(({ sequence }) => sequence >= from)
           .map((delivery) => ({ ...delivery, acknowledge: async () => this.inbox.delete(delivery.id) })),
-      findSent: async (to, key) => (this.keys.has(to + key) ? {} : undefined),
+      findSent: async (to, key) => (this.keys.has(to + key) ? { isCertified: true } : undefined),
       sendOnce: async (to, key, content) => {
         if (this.refusals.has(to)) throw this.refusals.get(to);
         if (!this.keys.has(to + key)) this.append(to, ME, content);
@@ -128,18 +133,17 @@ class Store {
       lookUp: () => undefined,
       own: "user:me",
       partyOf: async (agent) => `user:${userIdOf(agent)}`,
-      devicesOf: async (user) => {
-        this.lookedUp.add(user);
-        return (this.devices[user] ?? []).map((agent) => ({ agent, user, state: "active", isAccepted: true }));
-      },
+      devicesOf: async (user) =>
+        (this.devices[user] ?? []).map((agent) => ({ agent, user, state: "active", isAccepted: true })),
       judge: async (_conversation, { author }) => this.verdicts[author] ?? "ok",
     }));
+    endpoint.part(Reader).follow();
     const close = () => (events.end(), closed.resolve());
     context.after(close);
     const opened = new OpenThread(source, address);
     /** Sends, and also waits for the first attempt to deliver the message. */
     const attempt = (text) => opened.send(text).then(() => source.unsent.flush());
-    return Object.assign(opened, { attempt, close, list: threadList(source) });
+    return Object.assign(opened, { attempt, close });
   }
 }
 
@@ -193,7 +197,6 @@ test("a message waits for a full device, and is unsent only while all are full",
     (await tab.load()).rows.map(({ status }) => status),
     ["certified", "waiting"],
   );
-  assert.deepEqual(store.texts(MY_PHONE), ["one"], "no copy of a message that nobody has");
 
   store.devices["user:lee"].push("agent:lee-new");
   store.ageLists();
@@ -238,18 +241,9 @@ test("a held or retired device cannot hide a thread behind a page of its own pos
   }
 });
 
-test("a retired device's copies make the list look nobody up", async (context) => {
-  const store = new Store();
-  store.append(MY_PHONE, MY_PHONE, withContext("hi", { at: Date.now(), after: null, id: "a", copyOf: "user:kim" }));
-  store.verdicts[MY_PHONE] = "retired";
-  const { list } = store.open(context);
-  assert.deepEqual([await list.load(), store.lookedUp.has("user:kim")], [[], false]);
-  store.verdicts = {};
-  assert.deepEqual([(await list.load())[0].address, store.lookedUp.has("user:kim")], ["user:kim", true]);
-});
-
 test("a message that is refused, at once or after it has waited, is a failed row until it is discarded", async (context) => {
   const store = new Store();
+  store.devices["user:me"] = [];
   store.refusals.set("agent:shop", OFFLINE);
   const tab = store.open(context, "agent:shop");
   await tab.attempt("one");
@@ -260,7 +254,9 @@ test("a message that is refused, at once or after it has waited, is a failed row
     rows.map(({ text, status, error }) => [text, status, error]),
     ["one", "two"].map((text) => [text, "failed", "there is no shop"]),
   );
-  for (const row of rows) await tab.discard(row);
+  await assert.rejects(tab.discard(rows[0]), { code: "not-found" }, "the second names the first");
+  assert.deepEqual((await tab.load()).rows, rows);
+  for (const row of rows.toReversed()) await tab.discard(row);
   assert.deepEqual((await tab.load()).rows, []);
 });
 

@@ -67,7 +67,7 @@ test("a post with anything less or more is no step of an approval", () => {
     [part, file, more, context],
     [part, file, file, context],
     [{ ...part, value: { ...part.value, also: "the house" } }, file, context],
-    approvalContent([request], [FILE], { ...CONTEXT, copyOf: "agent:shop" }),
+    [part, file, { ...context, value: { ...context.value, also: "the house" } }],
     post([request], [{ ...FILE, sha256: "c".repeat(64) }]),
     post([request], [{ ...FILE, name: "invoice.pdf" }]),
     post([{ ...request, payload: { ...request.payload, terms: "and the house" } }], [FILE]),

@@ -2,15 +2,14 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { withContext } from "../../target/client-package/dist/rules/content/context.js";
 import { judge } from "../../target/client-package/dist/rules/users/judgement.js";
+import { unsignedMessage } from "../support/unsigned_messages.mjs";
 
 const [AUTHOR, DANA, HASH] = ["agent:laptop", "user:dana", `pit_${"A".repeat(43)}`];
 const TEXT = { type: "text", text: "Ship it?" };
 const part = (conclave, fields) => ({ type: "data", value: { conclave, ...fields } });
 const device = (state, isAccepted = true) => ({ kind: "device", user: DANA, device: { state, isAccepted } });
-const judged = (content, author, ownUser, conversation = AUTHOR) =>
-  judge(conversation, { author: AUTHOR, content }, author, ownUser);
+const judged = (content, author) => judge({ author: AUTHOR, content }, author);
 
 test("a post is a question, a response or a signal only in the exact form, and otherwise a message", () => {
   const answer = part("answer", { question: HASH, value: true });
@@ -21,16 +20,10 @@ test("a post is a question, a response or a signal only in the exact form, and o
     ["message", TEXT, answer],
     ["signal", part("hello")],
     ["message", TEXT, part("hello")],
+    ["signal", part("want", { thread: "A".repeat(43), hashes: null })],
+    ["message", ...unsignedMessage("Ship it?")],
   ])
     assert.deepEqual(judged(content, { kind: "program" }), { kind, from: AUTHOR, device: "ok" });
-});
-
-test("only another device of the reader's user can send a copy, and only directly", () => {
-  const copy = withContext([TEXT], { at: 1, after: null, copyOf: "agent:shop" });
-  assert.equal(judged(copy, device("active"), DANA).kind, "copy");
-  assert.equal(judged(copy, device("active"), "user:erin").kind, "message");
-  assert.equal(judged(copy, device("active"), DANA, "group:laptop,phone,shop").kind, "message");
-  assert.equal(judged(copy, { kind: "program" }, undefined).kind, "message");
 });
 
 test("a device counts unless it is retired or waits to be accepted", () => {

@@ -5,9 +5,10 @@ import { test } from "node:test";
 import { readContent, withContext } from "../../target/client-package/dist/index.js";
 import { canonical } from "../../target/client-package/dist/rules/threads/address.js";
 import { keepUnchanged } from "../../target/client-package/dist/app/threads/live.js";
-import { copyOf, postFor } from "../../target/client-package/dist/rules/delivery/message.js";
-import { outgoingOf } from "../../target/client-package/dist/rules/threads/outgoing.js";
+import { contentFor } from "../../target/client-package/dist/rules/delivery/entry.js";
+import { plainPost } from "../../target/client-package/dist/rules/threads/outgoing.js";
 import { arrange } from "../../target/client-package/dist/rules/threads/rows.js";
+import { hashFor, unsignedMessage } from "../support/unsigned_messages.mjs";
 
 const NOW = 1_798_171_200_000;
 const MINUTE = 60_000;
@@ -24,8 +25,17 @@ function post(author, text, minute, { stage, postId = `pst_${posts}`, ...context
 
 function segment(address, all, start = 0) {
   const entries = all.filter(({ stage }) => !stage).map((entry, index) => ({ ...entry, position: start + index }));
-  return { address, entries, pending: all.filter(({ stage }) => stage), isOwnDevice: address === MY_PHONE };
+  return { address, entries, pending: all.filter(({ stage }) => stage), hasOlder: start > 0 };
 }
+
+/** A signed message of Lee's laptop, with a time like that of `post`. Its parents are given by their texts. */
+function message(text, minute, parents = []) {
+  const at = new Date(NOW + (minute - 60) * MINUTE).toISOString();
+  const content = unsignedMessage(text, { at, parents: parents.map(hashFor) });
+  return { message: { hash: hashFor(text), agent: LAPTOP, content, isRetired: false }, status: "certified" };
+}
+
+const pageOf = (messages, more) => ({ messages, hasOlder: false, hasNewer: false, ...more });
 
 const rowsOf = (facts) =>
   arrange({
@@ -34,19 +44,19 @@ const rowsOf = (facts) =>
     ownUser: "user:me",
     now: NOW,
     segments: [],
-    copies: [],
+    page: pageOf([]),
     outgoing: [],
     devices: [],
     partyOf: (agent) => `user:${/:(\w+)/.exec(agent)[1]}`,
     verdictOf: () => "ok",
     isUnread: () => false,
     ...facts,
-  }).rows;
+  });
 const textsOf = (facts) => rowsOf(facts).map(({ text }) => text);
 
-test("the posts of one message are one row, which has come as far as the furthest of them", () => {
-  const outgoing = [{ id: "a", body: [{ type: "text", text: "hi" }], at: NOW }];
-  const mine = (stage) => post(ME, "hi", 1, { id: "a", stage });
+test("the plain posts for two devices are one row, which has come as far as the furthest of them", () => {
+  const outgoing = [{ content: post(ME, "hi", 1).content }];
+  const mine = (stage) => post(ME, "hi", 1, { stage });
   const steps = [[], [mine("recorded")], [mine("recorded"), mine("proposed")], [mine("sent"), mine(undefined)]];
   const rows = steps.flatMap((step) =>
     rowsOf({ outgoing, segments: step.map((one, index) => segment([LAPTOP, PHONE][index], [one])) }),
@@ -58,17 +68,18 @@ test("the posts of one message are one row, which has come as far as the furthes
   assert.equal(new Set(rows.map(({ key }) => key)).size, 1);
 });
 
-test("another member hides no row by repeating an id", () => {
+test("nobody hides a row by repeating a time or a post id", () => {
   const segments = [
     segment(LAPTOP, [
-      post(ME, "mine", 1, { id: "a" }),
-      post(LAPTOP, "same id", 2, { id: "a", postId: "pst_same" }),
-      post(LAPTOP, "same post id", 3, { id: "a", postId: "pst_same" }),
+      post(ME, "mine", 1),
+      post(ME, "mine too", 1),
+      post(LAPTOP, "same time", 1, { postId: "pst_same" }),
+      post(LAPTOP, "same post id", 3, { postId: "pst_same" }),
     ]),
-    segment(PHONE, [post(PHONE, "other device", 4, { id: "a", postId: "pst_same" })]),
+    segment(PHONE, [post(PHONE, "other device", 4, { postId: "pst_same" })]),
   ];
-  assert.deepEqual(textsOf({ segments }), ["mine", "same id", "same post id", "other device"]);
-  assert.equal(new Set(rowsOf({ segments }).map(({ key }) => key)).size, 4);
+  assert.deepEqual(textsOf({ segments }), ["mine", "mine too", "same time", "same post id", "other device"]);
+  assert.equal(new Set(rowsOf({ segments }).map(({ key }) => key)).size, 5);
 });
 
 test("a notice is replaced by the post that is certified under its id", () => {
@@ -76,38 +87,27 @@ test("a notice is replaced by the post that is certified under its id", () => {
   assert.deepEqual(textsOf({ segments: [segment(LAPTOP, both)] }), ["pay"]);
 });
 
-test("a copy counts only from an unretired device of the own user, and only in its thread", () => {
-  const copy = (author, text, thread = "user:lee") => post(author, text, 1, { copyOf: thread });
-  const late = copy(MY_PHONE, "after retiring");
-  const own = segment(MY_PHONE, [
-    copy(MY_PHONE, "copy"),
-    copy(MY_PHONE, "to kim", "user:kim"),
-    copy(ME, "my own copy"),
-    post(MY_PHONE, "note to self", 2),
-    late,
-  ]);
-  const verdictOf = ({ hash }) => (hash === late.hash ? "retired" : "ok");
-  const rows = rowsOf({ copies: [own], segments: [segment(LAPTOP, [copy(LAPTOP, "forged", "user:kim")])], verdictOf });
-  assert.deepEqual(
-    rows.map(({ text, from, mine, status }) => [text, from, mine, status]),
-    [
-      ["forged", "user:lee", false, "certified"],
-      ["copy", "user:me", true, "sent"],
-    ],
-  );
-  assert.deepEqual(
-    textsOf({ thread: "user:kim", copies: [segment(LAPTOP, [copy(LAPTOP, "forged", "user:kim")])] }),
-    [],
-  );
-  assert.deepEqual(textsOf({ thread: "user:me", segments: [own] }), ["note to self"]);
+test("a message has its row from the store, and none from its post; a signal has none", () => {
+  const carrying = (content) => ({ ...post(LAPTOP, ""), content });
+  const [shown, hello] = [message("signed", 2), [{ type: "data", value: { conclave: "hello" } }]];
+  const posts = [post(LAPTOP, "a", 1), carrying(shown.message.content), carrying(hello), post(LAPTOP, "b", 3)];
+  assert.deepEqual(textsOf({ segments: [segment(LAPTOP, posts)] }), ["a", "b"]);
+  assert.deepEqual(textsOf({ segments: [segment(LAPTOP, posts)], page: pageOf([shown]) }), ["a", "signed", "b"]);
+  const group = "group:lee-laptop,me-laptop,shop";
+  assert.deepEqual(textsOf({ thread: group, segments: [segment(group, posts)] }), ["a", "signed", "b"]);
 });
 
-test("a copy is never a question", () => {
-  const form = { type: "data", value: { conclave: "question", answers: { type: "boolean" }, deadline: NOW } };
-  const read = (more) =>
-    readContent(withContext([{ type: "text", text: "Open?" }, form], { at: NOW, after: null, ...more }));
-  assert.notEqual(read({ id: "a" }).question, undefined);
-  assert.equal(read({ copyOf: "user:lee" }).question, undefined);
+test("a false time moves no message above its parent", () => {
+  const messages = [message("dated back", 1, ["question"]), message("question", 10), message("other", 5)];
+  assert.deepEqual(textsOf({ page: pageOf(messages) }), ["other", "question", "dated back"]);
+});
+
+test("no plain post is shown from outside the loaded messages", () => {
+  const segments = [segment(LAPTOP, [post(LAPTOP, "before", 1), post(LAPTOP, "among", 3), post(LAPTOP, "after", 5)])];
+  const shown = (more) => textsOf({ segments, page: pageOf([message("a", 2), message("b", 4)], more) }).join();
+  assert.equal(shown({}), "before,a,among,b,after");
+  assert.equal(shown({ hasOlder: true }), "a,among,b,after");
+  assert.equal(shown({ hasNewer: true }), "before,a,among,b");
 });
 
 test("a false time moves no post within its conversation, and an absurd one is not shown", () => {
@@ -129,10 +129,7 @@ test("a false time moves no post within its conversation, and an absurd one is n
 });
 
 test("no row is shown from before the loaded part of any conversation", () => {
-  const lost = segment(PHONE, [
-    post(PHONE, "old", 1),
-    post(ME, "certified on the laptop", 2, { id: "a", stage: "sent" }),
-  ]);
+  const lost = segment(PHONE, [post(PHONE, "old", 1), post(ME, "certified on the laptop", 2, { stage: "sent" })]);
   assert.deepEqual(textsOf({ segments: [lost, segment(LAPTOP, [post(LAPTOP, "new", 9)], 50)] }), ["new"]);
 });
 
@@ -157,22 +154,16 @@ test("a new device has a row at its time; the own user's only in a thread that h
   ]);
 });
 
-test("each post of a message names what was shown from its own conversation", () => {
+test("a plain post names what was shown from its own conversation", () => {
   const [a, b, c] = [post(LAPTOP, "a", 1), post(LAPTOP, "b", 2, { stage: "sent" }), post(PHONE, "c", 3)];
   const shown = rowsOf({
     segments: [segment(LAPTOP, [a, b, post(ME, "mine", 4, { stage: "sent" })]), segment(PHONE, [c])],
   });
-  const draft = { id: "x", thread: "user:lee", at: NOW, content: a.content, shown, replyTo: shown[0] };
-  const outgoing = JSON.parse(JSON.stringify(outgoingOf(draft, ME, true)));
-  const made = [
-    ...[LAPTOP, PHONE, "agent:lee-new"].map((to) => postFor(outgoing, to)),
-    postFor(copyOf(outgoing, outgoing.thread), LAPTOP),
-  ];
+  const draft = { at: NOW, body: [{ type: "text", text: "yes" }], shown, replyTo: shown[0] };
+  const payload = JSON.parse(JSON.stringify(plainPost(draft, ME)));
   assert.deepEqual(
-    made.map((content) => readContent(content).context),
-    [{ after: b.hash, replyTo: a.hash }, { after: c.hash }, { after: null }, { after: null, copyOf: "user:lee" }].map(
-      (context) => ({ at: NOW, id: "x", ...context }),
-    ),
+    [LAPTOP, PHONE, "agent:lee-new"].map((to) => readContent(contentFor(payload, to)).context),
+    [b.hash, c.hash, null].map((after) => ({ at: NOW, after, replyTo: a.hash })),
   );
 });
 
