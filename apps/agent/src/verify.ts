@@ -1,4 +1,4 @@
-/** The command `verify`, which checks an exported history or a receipt. */
+/** The command `verify`, which checks an export or a receipt. */
 import fs from "node:fs";
 import path from "node:path";
 import process from "node:process";
@@ -47,6 +47,11 @@ async function verifyFile(
     const facts = { verified: verdict === "verified", verdict, ...report.approval, fingerprint, remarks, findings };
     // An edit passes an expectation only if that names the outcome `edited`.
     return { report, facts, exit: expect === undefined ? exitStatusOf(report) : EXIT_BY_VERDICT[verdict] };
+  }
+  if ("thread" in report && report.thread !== undefined) {
+    const contents = { ...report.thread, messages: report.messages.length, files: report.files };
+    const facts = { verified: verdict === "verified", verdict, ...contents, fingerprint, remarks, findings };
+    return { report, facts, exit: EXIT_BY_VERDICT[verdict] };
   }
   if (!result?.verified)
     throw new AgentError("not-verified", `${file}: ${headline}. ${summary} ${technical}`.trimEnd());

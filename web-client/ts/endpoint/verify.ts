@@ -15,6 +15,7 @@ import {
   type Member,
   type Members,
   readDescriptor,
+  THREAD_START,
   type TimestampLine,
 } from "../rules/evidence/certified.js";
 import { isDeviceOf } from "../rules/users/principal.js";
@@ -215,6 +216,8 @@ export async function verify(
         const line = buffer.end(value.subarray(start, end));
         start = end + 1;
         const refusal = verifier.line(line);
+        if (refusal !== undefined && progress.lines === 0 && new TextDecoder().decode(line).startsWith(THREAD_START))
+          return { ...refuse(refusal), reason: "this is the export of a thread: check it with `checkFile`" };
         if (refusal !== undefined) return refuse(refusal);
         found.take(line);
         // The members are in the second line of a file with a header.

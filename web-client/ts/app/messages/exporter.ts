@@ -11,6 +11,7 @@ import { readContent } from "../../rules/content/read.js";
 import type { TimestampLine } from "../../rules/evidence/certified.js";
 import type { Party } from "../../rules/content/statement.js";
 import { bestOf, type Confirmed, type Exported, standingOf } from "../../rules/messages/confirmations.js";
+import { messageLine } from "../../rules/messages/file.js";
 import { digestOf, messageKey, payloadIn, placeOf, signalContent } from "../../rules/messages/message.js";
 import { inOrder } from "../../rules/messages/order.js";
 import type { StoredMessage, StoredThread } from "../../rules/messages/stored.js";
@@ -145,14 +146,14 @@ export class Exporter {
 
   async #write(version: Version, best: (Confirmed | undefined)[], missing: Party[]): Promise<ExportedThread> {
     const [endpoint, { name: thread }] = [this.#endpoint, this.#thread];
-    const lines = version.messages.map(
-      ({ content }) => `${canonicalJson({ kind: "thread_message", message: content })}\n`,
-    );
+    const lines = version.messages.map(({ content }) => `${messageLine(content)}\n`);
     const records = new Set<string>();
     for (const [at, member] of thread.members.entries()) {
       const isOwn = member === partyOf(endpoint);
       const record = best[at] ?? (isOwn ? undefined : await this.#lastRecordOf(member, version));
-      if (record) records.add((await endpoint.proof(record.peer, record.postId, { author: record.author })).file);
+      const proof = record && (await endpoint.proof(record.peer, record.postId, { author: record.author }));
+      // A liar can post a message again with a false signature. That record would make the whole file red.
+      if (proof && (best[at] || lines.includes(`${messageLine(proof.content)}\n`))) records.add(proof.file);
     }
     const { x: registryKey, rotations = "" } = await endpoint.registryKey();
     const fileOf = (timestamped: boolean, ...more: string[]): Blob => {

@@ -102,8 +102,10 @@ export class Receiver {
     const sender = await this.#senderOf(post);
     if (typeof sender !== "object") return sender;
     if (!thread.name.members.includes(sender.from)) return this.#ignore(post, "its sender is no member");
+    // An export takes no record with a further part.
+    const isEvidence = isCertified && post.content.length === 1;
     if (signal.kind === "confirmation")
-      await endpoint.part(Confirmer).take(thread, sender, signal, isCertified ? post.postId : undefined);
+      await endpoint.part(Confirmer).take(thread, sender, signal, isEvidence ? post.postId : undefined);
     else if (signal.hashes === null) await endpoint.part(Historian).takeRequest(thread, sender);
     else if (!(await isAccepted(endpoint, thread))) return undefined;
     else if (signal.hashes.length === 0) endpoint.part(Confirmer).answer(thread, sender);

@@ -48,14 +48,14 @@ export function findingsOf(receipt: VerifiedReceipt, matching: FileMatching, isK
 }
 
 /** Returns a sentence for each reason to mistake one of the signers for somebody else. */
-function confusions(signers: readonly Party[]): string[] {
+export function confusions(signers: readonly Party[]): string[] {
   const shapes = signers.map((party) => shapeOf(party.slice(party.indexOf(":") + 1)));
   return [
     signers.some((party) => isUser(party) && isUnusual(idOf(party))) &&
       "A user id has spaces or unusual characters, so it can look like another. Each \\u and four digits is one character.",
     signers.some((party) => party.startsWith("agent:u-")) &&
       "A name looks like a device's, but its program chose that name itself.",
-    new Set(shapes).size < shapes.length && "Two names look alike. Check who asked and who decided.",
+    new Set(shapes).size < shapes.length && "Two names look alike. Check who signed what.",
   ].filter((sentence) => sentence !== false);
 }
 

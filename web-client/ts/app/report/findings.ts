@@ -17,6 +17,7 @@ export interface Finding {
     | "content"
     | "devices"
     | "completeness"
+    | "threads"
     | "order"
     | "context"
     | "wording"
@@ -37,7 +38,7 @@ export interface Finding {
 /** How many marks a finding repeats. Each message shows its own. */
 const MARKS_LISTED_MAX = 10;
 
-/** Returns the findings. Those about devices, order, context, wording and files are left out if the file gives nothing to say. */
+/** Returns the findings. Those about devices, threads, order, context, wording and files are left out if the file gives nothing to say. */
 export function findingsOf(
   result: VerifiedExport,
   messages: readonly ReportedMessage[],
@@ -48,6 +49,7 @@ export function findingsOf(
     content(result),
     ...devicesFinding(result.members),
     completeness(result),
+    ...threads(messages),
     ...order(messages),
     ...context(messages),
     ...wording(result, messages),
@@ -156,7 +158,7 @@ function completeness({ complete, members, posts, fromFirstPost, existedBefore }
   }
   if (mayOmitDevices(members)) {
     const why =
-      "Each device of a user has its own conversation, and an app shows them together. This file has only one. A reply in it may answer a message that it lacks.";
+      "Each device of a user has its own conversation, and an app shows them together. This file has only one. A reply in it may answer a message that it lacks. Ask for the export of the thread, which has the messages of all devices.";
     return { ...asked, support: "partial", answer: `Not proven: ${OTHER_DEVICES}`, details: [why, ...details] };
   }
   const isEveryone = current.length === members.length;
@@ -179,7 +181,10 @@ function numbersText(found: readonly ReportedMessage[]): string {
 }
 
 /** Names the messages that have marks on a topic, and repeats the first marks. */
-function marked(messages: readonly ReportedMessage[], topic: Mark["topic"]): { which: string; details: string[] } {
+export function marked(
+  messages: readonly ReportedMessage[],
+  topic: Mark["topic"],
+): { which: string; details: string[] } {
   const found = messages.filter(({ marks }) => marks.some((mark) => mark.topic === topic));
   return {
     which: numbersText(found),
@@ -189,6 +194,15 @@ function marked(messages: readonly ReportedMessage[], topic: Mark["topic"]): { w
         marks.flatMap((mark) => (mark.topic === topic ? [`Message ${number}: ${mark.text}`] : [])),
       ),
   };
+}
+
+function threads(messages: readonly ReportedMessage[]): Finding[] {
+  const { which, details } = marked(messages, "threads");
+  if (details.length === 0) return [];
+  const why =
+    "They may be from different subjects, and may carry further messages. Ask for the export of each thread instead.";
+  const question = "Does this report show all that was said?";
+  return [{ topic: "threads", support: "none", question, answer: `No, not for ${which}`, details: [why] }];
 }
 
 function order(messages: readonly ReportedMessage[]): Finding[] {

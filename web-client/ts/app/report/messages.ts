@@ -6,7 +6,7 @@
  * mark speaks only about its own post, and never says that an author saw another.
  */
 import { compile } from "../../rules/content/schema.js";
-import { type ContentReading, type PostContext, readContent } from "../../rules/content/read.js";
+import { type ContentReading, readContent } from "../../rules/content/read.js";
 import { type ShownPart, shownParts, timeText } from "../../rules/content/text.js";
 import type { HistoryEntry } from "../../rules/types.js";
 import type { ExportVerification } from "../../endpoint/verify.js";
@@ -16,7 +16,7 @@ import { namesText } from "./names.js";
 /** A reason why a message could be misread. */
 export interface Mark {
   /** The finding that it weakens. */
-  readonly topic: "order" | "wording";
+  readonly topic: "order" | "wording" | "completeness" | "devices" | "threads";
   /** Whole sentences, which quote nothing from the post. */
   readonly text: string;
 }
@@ -33,7 +33,7 @@ export interface ReportedMessage {
   readonly repliesTo: { readonly title: string; readonly text: string } | undefined;
   readonly parts: readonly ShownPart[];
   readonly marks: readonly Mark[];
-  /** A sentence with the members that signed and stored it. */
+  /** A sentence with the members that signed and stored it. Empty in a thread's export, where only the author signs. */
   readonly signers: string;
 }
 
@@ -154,17 +154,22 @@ function impossibleTime(
   return undefined;
 }
 
-const writtenText = ({ at }: PostContext): string => `Written on ${timeText(at)}, by its author's word.`;
+export const writtenText = (at: number | string): string => `Written on ${timeText(at)}, by its author's word.`;
 
-function quote(target: IndexedPost, { number, parts }: ReportedMessage): ReportedMessage["repliesTo"] {
-  const words = parts.filter(({ kind }) => kind !== "sentence" || target.response !== undefined);
+/** Quotes a message above its reply. Of a response, the sentence is all there is. */
+export function quote({ number, author, parts }: ReportedMessage, isResponse: boolean): ReportedMessage["repliesTo"] {
+  const words = parts.filter(({ kind }) => kind !== "sentence" || isResponse);
   const characters = [...words.map(({ text }) => text).join("\n")];
   const warning = characters.length > QUOTE_LENGTH_MAX ? ". It is shortened here, so read all of it" : "";
   return {
-    title: `In reply to message ${number}, from ${target.name}${warning}`,
+    title: `In reply to message ${number}, from ${author}${warning}`,
     text: characters.slice(0, QUOTE_LENGTH_MAX).join("") + (warning && "…"),
   };
 }
+
+/** The report leaves out a message's subject and what it answers, and the messages in a `history`. */
+const isOfThread = ({ message, signal }: ContentReading): boolean =>
+  message !== undefined || (signal !== undefined && signal.kind !== "hello");
 
 /** Returns the verified posts of a file, with their marks. */
 export function reportMessages(result: ExportVerification): ReportedMessage[] {
@@ -188,10 +193,11 @@ export function reportMessages(result: ExportVerification): ReportedMessage[] {
     messages.push({
       number: post.position + 1,
       author: indexed.name,
-      written: context && writtenText(context),
-      repliesTo: target && quoted && quote(target, quoted),
+      written: context && writtenText(context.at),
+      repliesTo: target && quoted && quote(quoted, target.response !== undefined),
       parts: shownParts(indexed),
       marks: [
+        ...marksOf("threads", isOfThread(indexed) && "Belongs to a thread, and has more than this report shows."),
         ...marksOf("order", overtaking(indexed, sequence), strayReply(indexed, sequence), changed),
         ...marksOf("wording", ...disguisesOf(post.content, indexed), impossibleTime(indexed, sequence, result)),
       ],

@@ -11,6 +11,7 @@ import {
   type Statement,
   STATEMENT_DEPTH_MAX,
 } from "../content/statement.js";
+import { THREAD_START } from "../evidence/certified.js";
 import { fromBase64url, toBase64url } from "../util/base64url.js";
 import { hashOf, isRegistryTime, type IsSigned, type StatementProblem, type Trust, verifyStatement } from "./check.js";
 import { type Ended, outcomeProblem, type OutcomeProblem } from "./outcome.js";
@@ -68,6 +69,7 @@ const RECEIPT: Form = {
 
 /** Parses a receipt's text. A failure is `newer-format`, or a sentence that says what is malformed. */
 export function parseReceipt(text: string): Receipt | "newer-format" | { readonly malformed: string } {
+  if (text.startsWith(THREAD_START)) return { malformed: "it is the export of a thread" };
   let value: unknown;
   try {
     value = JSON.parse(text);
@@ -85,10 +87,13 @@ export function parseReceipt(text: string): Receipt | "newer-format" | { readonl
   return { malformed: Object.hasOwn(RECEIPT, field) ? `its \`${field}\` is not valid` : "it has an unknown field" };
 }
 
-async function isDated({ timestamp, ...dated }: Receipt, { keys, isSigned }: Trust): Promise<boolean> {
-  if (timestamp === null) return true;
-  const utf8 = new TextEncoder();
-  const hash = fromBase64url(await hashOf(dated));
+/** Whether the Registry has dated a SHA-256, which is in base64url. */
+export async function isTimestamp(
+  timestamp: NonNullable<Receipt["timestamp"]>,
+  sha256: string,
+  { keys, isSigned }: Trust,
+): Promise<boolean> {
+  const [utf8, hash] = [new TextEncoder(), fromBase64url(sha256)];
   const message = toBase64url(Uint8Array.of(...utf8.encode(TIMESTAMP_DOMAIN), ...hash, ...utf8.encode(timestamp.time)));
   for (const key of keys) if (await isSigned(key, message, timestamp.signature)) return true;
   return false;
@@ -96,7 +101,8 @@ async function isDated({ timestamp, ...dated }: Receipt, { keys, isSigned }: Tru
 
 /** Verifies a receipt under the key that it names. **The caller must compare `registryKey` with a key that it trusts.** */
 export async function verifyReceipt(receipt: Receipt, isSigned: IsSigned): Promise<VerifiedReceipt | ReceiptProblem> {
-  const { registryKey, rotations, timestamp } = receipt;
+  const { timestamp, ...dated } = receipt;
+  const { registryKey, rotations } = receipt;
   if (!(await areRotationsOf(registryKey, rotations, isSigned))) return "rotation";
   const trust = { keys: keysOf(registryKey, rotations), isSigned };
   const request = await verifyStatement(receipt.request, trust);
@@ -112,7 +118,7 @@ export async function verifyReceipt(receipt: Receipt, isSigned: IsSigned): Promi
   const problem = outcomeProblem({ request, decisions, outcome });
   if (problem !== undefined) return problem;
   // Last, because any other change breaks the timestamp too, and has a more telling name.
-  return (await isDated(receipt, trust))
+  return timestamp === null || (await isTimestamp(timestamp, await hashOf(dated), trust))
     ? { request, decisions, outcome, existedBefore: timestamp?.time }
     : "timestamp";
 }
