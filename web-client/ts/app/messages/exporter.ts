@@ -118,7 +118,10 @@ export class Exporter {
   async #confirmations(version: Version): Promise<(Confirmed | undefined)[]> {
     const [endpoint, { id, name }] = [this.#endpoint, this.#thread];
     const stored = await endpoint.values.list<Confirmed>(keysOf(id).confirmations);
-    const all = stored.flatMap(([, one]) => (one.at >= this.#startedAt - SKEW_MS ? [one] : []));
+    // An answer to an earlier export must not make a silent member look like one who disagrees.
+    const all = stored.flatMap(([, one]) =>
+      one.at >= this.#startedAt - (one.digest === version.digest ? SKEW_MS : 0) ? [one] : [],
+    );
     const own = await this.#certified(name.members, this.#ownKey(version));
     if (own) all.push({ ...(readContent(own.content).signal as Confirmation), ...own, from: partyOf(endpoint) });
     return name.members.map((member) => bestOf(member, all, version));
