@@ -24,11 +24,11 @@ export function canonical(value) {
 }
 
 /** @param {...(string | Uint8Array)} parts */
-const bytes = (...parts) => Buffer.concat(parts.map((part) => Buffer.from(part)));
+export const bytes = (...parts) => Buffer.concat(parts.map((part) => Buffer.from(part)));
 /** @param {string | Uint8Array} data */
-const base64url = (data) => bytes(data).toString("base64url");
+export const base64url = (data) => bytes(data).toString("base64url");
 /** @param {string | Uint8Array} data */
-const sha256 = (data) => createHash("sha256").update(data).digest();
+export const sha256 = (data) => createHash("sha256").update(data).digest();
 
 /** @param {Statement} statement */
 export const hashOf = ({ payload }) => base64url(sha256(canonical(payload)));
@@ -98,7 +98,7 @@ export function withMixedOrderKey(signer) {
 export const claimsOf = ({ card }) => JSON.parse(Buffer.from(Reflect.get(card, "payload"), "base64url").toString());
 
 /** @param {Keys} keys @param {string} typ @param {object} claims */
-function jws({ jwk, sign }, typ, claims) {
+export function jws({ jwk, sign }, typ, claims) {
   const kid = `urn:ietf:params:oauth:jwk-thumbprint:sha-256:${base64url(sha256(canonical(jwk)))}`;
   const [header, payload] = [{ alg: "Ed25519", kid, typ }, claims].map((value) => base64url(canonical(value)));
   return { header, payload, signature: base64url(sign(bytes(`${header}.${payload}`))) };
@@ -170,13 +170,21 @@ export class FakeRegistry {
 
   /** The text of a receipt. The Registry dates any hash, so a forger gets a timestamp too. @param {object} statements */
   receipt(statements, { isDated = true } = {}) {
-    const undated = { ...statements, registryKey: this.key.x, rotations: base64url(this.#rotations) };
+    const undated = { ...statements, registryKey: this.key.x, rotations: this.rotations };
+    return canonical({ ...undated, timestamp: isDated ? this.timestamp(canonical(undated)) : null });
+  }
+
+  get rotations() {
+    return base64url(this.#rotations);
+  }
+
+  /** @param {string} text */
+  timestamp(text) {
     const time = registryTime(60);
-    const message = bytes("conclave/registry/v1/timestamp\0", sha256(canonical(undated)), time);
-    return canonical({
-      ...undated,
-      timestamp: isDated ? { signature: base64url(this.#keys.sign(message)), time } : null,
-    });
+    return {
+      signature: base64url(this.#keys.sign(bytes("conclave/registry/v1/timestamp\0", sha256(text), time))),
+      time,
+    };
   }
 }
 

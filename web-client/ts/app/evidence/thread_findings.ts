@@ -8,7 +8,14 @@ import { confusions } from "../receipt/findings.js";
 import { partiesText, partyText } from "../receipt/names.js";
 import { disguisesOf } from "../report/disguises.js";
 import { type Finding, marked } from "../report/findings.js";
-import { type Mark, quote, type ReportedMessage, writtenText } from "../report/messages.js";
+import {
+  BEFORE_CARD,
+  type Mark,
+  quote,
+  type ReportedMessage,
+  TIME_GAP_MS_MAX,
+  writtenText,
+} from "../report/messages.js";
 
 /** Why messages may be missing, the most telling reason first. `WHO` stands for the members. */
 const GAPS: Partial<Record<ThreadWarning, string>> = {
@@ -16,7 +23,7 @@ const GAPS: Partial<Record<ThreadWarning, string>> = {
   unconfirmed: "there is no confirmation from WHO",
   differing: "WHO confirmed other messages than these",
   stale: "the word of WHO is not from the time of the file",
-  lacking: "WHO had a message that this file lacks",
+  lacking: "WHO named a message that this file lacks",
   since: "the device of WHO got the earlier messages from others",
   mixed: "WHO also saw posts that this file cannot hold, such as requests for approval",
 };
@@ -24,10 +31,10 @@ const GAPS: Partial<Record<ThreadWarning, string>> = {
 const MARKS: Partial<Record<ThreadWarning, Mark>> = {
   lacking: {
     topic: "completeness",
-    text: "Its author had a message that this file lacks. Later replies may answer it.",
+    text: "Names a message that this file lacks. Later replies may answer it.",
   },
   mixed: { topic: "completeness", text: "Its author also saw posts that this file cannot hold. It may answer one." },
-  retired: { topic: "devices", text: "A member got it only after its device was retired." },
+  retired: { topic: "devices", text: "A member says that it came from a retired device." },
   postdated: { topic: "wording", text: "Its time is wrong: the server dated this file earlier." },
 };
 
@@ -41,16 +48,17 @@ function crossing({ without = 0, example }: Doubt): Mark {
 /** The transcript. It names the members, and none of their devices. */
 export function threadMessages({ signed }: VerifiedThread, doubts: readonly Doubt[]): ReportedMessage[] {
   const byHash = new Map<string | null, ReportedMessage & { marks: Mark[] }>();
-  for (const { hash, content, statement } of signed) {
+  for (const { hash, content, statement, registered } of signed) {
     const [{ by, at, replyTo }, reading] = [statement.payload, readContent(content)];
-    const target = byHash.get(replyTo);
+    const [target, isEarly] = [byHash.get(replyTo), Date.parse(registered) - Date.parse(at) > TIME_GAP_MS_MAX];
+    const warnings = [...disguisesOf(reading.body, reading), ...(isEarly ? [BEFORE_CARD] : [])];
     byHash.set(hash, {
       number: byHash.size + 1,
       author: partyText(by),
       written: writtenText(at),
       repliesTo: target && quote(target, false),
       parts: shownParts(reading),
-      marks: disguisesOf(reading.body, reading).map((text) => ({ topic: "wording", text })),
+      marks: warnings.map((text) => ({ topic: "wording", text })),
       signers: "",
     });
   }

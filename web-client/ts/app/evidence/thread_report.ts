@@ -74,7 +74,7 @@ const LIMITS = [
 
 /** The end of the headline, for the first of these findings that the file does not fully support. */
 const DOUBTS: readonly (readonly [Finding["topic"], string])[] = [
-  ["devices", "a retired device wrote a message"],
+  ["devices", "a message may be from a retired device"],
   ["order", "messages crossed"],
   ["wording", "the text may mislead"],
   ["time", "the file has no date"],

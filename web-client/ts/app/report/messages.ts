@@ -40,6 +40,8 @@ export interface ReportedMessage {
 /** How far two clocks may differ before the report warns. */
 export const TIME_GAP_MS_MAX = 300_000;
 
+export const BEFORE_CARD = "Its time is wrong: the server issued its author's name only later.";
+
 /** A message that is quoted above its reply is shortened to this many characters. */
 const QUOTE_LENGTH_MAX = 400;
 
@@ -144,8 +146,7 @@ function impossibleTime(
 ): string | undefined {
   if (context === undefined) return undefined;
   const registered = result.members.find(({ agent }) => agent === post.author)?.issuedAt;
-  if (registered !== undefined && Date.parse(registered) - context.at > TIME_GAP_MS_MAX)
-    return "Its time is wrong: the server issued its author's name only later.";
+  if (registered !== undefined && Date.parse(registered) - context.at > TIME_GAP_MS_MAX) return BEFORE_CARD;
   const dated = result.verified ? result.existedBefore : undefined;
   if (dated !== undefined && context.at - Date.parse(dated) > TIME_GAP_MS_MAX)
     return "Its time is wrong: the server dated this file earlier.";
