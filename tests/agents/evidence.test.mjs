@@ -3,11 +3,12 @@
 import assert from "node:assert/strict";
 import crypto from "node:crypto";
 import { after, before, test } from "node:test";
+import { thread } from "../../target/client-package/dist/app.js";
 import { Endpoint, withContext } from "../../target/client-package/dist/node.js";
-import { checkExport, fingerprintOf, reportText, verify } from "../../target/client-package/dist/verify.js";
+import { checkExport, checkFile, fingerprintOf, reportText, verify } from "../../target/client-package/dist/verify.js";
 import { Machine } from "../support/machine.mjs";
 import { OPERATOR, operate } from "../support/operator.mjs";
-import { SOON_MS } from "../support/until.mjs";
+import { SOON_MS, until } from "../support/until.mjs";
 
 const GROUP = "group:alice,bob,carol";
 const EVERYONE = { confirm: true, within: SOON_MS };
@@ -84,6 +85,29 @@ test("the command exports with confirmations, and reports success only for a com
     exit: 5,
     verified: false,
   });
+});
+
+test("the command checks a thread's export, and a member who is gone has not confirmed the next one", async () => {
+  const dave = await Endpoint.open({ url: machine.url, name: "dave", store: ":memory:" });
+  const deal = { with: [alice.address, dave.address], subject: "deal-17" };
+  const [ours, theirs] = [thread(alice, deal), thread(dave, deal)];
+  const stop = theirs.subscribe(() => {});
+  await theirs.send("40 chairs?");
+  await until("the question", async () => (await ours.load()).rows.length === 1);
+  await ours.send("Yes");
+  machine.project.write("deal.jsonl", await (await ours.export({ within: SOON_MS })).text());
+  const facts = await machine.command("", "verify", "deal.jsonl", "--key", JSON.stringify(key));
+  assert.partialDeepStrictEqual(facts, { exit: 0, verified: true, subject: "deal-17", messages: 2 });
+
+  stop();
+  await dave.close();
+  const closedAt = Date.now();
+  await ours.send("Are you there?");
+  // An endpoint's clock has the deployment's whole seconds, and may still be before Dave's confirmation.
+  await until("Alice's clock", () => alice.now() > closedAt);
+  const report = await checkFile(await ours.export({ within: 0 }), { key });
+  assert.deepEqual(report.thread.warnings, ["unconfirmed"]);
+  assert.match(reportText(report), /from agent:dave, whose device has stored message [12]\./);
 });
 
 test("a timestamp verifies under the first key after a rotation that the exporter has not seen", async () => {

@@ -196,6 +196,17 @@ describe("the page that checks a history", () => {
     await assertAccessible(page);
   });
 
+  test("a thread's export shows its people, and a crossing at its message", async () => {
+    const page = await open({ viewport: { width: 360, height: 740 } });
+    await choose(page, read("tests/vectors/threads/crossed.jsonl"));
+    await verdict(page, "intact", "about “deal-17”");
+    await enterKey(page, registry.fingerprint);
+    await verdict(page, "partial", "nothing is missing, but two messages crossed");
+    const last = await page.getByTestId("post").nth(2).textContent();
+    assert.match(last, /^3\. ann@example.orgYes\.Written without 1 of the messages above: message 2\./);
+    await assertAccessible(page);
+  });
+
   test("hostile posts stay text on a phone, and a long history is printed whole", async (t) => {
     const agent = (name) =>
       Endpoint.open({ url: suite.deployment.url, name, store: path.join(folder.path, `${name}.db`) });

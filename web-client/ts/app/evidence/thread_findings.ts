@@ -1,4 +1,5 @@
 /** Puts the doubts about a thread's valid export into words: the marks of its messages, its findings and its headline. */
+import { isUser } from "../../rules/addresses.js";
 import { readContent } from "../../rules/content/read.js";
 import type { Party } from "../../rules/content/statement.js";
 import { shownParts, timeText } from "../../rules/content/text.js";
@@ -76,7 +77,7 @@ function wordOf(member: Party, { confirmations, records, digest }: VerifiedThrea
   }
   const since = said.since > 0 ? ` It knows what its user wrote elsewhere only from ${timeText(said.since)} on.` : "";
   const what = said.digest === digest ? "exactly these messages" : "other messages";
-  return `A device of ${who}, registered on ${timeText(said.registered)}, says that it had ${what} on ${timeText(said.at)}.${since}`;
+  return `${isUser(member) ? "A device of " : ""}${who}, registered on ${timeText(said.registered)}, says that it had ${what} on ${timeText(said.at)}.${since}`;
 }
 
 /** The first of the gaps is the headline's. */
@@ -137,7 +138,7 @@ export function threadFindings(
     {
       topic: "order",
       support: isOrdered ? "full" : "partial",
-      question: "Was each message written after those above it?",
+      question: "Did each author have all messages above their own?",
       answer: isOrdered ? "Yes, by each author's own word" : `No, see ${order.which}`,
       details: isOrdered
         ? ["Each author signed which messages it had. No quorum has certified this order."]
