@@ -266,6 +266,7 @@ export class OpenThread implements Thread {
       waitingFor: ending.isEnded ? [] : waiting.members,
       leftOut: inUse.map(({ agent }) => agent).filter(isLeftOut),
       heldDevices: inUse.flatMap(({ agent, isAccepted }) => (isAccepted ? [] : [agent])),
+      hasGaps: (stored?.graph.missing ?? 0) > 0,
       ...(stored && (await endpoint.part(Historian).stateOf(stored.id))),
       invitation: invitation && this.#shownInvitation(invitation, overview),
       isFull: overview.isFull(address),

@@ -15,7 +15,7 @@ export const NO_USAGE: Usage = { bytes: 0, threads: 0 };
 /** A stranger's is small, or a few of them could fill the store. */
 export const QUOTAS = {
   known: { bytes: 32 << 20, threads: 256 },
-  stranger: { bytes: 256 << 10, threads: 8 },
+  stranger: { bytes: 1 << 20, threads: 32 },
 } as const satisfies Record<string, Usage>;
 
 /** What a copy takes beside its content, in keys and indexes. */

@@ -11,6 +11,7 @@ export const LOADING: ThreadState = {
   waitingFor: [],
   leftOut: [],
   heldDevices: [],
+  hasGaps: false,
   historyRequests: [],
   historyProgress: undefined,
   invitation: undefined,

@@ -137,6 +137,8 @@ export interface ThreadState {
   readonly leftOut: readonly AgentAddress[];
   /** With `newDevices: "ask"`: the devices that get nothing, and whose posts are hidden, until {@link Thread.acceptDevice}. */
   readonly heldDevices: readonly AgentAddress[];
+  /** A message names one that this device lacks, for example on a new device. It has asked the members, unless the thread is an invitation. */
+  readonly hasGaps: boolean;
   readonly historyRequests: readonly HistoryRequest[];
   /** While a member shares the old messages with this device. They then appear by {@link Thread.loadOlder}. */
   readonly historyProgress: HistoryProgress | undefined;
