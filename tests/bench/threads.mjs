@@ -14,7 +14,11 @@ const machine = new Machine([process.execPath]);
 let relay;
 
 const device = async (user, browser = "laptop") =>
-  machine.member(undefined, { url: relay.url, store: machine.file(`${user}-${browser}.db`), credential: await loginOf(user) });
+  machine.member(undefined, {
+    url: relay.url,
+    store: machine.file(`${user}-${browser}.db`),
+    credential: await loginOf(user),
+  });
 
 const targetOf = (users, subject) => ({ with: users.map((user) => `user:${user}`), subject });
 
@@ -46,7 +50,9 @@ const send = (member, target, text) =>
   );
 
 const postsOf = (member) =>
-  member.run(async (endpoint) => (await endpoint.conversations()).reduce((sum, one) => sum + one.posts + one.unfinished, 0));
+  member.run(async (endpoint) =>
+    (await endpoint.conversations()).reduce((sum, one) => sum + one.posts + one.unfinished, 0),
+  );
 
 /** Three people with two devices each, all online. */
 async function message() {
@@ -70,7 +76,12 @@ async function message() {
     await settle(author);
   }
   reportTurns("from `send` until another member is shown the message", turns, "ms", 1.3);
-  reportValue("posts for a message, among three people with two devices each", ((await postsOf(author)) - before) / RUNS, "posts", 5);
+  reportValue(
+    "posts for a message, among three people with two devices each",
+    ((await postsOf(author)) - before) / RUNS,
+    "posts",
+    5,
+  );
   await Promise.all(devices.map((one) => one.close()));
 }
 
@@ -93,7 +104,8 @@ const firstSnapshot = (member, target) =>
         for await (const row of rows) yield ((read.values += 1), row);
       });
     }
-    for (const name of ["history", "findSent", "conversations", "contacts", "invitations"]) count(endpoint, name, (result) => result);
+    for (const name of ["history", "findSent", "conversations", "contacts", "invitations"])
+      count(endpoint, name, (result) => result);
     const live = target ? thread(endpoint, target) : threads(endpoint);
     await new Promise((resolve) => live.subscribe(() => (live.get()?.rows ?? live.get())?.length > 0 && resolve()));
     return { ...read, ms: performance.now() - beginMs };
@@ -199,7 +211,11 @@ async function apart() {
   for (const [kind, [open, targetFor]] of Object.entries(kinds)) {
     for (const index of [0, 1, 2]) await (await open(index)).close();
     const { shown = Infinity, certified = Infinity } = await visitInTurns(open, targetFor);
-    reportValue(`never online together, in a ${kind} of three: visits of each until all are shown nine messages`, shown, "visits");
+    reportValue(
+      `never online together, in a ${kind} of three: visits of each until all are shown nine messages`,
+      shown,
+      "visits",
+    );
     reportValue("the same until all are certified", certified, "visits");
   }
 }
