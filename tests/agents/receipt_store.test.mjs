@@ -4,7 +4,7 @@
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { after, before, describe, test } from "node:test";
-import { approvals, retireDevice, verifyApproval } from "../../target/client-package/dist/app.js";
+import { approvals, retireDevice, thread, verifyApproval } from "../../target/client-package/dist/app.js";
 import { Endpoint } from "../../target/client-package/dist/node.js";
 import { AgentObjects } from "../support/agent_objects.mjs";
 import { Deployment } from "../support/deployment.mjs";
@@ -195,11 +195,23 @@ describe("the receipt store", { timeout: 16 * SOON_MS }, () => {
     assert.match(message, /needs a successor/);
   });
 
-  test("erasing a user withdraws her requests, keeps her keys used, and leaves no row with her id", async (t) => {
+  test("erasing a user withdraws her requests, keeps her keys used, and leaves no row with her id or her words", async (t) => {
     const [desk, erin, finn] = [callerOf("desk"), await deviceOf(t, "erin@example.org"), await deviceOf(t, "finn")];
     await approve(erin, "desk", "hers");
     await approve(finn, "desk", "his");
     await erin.send("agent:desk", "hello");
+    const chats = ["agent:desk", { with: ["agent:desk"], subject: "a claim" }].map((to) => thread(erin, to));
+    const other = thread(finn, "agent:desk");
+    const hasReply = async (chat) => (await chat.load()).rows.some(({ text }) => text.startsWith("re: my"));
+    // More values than one commit deletes.
+    for (let count = 0; count < 32; count++) await chats[0].send("quiet, a diagnosis");
+    for (const chat of [...chats, other]) {
+      await chat.send(chat === other ? "my order" : "my diagnosis");
+      await eventually("the reply", () => hasReply(chat));
+    }
+    assert.deepEqual((await chats[1].export({ within: SOON_MS })).missing, []);
+    const traces = async () => Promise.all(["erin", erin.name, "diagnosis"].map((text) => desk("placesOf", text)));
+    assert.ok((await traces()).every((places) => places.length > 0));
     await desk("order", erin.user, "open");
     await desk("refund", finn.user, "caused", erin.user);
     const [hers] = (await operate("desk", `receipts?to=${erin.user}`)).entries;
@@ -213,7 +225,8 @@ describe("the receipt store", { timeout: 16 * SOON_MS }, () => {
       return [...["withdrawn", "conversations", "receipts"].map(sum), answers.at(-1).kept];
     };
     assert.deepEqual(await erase("desk", erin.user, [erin.address, finn.address]), [2, 1, 2, []]);
-    assert.deepEqual(await desk("placesOf", "erin"), []);
+    assert.deepEqual(await traces(), [[], [], []]);
+    assert.equal((await desk("valueKeys", "threads/records/")).length, 1, "another user's thread stays");
     assert.deepEqual(await erase("desk", erin.user, [erin.address]), [0, 0, 0, []]);
     await assert.rejects(desk("order", finn.user, "hers"), /has been erased/);
     assert.equal((await operate("desk", "receipts", hers)).result, "erased");

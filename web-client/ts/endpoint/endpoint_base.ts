@@ -1,5 +1,6 @@
 /** The base class of `Endpoint`. `endpoint.ts` adds opening and closing, posts, files, push and events. */
 import { ConclaveError } from "../rules/errors.js";
+import { cursorKey } from "../rules/messages/keys.js";
 import type {
   Address,
   AgentAddress,
@@ -9,6 +10,8 @@ import type {
   Invitation,
   UserAddress,
 } from "../rules/types.js";
+import { userKey } from "../rules/users/principal.js";
+import { forgetThreads } from "./forget_threads.js";
 import { exportConversation, type ExportedHistory, type ExportOptions } from "./history/ending.js";
 import { History, type HistoryOptions, Snapshots } from "./history/history.js";
 import { type PostProof, type ProofOptions, readProof } from "./history/proof.js";
@@ -206,18 +209,24 @@ export abstract class EndpointBase {
 
   /**
    * Deletes the direct conversation with an agent **for ever**: its history, its unsent posts and unacknowledged messages, the
-   * agent's card, and a block or an acceptance of that agent. Resolves when all of it is deleted. It needs no network, is safe to
-   * repeat, and goes on by itself after a crash. The agent is not told, and keeps its own copy.
+   * agent's card, and a block or an acceptance of that agent. Resolves when all of it is deleted. It needs no network, and is safe to
+   * repeat. After a crash, call it again. The agent is not told, and keeps its own copy.
    *
    * This agent can never again post to that one or read its posts, except in groups: `send`, `accept`, `block` and `unblock`
    * fail with `forgotten`. If there was no conversation, invitation or contact, only the card is deleted, and nothing is refused later.
    *
-   * Groups, the user's other devices, {@link Endpoint.values} and downloaded files stay.
+   * It also deletes the messages of every thread whose only other member is that agent or its user, on any subject.
+   *
+   * Groups, threads with further members, the conversations with the user's other devices, messages that still wait for those, the
+   * other {@link Endpoint.values} and downloaded files stay. A device that is not forgotten can send a thread's messages again.
    *
    * @throws {@link ConclaveError} for an invalid address, or if the endpoint is closed.
    */
   async forget(agent: AgentAddress): Promise<void> {
     await this.#client.call("forget", [String(agent)]);
+    const party = (await this.values.get<UserAddress>(userKey(agent))) ?? agent;
+    if (party !== (this.user ?? this.address)) await forgetThreads(this.exemptValues, party);
+    await this.values.delete(cursorKey(agent));
   }
 
   /**

@@ -9,6 +9,8 @@ export { Endpoint } from "./endpoint.js";
 export type { AttachOptions, DownloadOptions } from "./files/files.js";
 export { HISTORY_PAGE_MAX } from "./history/history.js";
 export type { Values } from "./values.js";
+/** @internal */
+export { forgetThreads } from "./forget_threads.js";
 export type { StoreOptions } from "./opening/store.js";
 export type { KeyedPost } from "./posts/sending.js";
 export type { WebhookTarget } from "./push.js";

@@ -3,6 +3,7 @@ import type { Endpoint } from "../../endpoint/index.js";
 import type { Confirmation } from "../../rules/content/message.js";
 import { ConclaveError } from "../../rules/errors.js";
 import type { Confirmed } from "../../rules/messages/confirmations.js";
+import { keysOf } from "../../rules/messages/keys.js";
 import { digestOf, signalContent } from "../../rules/messages/message.js";
 import type { StoredThread } from "../../rules/messages/stored.js";
 import { KeyedQueue } from "../../rules/util/keyed_queue.js";
@@ -12,7 +13,7 @@ import { devicesOf, isAccepted, lookUpMembers, partyOf, type Sender, sendSignal 
 import { chargeAnswer } from "./quotas.js";
 import { Reader } from "./reader.js";
 import { Repairer } from "./repairer.js";
-import { keysOf, ThreadStore } from "./thread_store.js";
+import { ThreadStore } from "./thread_store.js";
 
 const READING_LIMIT = {
   ms: 10_000,

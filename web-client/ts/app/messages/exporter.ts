@@ -12,6 +12,7 @@ import type { TimestampLine } from "../../rules/evidence/certified.js";
 import type { Party } from "../../rules/content/statement.js";
 import { bestOf, type Confirmed, type Exported, standingOf } from "../../rules/messages/confirmations.js";
 import { messageLine } from "../../rules/messages/file.js";
+import { keysOf } from "../../rules/messages/keys.js";
 import { digestOf, messageKey, payloadIn, placeOf, signalContent } from "../../rules/messages/message.js";
 import { inOrder } from "../../rules/messages/order.js";
 import type { StoredMessage, StoredThread } from "../../rules/messages/stored.js";
@@ -19,7 +20,7 @@ import { abortable } from "../../rules/util/abort.js";
 import { backoffMs } from "../../rules/util/time.js";
 import { Confirmer } from "./confirmer.js";
 import { devicesOf, partyOf, sendSignal } from "./members.js";
-import { keysOf, ThreadStore } from "./thread_store.js";
+import { ThreadStore } from "./thread_store.js";
 
 const POLL_MS = { first: 10, longest: 250 };
 /** The pause before the members that differ are asked again. */
@@ -154,7 +155,9 @@ export class Exporter {
     for (const [at, member] of thread.members.entries()) {
       const isOwn = member === partyOf(endpoint);
       const record = best[at] ?? (isOwn ? undefined : await this.#lastRecordOf(member, version));
-      const proof = record && (await endpoint.proof(record.peer, record.postId, { author: record.author }));
+      const proving = record && endpoint.proof(record.peer, record.postId, { author: record.author });
+      // A silent member's conversation may be forgotten.
+      const proof = await (best[at] ? proving : proving?.catch(endpoint.log.onFailure("reading a last record")));
       // A liar can post a message again with a false signature. That record would make the whole file red.
       if (proof && (best[at] || lines.includes(`${messageLine(proof.content)}\n`))) records.add(proof.file);
     }

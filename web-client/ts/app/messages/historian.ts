@@ -5,6 +5,7 @@
 import type { Endpoint } from "../../endpoint/index.js";
 import { type History, MESSAGES_BYTES_MAX, type ThreadName } from "../../rules/content/message.js";
 import { ConclaveError } from "../../rules/errors.js";
+import { keysOf } from "../../rules/messages/keys.js";
 import { signalContent } from "../../rules/messages/message.js";
 import {
   needsHistory,
@@ -25,7 +26,7 @@ import { Directory } from "../users/directory.js";
 import { isAccepted, partyOf, type Sender, sendSignal } from "./members.js";
 import { sinceOf } from "./presence.js";
 import { chargeAnswer } from "./quotas.js";
-import { keysOf, ThreadStore } from "./thread_store.js";
+import { ThreadStore } from "./thread_store.js";
 import { Transfers } from "./transfers.js";
 
 /** The requests of the own user's devices. */

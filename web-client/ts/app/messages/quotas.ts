@@ -3,15 +3,9 @@ import type { Endpoint } from "../../endpoint/index.js";
 import type { Party } from "../../rules/content/statement.js";
 import { ConclaveError, hasCode } from "../../rules/errors.js";
 import { errorFields } from "../../rules/log/line.js";
+import { FULL, fullKey, usageKey } from "../../rules/messages/keys.js";
 import { added, isWithin, NO_USAGE, QUOTAS, type Usage } from "../../rules/messages/usage.js";
 import { isStranger, type Sender } from "./members.js";
-
-const USAGE = "threads/usage/";
-/** The senders whose posts are not read. */
-export const FULL = "threads/full/";
-
-const usageKey = (sender: Party): string => USAGE + encodeURIComponent(sender);
-const fullKey = (sender: Party): string => FULL + encodeURIComponent(sender);
 
 /**
  * Returns the write that adds to a sender's usage.

@@ -10,16 +10,12 @@ import { readContent } from "../../rules/content/read.js";
 import { hasCode } from "../../rules/errors.js";
 import type { EndpointEvent } from "../../rules/events.js";
 import { type Cursor, isPlain, merged, NO_CURSOR } from "../../rules/messages/cursor.js";
+import { cursorKey, CURSORS } from "../../rules/messages/keys.js";
 import type { Address } from "../../rules/types.js";
 import { KeyedQueue } from "../../rules/util/keyed_queue.js";
 import { backoffMs } from "../../rules/util/time.js";
 import { greetOwnDevices } from "./presence.js";
 import { mayEndStop, type ReceivedPost, Receiver, type Stop } from "./receiver.js";
-
-const CURSORS = "threads/cursors/";
-
-/** The address of a large group is longer than a key may be. Two groups that share a key only share their place in the list. */
-const cursorKey = (conversation: Address): string => CURSORS + conversation.slice(0, 1_000);
 
 /** After how many posts the cursor is stored. */
 const POSTS_AT_ONCE = 16;

@@ -6,6 +6,7 @@ import type { Endpoint } from "../../endpoint/index.js";
 import { hashOf } from "../../rules/approvals/check.js";
 import type { History, ThreadName, ThreadSignal } from "../../rules/content/message.js";
 import type { ContentReading } from "../../rules/content/read.js";
+import { FULL } from "../../rules/messages/keys.js";
 import { type ClaimedMessage, claimedMessage } from "../../rules/messages/message.js";
 import { type Arrival, type StoredMessage, withOrigin } from "../../rules/messages/stored.js";
 import { usageOf } from "../../rules/messages/usage.js";
@@ -18,7 +19,7 @@ import { Confirmer } from "./confirmer.js";
 import { Historian } from "./historian.js";
 import { isAccepted, lookUpMembers, partyOf, type Sender } from "./members.js";
 import { sinceOf } from "./presence.js";
-import { charged, FULL, markFull } from "./quotas.js";
+import { charged, markFull } from "./quotas.js";
 import { Repairer } from "./repairer.js";
 import { ThreadStore, type Transaction } from "./thread_store.js";
 
@@ -162,7 +163,9 @@ export class Receiver {
     const invitedBy = sender.from === own ? undefined : sender.device;
     const work = async (commit: Transaction) => {
       const [stored, added] = [[] as StoredMessage[], [] as Content[]];
-      for (const { isOld, ...arrival } of all) {
+      // The post may have been checked while its sender was erased.
+      const isErased = Directory.of(endpoint).isErased(sender.from, [{ agent: sender.device }]);
+      for (const { isOld, ...arrival } of isErased ? [] : all) {
         const known = await commit.find(arrival.hash);
         const better = known?.agent === arrival.agent && withOrigin(commit.thread, known, arrival.origin, own);
         if (known === undefined) added.push(arrival.content);

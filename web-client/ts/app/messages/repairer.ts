@@ -2,6 +2,7 @@
 import type { Endpoint } from "../../endpoint/index.js";
 import { hashOf } from "../../rules/approvals/check.js";
 import { HASHES_MAX, MESSAGES_BYTES_MAX, type ThreadName } from "../../rules/content/message.js";
+import { keysOf } from "../../rules/messages/keys.js";
 import { signalContent } from "../../rules/messages/message.js";
 import { historyOf, onePostOf } from "../../rules/messages/sharing.js";
 import { mayRepair, type StoredMessage, type StoredThread } from "../../rules/messages/stored.js";
@@ -10,7 +11,7 @@ import { KeyedQueue } from "../../rules/util/keyed_queue.js";
 import { Historian } from "./historian.js";
 import { isAccepted, type Sender, sendSignal } from "./members.js";
 import { chargeAnswer } from "./quotas.js";
-import { keysOf, ThreadStore } from "./thread_store.js";
+import { ThreadStore } from "./thread_store.js";
 
 /** A parent is often still on its way in another conversation. It gets this long to arrive. */
 const SETTLING_MS = 500;

@@ -6,6 +6,7 @@
 import type { Endpoint, Values } from "../../endpoint/index.js";
 import { hashOf } from "../../rules/approvals/check.js";
 import type { ThreadName } from "../../rules/content/message.js";
+import { keysOf, RECORDS } from "../../rules/messages/keys.js";
 import { payloadIn } from "../../rules/messages/message.js";
 import {
   type Arrival,
@@ -18,21 +19,6 @@ import type { AgentAddress } from "../../rules/types.js";
 import { KeyedQueue } from "../../rules/util/keyed_queue.js";
 import { sortable } from "../../rules/util/time.js";
 import { devicesOf, isListed, partyOf } from "./members.js";
-
-const RECORDS = "threads/records/";
-
-/** The prefixes of the values of one thread, beside its record. */
-export const keysOf = (id: string) => ({
-  /** The messages, by index. */
-  messages: `threads/of/${id}/messages/`,
-  /** By hash: a message's index, or `null` for one that is named and absent. */
-  indexes: `threads/of/${id}/indexes/`,
-  /** By hash: the device to ask for an absent message, until it is asked. */
-  wanted: `threads/of/${id}/wanted/`,
-  /** By device: its latest certified confirmation. */
-  confirmations: `threads/of/${id}/confirmations/`,
-  sharing: `threads/of/${id}/sharing`,
-});
 
 /** Makes a negative index sort too. */
 const INDEX_OFFSET = 1e14;

@@ -8,6 +8,7 @@ import type { Endpoint } from "../../endpoint/index.js";
 import { HASHES_MAX } from "../../rules/content/message.js";
 import { KEEP_MS } from "../../rules/delivery/entry.js";
 import { refusesMessage } from "../../rules/delivery/wait.js";
+import { TRANSFERS } from "../../rules/messages/keys.js";
 import { signalContent } from "../../rules/messages/message.js";
 import { historyOf, onePostOf } from "../../rules/messages/sharing.js";
 import type { StoredThread } from "../../rules/messages/stored.js";
@@ -18,8 +19,6 @@ import { storeOnce } from "../posts/store_once.js";
 import { deviceOf } from "../users/devices.js";
 import type { Sender } from "./members.js";
 import { ThreadStore } from "./thread_store.js";
-
-export const TRANSFERS = "threads/transfers/";
 
 /** The part of a conversation's uncertified posts that a transfer may fill. New messages wait behind them. */
 const WINDOW = 1 / 8;

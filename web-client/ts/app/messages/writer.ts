@@ -45,7 +45,8 @@ export async function writeMessage(endpoint: Endpoint, draft: Draft, { isAnswer,
   await endpoint.part(ThreadStore).change(draft.thread, async (commit) => {
     if (attempt && (await commit.find(attempt.hash))) return;
     const answered = isAnswer && draft.replyTo ? await commit.find(draft.replyTo) : undefined;
-    if (answered?.isAnswered) return;
+    // A message that was forgotten while the handler ran gets no reply, which could quote it.
+    if (isAnswer && (answered === undefined || answered.isAnswered)) return;
     if (answered) commit.put([commit.thread, { ...answered, isAnswered: true }]);
     attempt = await sign(endpoint, draft, await ancestry(endpoint, commit, draft.seen));
     await commit.add(attempt, false);

@@ -62,7 +62,8 @@ export class Contents {
   readonly #address: ThreadAddress;
   readonly #pageSize: number;
   readonly #tails = new Map<Address, Tails>();
-  readonly #window: MessageWindow;
+  #window: MessageWindow;
+  #revision = 0;
   readonly #statuses: Statuses;
   /** The indexes of the loaded messages. It has no end while it follows the new ones. */
   #range: { readonly start: number; readonly end: number } | undefined;
@@ -142,7 +143,11 @@ export class Contents {
   }
 
   async #readMessages(stored: StoredThread | undefined, overview: Overview, move: Move) {
-    const [size, { first = 0, next = 0 } = {}] = [this.#pageSize, stored];
+    const [size, { first = 0, next = 0, revision = 0 } = {}] = [this.#pageSize, stored];
+    // After `Endpoint.forget`, the indexes begin again.
+    if (revision < this.#revision)
+      [this.#range, this.#window] = [undefined, new MessageWindow(this.#source.endpoint.part(ThreadStore))];
+    this.#revision = revision;
     // A start below `first` leaves room for a history that is still to come.
     let { start, end } = (move !== "newest" && this.#range) || { start: next - size, end: Infinity };
     if (move === "older" && start > first) start -= size;

@@ -34,6 +34,8 @@ export interface Sharing {
   readonly askedAt?: number | undefined;
   /** Another device of the own user has handed on its `since`. That holds while this device's own is `instead`. */
   readonly handedOn?: { readonly since: number; readonly instead: number } | undefined;
+  /** `Endpoint.forget` has deleted the messages before this time, so this device cannot vouch for them. */
+  readonly forgottenBefore?: number | undefined;
 }
 
 export const NO_SHARING: Sharing = { requests: [], received: [] };
@@ -76,8 +78,8 @@ export function withTransfer(
 }
 
 /** The `since` of this device in one thread. */
-export const sinceIn = ({ handedOn }: Sharing, ofDevice: number): number =>
-  handedOn?.instead === ofDevice ? handedOn.since : ofDevice;
+export const sinceIn = ({ handedOn, forgottenBefore = 0 }: Sharing, ofDevice: number): number =>
+  Math.max(handedOn?.instead === ofDevice ? handedOn.since : ofDevice, forgottenBefore);
 
 /** How far the history has come that is arriving. One whose sender has been silent for a day no longer is. */
 export function progressOf({ received }: Sharing, now: number): { done: number; total: number } | undefined {
