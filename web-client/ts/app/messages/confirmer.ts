@@ -74,13 +74,16 @@ export class Confirmer {
     this.#answers.join(`${thread.id} ${asker.device}`, answer).catch(logFailure);
   }
 
-  /** Keeps a confirmation that is certified under `postId`, and asks for the heads that this device lacks. */
+  /** Keeps a confirmation that is certified under `postId`, and asks its sender for what this device lacks. */
   async take(thread: StoredThread, sender: Sender, said: Confirmation, postId: string | undefined): Promise<void> {
     const [endpoint, { device, from, post }] = [this.#endpoint, sender];
     if (postId !== undefined) {
       const confirmed: Confirmed = { ...said, from, author: device, peer: device, postId };
       await endpoint.exemptValues.put(keysOf(thread.id).confirmations + device, confirmed);
     }
-    if (await isAccepted(endpoint, thread)) await endpoint.part(Repairer).ask(thread.id, device, said.heads, post);
+    if (!(await isAccepted(endpoint, thread))) return;
+    // The device that was asked for a parent may never have answered.
+    const absent = thread.graph.missing > 0 ? await endpoint.part(ThreadStore).hashes(thread.id, "absent") : [];
+    await endpoint.part(Repairer).ask(thread.id, device, [...said.heads, ...absent], post);
   }
 }

@@ -62,8 +62,8 @@ export class Historian {
   }
 
   /** A device asks for one thread. A device of the own user asks for all. */
-  async takeRequest(thread: StoredThread | undefined, asker: Sender): Promise<void> {
-    const endpoint = this.#endpoint;
+  async takeRequest(named: StoredThread | undefined, asker: Sender): Promise<void> {
+    const [endpoint, thread] = [this.#endpoint, asker.from === partyOf(this.#endpoint) ? undefined : named];
     if (thread !== undefined && hasListedAlways(thread, asker.device)) return;
     const key = thread === undefined ? OWN : keysOf(thread.id).sharing;
     const sharing = await this.#change(key, (stored) =>

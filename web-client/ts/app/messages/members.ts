@@ -1,6 +1,6 @@
 /** The members of a thread: their devices, whether this agent talks to them, and the way to send them a signal. */
 import type { Endpoint } from "../../endpoint/index.js";
-import { isUser } from "../../rules/addresses.js";
+import { isAgent, isUser } from "../../rules/addresses.js";
 import type { ThreadName } from "../../rules/content/message.js";
 import type { Party } from "../../rules/content/statement.js";
 import { KEEP_MS } from "../../rules/delivery/entry.js";
@@ -8,7 +8,7 @@ import type { StoredThread } from "../../rules/messages/stored.js";
 import type { AgentAddress, Content, UserAddress } from "../../rules/types.js";
 import type { Device } from "../../rules/users/device_list.js";
 import { Outbox } from "../delivery/outbox.js";
-import { Directory } from "../users/directory.js";
+import { Directory, ErasedUser } from "../users/directory.js";
 
 /** The user or program that an endpoint speaks for. */
 export const partyOf = ({ user, address }: Endpoint): Party => user ?? address;
@@ -44,6 +44,16 @@ export async function isAccepted(endpoint: Endpoint, { invitedBy }: StoredThread
   if (invitedBy === undefined) return true;
   const isBlocked = (await endpoint.contacts()).some((one) => one.agent === invitedBy && one.standing === "blocked");
   return !isBlocked && !(await isStranger(endpoint, invitedBy));
+}
+
+/** The same for a thread without a message. A member may be a stranger who has sent a plain post, or whose message is not read yet. */
+export async function hasNoStranger(endpoint: Endpoint, { members }: ThreadName): Promise<boolean> {
+  const unlessErased = (thrown: unknown) => (thrown instanceof ErasedUser ? undefined : Promise.reject(thrown));
+  for (const { address } of await endpoint.invitations()) {
+    if (!isAgent(address)) continue;
+    if (members.includes((await Directory.of(endpoint).userOf(address).catch(unlessErased)) ?? address)) return false;
+  }
+  return true;
 }
 
 /** Gives the outbox a signal for one device, or for the present devices of a member. Each gets one post for each `key`. */

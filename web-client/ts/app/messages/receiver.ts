@@ -12,13 +12,13 @@ import { type Arrival, type StoredMessage, withOrigin } from "../../rules/messag
 import { usageOf } from "../../rules/messages/usage.js";
 import type { Content, Post } from "../../rules/types.js";
 import type { DeviceCheck } from "../../rules/users/judgement.js";
+import { RecentSet } from "../../rules/util/recent_set.js";
 import { checkAuthored, checkOffline } from "../receipt/statements.js";
 import { Directory, userOfKey } from "../users/directory.js";
 import { judgePost } from "../users/judge.js";
 import { Confirmer } from "./confirmer.js";
 import { Historian } from "./historian.js";
 import { isAccepted, lookUpMembers, partyOf, type Sender } from "./members.js";
-import { sinceOf } from "./presence.js";
 import { charged, markFull } from "./quotas.js";
 import { Repairer } from "./repairer.js";
 import { ThreadStore, type Transaction } from "./thread_store.js";
@@ -35,11 +35,15 @@ export const mayEndStop = (key: string): boolean => userOfKey(key) !== undefined
 /** A message that is about to be stored. */
 type Incoming = Arrival & { readonly isOld: boolean };
 
+const LOGGED_MS = 600_000;
+
 const isBarred = (device: DeviceCheck): boolean => device === "retired" || device === "suspended";
 
 export class Receiver {
   readonly #endpoint: Endpoint;
   readonly #store: ThreadStore;
+  /** A post comes as a notice, and again when it is certified. It gets one log line. */
+  readonly #logged = new RecentSet<string>(LOGGED_MS);
 
   /** Use `endpoint.part(Receiver)`. */
   constructor(endpoint: Endpoint) {
@@ -125,7 +129,7 @@ export class Receiver {
     if (typeof sender !== "object") return sender;
     if (!name.members.includes(sender.from)) return this.#ignore(post, "its sender is no member");
 
-    const since = history.transfer === null ? 0 : await sinceOf(endpoint);
+    const since = history.transfer === null ? 0 : await endpoint.part(Historian).since(history.thread);
     const checked: Incoming[] = [];
     for (const message of claimed) checked.push(...(await this.#checkPassedOn(message, history, sender, since)));
     if (checked.length < history.messages.length) this.#ignore(post, "some of its messages do not count");
@@ -195,7 +199,10 @@ export class Receiver {
   }
 
   #ignore({ author, postId }: Post, reason: string): undefined {
-    this.#endpoint.log.warn("post of a thread ignored", { conversation: author, post: postId, reason });
+    const [{ log, clock }, key] = [this.#endpoint, `${author} ${postId}`];
+    if (this.#logged.has(key, clock.monotonic())) return undefined;
+    this.#logged.add(key, clock.monotonic());
+    log.warn("post of a thread ignored", { conversation: author, post: postId, reason });
     return undefined;
   }
 }

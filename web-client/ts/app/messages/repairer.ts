@@ -8,8 +8,9 @@ import { historyOf, onePostOf } from "../../rules/messages/sharing.js";
 import { mayRepair, type StoredMessage, type StoredThread } from "../../rules/messages/stored.js";
 import type { AgentAddress } from "../../rules/types.js";
 import { KeyedQueue } from "../../rules/util/keyed_queue.js";
+import { Directory } from "../users/directory.js";
 import { Historian } from "./historian.js";
-import { isAccepted, type Sender, sendSignal } from "./members.js";
+import { hasNoStranger, isAccepted, type Sender, sendSignal } from "./members.js";
 import { chargeAnswer } from "./quotas.js";
 import { ThreadStore } from "./thread_store.js";
 
@@ -34,7 +35,8 @@ export class Repairer {
     const run = async (): Promise<void> => {
       const id = await hashOf(name);
       const thread = await this.#store.get(id);
-      if (thread !== undefined && (thread.graph.missing === 0 || !(await isAccepted(endpoint, thread)))) return;
+      if (thread?.graph.missing === 0) return;
+      if (!(await (thread ? isAccepted(endpoint, thread) : hasNoStranger(endpoint, name)))) return;
       await endpoint.part(Historian).ask(id, name);
       if (thread === undefined) return;
       await endpoint.clock.sleepOrThrow(SETTLING_MS, undefined);
@@ -43,12 +45,14 @@ export class Repairer {
     this.#runs.join(JSON.stringify(name), run).catch(endpoint.log.onFailure("asking for messages"));
   }
 
-  /** Asks a device for those of these messages that are absent. */
+  /** Asks a device for the first 32 of these messages that are absent. Its member pays, because false hashes cost it nothing else. */
   async ask(id: string, device: AgentAddress, hashes: readonly string[], key: string): Promise<void> {
-    const absent: string[] = [];
-    for (const hash of hashes) if ((await this.#store.find(id, hash)) === undefined) absent.push(hash);
+    const [endpoint, absent] = [this.#endpoint, [] as string[]];
+    for (const hash of new Set(hashes))
+      if (absent.length < HASHES_MAX && (await this.#store.find(id, hash)) === undefined) absent.push(hash);
+    const payer = (await Directory.of(endpoint).storedUserOf(device)) ?? device;
     const want = signalContent({ kind: "want", thread: id, hashes: absent });
-    if (absent.length > 0) await sendSignal(this.#endpoint, device, `threads/want/${key}`, want);
+    if (absent.length > 0) await sendSignal(endpoint, device, `threads/want/${key}`, want, payer);
   }
 
   /** Each hash is asked for once. A false one then costs nothing more. */

@@ -50,8 +50,12 @@ export class Transaction {
   /** Adds a message that the thread does not have. Its unknown parents will be wanted from `asked`, if there is one. */
   async add(arrival: Arrival, isOld: boolean, asked?: AgentAddress): Promise<StoredMessage> {
     const [endpoint, { indexes, wanted }, unknown] = [this.#endpoint, keysOf(this.thread.id), [] as string[]];
-    for (const parent of payloadIn(arrival.content).parents)
-      if ((await this.indexOf(parent)) === undefined) unknown.push(parent);
+    for (const parent of payloadIn(arrival.content).parents) {
+      const index = await this.indexOf(parent);
+      if (index === undefined) unknown.push(parent);
+      // Whatever time it claims, it follows a live message, and must not hide on an old page.
+      if ((index ?? -1) >= 0) isOld = false;
+    }
     const links = { isNamed: (await this.indexOf(arrival.hash)) === null, unknown };
     const listed = await (this.#listed ??= devicesOf(endpoint, this.thread.name.members, isListed));
     const facts = { own: partyOf(endpoint), now: endpoint.now(), isOld, links, listed };
@@ -120,10 +124,13 @@ export class ThreadStore {
     return messages;
   }
 
-  async hashes(id: string): Promise<string[]> {
+  /** The hashes of the stored messages, or of those that are named and absent. */
+  async hashes(id: string, which: "stored" | "absent" = "stored"): Promise<string[]> {
     const { indexes } = keysOf(id);
     const all = await this.#values.list<number | null>(indexes);
-    return all.flatMap(([key, index]) => (index === null ? [] : [key.slice(indexes.length)]));
+    return all.flatMap(([key, index]) =>
+      (index === null) === (which === "absent") ? [key.slice(indexes.length)] : [],
+    );
   }
 
   /**
