@@ -13,7 +13,7 @@ import type { Content } from "../../rules/types.js";
 import { toBase64url } from "../../rules/util/base64url.js";
 import { END_OF_TIME } from "../../rules/util/time.js";
 import { Outbox } from "../delivery/outbox.js";
-import { devicesOf, partyOf } from "./members.js";
+import { devicesOf, isListed, partyOf } from "./members.js";
 import { ThreadStore, type Transaction } from "./thread_store.js";
 
 /** How many messages are read to find those that the author has not seen. */
@@ -40,7 +40,7 @@ interface Options {
 /** @throws {@link ConclaveError} `content-invalid` if the body is too large, and the errors of the store. */
 export async function writeMessage(endpoint: Endpoint, draft: Draft, { isAnswer, after }: Options): Promise<void> {
   const outbox = endpoint.part(Outbox);
-  const destinations = draft.thread.members.filter((member) => member !== endpoint.address);
+  const destinations = new Set(draft.thread.members.filter((member) => member !== endpoint.address));
   let attempt: Arrival | undefined;
   await endpoint.part(ThreadStore).change(draft.thread, async (commit) => {
     if (attempt && (await commit.find(attempt.hash))) return;
@@ -51,6 +51,9 @@ export async function writeMessage(endpoint: Endpoint, draft: Draft, { isAnswer,
     attempt = await sign(endpoint, draft, await ancestry(endpoint, commit, draft.seen));
     await commit.add(attempt, false);
     const payer = answered ? payloadIn(answered.content).by : endpoint.address;
+    // An open tab may be idle, and must still get the answer to its own message.
+    const listed = answered && (await devicesOf(endpoint, draft.thread.members, isListed));
+    if (answered && !listed?.includes(answered.agent)) destinations.add(answered.agent);
     for (const to of destinations)
       for (const [key, value] of await outbox.writesFor(entryFor(endpoint, to, attempt, payer), after))
         commit.writes.set(key, value);
