@@ -103,10 +103,12 @@ export class FanOut {
 
   #assign(entry: Entry, answer: Answer, now: number): Promise<void> {
     const wanted = entry.payload.kind === "request" ? answer.devices : activeIn(answer);
+    // A message's devices are chosen once, so not by a list of any age. Offline, it loses no time by waiting for a lookup.
+    const isOnline = this.#endpoint.state.connection.state === "online";
+    const waits = answer.error !== undefined || (hasFailed(answer) && !isOnline && entry.payload.kind === "message");
     return this.#store.change(entry, (stored) => {
       if (isExpired(stored, now)) return undefined;
-      if (answer.error === undefined)
-        return withDevices(stored, wanted, this.#endpoint.limits.devicesPerRequest, answer.idle);
+      if (!waits) return withDevices(stored, wanted, this.#endpoint.limits.devicesPerRequest, answer.idle);
       return stored.stage === "unassigned" ? { ...stored, stage: "assigned" } : stored;
     });
   }

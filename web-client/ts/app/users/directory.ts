@@ -54,6 +54,7 @@ export class ErasedUser extends ConclaveError {
 }
 
 export class Directory {
+  readonly #endpoint: Endpoint;
   readonly #values: Values;
   readonly #log: Log;
   readonly #clock: Clock;
@@ -66,6 +67,7 @@ export class Directory {
   #failedAt = -Infinity;
 
   constructor(endpoint: Endpoint) {
+    this.#endpoint = endpoint;
     // An open request can end only after a lookup.
     this.#values = endpoint.exemptValues;
     this.#log = endpoint.log;
@@ -98,7 +100,7 @@ export class Directory {
     if (maxAgeMs === 0) return found(await this.#refresh(user, wanted), true);
     const isComplete = stored !== undefined && (!wanted || stored.devices.some(({ agent }) => agent === wanted));
     if (isComplete && Math.abs(this.#clock.now() - stored.askedAt) < maxAgeMs) return found(stored, true);
-    if (isComplete && Math.abs(this.#clock.now() - this.#failedAt) < COOLDOWN_MS) return found(stored, false);
+    if (isComplete && this.#isCoolingDown()) return found(stored, false);
     try {
       const by = isComplete || wanted === undefined ? user : wanted;
       const list = await this.#singleFlight(by, () => this.#refresh(user, wanted));
@@ -230,6 +232,14 @@ export class Directory {
       this.#failedAt = this.#clock.now();
       throw thrown;
     }
+  }
+
+  /** A new connection ends the cooldown. The outbox retries then, and its next retry may be far off. */
+  #isCoolingDown(): boolean {
+    const { state, since } = this.#endpoint.state.connection;
+    return (
+      Math.abs(this.#clock.now() - this.#failedAt) < COOLDOWN_MS && !(state === "online" && since > this.#failedAt)
+    );
   }
 
   /** Runs `ask`, unless the same lookup is in flight. */
