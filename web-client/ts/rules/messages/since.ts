@@ -2,7 +2,7 @@
  * Decides from which time on a device has had the messages that its own user wrote on other devices. Before that time, it knows a
  * thread only by the word of others, who could leave out its user's "I cancel". Does no I/O.
  */
-import { needsHello } from "../approvals/hello.js";
+import { ACTIVE, needsHello } from "../approvals/hello.js";
 import type { AgentAddress } from "../types.js";
 import type { Listed } from "../users/device_list.js";
 import { DAY_MS } from "../util/time.js";
@@ -27,8 +27,10 @@ export function withReport(
   const others = devices.filter(({ agent }) => agent !== own);
   const isFirst = others.length < devices.length && others.every((other) => other.registeredAt > registeredAt);
   const before = stored ?? { since: isFirst ? 0 : registeredAt + LIST_AGE_MS, openedAt: registeredAt };
-  // An open device reports once a day. A device that was idle has missed nothing if its user has used no other.
-  const wasUsed = (other: Listed) => (other.retiredAt ?? (other.openedAt ?? now) + DAY_MS) > before.openedAt;
+  const rivals = others.filter((other) => (other.openedAt ?? now) > before.openedAt);
+  const mayBeIdleFrom = before.openedAt + (rivals.length < ACTIVE.devices ? ACTIVE.ms : 0);
+  // An open device reports once a day. A device has missed nothing if its user has used no other while it was idle.
+  const wasUsed = (other: Listed) => (other.retiredAt ?? (other.openedAt ?? now) + DAY_MS) > mayBeIdleFrom;
   const hasMissed = needsHello(openedAt, before.openedAt, devices) && others.some(wasUsed);
   return { since: hasMissed ? openedAt + LIST_AGE_MS : before.since, openedAt };
 }
