@@ -10,12 +10,14 @@ import { keysOf, RECORDS } from "../../rules/messages/keys.js";
 import { payloadIn } from "../../rules/messages/message.js";
 import {
   type Arrival,
+  isOldFor,
   newThread,
   type StoredMessage,
   type StoredThread,
   withMessage,
 } from "../../rules/messages/stored.js";
 import type { AgentAddress } from "../../rules/types.js";
+import type { Device } from "../../rules/users/device_list.js";
 import { KeyedQueue } from "../../rules/util/keyed_queue.js";
 import { sortable } from "../../rules/util/time.js";
 import { devicesOf, isListed, partyOf } from "./members.js";
@@ -30,7 +32,6 @@ export class Transaction {
   /** `undefined` deletes. */
   readonly writes = new Map<string, unknown>();
   readonly #endpoint: Endpoint;
-  #listed: Promise<AgentAddress[]> | undefined;
 
   constructor(endpoint: Endpoint, thread: StoredThread) {
     this.#endpoint = endpoint;
@@ -57,7 +58,8 @@ export class Transaction {
       if ((index ?? -1) >= 0) isOld = false;
     }
     const links = { isNamed: (await this.indexOf(arrival.hash)) === null, unknown };
-    const listed = await (this.#listed ??= devicesOf(endpoint, this.thread.name.members, isListed));
+    const isDue = (device: Device): boolean => isListed(device) && !isOldFor(arrival, device.registeredAt);
+    const listed = isOld ? [] : await devicesOf(endpoint, this.thread.name.members, isDue);
     const facts = { own: partyOf(endpoint), now: endpoint.now(), isOld, links, listed };
     const message = this.put(withMessage(this.thread, arrival, facts));
     for (const parent of unknown) this.writes.set(indexes + parent, null);

@@ -162,10 +162,20 @@ export const unreadIn = ({ incoming, read }: StoredThread): number => incoming -
 
 /**
  * Whether a device gets a message without anybody's consent. It does if it was listed when the message came from its author: an honest
- * author has then sent it the message too. A card's date decides nothing, because the operator writes it.
+ * author has then sent it the message too. A card's date grants nothing, because the operator writes it.
  */
 export const mayRepair = ({ listedFrom }: StoredThread, { index, origin }: StoredMessage, asker: AgentAddress) =>
   origin.kind !== "passed-on" && index >= (listedFrom[asker] ?? Infinity);
+
+/** How far an author's clock may be behind the Registry's. */
+const CLOCK_GAP_MS = 10_000;
+
+/**
+ * Whether a post has a message from before a device's registration. That device does not count as listed when the post comes, or a thief
+ * would get all that the reader has missed on a holiday. So the date can refuse a repair, and never grants one.
+ */
+export const isOldFor = ({ origin, content }: Arrival, registeredAt: number): boolean =>
+  origin.kind === "post" && Date.parse(payloadIn(content).at) + CLOCK_GAP_MS < registeredAt;
 
 /** Whether a device was listed at every message, so that it needs no history. */
 export const hasListedAlways = ({ listedFrom, first }: StoredThread, device: AgentAddress): boolean =>
