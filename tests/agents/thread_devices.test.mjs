@@ -164,6 +164,21 @@ describe("a thread and its people's devices", { concurrency: true, timeout: 3 * 
     assert.ok((await phones[1].has("hidden")).isUnread);
   });
 
+  test("a message is mixed if its author was not shown all that another member has shared", async () => {
+    const [first, vera] = await people("udo", "vera");
+    const [udo, name] = [await device("udo", "new"), nameOf("hidden", first, vera)];
+    await acquaint(udo, vera);
+    await passOn(vera, udo, name, [await forge(vera, name, "A fee applies", { at: "2026-01-01T00:00:00.000Z" })], true);
+    const udos = watch(udo, name);
+    await udos.has("A fee applies");
+    await udos.send("seen");
+    await udos.send("unseen", { shown: [await udos.has("seen")] });
+    assert.deepEqual(
+      [payloadOf(await udos.has("seen")).mixed, payloadOf(await udos.has("unseen")).mixed],
+      [false, true],
+    );
+  });
+
   test("a transfer shows its progress, and survives a reload on either side", async () => {
     const [olaf, pia] = await people("olaf", "pia");
     const name = nameOf("long", olaf, pia);

@@ -148,7 +148,7 @@ describe("the report", () => {
       old: `${missing} the word of ben@example.org is not from the time of the file`,
       "new-device": `${missing} the device of ben@example.org got the earlier messages from others`,
       "left-out": `${missing} ann@example.org named a message that this file lacks`,
-      "mixed-message": `${missing} ann@example.org also saw posts that this file cannot hold, such as requests for approval`,
+      "mixed-message": `${missing} ann@example.org may have seen other things than this file shows, such as requests for approval`,
       empty: `${missing} the file has none`,
       crossed: `${whole} two messages crossed`,
       backdated: `${whole} some messages crossed`,

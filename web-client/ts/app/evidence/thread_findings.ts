@@ -26,7 +26,7 @@ const GAPS: Partial<Record<ThreadWarning, string>> = {
   stale: "the word of WHO is not from the time of the file",
   lacking: "WHO named a message that this file lacks",
   since: "the device of WHO got the earlier messages from others",
-  mixed: "WHO also saw posts that this file cannot hold, such as requests for approval",
+  mixed: "WHO may have seen other things than this file shows, such as requests for approval",
 };
 
 const MARKS: Partial<Record<ThreadWarning, Mark>> = {
@@ -34,7 +34,10 @@ const MARKS: Partial<Record<ThreadWarning, Mark>> = {
     topic: "completeness",
     text: "Names a message that this file lacks. Later replies may answer it.",
   },
-  mixed: { topic: "completeness", text: "Its author also saw posts that this file cannot hold. It may answer one." },
+  mixed: {
+    topic: "completeness",
+    text: "The file may not show what its author saw. The author also saw other posts, or only a part of a history from others.",
+  },
   retired: { topic: "devices", text: "A member says that it came from a retired device." },
   postdated: { topic: "wording", text: "Its time is wrong: the server dated this file earlier." },
 };

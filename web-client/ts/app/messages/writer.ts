@@ -8,7 +8,7 @@ import { KEEP_MS, type NewEntry } from "../../rules/delivery/entry.js";
 import { ConclaveError } from "../../rules/errors.js";
 import { type Ancestry, ancestryAfterOwn, ancestryOf } from "../../rules/messages/graph.js";
 import { messageContent, messageKey, payloadIn } from "../../rules/messages/message.js";
-import { type Arrival, type StoredMessage, withoutMessage } from "../../rules/messages/stored.js";
+import { type Arrival, mayHide, type StoredMessage, withoutMessage } from "../../rules/messages/stored.js";
 import type { Content } from "../../rules/types.js";
 import { toBase64url } from "../../rules/util/base64url.js";
 import { END_OF_TIME } from "../../rules/util/time.js";
@@ -23,8 +23,8 @@ const UNSEEN_MAX = 64;
 export interface Draft {
   readonly thread: ThreadName;
   readonly body: Content;
-  /** The highest index among the messages that she was shown; -1 for none. */
-  readonly seen: number;
+  /** The lowest and the highest index among the messages that she was shown. `last` is at least -1. */
+  readonly seen: { readonly first: number; readonly last: number };
   /** Whether she was also shown plain posts. */
   readonly mixed: boolean;
   readonly replyTo: string | null;
@@ -48,23 +48,33 @@ export async function writeMessage(endpoint: Endpoint, draft: Draft, { isAnswer,
     // A message that was forgotten while the handler ran gets no reply, which could quote it.
     if (isAnswer && (answered === undefined || answered.isAnswered)) return;
     if (answered) commit.put([commit.thread, { ...answered, isAnswered: true }]);
-    attempt = await sign(endpoint, draft, await ancestry(endpoint, commit, draft.seen));
+    const had = await ancestry(endpoint, commit, draft.seen.last);
+    const mixed = draft.mixed || had.mixed || mayHide(commit.thread, draft.seen.first);
+    attempt = await sign(endpoint, draft, { ...had, mixed });
     await commit.add(attempt, false);
-    const payer = answered ? payloadIn(answered.content).by : endpoint.address;
+    const asker = answered && payloadIn(answered.content).by;
     // An open tab may be idle, and must still get the answer to its own message.
     const listed = answered && (await devicesOf(endpoint, draft.thread.members, isListed));
     if (answered && !listed?.includes(answered.agent)) destinations.add(answered.agent);
     for (const to of destinations)
-      for (const [key, value] of await outbox.writesFor(entryFor(endpoint, to, attempt, payer), after))
+      for (const [key, value] of await outbox.writesFor(entryFor(endpoint, to, attempt, asker), after))
         commit.writes.set(key, value);
   });
   for (const to of destinations) outbox.start(to);
 }
 
-/** A member's first device gets the message whenever it comes. The own user's later devices must ask for it. */
-function entryFor(endpoint: Endpoint, to: Party, { hash, content }: Arrival, payer: Party): NewEntry {
-  const entry = { to, key: messageKey(hash), payload: { kind: "message", content }, payer } as const;
-  return to === partyOf(endpoint)
+/**
+ * A member's first device gets the message whenever it comes. The own user's later devices must ask for it. So must those that miss an
+ * answer, or an asker could name users who never come, and make this agent wait for them.
+ */
+function entryFor(endpoint: Endpoint, to: Party, { hash, content }: Arrival, asker: Party | undefined): NewEntry {
+  const entry = {
+    to,
+    key: messageKey(hash),
+    payload: { kind: "message", content },
+    payer: asker ?? endpoint.address,
+  } as const;
+  return to === partyOf(endpoint) || asker !== undefined
     ? { ...entry, audience: "current", until: endpoint.now() + KEEP_MS }
     : { ...entry, audience: "first", until: END_OF_TIME };
 }
@@ -81,7 +91,7 @@ async function ancestry(endpoint: Endpoint, commit: Transaction, seen: number): 
   return ancestryOf(graph, hashes, named);
 }
 
-async function sign(endpoint: Endpoint, { thread, body, replyTo, mixed }: Draft, had: Ancestry): Promise<Arrival> {
+async function sign(endpoint: Endpoint, { thread, body, replyTo }: Draft, had: Ancestry): Promise<Arrival> {
   const payload: MessagePayload = {
     kind: "message",
     version: 1,
@@ -91,7 +101,6 @@ async function sign(endpoint: Endpoint, { thread, body, replyTo, mixed }: Draft,
     thread,
     body: await hashOf(body),
     ...had,
-    mixed: mixed || had.mixed,
     replyTo,
   };
   const [card, jws] = await endpoint.signatures.signStatement(canonicalJson(payload));

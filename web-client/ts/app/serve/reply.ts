@@ -63,7 +63,13 @@ export class Replier {
     const [endpoint, { address, hash }, signed] = [this.#endpoint, this.#message, this.#signed];
     if (signed !== undefined) {
       const [{ thread }, body] = [payloadIn(signed.content), bodyOf(parseContent(reply))];
-      const draft = { thread, body, seen: signed.index, mixed: false, replyTo: signed.hash };
+      const draft = {
+        thread,
+        body,
+        seen: { first: signed.index, last: signed.index },
+        mixed: false,
+        replyTo: signed.hash,
+      };
       return writeMessage(endpoint, draft, { isAnswer: true });
     }
     if ((await endpoint.findSent(address, hash)) !== undefined) return;

@@ -16,7 +16,7 @@ import { optionCheck } from "../../rules/util/options.js";
 import { END_OF_TIME } from "../../rules/util/time.js";
 import { Outbox } from "../delivery/outbox.js";
 import { ThreadStore } from "../messages/thread_store.js";
-import { discardMessage, writeMessage } from "../messages/writer.js";
+import { discardMessage, type Draft, writeMessage } from "../messages/writer.js";
 import type { Reading } from "./contents.js";
 import { endingOf } from "./ending.js";
 import type { Source } from "./source.js";
@@ -97,9 +97,10 @@ export class Composer {
   }
 }
 
-/** The highest index among the messages that were shown. A person who has gone back to old messages has also seen those that she has read. */
-function seenIn(shown: readonly Row[], reading: Reading | undefined): number {
+/** The indexes of the messages that were shown. A person who has gone back to old messages has also seen those that she has read. */
+function seenIn(shown: readonly Row[], reading: Reading | undefined): Draft["seen"] {
   const keys = new Set(shown.map(({ key }) => key));
-  const { index = -1 } = reading?.page.messages.findLast(({ message }) => keys.has(message.hash))?.message ?? {};
-  return Math.max(index, reading?.page.hasNewer ? (reading.stored?.read.index ?? -1) : -1);
+  const indexes = reading?.page.messages.flatMap(({ message }) => (keys.has(message.hash) ? message.index : [])) ?? [];
+  const read = reading?.page.hasNewer ? reading.stored?.read.index : undefined;
+  return { first: indexes[0] ?? 0, last: Math.max(indexes.at(-1) ?? -1, read ?? -1) };
 }

@@ -38,7 +38,7 @@ export interface MessagePayload extends Common {
   readonly had: number;
   /** The hash of the message that this one answers. */
   readonly replyTo: string | null;
-  /** Whether the author had more than `parents` lead to, such as plain posts. */
+  /** Whether `parents` and `had` may not say what the author saw, for example because she also saw plain posts. */
   readonly mixed: boolean;
   /** 16 random bytes in base64url, so that the hash hides the text. */
   readonly salt: string;

@@ -158,6 +158,13 @@ export const withRead = (thread: StoredThread, { index, incoming }: StoredMessag
 export const needsReply = ({ origin, content, isAnswered }: StoredMessage, post: Post, own: Party): boolean =>
   origin.kind === "post" && origin.hash === post.hash && !isAnswered && payloadIn(content).by !== own;
 
+/**
+ * Whether another member may have hidden a message among old ones that the author was not shown. `had` counts them all, so her message
+ * is then `mixed`. Her device's `since` is not enough, because an older device of hers could confirm the thread.
+ */
+export const mayHide = ({ unvouched, first }: StoredThread, firstShown: number): boolean =>
+  unvouched > 0 && firstShown > first;
+
 export const unreadIn = ({ incoming, read }: StoredThread): number => incoming - read.incoming;
 
 /**
