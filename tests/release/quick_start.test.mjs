@@ -251,6 +251,23 @@ describe("the quick start", () => {
     await page.context().close();
   });
 
+  test("a new browser gets the old messages when the first one shares them, and both show one safety number", async () => {
+    const first = await app.signIn(await app.newDevice(), "mover@example.org");
+    await app.ask(first.context());
+    await first.getByRole("textbox", { name: "Message" }).fill("Remember this");
+    await press(first, "Send");
+    await first.locator("[data-status=certified]", { hasText: "all I can buy" }).waitFor();
+
+    const second = await app.signIn(await app.newDevice(), "mover@example.org");
+    const asking = first.getByRole("group", { name: "Request for the old messages" });
+    await second.getByText(await asking.getByText(/Safety number: \d/).innerText()).waitFor();
+    await assertAccessibleInBothSchemes(first);
+    assert.equal(await second.getByText("Remember this").count(), 0);
+    await press(asking, "Share");
+    await second.getByRole("log").getByText("Remember this").waitFor();
+    for (const page of [first, second]) await page.context().close();
+  });
+
   // Chromium cannot reach its push service here. So the page subscribes at a local one, and DevTools delivers its payloads.
   test("with no tab open, a notification shows the question alone, and goes when the request is withdrawn", async (t) => {
     const subscription = pushService.subscription();

@@ -1,6 +1,6 @@
 import { useDevices } from "@conclave/client/react";
 import { Notifications } from "./Notifications.tsx";
-import { Action, Time } from "./parts.tsx";
+import { Action, SafetyNumber, Time } from "./parts.tsx";
 
 /** Each browser in which the user has signed in is a device, with a key of its own. */
 export function Devices() {
@@ -24,6 +24,7 @@ export function Devices() {
                 Retire
               </Action>
             )}
+            {state === "active" && !isCurrent && <SafetyNumber device={agent} />}
           </li>
         ))}
       </ul>

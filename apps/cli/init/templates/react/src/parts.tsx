@@ -1,6 +1,8 @@
 // Small parts that all components use.
 
-import { type ComponentProps, useState } from "react";
+import type { AgentAddress } from "@conclave/client";
+import { useEndpoint } from "@conclave/client/react";
+import { type ComponentProps, useEffect, useState } from "react";
 
 /** Runs `run` once at a time. `problem` shows its last error. */
 export function useAction(run: () => unknown) {
@@ -28,6 +30,16 @@ export function Action({ run, ...rest }: { run: () => unknown } & ComponentProps
       {problem}
     </>
   );
+}
+
+/** Two devices show the same number for each other, unless one of them has an impostor's key. */
+export function SafetyNumber({ device }: { device: AgentAddress }) {
+  const endpoint = useEndpoint();
+  const [number, setNumber] = useState("…");
+  useEffect(() => {
+    endpoint?.safetyNumber(device).then(setNumber, (error: Error) => setNumber(`unknown (${error.message})`));
+  }, [endpoint, device]);
+  return <small>Safety number: {number}</small>;
 }
 
 const TIME = new Intl.DateTimeFormat(undefined, { month: "short", day: "numeric", hour: "numeric", minute: "2-digit" });
