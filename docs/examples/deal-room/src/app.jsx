@@ -1,7 +1,7 @@
 import { markHidden, safeFileName } from "@conclave/client";
 import { listDevices } from "@conclave/client/app";
 import { ConclaveProvider, useConnection, useEndpoint, useThread, useThreads } from "@conclave/client/react";
-import { useEffect, useState } from "react";
+import { useEffect, useState, useTransition } from "react";
 import { createRoot } from "react-dom/client";
 
 // A real app has these in its database, because a new browser knows no thread.
@@ -34,11 +34,12 @@ function Deal({ subject }) {
   const deal = useThread({ with: MEMBERS, subject }, { markRead: true });
   const endpoint = useEndpoint();
   const [devices, setDevices] = useState([]);
+  const [isExporting, startExport] = useTransition();
   const download = async (file) => save(await endpoint.download(file), safeFileName(file.name));
   const send = (form) => deal.send(form.get("text"), { files: form.getAll("file").filter(({ name }) => name) }).catch(report);
   const findDevices = async () => setDevices((await Promise.all(MEMBERS.map((user) => listDevices(endpoint, user)))).flat());
   async function exportDeal() {
-    const file = await deal.export();
+    const file = await deal.export({ within: 30_000 });
     save(file, `${subject}.jsonl`);
     if (file.missing.length > 0) alert(`The file is not confirmed by ${file.missing.map(nameOf).join(" and ")}.`);
   }
@@ -58,6 +59,7 @@ function Deal({ subject }) {
         </fieldset>
       ))}
       {deal.historyProgress && <progress value={deal.historyProgress.done} max={deal.historyProgress.total} />}
+      {!deal.isLoading && deal.rows.length === 0 && <p>No message is in this browser. A member can share the old ones.</p>}
       {deal.hasOlder && <button onClick={() => deal.loadOlder().catch(report)}>Older messages</button>}
       <ul aria-label="Messages">
         {deal.rows.map(({ key, kind, from, text, files, status, error, isRetired }) => (
@@ -74,7 +76,8 @@ function Deal({ subject }) {
         <input name="file" aria-label="Files" type="file" multiple />
         <button>Send</button>
       </form>
-      <p><button onClick={() => exportDeal().catch(report)}>Export</button> a file that anybody can <a href="/conclave/verify/">check</a>.</p>
+      <button disabled={isExporting} onClick={() => startExport(() => exportDeal().catch(report))}>Export</button>
+      {isExporting ? "Asking the members to confirm…" : <a href="/conclave/verify/" target="_blank">Check a file</a>}
       <details onToggle={() => findDevices().catch(report)}>
         <summary>Safety numbers</summary>
         {devices.filter(({ agent, state }) => agent !== endpoint.address && state === "active").map(({ agent, user }) => (
