@@ -30,7 +30,11 @@ const EXAMPLES = {
 };
 
 /** Who `endpoint` is, on the pages where it is not Alice. */
-const SPEAKERS = { "docs/approvals.md": "desk", "docs/login.md": "user:erin@example.org" };
+const SPEAKERS = {
+  "docs/approvals.md": "desk",
+  "docs/login.md": "user:erin@example.org",
+  "docs/threads.md": "user:fay",
+};
 
 const DANA = "user:dana@example.org";
 
@@ -42,6 +46,16 @@ const requestOn = async (who, asker) => app.approvals(await stage.partner(who), 
 const approve = async (who, asker, options) => (await requestOn(who, asker)).approve(options);
 /** Waits until a sample has opened its own endpoint. */
 const itsEndpoint = () => until("the sample's endpoint", () => stage.opened[0]);
+
+/** A thread with one message, whose other member has accepted it. */
+async function dealOf(endpoint, other) {
+  const target = { with: [endpoint.user, other.user], subject: crypto.randomUUID() };
+  const [deal, theirs] = [endpoint, other].map((one) => app.thread(one, target));
+  await deal.send("5 Million?");
+  await until("the offer", async () => (await theirs.load()).rows.length > 0);
+  await theirs.accept();
+  return deal;
+}
 
 /** For a loop that prints Bob's messages to Alice. The second comes after the first is acknowledged. */
 const printsMessages = (code, scope) =>
@@ -312,6 +326,30 @@ const SCRIPTS = {
     },
   },
   "docs/testing.md": { startApp: ["release/own_worker", "the guide's test passes"] },
+  "docs/threads.md": {
+    "deal-17": (code, scope) => stage.run(code, scope).then(() => stage.prints(/5 million.*certified/)),
+    historyRequests: async (code, { endpoint }) => {
+      const deal = await dealOf(endpoint, await stage.open("user:gus"));
+      const fresh = app.thread(await stage.open("user:gus", { storageName: "Gus's phone" }), deal.address);
+      await fresh.load();
+      await until("the request", async () => (await deal.load()).historyRequests.length > 0);
+      await stage.run(code, { endpoint, deal, confirm: (question) => /user:gus see \d{5}/.test(question) });
+      await until("the history", async () => (await fresh.load()).rows.some(({ text }) => text === "5 Million?"));
+    },
+    "deal.export": async (code, { endpoint }) => {
+      const deal = await dealOf(endpoint, await stage.open("user:hal"));
+      const file = (await stage.run(code, { deal }))("file");
+      assert.match(await file.text(), /5 Million/);
+    },
+    "deal.scan": async (code, { endpoint }) => {
+      const deal = await dealOf(endpoint, await stage.open("user:hal"));
+      const opened = [];
+      await stage.run(code, {
+        deal: { scan: deal.scan, openAt: (key) => deal.openAt(key).then(() => opened.push(key)) },
+      });
+      assert.deepEqual(opened, [deal.get().rows[0].key]);
+    },
+  },
   "docs/troubleshooting.md": {
     "logger: console": (code) => stage.run(code).then(() => stage.prints(/own post certified conversation=agent:bob/)),
   },

@@ -15,8 +15,8 @@ export type ErrorCode =
    */
   | "invalid-options"
   /**
-   * The address is malformed or is the agent's own, or a group repeats a name or has more than 32 members. Final: use
-   * `agent:NAME`, `user:ID`, or `group:NAME,NAME` with 1 to 31 other agents.
+   * The address is malformed or is the agent's own, a group repeats a name, or a group or thread is too large. Final: use
+   * `agent:NAME`, `user:ID`, or `group:NAME,NAME` with 1 to 31 other agents. A thread has 1 to 7 others, and a subject of up to 128 bytes.
    */
   | "invalid-address"
   /**
