@@ -59,7 +59,7 @@ function Deal({ subject }) {
         </fieldset>
       ))}
       {deal.historyProgress && <progress value={deal.historyProgress.done} max={deal.historyProgress.total} />}
-      {!deal.isLoading && deal.rows.length === 0 && <p>No message is in this browser. A member can share the old ones.</p>}
+      {(deal.hasGaps || deal.rows.length === 0) && <p>If this browser lacks old messages, a member can share them.</p>}
       {deal.hasOlder && <button onClick={() => deal.loadOlder().catch(report)}>Older messages</button>}
       <ul aria-label="Messages">
         {deal.rows.map(({ key, kind, from, text, files, status, error, isRetired }) => (
