@@ -12,6 +12,7 @@ import {
   payloadOf,
   postsOf,
   stage,
+  tell,
   want,
   warningsOf,
   watch,
@@ -162,6 +163,19 @@ describe("a thread and its people's devices", { concurrency: true, timeout: 3 * 
     const hidden = await forge(nora, names[1], "hidden", { parents: [hash], had: 1, at: payloadOf(old).at });
     await passOn(nora, phone, names[1], [hidden], true);
     assert.ok((await phones[1].has("hidden")).isUnread);
+  });
+
+  test("a new device asks for a history when it has accepted the members, in any thread", async () => {
+    const [lost, wim] = await people("xena", "wim");
+    const [old, other] = [nameOf("old", lost, wim), nameOf("other", lost, wim)];
+    const wims = watch(wim, old);
+    await wims.send("Long ago");
+    await wims.has("Long ago", "certified");
+    const xena = await device("xena", "new");
+    await tell(wim, [xena], other, "Are you back?");
+    await watch(xena, old).when("the invitation", ({ invitation }) => invitation?.from === wim.user);
+    await watch(xena, other).accept();
+    await requestIn(wims, xena);
   });
 
   test("a message is mixed if its author was not shown all that another member has shared", async () => {

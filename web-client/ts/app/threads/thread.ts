@@ -252,6 +252,8 @@ export class OpenThread implements Thread {
     for (const party of isFirst ? members : waiting.members) if (isUser(party)) people.lookUp(party);
     if (isFirst && !this.isWatched) this.#lookAround();
     const [ending, invitation] = [await endingOf(endpoint, address), overview.invitationOf(address, stored)];
+    // It may have been accepted in another thread, or in another tab.
+    if (this.#live.get().invitation && !invitation) this.#lookAround();
     const inUse = devices.filter(({ state }) => state !== "retired");
     const window = messageWindow(endpoint.limits.unfinishedPosts);
     const isLeftOut = (agent: AgentAddress) =>

@@ -109,9 +109,10 @@ export class Overview {
     return nameOf(thread, this.own)?.members.filter((member) => member !== this.own) ?? [thread as Party];
   }
 
-  /** The invitation for one of a thread's conversations, or that of the stranger who has begun it. */
+  /** The invitation for one of a thread's conversations, or that of the stranger who has begun it. Without a message, any member's counts. */
   invitationOf(thread: ThreadAddress, stored: StoredThread | undefined): Invitation | undefined {
-    return this.conversationsOf(stored?.invitedBy ?? thread).find(({ invitation }) => invitation)?.invitation;
+    const conversations = stored ? this.conversationsOf(stored.invitedBy ?? thread) : this.carriersOf(thread);
+    return conversations.find(({ invitation }) => invitation)?.invitation;
   }
 
   /** Whether the other side is blocked. Among more members, that is the stranger who has begun the thread. */
