@@ -3,13 +3,16 @@
 import assert from "node:assert/strict";
 import path from "node:path";
 import { after, before, test } from "node:test";
-import { Endpoint } from "../../target/client-package/dist/node.js";
+import { thread } from "../../target/client-package/dist/app.js";
+import { Outbox } from "../../target/client-package/dist/app/delivery/outbox.js";
+import { Endpoint, readContent } from "../../target/client-package/dist/node.js";
 import { SqliteDatabase } from "../../target/client-package/dist/endpoint/node/database.js";
 import { inFile } from "../../target/client-package/dist/endpoint/node/medium.js";
 import { memory } from "../../target/client-package/dist/endpoint/node/memory_host.js";
 import { ANY, listValues, readValue, writeValue } from "../../target/client-package/dist/endpoint/owner/value_rows.js";
 import { migrateValues, readValuesVersion } from "../../target/client-package/dist/endpoint/owner/values_version.js";
 import { INDEX, indexesOfAsked } from "../../target/client-package/dist/rules/approvals/asked.js";
+import { contentFor, isExpired } from "../../target/client-package/dist/rules/delivery/entry.js";
 import { VALUE_MIGRATIONS } from "../../target/client-package/dist/rules/value_migrations.js";
 import { Deployment, temporaryFolder } from "../support/deployment.mjs";
 import { until } from "../support/until.mjs";
@@ -155,6 +158,60 @@ test("values without a version get the index by addressee, in pages that survive
   }
   await assert.rejects(writeValue(database, ["a", "1"], ANY, [], bytes + 1), { code: "quota-exceeded" });
   await writeValue(database, ["a", "1"], ANY, [], bytes + 2);
+});
+
+/** A message as the outbox of version 1 stored it. */
+const payloadInVersion1 = (text, fields) => ({
+  kind: "message",
+  message: { id: "a", body: [{ type: "text", text }], at: Date.UTC(2026, 0), ...fields },
+});
+
+test("the outbox of version 1 is rewritten once, in pages that survive a crash, and its copies expire", async () => {
+  const name = "memory:outbox";
+  const database = await memory.upgrade(name, 1, ["local"], () => []);
+  const request = { payload: { kind: "request", approval: "order" }, until: 9 };
+  const after = { "agent:shop": `pit_${"A".repeat(43)}` };
+  const messages = Array.from({ length: 100 }, (_, at) => ({
+    payload: payloadInVersion1(`${at}`, { after }),
+    until: 9,
+  }));
+  const all = [request, { payload: payloadInVersion1("copy", { copyOf: "user:lee" }), until: 9 }, ...messages];
+  const keyAt = (at) => `delivery/entries/${1000 + at}`;
+  for (const [at, entry] of all.entries()) await writeValue(database, [keyAt(at), JSON.stringify(entry)], ANY);
+  await assert.rejects(migrate(name, database, 3), /planted/);
+  assert.deepEqual(await readValuesVersion(memory, name), { version: 2, after: keyAt(63) });
+  await migrate(name, database);
+
+  const texts = await Promise.all(all.map((_, at) => readValue(database, keyAt(at))));
+  const [kept, copy, ...rewritten] = texts.map((text) => JSON.parse(text));
+  assert.deepEqual([kept, isExpired(copy, 1)], [request, true]);
+  for (const [at, { payload, until }] of rewritten.entries()) {
+    const { text, context } = readContent(contentFor(payload, "agent:shop"));
+    assert.deepEqual([text, context, until], [`${at}`, { at: Date.UTC(2026, 0), after: after["agent:shop"] }, 9]);
+  }
+  const bytes = texts.reduce((sum, text, at) => sum + keyAt(at).length + text.length, 0);
+  await assert.rejects(writeValue(database, ["a", "1"], ANY, [], bytes + 1), { code: "quota-exceeded" });
+  await writeValue(database, ["a", "1"], ANY, [], bytes + 2);
+});
+
+test("a message that waited in version 1 keeps its row, and is sent after the upgrade", async () => {
+  const [store, gina] = [path.join(folder.path, "waiting"), await open("gina")];
+  const older = await open("fred", store);
+  const entry = { to: gina.address, key: "threads/a", until: 9e12, audience: "first", payer: older.address };
+  for (const [key, value] of await older.part(Outbox).writesFor({ ...entry, payload: payloadInVersion1("hello") }))
+    await older.values.put(key, value);
+  await older.close();
+  const database = SqliteDatabase.existing(inFile(store));
+  const version = ["local", ["note-version"], Buffer.from('{"version":1}')];
+  await database.transact(true, ["local"], [], () => [version]).finally(() => database.close());
+
+  const talk = thread(await open("fred", store), gina.address);
+  const [{ key }] = (await talk.load()).rows;
+  await until("its certificate", async () => (await talk.load()).rows[0].status === "certified");
+  assert.deepEqual(
+    talk.get().rows.map((row) => [row.key, row.text]),
+    [[key, "hello"]],
+  );
 });
 
 test("a value that cannot be migrated is named, and the opening frees the store", async () => {

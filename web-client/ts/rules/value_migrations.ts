@@ -10,7 +10,7 @@ import { sortable } from "./util/time.js";
 export interface ValueMigration {
   /** It reads the values whose keys begin so. */
   readonly prefix: string;
-  /** Returns the writes for one value; `undefined` deletes. They must add no key with `prefix`. */
+  /** Returns the writes for one value; `undefined` deletes. They may replace this value, and must write no other key with `prefix`. */
   writesFor(key: string, value: never): readonly (readonly [key: string, value: unknown])[];
 }
 
@@ -24,7 +24,14 @@ interface AskedInVersion0 {
 }
 
 interface EntryInVersion1 {
-  readonly payload: { readonly message?: { readonly body: unknown[]; readonly at: number; readonly after?: object } };
+  readonly payload: {
+    readonly message?: {
+      readonly body: unknown[];
+      readonly at: number;
+      readonly after?: object;
+      readonly copyOf?: string;
+    };
+  };
 }
 
 /** A store without a number has version 0, and the present version is the length of this list. */
@@ -43,9 +50,10 @@ export const VALUE_MIGRATIONS: readonly ValueMigration[] = [
     prefix: "delivery/entries/",
     writesFor(key, entry: EntryInVersion1) {
       if (entry.payload.message === undefined) return [];
-      const { body, at, after } = entry.payload.message;
+      const { body, at, after, copyOf } = entry.payload.message;
       const content = [...body, { type: "data", value: { conclave: "context", at, after: null } }];
-      return [[key, { ...entry, payload: { kind: "message", content, after } }]];
+      // A copy for the own user's devices expires. They would take it as a message to themselves.
+      return [[key, { ...entry, ...(copyOf && { until: 0 }), payload: { kind: "message", content, after } }]];
     },
   },
 ];
