@@ -118,7 +118,7 @@ test("a scan has every message once, the newest first, and leaves the rows as th
 });
 
 test("a list with a limit has the newest threads, and a longer one begins with them", async (t) => {
-  const [hana, members, start] = [await open(t, "user:hana"), ["user:hana", "user:ivo"], Date.now() - 1_000];
+  const [hana, members, start] = [await open(t, "user:hana"), ["user:hana", "user:ivo"], Date.now() - 60_000];
   for (const subject of numbers(0, 39)) await fill(hana, { members, subject }, 2, start + 2 * subject);
   const subjects = (list) => list.map(({ subject }) => subject);
   const short = threads(hana, { limit: 3 });

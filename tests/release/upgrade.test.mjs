@@ -123,6 +123,21 @@ for (const fixture of fixtures) {
       assert.match(file, /Order chairs/);
     });
 
+    test("the device's thread shows each old post once, and then a signed message", async () => {
+      const shown = async (endpoint, _, { thread }) =>
+        (await thread(endpoint, "agent:shop").load()).rows.map(({ hash, text, status }) => ({ hash, text, status }));
+      const posts = await device.run(async (endpoint, _, { readContent }) => {
+        const all = await Array.fromAsync(endpoint.history("agent:shop"));
+        return all.flatMap(({ hash, content }) => (readContent(content).signal ? [] : hash));
+      });
+      const rows = await device.run(shown);
+      assert.deepEqual(rows.slice(0, posts.length).map(({ hash }) => hash), posts);
+      assert.equal(rows.filter(({ text }) => text.startsWith("Thank you")).length, 1);
+      await device.run((endpoint, _, { thread }) => thread(endpoint, "agent:shop").send("after the upgrade"));
+      const isCertified = ({ text, status }) => text === "after the upgrade" && status === "certified";
+      await until("the signed message", async () => (await device.run(shown)).some(isCertified));
+    });
+
     test("the open requests are approved, and so is a new one", async () => {
       await starter.order("new-chairs");
       for (let left = 3; left > 0; left -= 1) await device.run(decide, "approve");
