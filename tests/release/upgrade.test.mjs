@@ -131,7 +131,10 @@ for (const fixture of fixtures) {
         return all.flatMap(({ hash, content }) => (readContent(content).signal ? [] : hash));
       });
       const rows = await device.run(shown);
-      assert.deepEqual(rows.slice(0, posts.length).map(({ hash }) => hash), posts);
+      assert.deepEqual(
+        rows.slice(0, posts.length).map(({ hash }) => hash),
+        posts,
+      );
       assert.equal(rows.filter(({ text }) => text.startsWith("Thank you")).length, 1);
       await device.run((endpoint, _, { thread }) => thread(endpoint, "agent:shop").send("after the upgrade"));
       const isCertified = ({ text, status }) => text === "after the upgrade" && status === "certified";
