@@ -74,6 +74,24 @@ describe("a thread under attack", { concurrency: true, timeout: 3 * LONG_MS }, (
     assert.deepEqual(await warningsOf(anns, ann), ["crossed"]);
   });
 
+  test("a message that arrives before its ancestors does not hide on an older page", async () => {
+    const [name, chain] = [nameOf("buried", ann, ben), []];
+    for (const text of [...Array(49).keys(), "Sell for 5?", "Sell for 1?"]) {
+      const parents = chain.slice(-1).map(({ hash }) => hash);
+      chain.push(await forge(ben, name, `${text}`, { parents, had: chain.length }));
+    }
+    const early = watch(ann, name);
+    await passOn(ben, ann, name, chain.splice(-1));
+    await early.has("Sell for 1?");
+    while (chain.length > 0) await passOn(ben, ann, name, chain.splice(0, 13).reverse());
+    await early.when("all", () => early.texts().length === 51);
+    await early.openAt();
+    const { rows } = early.get();
+    assert.deepEqual(early.texts().slice(-2), ["Sell for 5?", "Sell for 1?"]);
+    await early.send("Yes", { shown: rows.slice(0, -1) });
+    assert.equal(payloadOf(await early.has("Yes")).mixed, true);
+  });
+
   test("an export gets a parent from another member, if its author does not answer", async () => {
     const [name, anns, cems] = room("unanswered");
     const first = await tell(ben, [cem], name, "first");

@@ -9,6 +9,7 @@ import type { ThreadName } from "../../rules/content/message.js";
 import { keysOf, RECORDS } from "../../rules/messages/keys.js";
 import { payloadIn } from "../../rules/messages/message.js";
 import {
+  type Absent,
   type Arrival,
   isOldFor,
   newThread,
@@ -38,8 +39,7 @@ export class Transaction {
     this.thread = thread;
   }
 
-  /** A message's index; `null` if it is only named. */
-  indexOf(hash: string): Promise<number | null | undefined> {
+  indexOf(hash: string): Promise<number | Absent | undefined> {
     return this.#get(keysOf(this.thread.id).indexes + hash);
   }
 
@@ -55,14 +55,15 @@ export class Transaction {
       const index = await this.indexOf(parent);
       if (index === undefined) unknown.push(parent);
       // Whatever time it claims, it follows a live message, and must not hide on an old page.
-      if ((index ?? -1) >= 0) isOld = false;
+      if (typeof index === "number" && index >= 0) isOld = false;
     }
-    const links = { isNamed: (await this.indexOf(arrival.hash)) === null, unknown };
+    const absent = (await this.indexOf(arrival.hash)) as Absent | undefined;
+    const links = { isNamed: absent !== undefined, unknown };
     const isDue = (device: Device): boolean => isListed(device) && !isOldFor(arrival, device.registeredAt);
     const listed = isOld ? [] : await devicesOf(endpoint, this.thread.name.members, isDue);
     const facts = { own: partyOf(endpoint), now: endpoint.now(), isOld, links, listed };
-    const message = this.put(withMessage(this.thread, arrival, facts));
-    for (const parent of unknown) this.writes.set(indexes + parent, null);
+    const message = this.put(withMessage(this.thread, { ...arrival, ...absent }, facts));
+    for (const parent of unknown) this.writes.set(indexes + parent, { namedAt: message.index } satisfies Absent);
     if (asked !== undefined) for (const parent of unknown) this.writes.set(wanted + parent, asked);
     if (links.isNamed) this.writes.set(wanted + arrival.hash, undefined);
     this.writes.set(indexes + arrival.hash, message.index);
@@ -106,7 +107,7 @@ export class ThreadStore {
   }
 
   async find(id: string, hash: string): Promise<StoredMessage | undefined> {
-    const index = await this.#values.get<number | null>(keysOf(id).indexes + hash);
+    const index = await this.#values.get<number | Absent>(keysOf(id).indexes + hash);
     return typeof index === "number" ? this.at(id, index) : undefined;
   }
 
@@ -129,9 +130,9 @@ export class ThreadStore {
   /** The hashes of the stored messages, or of those that are named and absent. */
   async hashes(id: string, which: "stored" | "absent" = "stored"): Promise<string[]> {
     const { indexes } = keysOf(id);
-    const all = await this.#values.list<number | null>(indexes);
+    const all = await this.#values.list<number | Absent>(indexes);
     return all.flatMap(([key, index]) =>
-      (index === null) === (which === "absent") ? [key.slice(indexes.length)] : [],
+      (typeof index === "number") === (which === "stored") ? [key.slice(indexes.length)] : [],
     );
   }
 

@@ -5,6 +5,7 @@ import { readContent } from "../../rules/content/read.js";
 import type { Destination, MessagePayload } from "../../rules/delivery/entry.js";
 import { ConclaveError, invalidOptions } from "../../rules/errors.js";
 import { messageKey } from "../../rules/messages/message.js";
+import { reachOf } from "../../rules/messages/stored.js";
 import { bodyOf, parseContent, plainPost } from "../../rules/threads/outgoing.js";
 import { isPlainRow, ownKey } from "../../rules/threads/rows.js";
 import type { Row, ThreadAddress } from "../../rules/threads/types.js";
@@ -69,7 +70,8 @@ export class Composer {
       return this.#post(address as Destination, plainPost(draft, endpoint.address));
     }
     const answered = replyTo?.kind === "post" && !isPlainRow(replyTo) ? replyTo.key : null;
-    const draft = { thread, body, seen: seenIn(shown, reading), mixed: plain.length > 0, replyTo: answered };
+    const { hasHole, ...seen } = seenIn(shown, reading);
+    const draft = { thread, body, seen, mixed: plain.length > 0 || hasHole, replyTo: answered };
     return unsent.add(thread.members, (after) => writeMessage(endpoint, draft, { after }));
   }
 
@@ -98,9 +100,10 @@ export class Composer {
 }
 
 /** The indexes of the messages that were shown. A person who has gone back to old messages has also seen those that she has read. */
-function seenIn(shown: readonly Row[], reading: Reading | undefined): Draft["seen"] {
+function seenIn(shown: readonly Row[], reading: Reading | undefined): Draft["seen"] & { hasHole: boolean } {
   const keys = new Set(shown.map(({ key }) => key));
-  const indexes = reading?.page.messages.flatMap(({ message }) => (keys.has(message.hash) ? message.index : [])) ?? [];
+  const messages = reading?.page.messages.flatMap(({ message }) => (keys.has(message.hash) ? message : [])) ?? [];
   const read = reading?.page.hasNewer ? reading.stored?.read.index : undefined;
-  return { first: indexes[0] ?? 0, last: Math.max(indexes.at(-1) ?? -1, read ?? -1) };
+  const [first, last] = [messages[0]?.index ?? 0, Math.max(messages.at(-1)?.index ?? -1, read ?? -1)];
+  return { first, last, hasHole: reachOf(messages, first) < first };
 }

@@ -8,7 +8,7 @@ import { isUser } from "../../rules/addresses.js";
 import type { ThreadName } from "../../rules/content/message.js";
 import type { PostEvent } from "../../rules/events.js";
 import { type Cursor, isPlain } from "../../rules/messages/cursor.js";
-import { type StoredThread, unreadIn } from "../../rules/messages/stored.js";
+import { reachOf, type StoredThread, unreadIn } from "../../rules/messages/stored.js";
 import { nameOf } from "../../rules/threads/address.js";
 import type { ConversationInfo, Overview } from "../../rules/threads/overview.js";
 import {
@@ -34,6 +34,9 @@ import type { Unacknowledged } from "./unread.js";
 
 /** How many more pages of a history are read, so that its plain posts reach as far back as the messages. */
 const FURTHER_PAGES_MAX = 4;
+
+/** By how many pages the loaded messages may grow, so that none is missing between them. */
+const REACH_PAGES_MAX = 10;
 
 /** How the next read moves the loaded part. `newest` is the last page, and `at` the page around a message's index. */
 export type Move = "stay" | "older" | "newer" | "newest" | { readonly at: number };
@@ -67,6 +70,8 @@ export class Contents {
   readonly #statuses: Statuses;
   /** The indexes of the loaded messages. It has no end while it follows the new ones. */
   #range: { readonly start: number; readonly end: number } | undefined;
+  /** The range grows by itself only down to this index. */
+  #floor = 0;
 
   constructor(source: Source, address: ThreadAddress, pageSize: number) {
     this.name = nameOf(address, partyOf(source.endpoint));
@@ -153,9 +158,13 @@ export class Contents {
     if (move === "older" && start > first) start -= size;
     if (move === "newer") end += size;
     if (typeof move === "object") [start, end] = [move.at - size / 2, move.at + size / 2];
+    if (start !== this.#range?.start) this.#floor = start - REACH_PAGES_MAX * size;
+    let loaded = stored ? await this.#window.read(stored, start, end) : [];
+    const reach = () => Math.max(reachOf(loaded, start), this.#floor);
+    while (stored && reach() < start) loaded = await this.#window.read(stored, (start = reach()), end);
     this.#range = { start, end: end >= next ? Infinity : end };
     const [messages, lacking] = [[] as MessagePage["messages"][number][], new Map<string, readonly Party[]>()];
-    for (const message of stored ? await this.#window.read(stored, start, end) : []) {
+    for (const message of loaded) {
       const [shown, members] = await this.#statuses.of(message, stored as StoredThread, overview);
       messages.push(shown);
       if (members.length > 0) lacking.set(message.hash, members);

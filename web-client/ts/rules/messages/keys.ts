@@ -13,7 +13,7 @@ export const keysOf = (id: string) => ({
   all: `threads/of/${id}/`,
   /** The messages, by index. */
   messages: `threads/of/${id}/messages/`,
-  /** By hash: a message's index, or `null` for one that is named and absent. */
+  /** By hash: a message's index, or an `Absent`. */
   indexes: `threads/of/${id}/indexes/`,
   /** By hash: the device to ask for an absent message, until it is asked. */
   wanted: `threads/of/${id}/wanted/`,

@@ -34,9 +34,14 @@ export interface StoredMessage extends Arrival {
   readonly index: number;
   /** The thread's `incoming` after this message. */
   readonly incoming: number;
+  /** The index of the first message that named this one before it arrived. */
+  readonly namedAt?: number;
   /** `serve` has stored a reply to it. */
   readonly isAnswered?: true;
 }
+
+/** What is stored of a message that is named and absent. */
+export type Absent = Required<Pick<StoredMessage, "namedAt">>;
 
 export interface StoredThread {
   /** The hash of `name`. */
@@ -164,6 +169,13 @@ export const needsReply = ({ origin, content, isAnswered }: StoredMessage, post:
  */
 export const mayHide = ({ unvouched, first }: StoredThread, firstShown: number): boolean =>
   unvouched > 0 && firstShown > first;
+
+/**
+ * The lowest index of a message that names one of these, or `start` if that is lower. A page that begins after it has a hole: a message
+ * that came before its parent stands below it, perhaps as the very last one.
+ */
+export const reachOf = (page: readonly StoredMessage[], start: number): number =>
+  page.reduce((least, { namedAt = least }) => Math.min(least, namedAt), start);
 
 export const unreadIn = ({ incoming, read }: StoredThread): number => incoming - read.incoming;
 
