@@ -4,7 +4,8 @@ import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
 import { listDevices, retireDevice, serve, thread, threads } from "../../target/client-package/dist/app.js";
 import { contentText } from "../../target/client-package/dist/node.js";
-import { usageKey } from "../../target/client-package/dist/rules/messages/keys.js";
+import { hashOf } from "../../target/client-package/dist/rules/approvals/check.js";
+import { keysOf, usageKey } from "../../target/client-package/dist/rules/messages/keys.js";
 import { digestOf } from "../../target/client-package/dist/rules/messages/message.js";
 import { QUOTAS } from "../../target/client-package/dist/rules/messages/usage.js";
 import { AgentObjects } from "../support/agent_objects.mjs";
@@ -206,6 +207,20 @@ describe("a thread under attack", { concurrency: true, timeout: 3 * LONG_MS }, (
     await doras.when("the request", ({ historyRequests }) => historyRequests.length > 0);
     await doras.shareHistory(phone.address);
     assert.deepEqual(await marksIn(phones), [true, true, false]);
+  });
+
+  test("a thief's confirmation from the future does not displace a true one", async () => {
+    const [pia, quin] = await people("pia", "quin");
+    const [name, stolen] = [nameOf("future", pia, quin), await device("quin", "stolen")];
+    await acquaint(pia, quin, stolen);
+    const [pias] = [pia, quin].map((one) => watch(one, name));
+    await pias.send("Deal");
+    const { hash } = await pias.has("Deal");
+    const said = { heads: [hash], digest: await digestOf([hash]), mixed: false, retired: [], since: 0 };
+    await signal(stolen, pia, name, { kind: "confirmation", ...said, at: Date.now() + HOUR_MS });
+    const key = keysOf(await hashOf(name)).confirmations + stolen.address;
+    await eventually("the confirmation", () => pia.values.get(key));
+    assert.deepEqual(await warningsOf(pias, pia), []);
   });
 
   test("a flood of threads or of history stops at its sender's quota, and goes on when that is renewed", async () => {

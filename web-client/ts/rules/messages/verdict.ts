@@ -3,7 +3,7 @@ import type { Confirmation, MessagePayload } from "../content/message.js";
 import type { Party } from "../content/statement.js";
 
 /** How far two clocks may differ. */
-const CLOCK_GAP_MS = 300_000;
+export const CLOCK_GAP_MS = 300_000;
 
 /** What a file says, after all its signatures are verified. */
 export interface ThreadFacts {
