@@ -298,10 +298,10 @@ describe("a thread under attack", { concurrency: true, timeout: 3 * LONG_MS }, (
     await liar.send(shop.address, (await forge(honest, name, "not from its author")).content);
     await passOn(liar, shop, name, [history]);
     const two = await tell(liar, [shop, honest], name, "two", after(history, 4));
-    await live.has("re: two");
+    assert.deepEqual([payloadOf(reply).mixed, payloadOf(await live.has("re: two")).mixed], [false, true]);
     await liar.send(shop.address, two.content);
     watch(liar, name);
-    assert.deepEqual(await warningsOf(live, ann), []);
+    assert.deepEqual(await warningsOf(live, ann), ["mixed"]);
     assert.deepEqual(await handled(), ["one", "quiet", "two"]);
     return live;
   }
@@ -345,7 +345,7 @@ describe("a thread under attack", { concurrency: true, timeout: 3 * LONG_MS }, (
     const isAsleep = async () => (await objects.call("clerk", "stored")).alarm > Date.now() + 20 * HOUR_MS;
     await eventually("its sleep", isAsleep);
     const { openings } = await log();
-    assert.deepEqual(await warningsOf(live, ann), []);
+    assert.deepEqual(await warningsOf(live, ann), ["mixed"]);
     const { handled, errors, ...now } = await log();
     assert.deepEqual([handled.length, errors, now.openings], [3, [], openings + 1]);
   });

@@ -8,7 +8,7 @@ import { KEEP_MS, type NewEntry } from "../../rules/delivery/entry.js";
 import { ConclaveError } from "../../rules/errors.js";
 import { type Ancestry, ancestryAfterOwn, ancestryOf } from "../../rules/messages/graph.js";
 import { messageContent, messageKey, payloadIn } from "../../rules/messages/message.js";
-import { type Arrival, mayHide, type StoredMessage, withoutMessage } from "../../rules/messages/stored.js";
+import { type Arrival, isIndirect, mayHide, type StoredMessage, withoutMessage } from "../../rules/messages/stored.js";
 import type { Content } from "../../rules/types.js";
 import { toBase64url } from "../../rules/util/base64url.js";
 import { END_OF_TIME } from "../../rules/util/time.js";
@@ -49,7 +49,8 @@ export async function writeMessage(endpoint: Endpoint, draft: Draft, { isAnswer,
     if (isAnswer && (answered === undefined || answered.isAnswered)) return;
     if (answered) commit.put([commit.thread, { ...answered, isAnswered: true }]);
     const had = await ancestry(endpoint, commit, draft.seen.last);
-    const mixed = draft.mixed || had.mixed || mayHide(commit.thread, draft.seen.first);
+    const hasSkipped = answered !== undefined && (await hasIndirectBefore(endpoint, commit, answered));
+    const mixed = draft.mixed || had.mixed || hasSkipped || mayHide(commit.thread, draft.seen.first);
     attempt = await sign(endpoint, draft, { ...had, mixed });
     await commit.add(attempt, false);
     const asker = answered && payloadIn(answered.content).by;
@@ -77,6 +78,19 @@ function entryFor(endpoint: Endpoint, to: Party, { hash, content }: Arrival, ask
   return to === partyOf(endpoint) || asker !== undefined
     ? { ...entry, audience: "current", until: endpoint.now() + KEEP_MS }
     : { ...entry, audience: "first", until: END_OF_TIME };
+}
+
+/** Whether an answer's `had` counts a message that no handler has got. Its author could have slipped in other terms that way. */
+async function hasIndirectBefore(
+  endpoint: Endpoint,
+  { thread }: Transaction,
+  { index }: StoredMessage,
+): Promise<boolean> {
+  if (thread.indirect === 0) return false;
+  const later = await endpoint
+    .part(ThreadStore)
+    .range(thread.id, index + 1, Math.min(thread.next, index + 1 + UNSEEN_MAX));
+  return thread.indirect > later.filter((one) => isIndirect(one, partyOf(endpoint))).length;
 }
 
 /** The author has what she was shown, and what this device has written since. */

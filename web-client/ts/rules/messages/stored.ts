@@ -67,6 +67,8 @@ export interface StoredThread {
   readonly retired: readonly string[];
   /** How many old messages no other device of the own user has passed on. */
   readonly unvouched: number;
+  /** For how many live messages {@link isIndirect} holds. */
+  readonly indirect: number;
   /** The agent that sent the first message, until the own user has written one. */
   readonly invitedBy?: AgentAddress | undefined;
 }
@@ -95,10 +97,15 @@ export const newThread = (id: string, name: ThreadName, invitedBy?: AgentAddress
   listedFrom: {},
   retired: [],
   unvouched: 0,
+  indirect: 0,
   invitedBy,
 });
 
 const isVouched = (origin: Origin, own: Party): boolean => origin.kind !== "passed-on" || origin.by === own;
+
+/** Whether another member's message has come in no certified post of its author. `serve` gives no handler such a message. */
+export const isIndirect = ({ origin, content }: Arrival, own: Party): boolean =>
+  payloadIn(content).by !== own && !(origin.kind === "post" && origin.isCertified);
 
 /** Adds a message that the thread does not have. */
 export function withMessage(
@@ -125,8 +132,9 @@ export function withMessage(
   const [index, incoming] = [before.next, before.incoming + (payload.by === own ? 0 : 1)];
   const listedFrom = Object.fromEntries(listed.map((device) => [device, before.listedFrom[device] ?? index]));
   const lastReceived = origin.kind === "own" ? before.lastReceived : index;
+  const indirect = before.indirect + Number(isIndirect(arrival, own));
   return [
-    { ...thread, next: index + 1, incoming, listedFrom, lastReceived },
+    { ...thread, next: index + 1, incoming, listedFrom, lastReceived, indirect },
     { ...arrival, index, incoming },
   ];
 }
@@ -143,10 +151,9 @@ export function withOrigin(
   // An old message stays passed on. Its author could otherwise vouch for it.
   if (strengthOf(origin) <= strengthOf(message.origin) || (message.index < 0 && origin.kind === "post"))
     return undefined;
-  return [
-    { ...thread, unvouched: thread.unvouched - (message.index < 0 ? 1 : 0) },
-    { ...message, origin },
-  ];
+  const better = { ...message, origin };
+  const indirect = thread.indirect - Number(isIndirect(message, own) && !isIndirect(better, own));
+  return [{ ...thread, unvouched: thread.unvouched - (message.index < 0 ? 1 : 0), indirect }, better];
 }
 
 /** Removes an own message that is a head, and that no other device has. */
