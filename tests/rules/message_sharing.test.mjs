@@ -77,11 +77,12 @@ const received = (instead, ...posts) =>
   );
 
 test("a transfer shows its progress, which neither a hole nor a repeated post moves", () => {
-  const progress = (...posts) => progressOf(received(undefined, ...posts), 7);
+  const progress = (...posts) => progressOf(received(undefined, ...posts), "user:me", 7);
   assert.deepEqual(progress([0, 3], [6, 9]), { done: 3, total: 9 });
   assert.deepEqual(progress([0, 3], [3, 6], [0, 3]), { done: 6, total: 9 });
   assert.equal(progress([0, 3], [3, 9]), undefined);
-  assert.equal(progressOf(received(undefined, [0, 3]), 7 + DAY), undefined, "its sender is silent");
+  assert.equal(progressOf(received(undefined, [0, 3]), "user:me", 7 + DAY), undefined, "its sender is silent");
+  assert.equal(progressOf(received(undefined, [0, 3]), "user:other", 7), undefined, "nobody asked that member");
 });
 
 test("only a whole transfer from the own user hands on an earlier `since`, until the device has been idle", () => {

@@ -114,7 +114,7 @@ export class Historian {
       historyRequests: [...asking, ...(await this.#endpoint.part(Transfers).of(id))].filter(
         ({ device }, index, all) => all.findLastIndex((one) => one.device === device) === index,
       ),
-      historyProgress: progressOf(await this.#get(keysOf(id).sharing), this.#endpoint.now()),
+      historyProgress: progressOf(await this.#get(keysOf(id).sharing), partyOf(this.#endpoint), this.#endpoint.now()),
     };
   }
 

@@ -81,9 +81,15 @@ export function withTransfer(
 export const sinceIn = ({ handedOn, forgottenBefore = 0 }: Sharing, ofDevice: number): number =>
   Math.max(handedOn?.instead === ofDevice ? handedOn.since : ofDevice, forgottenBefore);
 
-/** How far the history has come that is arriving. One whose sender has been silent for a day no longer is. */
-export function progressOf({ received }: Sharing, now: number): { done: number; total: number } | undefined {
-  const running = received.findLast(({ end, total, at }) => end < total && now < at + DAY_MS);
+/** How far the history has come that is arriving. One whose sender has been silent for a day no longer is, nor is one that nobody asked for. */
+export function progressOf(
+  { received, askedAt }: Sharing,
+  own: Party,
+  now: number,
+): { done: number; total: number } | undefined {
+  const running = received
+    .filter(({ from }) => from === own || askedAt !== undefined)
+    .findLast(({ end, total, at }) => end < total && now < at + DAY_MS);
   return running && { done: running.end, total: running.total };
 }
 
