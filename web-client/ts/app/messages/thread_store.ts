@@ -59,7 +59,8 @@ export class Transaction {
     }
     const absent = (await this.indexOf(arrival.hash)) as Absent | undefined;
     const links = { isNamed: absent !== undefined, unknown };
-    const isDue = (device: Device): boolean => isListed(device) && !isOldFor(arrival, device.registeredAt);
+    const isDue = (device: Device): boolean =>
+      isListed(device) && (device.agent === arrival.agent || !isOldFor(arrival, device.registeredAt));
     const listed = isOld ? [] : await devicesOf(endpoint, this.thread.name.members, isDue);
     const facts = { own: partyOf(endpoint), now: endpoint.now(), isOld, links, listed };
     const message = this.put(withMessage(this.thread, { ...arrival, ...absent }, facts));
