@@ -289,6 +289,10 @@ describe("a thread under attack", { concurrency: true, timeout: 3 * LONG_MS }, (
     const [one, reply] = [await live.has("one"), await live.has("re: one")];
     assert.deepEqual([reply.from, payloadOf(reply).replyTo, payloadOf(reply).had], [shop.address, one.hash, 1]);
     await eventually("the reply to the other member", async () => (await postsOf(shop, liar)).length === 1);
+    const liars = watch(liar, name);
+    await liars.has("re: one");
+    await liars.accept();
+    assert.deepEqual(await warningsOf(live, ann), []);
 
     const after = ({ hash }, had) => ({ parents: [hash], had });
     const quiet = await tell(liar, [shop, honest], name, "quiet", after(reply, 2));
@@ -300,7 +304,6 @@ describe("a thread under attack", { concurrency: true, timeout: 3 * LONG_MS }, (
     const two = await tell(liar, [shop, honest], name, "two", after(history, 4));
     assert.deepEqual([payloadOf(reply).mixed, payloadOf(await live.has("re: two")).mixed], [false, true]);
     await liar.send(shop.address, two.content);
-    watch(liar, name);
     assert.deepEqual(await warningsOf(live, ann), ["mixed"]);
     assert.deepEqual(await handled(), ["one", "quiet", "two"]);
     return live;
