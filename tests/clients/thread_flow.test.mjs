@@ -9,6 +9,7 @@ import { Reader } from "../../target/client-package/dist/app/messages/reader.js"
 import { Source } from "../../target/client-package/dist/app/threads/source.js";
 import { OpenThread } from "../../target/client-package/dist/app/threads/thread.js";
 import { Clock } from "../../target/client-package/dist/endpoint/time/clock.js";
+import { forgetThreads } from "../../target/client-package/dist/endpoint/forget_threads.js";
 import { Parts } from "../../target/client-package/dist/endpoint/parts.js";
 import { valuesOf } from "../../target/client-package/dist/endpoint/values.js";
 import { LIMITS } from "../../target/client-package/dist/rules/limits.js";
@@ -143,7 +144,7 @@ class Store {
     const opened = new OpenThread(source, address);
     /** Sends, and also waits for the first attempt to deliver the message. */
     const attempt = (text) => opened.send(text).then(() => source.unsent.flush());
-    return Object.assign(opened, { attempt, close });
+    return Object.assign(opened, { attempt, close, endpoint });
   }
 }
 
@@ -169,6 +170,20 @@ test("after a crash, two tabs finish the messages in order: no device is left ou
   for (const device of [LAPTOP, PHONE, MY_PHONE])
     assert.deepEqual(store.texts(device), ["one", "two", "three"], device);
   assert.deepEqual(store.texts("agent:lee-new"), ["three"]);
+});
+
+test("a thread without a subscriber neither marks nor shows a message that was forgotten", async (context) => {
+  const tab = new Store().open(context);
+  await tab.attempt("forgotten");
+  await tab.load();
+  await forgetThreads(tab.endpoint.values, "user:lee");
+  await tab.markRead();
+  assert.deepEqual(await tab.endpoint.values.list("threads/records/"), []);
+  await tab.attempt("new");
+  assert.deepEqual(
+    (await tab.load()).rows.map(({ text }) => text),
+    ["new"],
+  );
 });
 
 test("after a crash, a message that a retired device has does not go to the device that replaced it", async (context) => {

@@ -8,7 +8,7 @@ import { isUser } from "../../rules/addresses.js";
 import type { ThreadName } from "../../rules/content/message.js";
 import type { PostEvent } from "../../rules/events.js";
 import { type Cursor, isPlain } from "../../rules/messages/cursor.js";
-import { reachOf, type StoredThread, unreadIn } from "../../rules/messages/stored.js";
+import { type StoredThread, unreadIn } from "../../rules/messages/stored.js";
 import { nameOf } from "../../rules/threads/address.js";
 import type { ConversationInfo, Overview } from "../../rules/threads/overview.js";
 import {
@@ -18,6 +18,7 @@ import {
   postsOf,
   readingOf,
   type Segment,
+  type ShownMessage,
   startOf,
 } from "../../rules/threads/rows.js";
 import type { Party, Row, ThreadAddress } from "../../rules/threads/types.js";
@@ -26,7 +27,7 @@ import type { Device } from "../../rules/users/device_list.js";
 import type { DeviceCheck } from "../../rules/users/judgement.js";
 import { partyOf } from "../messages/members.js";
 import { ThreadStore } from "../messages/thread_store.js";
-import { MessageWindow } from "./message_window.js";
+import { MessageWindow, type Move } from "./message_window.js";
 import type { Source, StoreSnapshot } from "./source.js";
 import { Statuses } from "./statuses.js";
 import { Tail } from "./tail.js";
@@ -34,12 +35,6 @@ import type { Unacknowledged } from "./unread.js";
 
 /** How many more pages of a history are read, so that its plain posts reach as far back as the messages. */
 const FURTHER_PAGES_MAX = 4;
-
-/** By how many pages the loaded messages may grow, so that none is missing between them. */
-const REACH_PAGES_MAX = 10;
-
-/** How the next read moves the loaded part. `newest` is the last page, and `at` the page around a message's index. */
-export type Move = "stay" | "older" | "newer" | "newest" | { readonly at: number };
 
 /** The contents of one thread, computed from a snapshot. */
 export interface Reading {
@@ -65,20 +60,15 @@ export class Contents {
   readonly #address: ThreadAddress;
   readonly #pageSize: number;
   readonly #tails = new Map<Address, Tails>();
-  #window: MessageWindow;
-  #revision = 0;
+  readonly #window: MessageWindow;
   readonly #statuses: Statuses;
-  /** The indexes of the loaded messages. It has no end while it follows the new ones. */
-  #range: { readonly start: number; readonly end: number } | undefined;
-  /** The range grows by itself only down to this index. */
-  #floor = 0;
 
   constructor(source: Source, address: ThreadAddress, pageSize: number) {
     this.name = nameOf(address, partyOf(source.endpoint));
     this.#source = source;
     this.#address = address;
     this.#pageSize = pageSize;
-    this.#window = new MessageWindow(source.endpoint.part(ThreadStore));
+    this.#window = new MessageWindow(source.endpoint.part(ThreadStore), pageSize);
     this.#statuses = new Statuses(source.endpoint);
   }
 
@@ -148,28 +138,15 @@ export class Contents {
   }
 
   async #readMessages(stored: StoredThread | undefined, overview: Overview, move: Move) {
-    const [size, { first = 0, next = 0, revision = 0 } = {}] = [this.#pageSize, stored];
-    // After `Endpoint.forget`, the indexes begin again.
-    if (revision < this.#revision)
-      [this.#range, this.#window] = [undefined, new MessageWindow(this.#source.endpoint.part(ThreadStore))];
-    this.#revision = revision;
-    // A start below `first` leaves room for a history that is still to come.
-    let { start, end } = (move !== "newest" && this.#range) || { start: next - size, end: Infinity };
-    if (move === "older" && start > first) start -= size;
-    if (move === "newer") end += size;
-    if (typeof move === "object") [start, end] = [move.at - size / 2, move.at + size / 2];
-    if (start !== this.#range?.start) this.#floor = start - REACH_PAGES_MAX * size;
-    let loaded = stored ? await this.#window.read(stored, start, end) : [];
-    const reach = () => Math.max(reachOf(loaded, start), this.#floor);
-    while (stored && reach() < start) loaded = await this.#window.read(stored, (start = reach()), end);
-    this.#range = { start, end: end >= next ? Infinity : end };
-    const [messages, lacking] = [[] as MessagePage["messages"][number][], new Map<string, readonly Party[]>()];
-    for (const message of loaded) {
-      const [shown, members] = await this.#statuses.of(message, stored as StoredThread, overview);
-      messages.push(shown);
+    const { messages, ...ends } = await this.#window.read(stored, move);
+    const shown: ShownMessage[] = [];
+    const lacking = new Map<string, readonly Party[]>();
+    for (const message of messages) {
+      const [one, members] = await this.#statuses.of(message, stored as StoredThread, overview);
+      shown.push(one);
       if (members.length > 0) lacking.set(message.hash, members);
     }
-    return { page: { messages, hasOlder: start > first, hasNewer: end < next }, lacking };
+    return { page: { messages: shown, ...ends }, lacking };
   }
 
   /** Without a cursor, every post may be plain. `reach` is the time of the first loaded message. */

@@ -1,40 +1,72 @@
-/** A cache of some consecutive messages of a thread, as a sliding window over their indexes. */
-import type { StoredMessage, StoredThread } from "../../rules/messages/stored.js";
+/** The loaded messages of a thread: a sliding window over their indexes, and a cache of what is in it. */
+import { reachOf, type StoredMessage, type StoredThread } from "../../rules/messages/stored.js";
 import type { ThreadStore } from "../messages/thread_store.js";
+
+/** By how many pages the window may grow, so that no message is missing between the loaded ones. */
+const REACH_PAGES_MAX = 10;
+
+/** How a read moves the window. `newest` is the last page, and `at` the page around a message's index. */
+export type Move = "stay" | "older" | "newer" | "newest" | { readonly at: number };
+
+/** The indexes from `start` to before `end`. */
+type Range = Readonly<Record<"start" | "end", number>>;
 
 /** Whether a later commit may change a message's origin in a way that its row shows. */
 const isOpen = ({ index, origin }: StoredMessage): boolean =>
   index >= 0 && (origin.kind === "passed-on" || (origin.kind === "post" && !origin.isCertified));
 
+const holesIn = ({ first, next, graph }: StoredThread): number => next - first - graph.count;
+
 export class MessageWindow {
   readonly #store: ThreadStore;
-  /** The indexes that the last call has read, with their messages. */
-  #start = 0;
-  #end = 0;
-  #messages: readonly StoredMessage[] = [];
-  #thread: StoredThread | undefined;
+  readonly #pageSize: number;
+  /** It has no end while it follows the new messages. A start below `first` leaves room for a history that is still to come. */
+  #wanted: Range | undefined;
+  /** The window grows by itself only down to this index. */
+  #floor = 0;
+  /** What the last call has read. */
+  #cached: (Range & { readonly thread: StoredThread; readonly messages: readonly StoredMessage[] }) | undefined;
 
-  constructor(store: ThreadStore) {
+  constructor(store: ThreadStore, pageSize: number) {
     this.#store = store;
+    this.#pageSize = pageSize;
   }
 
-  /** Returns the messages from index `from` to before `to`, and forgets the others. Make one call at a time. */
-  async read(thread: StoredThread, from: number, to: number): Promise<readonly StoredMessage[]> {
-    const [store, { id }, before] = [this.#store, thread, this.#thread];
-    const [start, end] = [Math.max(from, thread.first), Math.min(to, thread.next)];
-    const holesIn = ({ first, next, graph }: StoredThread): number => next - first - graph.count;
-    const overlaps =
-      before !== undefined && holesIn(before) === holesIn(thread) && start < this.#end && this.#start < end;
-    const [keptStart, keptEnd] = overlaps ? [Math.max(start, this.#start), Math.min(end, this.#end)] : [end, end];
+  /** Moves the window, and returns its messages. Make one call at a time. */
+  async read(thread: StoredThread | undefined, move: Move) {
+    if (this.#cached && this.#cached.thread.firstHash !== thread?.firstHash) this.#cached = this.#wanted = undefined;
+    const { first = 0, next = 0 } = thread ?? {};
+    const size = this.#pageSize;
+    let { start, end } = (move !== "newest" && this.#wanted) || { start: next - size, end: Infinity };
+    if (move === "older" && start > first) start -= size;
+    if (move === "newer") end += size;
+    if (typeof move === "object") [start, end] = [move.at - size / 2, move.at + size / 2];
+    if (start !== this.#wanted?.start) this.#floor = start - REACH_PAGES_MAX * size;
+    const load = async () => (thread ? this.#load(thread, Math.max(start, first), Math.min(end, next)) : []);
+    let messages = await load();
+    const reach = () => Math.max(reachOf(messages, start), this.#floor);
+    while (reach() < start) {
+      start = reach();
+      messages = await load();
+    }
+    this.#wanted = { start, end: end >= next ? Infinity : end };
+    return { messages, hasOlder: start > first, hasNewer: end < next };
+  }
+
+  async #load(thread: StoredThread, start: number, end: number): Promise<readonly StoredMessage[]> {
+    const [store, { id }, old] = [this.#store, thread, this.#cached];
+    const overlaps = old && holesIn(old.thread) === holesIn(thread) && start < old.end && old.start < end;
+    const [keptStart, keptEnd] = overlaps ? [Math.max(start, old.start), Math.min(end, old.end)] : [end, end];
     const kept: StoredMessage[] = [];
-    for (const message of this.#messages) {
+    for (const message of old?.messages ?? []) {
       if (message.index < keptStart || message.index >= keptEnd) continue;
-      const changed = before?.revision !== thread.revision && isOpen(message) && (await store.at(id, message.index));
+      const changed =
+        old?.thread.revision !== thread.revision && isOpen(message) && (await store.at(id, message.index));
       // The same content object is not parsed again.
       kept.push(changed ? { ...changed, content: message.content } : message);
     }
-    this.#messages = [...(await store.range(id, start, keptStart)), ...kept, ...(await store.range(id, keptEnd, end))];
-    [this.#start, this.#end, this.#thread] = [start, end, thread];
-    return this.#messages;
+    const messages = [...(await store.range(id, start, keptStart)), ...kept, ...(await store.range(id, keptEnd, end))];
+    this.#cached = { start, end, thread, messages };
+    return messages;
   }
 }

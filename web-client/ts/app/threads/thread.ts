@@ -26,9 +26,10 @@ import { Reader } from "../messages/reader.js";
 import { Repairer } from "../messages/repairer.js";
 import { ThreadStore } from "../messages/thread_store.js";
 import { Composer } from "./composer.js";
-import { Contents, type Move, type Reading } from "./contents.js";
+import { Contents, type Reading } from "./contents.js";
 import { endingOf } from "./ending.js";
 import { LiveValue } from "./live.js";
+import type { Move } from "./message_window.js";
 import type { Source } from "./source.js";
 import type { Thread, ThreadExportOptions, ThreadSendOptions } from "./types.js";
 
@@ -106,9 +107,11 @@ export class OpenThread implements Thread {
     const messages = page.messages.map(({ message }) => message);
     const last = messages.findLast(({ hash }) => read.has(hash));
     if (stored && last)
-      await endpoint
-        .part(ThreadStore)
-        .change(stored.name, async (commit) => (commit.thread = withRead(commit.thread, last)));
+      await endpoint.part(ThreadStore).change(stored.name, async (commit) => {
+        // The thread may have been forgotten since it was shown.
+        const message = await commit.find(last.hash);
+        if (message !== undefined) commit.thread = withRead(commit.thread, message);
+      });
     // A message's delivery has the hash of its post.
     const posts = new Map(
       messages.flatMap(({ hash, origin }) => (origin.kind === "post" ? [[hash, origin.hash]] : [])),

@@ -49,6 +49,8 @@ export interface StoredThread {
   readonly name: ThreadName;
   /** Rises with each commit. */
   readonly revision: number;
+  /** The message that was stored first. After `Endpoint.forget` the indexes begin again, and only this tells a cache so. */
+  readonly firstHash?: string;
   /** The indexes in use are from `first` to before `next`. A discarded message leaves a hole. */
   readonly first: number;
   readonly next: number;
@@ -116,6 +118,7 @@ export function withMessage(
   const [{ hash, origin, isRetired }, payload] = [arrival, payloadIn(arrival.content)];
   const thread = {
     ...before,
+    firstHash: before.firstHash ?? hash,
     graph: withNode(before.graph, { hash, ...payload }, links, origin.kind === "own"),
     time: Math.max(before.time, Math.min(Date.parse(payload.at), now)),
     retired: isRetired ? [...before.retired, hash].slice(0, HASHES_MAX) : before.retired,
