@@ -186,6 +186,20 @@ test("a thread without a subscriber neither marks nor shows a message that was f
   );
 });
 
+test("closing cancels the timer of a thread that waits for a member", async (context) => {
+  const tab = new Store().open(context);
+  const [timers, now] = [new Set(), Date.now()];
+  await tab.attempt("one");
+  const startTimer = (callback) => (timers.add(callback), () => timers.delete(callback));
+  const clock = new Clock({ now: () => now, monotonic: () => now, startTimer });
+  Object.assign(tab.endpoint, { clock, now: () => now, findSent: async () => ({ isCertified: false }) });
+  tab.subscribe(() => undefined);
+  await tab.load();
+  assert.equal(timers.size, 1);
+  tab.close();
+  await until("no timer", () => timers.size === 0);
+});
+
 test("after a crash, a message that a retired device has does not go to the device that replaced it", async (context) => {
   const store = new Store();
   store.refusals.set(PHONE, OFFLINE).set(MY_PHONE, OFFLINE);

@@ -48,7 +48,7 @@ export function threadList(source: Source, limit: number, initial: Snapshot): Li
     endpoint.log,
     initial,
     read,
-    (refresh) => source.watch(refresh),
+    (onChange) => source.watch({ onChange }),
     () => source.untilRead(),
   );
   return list;

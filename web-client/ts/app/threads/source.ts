@@ -34,13 +34,18 @@ export interface StoreSnapshot {
   readonly countedSequence: number;
 }
 
+interface Watcher {
+  onChange(): void;
+  onClose?(): void;
+}
+
 export class Source {
   readonly endpoint: Endpoint;
   readonly people: People;
   readonly unsent: Unsent;
   readonly unread: Unread;
   #isClosed = false;
-  readonly #listeners = new Set<() => void>();
+  readonly #watchers = new Set<Watcher>();
   readonly #snapshots = new CoalescingTask(() => this.#readSnapshot());
   #countedSequence = -1;
 
@@ -57,13 +62,13 @@ export class Source {
     return this.#isClosed;
   }
 
-  watch(listener: () => void): () => void {
-    this.#listeners.add(listener);
-    return () => void this.#listeners.delete(listener);
+  watch(watcher: Watcher): () => void {
+    this.#watchers.add(watcher);
+    return () => void this.#watchers.delete(watcher);
   }
 
   changed(): void {
-    for (const listener of this.#listeners) listener();
+    for (const watcher of this.#watchers) watcher.onChange();
   }
 
   /** Lets the posts that have arrived become rows. Never rejects. */
@@ -123,5 +128,6 @@ export class Source {
         this.changed();
     }
     this.#isClosed = true;
+    for (const watcher of this.#watchers) watcher.onClose?.();
   }
 }

@@ -63,9 +63,9 @@ export class OpenThread implements Thread {
     this.#contents = new Contents(source, address, PAGE);
     this.#composer = new Composer(source, address, this.#contents.name);
     const read = () => this.#read().catch((thrown: unknown) => this.#failed(thrown));
-    const watch = (refresh: () => void) => {
+    const watch = (onChange: () => void) => {
       this.#lookAround();
-      const stop = source.watch(refresh);
+      const stop = source.watch({ onChange, onClose: () => this.#cancelRefresh?.() });
       return () => {
         this.#cancelRefresh?.();
         stop();
