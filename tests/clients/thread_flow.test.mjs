@@ -6,6 +6,8 @@ import { setImmediate as nextTask } from "node:timers/promises";
 import { readContent, ConclaveError, withContext } from "../../target/client-package/dist/index.js";
 import { LookupCache } from "../../target/client-package/dist/app/threads/lookup_cache.js";
 import { Reader } from "../../target/client-package/dist/app/messages/reader.js";
+import { ThreadStore } from "../../target/client-package/dist/app/messages/thread_store.js";
+import { Transfers } from "../../target/client-package/dist/app/messages/transfers.js";
 import { Source } from "../../target/client-package/dist/app/threads/source.js";
 import { OpenThread } from "../../target/client-package/dist/app/threads/thread.js";
 import { Clock } from "../../target/client-package/dist/endpoint/time/clock.js";
@@ -198,6 +200,17 @@ test("closing cancels the timer of a thread that waits for a member", async (con
   assert.equal(timers.size, 1);
   tab.close();
   await until("no timer", () => timers.size === 0);
+});
+
+test("an open tab finishes a transfer that another tab has begun", async (context) => {
+  const store = new Store();
+  const [first, second] = [store.open(context), store.open(context)];
+  await first.attempt("one");
+  await second.endpoint.part(Transfers).flush();
+  first.endpoint.sendOnce = () => new Promise(() => undefined);
+  const [stored] = await first.endpoint.part(ThreadStore).all();
+  await first.endpoint.part(Transfers).begin(stored, { device: PHONE, from: "user:lee", post: "asked" }, 0);
+  await until("the history", () => readContent(store.histories.get(PHONE).at(-1).content).signal?.kind === "history");
 });
 
 test("after a crash, a message that a retired device has does not go to the device that replaced it", async (context) => {

@@ -71,7 +71,9 @@ export class Transfers {
     for await (const event of this.#endpoint.events()) {
       const hasRoom = event.kind === "post" && event.stage === "certified" && this.#waiting.delete(event.address);
       const isOnline = event.kind === "connection" && event.state === "online";
-      if (hasRoom || isOnline || event.kind === "missed") this.#resume();
+      // The tab that has begun a transfer may close before its end.
+      const isStored = event.kind === "value" && event.key.startsWith(TRANSFERS);
+      if (hasRoom || isOnline || isStored || event.kind === "missed") this.#resume();
     }
   }
 
