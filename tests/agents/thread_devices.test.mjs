@@ -45,6 +45,19 @@ describe("a thread and its people's devices", { concurrency: true, timeout: 3 * 
     await anns.has("Hello", "certified");
   });
 
+  test("an export heeds its signal during a lookup, and is yellow if the Registry does not know of this visit", async () => {
+    const [uwe, ulla] = await people("uwe", "ulla");
+    const uwes = watch(uwe, nameOf("outage", uwe, ulla));
+    await uwes.send("Hello");
+    await uwes.has("Hello", "certified");
+    uwe.userRegistry.reportedOpen = () => Promise.reject(new Error("no answer"));
+    assert.deepEqual((await uwes.export()).missing, [ulla.user, uwe.user]);
+
+    const stop = new AbortController();
+    uwe.userRegistry.lookUp = () => new Promise(() => stop.abort(new Error("stopped")));
+    await assert.rejects(uwes.export({ signal: stop.signal }), /stopped/);
+  });
+
   test("three people with two devices each cause five posts, and an export has the questions of both devices", async () => {
     const users = ["dora", "emil", "finn"];
     const all = [...(await people(...users)), ...(await Promise.all(users.map((user) => device(user, "phone"))))];

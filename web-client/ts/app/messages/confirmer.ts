@@ -6,6 +6,7 @@ import type { Confirmed } from "../../rules/messages/confirmations.js";
 import { keysOf } from "../../rules/messages/keys.js";
 import { digestOf, signalContent } from "../../rules/messages/message.js";
 import type { StoredThread } from "../../rules/messages/stored.js";
+import { abortable } from "../../rules/util/abort.js";
 import { KeyedQueue } from "../../rules/util/keyed_queue.js";
 import { untilRead } from "../posts/until_read.js";
 import { Historian } from "./historian.js";
@@ -38,15 +39,18 @@ export class Confirmer {
    * @throws if one of them cannot be read.
    */
   async readAll({ name }: Pick<StoredThread, "name">, outer?: AbortSignal): Promise<void> {
-    const [endpoint, reader] = [this.#endpoint, this.#endpoint.part(Reader)];
-    await endpoint.clock.withDeadline(READING_LIMIT, outer, async (signal) => {
+    const endpoint = this.#endpoint;
+    const read = async (signal: AbortSignal): Promise<void> => {
       await lookUpMembers(endpoint, name, 0);
       const devices = await devicesOf(endpoint, name.members, ({ state }) => state !== "retired");
       await endpoint.refreshHeads(devices, signal);
       await Promise.all(devices.map((device) => untilRead(endpoint, device, signal)));
-      if ((await Promise.all(devices.map((device) => reader.read(device)))).includes("full"))
+      const stops = await Promise.all(devices.map((device) => endpoint.part(Reader).read(device)));
+      if (stops.includes("full"))
         throw new ConclaveError("quota-exceeded", "a member's quota is used up, so its messages are not read");
-    });
+    };
+    // Neither a lookup nor the reader heeds a signal.
+    await endpoint.clock.withDeadline(READING_LIMIT, outer, (signal) => abortable(read(signal), signal));
   }
 
   /** What this device has now. */

@@ -62,30 +62,45 @@ export class Exporter {
     this.#startedAt = endpoint.now();
   }
 
-  /** Waits for the members for at most `withinMs`. A device that cannot read everything asks nobody, and confirms nothing. */
+  /** Waits for the members for at most `withinMs`. */
   async run(withinMs: number): Promise<ExportedThread> {
-    const [endpoint, signal, { members }] = [this.#endpoint, this.#signal, this.#thread.name];
-    const { clock, log, state } = endpoint;
+    const { clock } = this.#endpoint;
+    const { members } = this.#thread.name;
     let deadline = clock.monotonic() + withinMs;
-    const reading =
-      withinMs > 0 && state.connection.state !== "offline" && endpoint.part(Confirmer).readAll(this.#thread, signal);
-    const hasRead = reading && (await reading.then(() => true, log.onFailure("reading a thread before its export")));
-    signal?.throwIfAborted();
-    let version = await this.#version();
-    if (hasRead) await this.#ask(version, members, 0);
-    for (let [polls, round, askedAt] = [1, 1, clock.monotonic()]; ; polls++) {
+    const asked = withinMs > 0 ? await this.#readAndAsk() : undefined;
+    this.#signal?.throwIfAborted();
+    let version = asked ?? (await this.#version());
+    let askedAt = clock.monotonic();
+    for (let polls = 1, round = 1; ; polls++) {
       const best = await this.#confirmations(version);
       const standings = best.map((one) => one && standingOf(one, version));
       const missing = members.filter((_, at) => (standings[at] ?? "differing") === "differing");
       if (missing.length === 0) deadline = Math.min(deadline, clock.monotonic() + GRACE_MS);
-      if (!hasRead || clock.monotonic() >= deadline || standings.every((one) => one === "clean"))
+      if (!asked || clock.monotonic() >= deadline || standings.every((one) => one === "clean"))
         return this.#write(version, best, missing);
       if (standings.includes("differing") && clock.monotonic() >= askedAt + backoffMs(ROUND_MS, round)) {
-        const [before, latest] = [version, await this.#version()];
-        await this.#ask((version = latest), latest.digest === before.digest ? missing : members, round++);
+        const before = version;
+        version = await this.#version();
+        await this.#ask(version, version.digest === before.digest ? missing : members, round++);
         askedAt = clock.monotonic();
       }
-      await clock.sleepOrThrow(backoffMs(POLL_MS, polls), signal);
+      await clock.sleepOrThrow(backoffMs(POLL_MS, polls), this.#signal);
+    }
+  }
+
+  /** The first round. A device that cannot read everything, or does not know its `since`, asks nobody and confirms nothing. */
+  async #readAndAsk(): Promise<Version | undefined> {
+    const endpoint = this.#endpoint;
+    if (endpoint.state.connection.state === "offline") return undefined;
+    try {
+      await endpoint.part(Confirmer).readAll(this.#thread, this.#signal);
+      const version = await this.#version();
+      await abortable(this.#ask(version, this.#thread.name.members, 0), this.#signal);
+      return version;
+    } catch (thrown) {
+      this.#signal?.throwIfAborted();
+      endpoint.log.failed("preparing a thread's export", thrown);
+      return undefined;
     }
   }
 
@@ -105,14 +120,10 @@ export class Exporter {
   async #ask(version: Version, members: readonly Party[], round: number): Promise<void> {
     const [endpoint, key] = [this.#endpoint, this.#ownKey(version)];
     const own = await endpoint.part(Confirmer).describe(this.#thread);
+    const want = signalContent({ kind: "want", thread: own.thread, hashes: [] });
     for (const member of members) {
       await sendSignal(endpoint, member, key, signalContent(own));
-      await sendSignal(
-        endpoint,
-        member,
-        `${key}/${round}`,
-        signalContent({ kind: "want", thread: own.thread, hashes: [] }),
-      );
+      await sendSignal(endpoint, member, `${key}/${round}`, want);
     }
   }
 
