@@ -4,7 +4,7 @@ import { readContent } from "../../rules/content/read.js";
 import type { Party } from "../../rules/content/statement.js";
 import { shownParts, timeText } from "../../rules/content/text.js";
 import type { VerifiedThread } from "../../rules/messages/file.js";
-import type { Doubt, ThreadWarning } from "../../rules/messages/verdict.js";
+import { beginOf, type Doubt, type ThreadWarning } from "../../rules/messages/verdict.js";
 import { confusions } from "../receipt/findings.js";
 import { partiesText, partyText } from "../receipt/names.js";
 import { disguisesOf } from "../report/disguises.js";
@@ -96,6 +96,12 @@ export function gapsOf(doubts: readonly Doubt[]): string[] {
 export const sinceOf = ({ confirmations }: VerifiedThread): number =>
   Math.max(0, ...confirmations.map(({ since }) => since));
 
+/** For a thread that every member has confirmed. */
+function spanOf(thread: VerifiedThread): string {
+  const end = Math.min(...thread.confirmations.map(({ at }) => at));
+  return `from ${timeText(Math.min(end, sinceOf(thread) || beginOf(thread.messages)))} to ${timeText(end)}`;
+}
+
 /** The findings that only a thread has. */
 export function threadFindings(
   thread: VerifiedThread,
@@ -107,12 +113,8 @@ export function threadFindings(
   const retired = doubts.flatMap(({ warning, member, position }) =>
     warning === "retired" && member && position === undefined ? member : [],
   );
-  const [names, isOrdered] = [confusions(thread.members), order.details.length === 0];
-  const span = (): string => {
-    const begin = thread.messages.reduce((least, { at }) => Math.min(least, Date.parse(at)), Infinity);
-    const end = Math.min(...thread.confirmations.map(({ at }) => at));
-    return `from ${timeText(Math.min(end, sinceOf(thread) || begin))} to ${timeText(end)}`;
-  };
+  const names = confusions(thread.members);
+  const isOrdered = order.details.length === 0;
   const findings: (Finding | false)[] = [
     {
       topic: "content",
@@ -128,7 +130,7 @@ export function threadFindings(
       answer:
         gaps.length > 0
           ? `Not proven: ${gaps.join("; ")}`
-          : `Complete ${span()}, by the word of one device of each member`,
+          : `Complete ${spanOf(thread)}, by the word of one device of each member`,
       details: [...thread.members.map((one) => wordOf(one, thread)), ...marked(messages, "completeness").details],
     },
     retired.length > 0 && {

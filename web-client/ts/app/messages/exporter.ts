@@ -10,13 +10,13 @@ import type { Confirmation } from "../../rules/content/message.js";
 import { readContent } from "../../rules/content/read.js";
 import type { TimestampLine } from "../../rules/evidence/certified.js";
 import type { Party } from "../../rules/content/statement.js";
-import { bestOf, type Confirmed, type Exported, standingOf } from "../../rules/messages/confirmations.js";
+import { bestOf, type Confirmed, standingOf } from "../../rules/messages/confirmations.js";
 import { messageLine } from "../../rules/messages/file.js";
 import { keysOf } from "../../rules/messages/keys.js";
 import { digestOf, messageKey, payloadIn, placeOf, signalContent } from "../../rules/messages/message.js";
 import { inOrder } from "../../rules/messages/order.js";
 import type { StoredMessage, StoredThread } from "../../rules/messages/stored.js";
-import { CLOCK_GAP_MS } from "../../rules/messages/verdict.js";
+import { beginOf, CLOCK_GAP_MS, type Exported } from "../../rules/messages/verdict.js";
 import { abortable } from "../../rules/util/abort.js";
 import { backoffMs } from "../../rules/util/time.js";
 import { Confirmer } from "./confirmer.js";
@@ -108,7 +108,7 @@ export class Exporter {
     const [store, { id }] = [this.#endpoint.part(ThreadStore), this.#thread];
     const { first = 0, next = 0 } = (await store.get(id)) ?? {};
     const messages = inOrder(await store.range(id, first, next), placeOf);
-    const begin = messages.reduce((least, one) => Math.min(least, Date.parse(placeOf(one).at)), Infinity);
+    const begin = beginOf(messages.map(placeOf));
     return { messages, begin, digest: await digestOf(messages.map(({ hash }) => hash)) };
   }
 

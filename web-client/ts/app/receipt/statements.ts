@@ -70,12 +70,11 @@ export async function checkStatement<Said extends Common>(
   endpoint: Endpoint,
   statement: Statement<Said>,
 ): Promise<Checked<Said> | undefined> {
-  let checked = await verifyStatement(statement, await trustOf(endpoint));
+  const checked = await verifyStatement(statement, await trustOf(endpoint));
+  if (typeof checked !== "string") return checked;
   const signer = checked === "card" ? claimsOf(statement.card) : undefined;
   // The Registry may have a new key. The endpoint learns it when it looks up a card of that key.
-  if (signer !== undefined && (await endpoint.isRegistered(signer.agent)))
-    checked = await verifyStatement(statement, await trustOf(endpoint));
-  return typeof checked === "string" ? undefined : checked;
+  return signer && (await endpoint.isRegistered(signer.agent)) ? checkOffline(endpoint, statement) : undefined;
 }
 
 /** Like {@link checkStatement}, but only with the keys of the Registry that this endpoint knows. It makes no lookup. */

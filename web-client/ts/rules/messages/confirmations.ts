@@ -2,6 +2,7 @@
 import type { Confirmation } from "../content/message.js";
 import type { Party } from "../content/statement.js";
 import type { AgentAddress } from "../types.js";
+import { type Exported, warningsOf } from "./verdict.js";
 
 /** A confirmation that is certified in the direct conversation with `peer`. */
 export interface Confirmed extends Confirmation {
@@ -11,19 +12,12 @@ export interface Confirmed extends Confirmation {
   readonly postId: string;
 }
 
-/** The messages of the file. */
-export interface Exported {
-  readonly digest: string;
-  /** The earliest time that one of them has. */
-  readonly begin: number;
-}
-
 /** From the best to the worst. `marked` has the right digest, and still makes the file yellow. */
 const STANDINGS = ["clean", "marked", "differing"] as const;
 
-export function standingOf(one: Confirmation, { digest, begin }: Exported): (typeof STANDINGS)[number] {
-  if (one.digest !== digest) return "differing";
-  return one.since > begin || one.mixed || one.retired.length > 0 ? "marked" : "clean";
+export function standingOf(one: Confirmation, file: Exported): (typeof STANDINGS)[number] {
+  const warnings = warningsOf(one, file);
+  return warnings.includes("differing") ? "differing" : warnings.length > 0 ? "marked" : "clean";
 }
 
 /** The best confirmation of one member's devices. */

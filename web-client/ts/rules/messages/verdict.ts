@@ -47,18 +47,33 @@ export interface Doubt {
 const applying = (tests: Partial<Record<ThreadWarning, boolean>>): ThreadWarning[] =>
   (Object.keys(tests) as ThreadWarning[]).filter((warning) => tests[warning]);
 
+/** The earliest time that one of the messages has. */
+export const beginOf = (messages: readonly Pick<MessagePayload, "at">[]): number =>
+  messages.reduce((least, { at }) => Math.min(least, Date.parse(at)), Infinity);
+
+/** What a confirmation is compared with. */
+export interface Exported {
+  readonly digest: string;
+  /** See {@link beginOf}. */
+  readonly begin: number;
+  readonly timestamp?: number | undefined;
+}
+
+/** Why a confirmation makes a file yellow. Its exporter goes by the same rule as its reader. */
+export const warningsOf = (said: Confirmation, { digest, begin, timestamp = said.at }: Exported): ThreadWarning[] =>
+  applying({
+    differing: said.digest !== digest,
+    stale: Math.abs(timestamp - said.at) > CLOCK_GAP_MS,
+    since: said.since > begin,
+    mixed: said.mixed,
+    retired: said.retired.length > 0,
+  });
+
 function memberDoubts({ members, messages, digest, confirmations, timestamp }: ThreadFacts): Doubt[] {
-  const begin = messages.reduce((least, { at }) => Math.min(least, Date.parse(at)), Infinity);
-  return members.flatMap((member): Doubt[] => {
+  const file = { digest, begin: beginOf(messages), timestamp };
+  return members.flatMap((member) => {
     const said = confirmations.find(({ from }) => from === member);
-    if (said === undefined) return [{ warning: "unconfirmed", member }];
-    return applying({
-      differing: said.digest !== digest,
-      stale: Math.abs((timestamp ?? said.at) - said.at) > CLOCK_GAP_MS,
-      since: said.since > begin,
-      mixed: said.mixed,
-      retired: said.retired.length > 0,
-    }).map((warning) => ({ warning, member }));
+    return (said ? warningsOf(said, file) : ["unconfirmed" as const]).map((warning) => ({ warning, member }));
   });
 }
 
