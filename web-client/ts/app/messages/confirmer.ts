@@ -59,7 +59,8 @@ export class Confirmer {
     const others = name.members.filter((member) => member !== partyOf(endpoint));
     const showsPlain = others.length === 1 && name.subject === null;
     const mixed = showsPlain && (await endpoint.part(Reader).hasPlain(await devicesOf(endpoint, others)));
-    const [since, digest] = [await endpoint.part(Historian).since(id), await digestOf(await store.hashes(id))];
+    const since = await endpoint.part(Historian).since(id);
+    const digest = await digestOf(await store.hashes(id));
     const { graph, retired = [] } = (await store.get(id)) ?? {};
     const heads = graph?.heads ?? [];
     return { kind: "confirmation", thread: id, heads, digest, mixed, retired, since, at: endpoint.now() };

@@ -52,7 +52,9 @@ export class Historian {
 
   /** Asks the other members for the history, if this device may lack one and has not asked lately. */
   async ask(id: string, { members }: ThreadName): Promise<void> {
-    const [endpoint, key, since] = [this.#endpoint, keysOf(id).sharing, await this.since(id)];
+    const endpoint = this.#endpoint;
+    const key = keysOf(id).sharing;
+    const since = await this.since(id);
     const sharing = await this.#get(key);
     if (!needsHistory(sharing, since, endpoint.now())) return;
     const want = signalContent({ kind: "want", thread: id, hashes: null });
@@ -63,17 +65,14 @@ export class Historian {
 
   /** A device asks for one thread. A device of the own user asks for all. */
   async takeRequest(named: StoredThread | undefined, asker: Sender): Promise<void> {
-    const [endpoint, thread] = [this.#endpoint, asker.from === partyOf(this.#endpoint) ? undefined : named];
+    const endpoint = this.#endpoint;
+    const thread = asker.from === partyOf(endpoint) ? undefined : named;
     if (thread !== undefined && hasListedAlways(thread, asker.device)) return;
     const key = thread === undefined ? OWN : keysOf(thread.id).sharing;
-    const sharing = await this.#change(key, (stored) =>
-      withRequest(stored, { ...asker, at: endpoint.now(), isOpen: true }),
-    );
-    if (
-      !endpoint.sharesHistoryWithMembers ||
-      !sharing.requests.some(({ post, isOpen }) => post === asker.post && isOpen)
-    )
-      return;
+    const request = { ...asker, at: endpoint.now(), isOpen: true };
+    const { requests } = await this.#change(key, (stored) => withRequest(stored, request));
+    const isOpen = requests.some(({ post, isOpen }) => post === asker.post && isOpen);
+    if (!endpoint.sharesHistoryWithMembers || !isOpen) return;
     if (thread !== undefined && !(await isAccepted(endpoint, thread))) return;
     const threads = thread === undefined ? await this.#store.all() : [thread];
     const count = threads.reduce((sum, { graph }) => sum + graph.count, 0);
@@ -90,17 +89,14 @@ export class Historian {
     const request = (await this.#requests(id)).find((one) => one.device === device);
     if (request === undefined) throw new ConclaveError("not-found", `${device} has not asked for this history`);
     const key = request.from === partyOf(this.#endpoint) ? OWN : keysOf(id).sharing;
-    const threads = !isShared ? [] : key === OWN ? await this.#store.all() : [await this.#store.get(id)];
-    await this.#share(
-      key,
-      threads.flatMap((thread) => thread ?? []),
-      request,
-    );
+    const threads = isShared ? (await this.#store.all()).filter((thread) => key === OWN || thread.id === id) : [];
+    await this.#share(key, threads, request);
   }
 
   /** Records a stored post of a transfer. A device of the own user hands on its `since`, if it vouches for every old message. */
   async takeTransfer(id: string, { device, from }: Sender, transfer: NonNullable<History["transfer"]>): Promise<void> {
-    const [endpoint, thread] = [this.#endpoint, await this.#store.get(id)];
+    const endpoint = this.#endpoint;
+    const thread = await this.#store.get(id);
     if (thread === undefined) return;
     const instead = from === partyOf(endpoint) && thread.unvouched === 0 ? await sinceOf(endpoint) : undefined;
     const sender = { device, from, at: endpoint.now() };
@@ -109,17 +105,18 @@ export class Historian {
 
   /** What a thread shows of all this. */
   async stateOf(id: string): Promise<Pick<ThreadState, "historyRequests" | "historyProgress">> {
-    const asking = (await this.#requests(id)).map(({ device, from }) => ({ device, from, progress: undefined }));
+    const requests = await this.#requests(id);
+    const running = await this.#endpoint.part(Transfers).of(id);
+    const asking = requests.filter(({ device }) => !running.some((one) => one.device === device));
     return {
-      historyRequests: [...asking, ...(await this.#endpoint.part(Transfers).of(id))].filter(
-        ({ device }, index, all) => all.findLastIndex((one) => one.device === device) === index,
-      ),
+      historyRequests: [...asking.map(({ device, from }) => ({ device, from, progress: undefined })), ...running],
       historyProgress: progressOf(await this.#get(keysOf(id).sharing), partyOf(this.#endpoint), this.#endpoint.now()),
     };
   }
 
   async #requests(id: string): Promise<Request[]> {
-    const [endpoint, requests] = [this.#endpoint, [] as Request[]];
+    const endpoint = this.#endpoint;
+    const requests: Request[] = [];
     for (const key of [OWN, keysOf(id).sharing])
       for (const request of openRequests(await this.#get(key), endpoint.now()))
         if (!(await Directory.of(endpoint).findRetired(request.device))) requests.push(request);

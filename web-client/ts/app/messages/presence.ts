@@ -29,7 +29,8 @@ export async function sinceOf(endpoint: Endpoint): Promise<number> {
 
 /** Says hello to the own user's other devices, once for each `since`. */
 export async function greetOwnDevices(endpoint: Endpoint): Promise<void> {
-  const [{ user, exemptValues }, since] = [endpoint, await sinceOf(endpoint)];
+  const { user, exemptValues } = endpoint;
+  const since = await sinceOf(endpoint);
   if (user === undefined || since === 0 || (await exemptValues.get(GREETED)) === since) return;
   await sendSignal(endpoint, user, `threads/hello/${since}`, helloContent(endpoint.now()));
   await exemptValues.put(GREETED, since);

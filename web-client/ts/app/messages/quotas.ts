@@ -4,7 +4,7 @@ import type { Party } from "../../rules/content/statement.js";
 import { ConclaveError, hasCode } from "../../rules/errors.js";
 import { errorFields } from "../../rules/log/line.js";
 import { FULL, fullKey, usageKey } from "../../rules/messages/keys.js";
-import { added, isWithin, NO_USAGE, QUOTAS, type Usage } from "../../rules/messages/usage.js";
+import { QUOTAS, type Usage } from "../../rules/messages/usage.js";
 import { isStranger, type Sender } from "./members.js";
 
 /**
@@ -13,9 +13,10 @@ import { isStranger, type Sender } from "./members.js";
  * @throws `quota-exceeded`
  */
 export async function charged(endpoint: Endpoint, { from, device }: Sender, more: Usage): Promise<[string, Usage]> {
-  const usage = added((await endpoint.values.get<Usage>(usageKey(from))) ?? NO_USAGE, more);
-  const fits =
-    isWithin(usage, QUOTAS.stranger) || (isWithin(usage, QUOTAS.known) && !(await isStranger(endpoint, device)));
+  const { bytes = 0, threads = 0 } = (await endpoint.values.get<Usage>(usageKey(from))) ?? {};
+  const usage = { bytes: bytes + more.bytes, threads: threads + more.threads };
+  const isWithin = (quota: Usage): boolean => usage.bytes <= quota.bytes && usage.threads <= quota.threads;
+  const fits = isWithin(QUOTAS.stranger) || (isWithin(QUOTAS.known) && !(await isStranger(endpoint, device)));
   if (!fits) throw new ConclaveError("quota-exceeded", "the sender's quota for threads is used up");
   return [usageKey(from), usage];
 }

@@ -43,14 +43,9 @@ export class Reader {
 
   /** Reads what has arrived before, and from now on every new post. */
   follow(): void {
-    const follow = async (): Promise<void> => {
-      for await (const event of this.#endpoint.events()) this.#take(event);
-      this.#isFollowing = false;
-      this.#cancelRetry?.();
-    };
     if (this.#isFollowing) return;
     this.#isFollowing = true;
-    void follow();
+    void this.#follow();
     this.#inBackground(this.#readAll());
   }
 
@@ -80,10 +75,17 @@ export class Reader {
     return (await Promise.all(conversations.map((one) => this.cursorOf(one)))).some(({ time }) => time !== undefined);
   }
 
+  async #follow(): Promise<void> {
+    for await (const event of this.#endpoint.events()) this.#take(event);
+    this.#isFollowing = false;
+    this.#cancelRetry?.();
+  }
+
   #take(event: EndpointEvent): void {
     if (event.kind === "post") {
-      if (event.stage === "certified") this.#behind.set(event.address, this.#behind.get(event.address) ?? 0);
-      if (event.stage === "certified" || !this.#taken.get(event.address)?.has(event.hash)) this.#start(event.address);
+      const { address, stage, hash } = event;
+      if (stage === "certified") this.#behind.set(address, this.#behind.get(address) ?? 0);
+      if (stage === "certified" || !this.#taken.get(address)?.has(hash)) this.#inBackground(this.#attempt(address));
     }
     if (event.kind === "missed") this.#inBackground(this.#readAll());
     const isOnline = event.kind === "connection" && event.state === "online";
@@ -95,24 +97,20 @@ export class Reader {
   #retry(): void {
     this.#cancelRetry?.();
     this.#cancelRetry = undefined;
-    for (const conversation of this.#stopped.keys()) this.#start(conversation);
+    for (const conversation of this.#stopped.keys()) this.#inBackground(this.#attempt(conversation));
   }
 
   /** An object would have to load every conversation. There, `serve` takes each post as it comes. */
   async #readAll(): Promise<void> {
     const endpoint = this.#endpoint;
     if (endpoint.conversationCache !== undefined) return;
-    const [cursorOf, conversations] = [await this.cursors(), await endpoint.conversations()];
-    for (const { address, posts } of conversations) {
+    const cursorOf = await this.cursors();
+    for (const { address, posts } of await endpoint.conversations()) {
       if (cursorOf(address).next >= posts) continue;
       this.#behind.set(address, isAgent(address) ? 0 : posts - GROUP_POSTS);
       await this.#attempt(address);
     }
     for (const address of new Set(endpoint.state.posts.map((post) => post.address))) await this.#attempt(address);
-  }
-
-  #start(conversation: Address): void {
-    this.#inBackground(this.#attempt(conversation));
   }
 
   async #attempt(conversation: Address): Promise<void> {
@@ -185,7 +183,8 @@ export class Reader {
 
   /** Returns what the post adds to the cursor. */
   async #takePost(conversation: Address, post: ReceivedPost, isNew: boolean): Promise<Cursor | Stop> {
-    const [endpoint, { position }, reading] = [this.#endpoint, post, readContent(post.content)];
+    const [endpoint, { position }] = [this.#endpoint, post];
+    const reading = readContent(post.content);
     const next = position === undefined ? 0 : position + 1;
     if (isPlain(conversation, reading)) {
       const time = isNew ? Math.min(reading.context?.at || Infinity, endpoint.now()) : undefined;

@@ -6,6 +6,7 @@ import type { Endpoint } from "../../endpoint/index.js";
 import { hashOf } from "../../rules/approvals/check.js";
 import type { History, ThreadName, ThreadSignal } from "../../rules/content/message.js";
 import type { ContentReading } from "../../rules/content/read.js";
+import type { Party } from "../../rules/content/statement.js";
 import { FULL } from "../../rules/messages/keys.js";
 import { type ClaimedMessage, claimedMessage } from "../../rules/messages/message.js";
 import { type Arrival, type StoredMessage, withOrigin } from "../../rules/messages/stored.js";
@@ -101,12 +102,12 @@ export class Receiver {
 
   async #takeSignal(post: ReceivedPost, signal: ThreadSignal, isCertified: boolean): Promise<Stop | undefined> {
     if (signal.kind === "history") return this.#takeHistory(post, signal);
-    const [endpoint, thread] = [this.#endpoint, await this.#store.get(signal.thread)];
+    const endpoint = this.#endpoint;
+    const thread = await this.#store.get(signal.thread);
     // A new device asks about every thread that it opens, also about one without a message.
     if (thread === undefined) return undefined;
-    const sender = await this.#senderOf(post);
+    const sender = await this.#senderOf(post, thread.name);
     if (typeof sender !== "object") return sender;
-    if (!thread.name.members.includes(sender.from)) return this.#ignore(post, "its sender is no member");
     // An export takes no record with a further part.
     const isEvidence = isCertified && post.content.length === 1;
     if (signal.kind === "confirmation")
@@ -119,19 +120,19 @@ export class Receiver {
   }
 
   async #takeHistory(post: ReceivedPost, history: History): Promise<Stop | undefined> {
-    const [endpoint, claimed] = [this.#endpoint, [] as ClaimedMessage[]];
+    const endpoint = this.#endpoint;
+    const claimed: ClaimedMessage[] = [];
     for (const message of await Promise.all(history.messages.map(claimedMessage)))
       if (typeof message !== "string" && (await hashOf(message.statement.payload.thread)) === history.thread)
         claimed.push(message);
     const name = claimed[0]?.statement.payload.thread ?? (await this.#store.get(history.thread))?.name;
     if (!name?.members.includes(partyOf(endpoint))) return this.#ignore(post, "it is for other members");
-    const sender = await this.#senderOf(post);
+    const sender = await this.#senderOf(post, name);
     if (typeof sender !== "object") return sender;
-    if (!name.members.includes(sender.from)) return this.#ignore(post, "its sender is no member");
 
     const since = history.transfer === null ? 0 : await endpoint.part(Historian).since(history.thread);
     const checked: Incoming[] = [];
-    for (const message of claimed) checked.push(...(await this.#checkPassedOn(message, history, sender, since)));
+    for (const message of claimed) checked.push(...(await this.#checkPassedOn(message, history, sender.from, since)));
     if (checked.length < history.messages.length) this.#ignore(post, "some of its messages do not count");
     // Old messages are numbered backwards, and live ones forwards.
     const incoming = [...checked.filter(({ isOld }) => isOld), ...checked.filter(({ isOld }) => !isOld).reverse()];
@@ -144,12 +145,7 @@ export class Receiver {
   }
 
   /** An old message has its sender's mark. Any other is judged now, or a thief could have his own passed on. */
-  async #checkPassedOn(
-    claimed: ClaimedMessage,
-    history: History,
-    { from }: Sender,
-    since: number,
-  ): Promise<Incoming[]> {
+  async #checkPassedOn(claimed: ClaimedMessage, history: History, by: Party, since: number): Promise<Incoming[]> {
     const [endpoint, { hash, content, statement }] = [this.#endpoint, claimed];
     const { agent } = (await checkOffline(endpoint, statement)) ?? {};
     if (agent === undefined) return [];
@@ -157,16 +153,18 @@ export class Receiver {
     const device = isOld ? "ok" : (await judgePost(endpoint, agent, { author: agent, content })).device;
     if (device === "unaccepted") return [];
     const isRetired = isOld ? history.retired.includes(hash) : isBarred(device);
-    const origin = { kind: "passed-on", by: from } as const;
-    return [{ hash, content, agent, origin, isRetired, isOld }];
+    return [{ hash, content, agent, origin: { kind: "passed-on", by }, isRetired, isOld }];
   }
 
   /** Stores the messages in one commit, and charges their sender. With `repairs`, he is asked for their missing parents. */
   async #copy(name: ThreadName, sender: Sender, all: Incoming[], repairs: boolean): Promise<StoredMessage[] | "full"> {
-    const [endpoint, own, asked] = [this.#endpoint, partyOf(this.#endpoint), repairs ? sender.device : undefined];
+    const endpoint = this.#endpoint;
+    const own = partyOf(endpoint);
+    const asked = repairs ? sender.device : undefined;
     const invitedBy = sender.from === own ? undefined : sender.device;
     const work = async (commit: Transaction) => {
-      const [stored, added] = [[] as StoredMessage[], [] as Content[]];
+      const stored: StoredMessage[] = [];
+      const added: Content[] = [];
       // The post may have been checked while its sender was erased.
       const isErased = Directory.of(endpoint).isErased(sender.from, [{ agent: sender.device }]);
       for (const { isOld, ...arrival } of isErased ? [] : all) {
@@ -188,14 +186,16 @@ export class Receiver {
     }
   }
 
-  /** `undefined` for a device whose signals do not count. */
-  async #senderOf(post: ReceivedPost): Promise<Sender | "held" | undefined> {
+  /** `undefined` for a device whose signals do not count, at all or in this thread. */
+  async #senderOf(post: ReceivedPost, thread?: ThreadName): Promise<Sender | "held" | undefined> {
     const [endpoint, { author, hash }] = [this.#endpoint, post];
     const { device } = await judgePost(endpoint, author, post);
     if (isBarred(device)) return this.#ignore(post, `its device is ${device}`);
     if (device === "unaccepted") return "held";
     // Unlike `judgePost`, this throws until the Registry has said whose device it is.
-    return { device: author, from: (await Directory.of(endpoint).userOf(author)) ?? author, post: hash };
+    const from = (await Directory.of(endpoint).userOf(author)) ?? author;
+    if (thread && !thread.members.includes(from)) return this.#ignore(post, "its sender is no member");
+    return { device: author, from, post: hash };
   }
 
   #ignore({ author, postId }: Post, reason: string): undefined {

@@ -47,24 +47,27 @@ export class Repairer {
 
   /** Asks a device for the first 32 of these messages that are absent. Its member pays, because false hashes cost it nothing else. */
   async ask(id: string, device: AgentAddress, hashes: readonly string[], key: string): Promise<void> {
-    const [endpoint, absent] = [this.#endpoint, [] as string[]];
+    const endpoint = this.#endpoint;
+    const absent: string[] = [];
     for (const hash of new Set(hashes))
       if (absent.length < HASHES_MAX && (await this.#store.find(id, hash)) === undefined) absent.push(hash);
+    if (absent.length === 0) return;
     const payer = (await Directory.of(endpoint).storedUserOf(device)) ?? device;
     const want = signalContent({ kind: "want", thread: id, hashes: absent });
-    if (absent.length > 0) await sendSignal(endpoint, device, `threads/want/${key}`, want, payer);
+    await sendSignal(endpoint, device, `threads/want/${key}`, want, payer);
   }
 
   /** Each hash is asked for once. A false one then costs nothing more. */
   async #askForWanted(id: string): Promise<void> {
     const [{ values }, { wanted }] = [this.#endpoint, keysOf(id)];
-    for (let all = await values.list<AgentAddress>(wanted); all[0] !== undefined; ) {
-      const [, device] = all[0];
-      const keys = all.flatMap(([key, asked]) => (asked === device ? [key] : [])).slice(0, HASHES_MAX);
-      const hashes = keys.map((key) => key.slice(wanted.length));
-      await this.ask(id, device, hashes, await hashOf(keys));
-      for (const key of keys) await values.delete(key);
-      all = all.filter(([key]) => !keys.includes(key));
+    const all = await values.list<AgentAddress>(wanted);
+    for (const device of new Set(all.map(([, asked]) => asked))) {
+      const rest = all.flatMap(([key, asked]) => (asked === device ? key.slice(wanted.length) : []));
+      while (rest.length > 0) {
+        const hashes = rest.splice(0, HASHES_MAX);
+        await this.ask(id, device, hashes, await hashOf([id, hashes]));
+        for (const hash of hashes) await values.delete(wanted + hash);
+      }
     }
   }
 

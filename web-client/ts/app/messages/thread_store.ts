@@ -50,7 +50,9 @@ export class Transaction {
 
   /** Adds a message that the thread does not have. Its unknown parents will be wanted from `asked`, if there is one. */
   async add(arrival: Arrival, isOld: boolean, asked?: AgentAddress): Promise<StoredMessage> {
-    const [endpoint, { indexes, wanted }, unknown] = [this.#endpoint, keysOf(this.thread.id), [] as string[]];
+    const endpoint = this.#endpoint;
+    const { indexes, wanted } = keysOf(this.thread.id);
+    const unknown: string[] = [];
     for (const parent of payloadIn(arrival.content).parents) {
       const index = await this.indexOf(parent);
       if (index === undefined) unknown.push(parent);

@@ -98,7 +98,8 @@ async function ancestry(endpoint: Endpoint, commit: Transaction, seen: number): 
   const { id, graph, lastReceived } = commit.thread;
   if (lastReceived - seen > UNSEEN_MAX) return ancestryAfterOwn(graph);
   const later = await endpoint.part(ThreadStore).range(id, seen + 1, lastReceived + 1);
-  const [unseen, named] = [later.filter(({ origin }) => origin.kind !== "own"), [] as string[]];
+  const unseen = later.filter(({ origin }) => origin.kind !== "own");
+  const named: string[] = [];
   for (const parent of unseen.flatMap(({ content }) => payloadIn(content).parents))
     if (typeof (await commit.indexOf(parent)) === "number") named.push(parent);
   const hashes = unseen.map(({ hash }) => hash);

@@ -10,8 +10,6 @@ export interface Usage {
   readonly threads: number;
 }
 
-export const NO_USAGE: Usage = { bytes: 0, threads: 0 };
-
 /** A stranger's is small, or a few of them could fill the store. */
 export const QUOTAS = {
   known: { bytes: 32 << 20, threads: 256 },
@@ -29,11 +27,3 @@ export const usageOf = (messages: readonly Content[], isNewThread: boolean): Usa
   bytes: messages.reduce((sum, message) => sum + bytesOf(message), 0),
   threads: isNewThread ? 1 : 0,
 });
-
-export const added = (usage: Usage, more: Usage): Usage => ({
-  bytes: usage.bytes + more.bytes,
-  threads: usage.threads + more.threads,
-});
-
-export const isWithin = (usage: Usage, quota: Usage): boolean =>
-  usage.bytes <= quota.bytes && usage.threads <= quota.threads;
