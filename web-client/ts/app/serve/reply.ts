@@ -62,14 +62,9 @@ export class Replier {
   async #store(reply: string | Content, { signal, onStored }: Attempt): Promise<void> {
     const [endpoint, { address, hash }, signed] = [this.#endpoint, this.#message, this.#signed];
     if (signed !== undefined) {
-      const [{ thread }, body] = [payloadIn(signed.content), bodyOf(parseContent(reply))];
-      const draft = {
-        thread,
-        body,
-        seen: { first: signed.index, last: signed.index },
-        mixed: false,
-        replyTo: signed.hash,
-      };
+      const { thread } = payloadIn(signed.content);
+      const seen = { first: signed.index, last: signed.index };
+      const draft = { thread, body: bodyOf(parseContent(reply)), seen, mixed: false, replyTo: signed.hash };
       return writeMessage(endpoint, draft, { isAnswer: true });
     }
     if ((await endpoint.findSent(address, hash)) !== undefined) return;

@@ -52,17 +52,19 @@ export class Composer {
     reading?: Reading,
   ): Promise<void> {
     checkSend(options);
-    const [{ endpoint, unsent }, address, thread, { replyTo }] = [this.#source, this.#address, this.#name, options];
+    const { endpoint, unsent } = this.#source;
+    const { replyTo, signal, onProgress } = options;
     if (isBlob(options.files)) throw invalidOptions("`files` is a list, such as `[file]`");
     if (endpoint.state.connection.isRetired) throw new ConclaveError("device-retired", "this device is retired");
     const files = Array.from(options.files ?? []);
     const parts = content === "" && files.length > 0 ? [] : parseContent(content);
     // Only this message waits for its files. Without files nothing is awaited, so messages keep the order of their calls.
-    const { signal, onProgress } = options;
     const upload = (file: Blob) => endpoint.attach(file, { signal, onProgress });
     const attached = files.length > 0 ? await Promise.all(files.map(upload)) : [];
     signal?.throwIfAborted();
-    const [body, plain] = [bodyOf([...parts, ...attached]), shown.filter(isPlainRow)];
+    const body = bodyOf([...parts, ...attached]);
+    const plain = shown.filter(isPlainRow);
+    const [address, thread] = [this.#address, this.#name];
     // A question or an answer counts only as a post of its own.
     if (thread === undefined || (!address.startsWith("thread:") && kindOf(readContent(body)) !== "message")) {
       const at = (this.#lastTime = Math.max(endpoint.now(), this.#lastTime + 1));

@@ -22,7 +22,8 @@ export function threadList(source: Source, limit: number, initial: Snapshot): Li
     const snapshot = await source.snapshot();
     const { overview } = snapshot;
     const [stored, cursorOf] = await Promise.all([endpoint.part(ThreadStore).all(), endpoint.part(Reader).cursors()]);
-    const [summaries, kept] = [[] as ThreadSummary[], new Map<ThreadAddress, Contents>()];
+    const summaries: ThreadSummary[] = [];
+    const kept = new Map<ThreadAddress, Contents>();
     for (const { address, stored: record } of newestFirst(overview, stored, cursorOf).slice(0, limit)) {
       if (summaries.length === FIRST_PAGE && list.get() === undefined) list.set([...summaries]);
       const one = contents.get(address) ?? new Contents(source, address, LAST_POSTS);

@@ -43,8 +43,9 @@ export class Redelivery {
     // This device has its user's messages, and shares them only with consent.
     const devices = (user === endpoint.user ? [] : await Directory.of(endpoint).stored(user)) ?? [];
     for (const { address, content } of this.#uncertified()) {
-      const { payload } = (devices.some(({ agent }) => agent === address) && readingOf(content).message) || {};
-      const at = Date.parse(payload?.at ?? "");
+      const payload = devices.some(({ agent }) => agent === address) && readingOf(content).message?.payload;
+      if (!payload) continue;
+      const at = Date.parse(payload.at);
       // The list by which the message was sent may have been this much older than the message.
       const next = devices.filter(
         ({ state, registeredAt }) => state === "active" && registeredAt > at - LIST_AGE_MS_MAX,

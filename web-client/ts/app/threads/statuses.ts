@@ -36,13 +36,8 @@ export class Statuses {
     const { origin, agent, content, index, hash } = message;
     const isMine = payloadIn(content).by === overview.own;
     const none = { conversation: undefined, postId: undefined, progress: undefined };
-    const shown = {
-      message,
-      ...none,
-      status: "sent",
-      error: undefined,
-      isUnread: !isMine && index > read.index,
-    } as const;
+    const isUnread = !isMine && index > read.index;
+    const shown = { message, ...none, status: "sent", error: undefined, isUnread } as const;
     if (origin.kind === "passed-on") return [shown, []];
     if (origin.kind === "post") {
       const progress = overview.conversationsOf(agent)[0]?.pending.find((post) => post.hash === origin.hash);

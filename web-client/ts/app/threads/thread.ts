@@ -103,7 +103,8 @@ export class OpenThread implements Thread {
     // `onClick={markRead}` passes an event.
     const read = new Set((Array.isArray(shown) ? shown : this.#shown).map(({ hash }) => hash));
     if (this.#reading === undefined || read.size === 0) return;
-    const [{ rows, page, stored, deliveries }, { unread, endpoint }] = [this.#reading, this.#source];
+    const { rows, page, stored, deliveries } = this.#reading;
+    const { unread, endpoint } = this.#source;
     const messages = page.messages.map(({ message }) => message);
     const last = messages.findLast(({ hash }) => read.has(hash));
     if (stored && last)
@@ -134,8 +135,8 @@ export class OpenThread implements Thread {
   }
 
   async openAt(key?: string): Promise<void> {
-    const [{ endpoint }, id] = [this.#source, await this.#id()];
-    const message = id && key && is32Bytes(key) ? await endpoint.part(ThreadStore).find(id, key) : undefined;
+    const stored = is32Bytes(key) ? await this.#stored() : undefined;
+    const message = stored && key && (await this.#source.endpoint.part(ThreadStore).find(stored.id, key));
     let state = await this.#load(message ? { at: message.index } : "newest");
     const isShown = () => key === undefined || state.rows.some((row) => row.key === key);
     while (!isShown() && !is32Bytes(key) && state.hasOlder && !state.error) state = await this.#load("older");
@@ -154,24 +155,24 @@ export class OpenThread implements Thread {
   }
 
   async shareHistory(device: AgentAddress): Promise<void> {
-    await this.#source.endpoint.part(Historian).answer((await this.#id()) ?? "", device, true);
+    await this.#source.endpoint.part(Historian).answer((await this.#stored())?.id ?? "", device, true);
   }
 
   async declineHistory(device: AgentAddress): Promise<void> {
-    await this.#source.endpoint.part(Historian).answer((await this.#id()) ?? "", device, false);
+    await this.#source.endpoint.part(Historian).answer((await this.#stored())?.id ?? "", device, false);
   }
 
   async export(options: ThreadExportOptions = {}): Promise<ExportedThread> {
     checkExport(options);
-    const [{ endpoint }, { within = EXPORT_MS.usual, signal }, id] = [this.#source, options, await this.#id()];
+    const { within = EXPORT_MS.usual, signal } = options;
     if (!(within >= 0 && within <= EXPORT_MS.longest))
       throw invalidOptions(`\`within\` is not from 0 to ${EXPORT_MS.longest} milliseconds`);
-    if (id === undefined)
+    if (this.#contents.name === undefined)
       throw new ConclaveError("invalid-address", "export a plain conversation with `Endpoint.export`");
     await this.#source.untilRead();
     const stored = await this.#stored();
     if (!stored?.graph.count) throw new ConclaveError("not-found", "this device has no signed message of the thread");
-    return new Exporter(endpoint, stored, signal).run(within);
+    return new Exporter(this.#source.endpoint, stored, signal).run(within);
   }
 
   async discard(row: Row): Promise<void> {
@@ -180,11 +181,12 @@ export class OpenThread implements Thread {
 
   async accept(): Promise<void> {
     const [{ endpoint }, { address }] = [this.#source, this];
-    const [{ overview }, stored] = [await this.#source.snapshot(), await this.#stored()];
+    const { overview } = await this.#source.snapshot();
     const asked = overview.carriersOf(address).flatMap((one) => (one.invitation ? [one.address] : []));
     const waiting = [...asked, ...overview.fullIn(address)];
     // Accepting one device of a user accepts them all.
-    const other = waiting.length > 0 ? undefined : (stored?.invitedBy ?? (await this.#otherSide(overview)));
+    const other =
+      waiting.length > 0 ? undefined : ((await this.#stored())?.invitedBy ?? (await this.#otherSide(overview)));
     for (const one of new Set(other ? [other] : waiting)) await endpoint.accept(one);
     for (const member of overview.fullMembers(address)) await grantQuota(endpoint, member);
     this.#lookAround();
@@ -195,9 +197,9 @@ export class OpenThread implements Thread {
   }
 
   async block(): Promise<void> {
-    const [{ overview }, stored] = [await this.#source.snapshot(), await this.#stored()];
+    const { overview } = await this.#source.snapshot();
     const other = await this.#otherSide(overview);
-    const agent = other && !isGroup(other) ? other : overview.invitationOf(this.address, stored)?.from;
+    const agent = other && !isGroup(other) ? other : overview.invitationOf(this.address, await this.#stored())?.from;
     if (agent === undefined)
       throw new ConclaveError("invalid-address", "block one of several members with `Endpoint.block`");
     await this.#source.endpoint.block(agent);
@@ -221,13 +223,9 @@ export class OpenThread implements Thread {
     if (name !== undefined) endpoint.part(Repairer).askSoon(name);
   }
 
-  async #id(): Promise<string | undefined> {
-    return this.#contents.name && hashOf(this.#contents.name);
-  }
-
   async #stored(): Promise<StoredThread | undefined> {
-    const id = await this.#id();
-    return id === undefined ? undefined : this.#source.endpoint.part(ThreadStore).get(id);
+    const { name } = this.#contents;
+    return name && this.#source.endpoint.part(ThreadStore).get(await hashOf(name));
   }
 
   #load(move: Move): Promise<ThreadState> {
@@ -236,16 +234,19 @@ export class OpenThread implements Thread {
   }
 
   async #readInto(contents: Contents, move: Move): Promise<[Reading, Overview]> {
-    const [{ endpoint }, snapshot] = [this.#source, await this.#source.snapshot()];
-    const cursorOf = (conversation: Address) => endpoint.part(Reader).cursorOf(conversation);
+    const snapshot = await this.#source.snapshot();
+    const cursorOf = (conversation: Address) => this.#source.endpoint.part(Reader).cursorOf(conversation);
     return [await contents.read(snapshot, await this.#stored(), cursorOf, move), snapshot.overview];
   }
 
   async #read(): Promise<ThreadState> {
-    const [{ address }, { endpoint, people }, move, isFirst] = [this, this.#source, this.#move, !this.#reading];
+    const [{ address }, { endpoint, people }] = [this, this.#source];
+    const isFirst = this.#reading === undefined;
+    const move = this.#move;
     this.#move = "stay";
     const [reading, overview] = await this.#readInto(this.#contents, move);
-    const { stored, rows, page, hasOlder, unread, devices } = (this.#reading = reading);
+    this.#reading = reading;
+    const { stored, rows, page, hasOlder, unread, devices } = reading;
     const waiting = waitingFor(address, reading, overview, endpoint.now());
     this.#cancelRefresh?.();
     if (waiting.changesInMs < Infinity && this.isWatched && !this.#source.isClosed)
@@ -254,7 +255,8 @@ export class OpenThread implements Thread {
     const members = overview.membersOf(address).map((member) => (isUser(member) ? member : overview.partyOf(member)));
     for (const party of isFirst ? members : waiting.members) if (isUser(party)) people.lookUp(party);
     if (isFirst && !this.isWatched) this.#lookAround();
-    const [ending, invitation] = [await endingOf(endpoint, address), overview.invitationOf(address, stored)];
+    const ending = await endingOf(endpoint, address);
+    const invitation = overview.invitationOf(address, stored);
     // It may have been accepted in another thread, or in another tab.
     if (this.#live.get().invitation && !invitation) this.#lookAround();
     const inUse = devices.filter(({ state }) => state !== "retired");

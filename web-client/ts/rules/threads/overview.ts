@@ -66,13 +66,7 @@ export class Overview {
       const thread = isGroup(address) ? address : parties.get(address);
       if (thread === undefined) continue;
       const { posts = 0, unfinished = 0 } = counts.get(address) ?? {};
-      const conversation = {
-        address,
-        posts,
-        unfinished,
-        pending: [],
-        invitation: asked.get(address),
-      };
+      const conversation = { address, posts, unfinished, pending: [], invitation: asked.get(address) };
       this.#byAddress.set(address, conversation);
       this.#byThread.set(thread, [...(this.#byThread.get(thread) ?? []), conversation]);
     }

@@ -111,10 +111,7 @@ export function credibleTime(content: Content, now: number): number | undefined 
 export const startOf = ({ entries }: Pick<Segment, "entries">, now: number): number =>
   entries.map(({ content }) => credibleTime(content, now)).find((at) => at !== undefined) ?? 0;
 
-/** What every row needs to know. */
-type Viewer = Pick<Facts, "own" | "ownUser" | "now">;
-
-function baseRow(key: string, author: AgentAddress, from: Party, content: Content, facts: Viewer): Row {
+function baseRow(key: string, author: AgentAddress, from: Party, content: Content, facts: Facts): Row {
   const { shown, parts, files, question, response, approval } = readingOf(content);
   return {
     key,
@@ -159,13 +156,13 @@ function postRow(post: HistoryEntry | PostEvent, conversation: Address, facts: F
 }
 
 /** A message's hash is its key. */
-export function messageRow({ message, ...progress }: ShownMessage, viewer: Viewer): Row {
+function messageRow({ message, ...progress }: ShownMessage, facts: Facts): Row {
   const { hash, agent, content, isRetired } = message;
-  return { ...baseRow(hash, agent, payloadIn(content).by, content, viewer), ...progress, hash, isRetired };
+  return { ...baseRow(hash, agent, payloadIn(content).by, content, facts), ...progress, hash, isRetired };
 }
 
 /** No row's time is before that of the row above it, so sorting by time keeps the order of the list. */
-function timed(rows: readonly Row[], start: number): TimedRow[] {
+function timed(rows: readonly Row[], start = 0): TimedRow[] {
   return rows.map((row) => ({ row, time: (start = Math.max(start, row.at ?? 0)) }));
 }
 
@@ -210,10 +207,7 @@ function distinct(all: readonly TimedRow[]): TimedRow[] {
 export function arrange(facts: Facts): Row[] {
   const { segments, page, now } = facts;
   const ordered = inOrder(page.messages, ({ message }) => placeOf(message));
-  const messages = timed(
-    ordered.map((shown) => messageRow(shown, facts)),
-    0,
-  );
+  const messages = timed(ordered.map((shown) => messageRow(shown, facts)));
   // Outside these times, a list is not loaded. Showing the plain posts there would leave a hole.
   // A held or retired device does not set them, or a page of its posts could hide the whole thread.
   const counts = ({ entries }: Segment): boolean => entries.every((entry) => facts.verdictOf(entry) === "ok");
