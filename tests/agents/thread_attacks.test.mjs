@@ -3,9 +3,11 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
 import { listDevices, retireDevice, serve, thread, threads } from "../../target/client-package/dist/app.js";
+import { Asker } from "../../target/client-package/dist/app/approvals/asker.js";
 import { contentText } from "../../target/client-package/dist/node.js";
 import { hashOf } from "../../target/client-package/dist/rules/approvals/check.js";
 import { keysOf, usageKey } from "../../target/client-package/dist/rules/messages/keys.js";
+import { helloContent } from "../../target/client-package/dist/rules/approvals/format.js";
 import { digestOf } from "../../target/client-package/dist/rules/messages/message.js";
 import { QUOTAS } from "../../target/client-package/dist/rules/messages/usage.js";
 import { AgentObjects } from "../support/agent_objects.mjs";
@@ -320,6 +322,16 @@ describe("a thread under attack", { concurrency: true, timeout: 3 * LONG_MS }, (
     void serve(shop, handle, { signal: t.signal }).catch(() => undefined);
     const live = await testProgram(shop, ["jana", "karl"], () => handled);
     assert.deepEqual([...addresses], [live.address]);
+  });
+
+  test("`serve` acknowledges a hello only after the approvals have taken it", async (t) => {
+    const [[greeter], bank, events] = [await people("greeter"), await program("bank"), []];
+    t.mock.method(bank.part(Asker), "take").mock.mockImplementationOnce(() => Promise.reject(new Error("not now")));
+    const onEvent = ({ kind }) => void events.push(kind);
+    void serve(bank, () => undefined, { signal: t.signal, onEvent }).catch(() => undefined);
+    await greeter.send(bank.address, helloContent(greeter.now()));
+    await eventually("the acknowledgment", () => events.includes("acknowledged"));
+    assert.deepEqual(events.slice(-2), ["failed", "acknowledged"]);
   });
 
   test("`serve` waits until a message is certified, even if a thread shows it", async (t) => {

@@ -212,7 +212,9 @@ export class Server {
     if (taken === "full")
       return this.#hold(work, `${sender} is held back until its thread is accepted`, "hold-for-device");
     if (taken === "held") return this.#holdUnaccepted(work);
-    if (isOfThread && !(taken && needsReply(taken, message, partyOf(endpoint)))) return end(work, { acknowledge });
+    // A hello also asks for the open requests, so the `Asker` must get it.
+    const isDone = isOfThread && reading.signal?.kind !== "hello";
+    if (taken ? !needsReply(taken, message, partyOf(endpoint)) : isDone) return end(work, { acknowledge });
     work.signed = taken && { id: await hashOf(payloadIn(taken.content).thread), index: taken.index };
 
     const { kind, from, device } = await judgePost(endpoint, message.address, message, { signal: this.#ending.signal });
