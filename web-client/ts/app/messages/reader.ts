@@ -25,14 +25,13 @@ const RETRY_MS = { first: 2_000, longest: 300_000 };
 
 export class Reader {
   readonly #endpoint: Endpoint;
-  readonly #reads = new KeyedQueue<Address>();
+  readonly #reads = new KeyedQueue<Address | "all">();
   /** The conversations whose histories may have grown, each with the position before which nothing matters. */
   readonly #behind = new Map<Address, number>();
   /** For each conversation, the hashes of the uncertified posts that are taken. */
   readonly #taken = new Map<Address, Set<string>>();
   /** The conversations that wait at a post, each with its failures in a row. */
   readonly #stopped = new Map<Address, number>();
-  readonly #running = new Set<Promise<unknown>>();
   #cancelRetry: (() => void) | undefined;
   #isFollowing = false;
 
@@ -46,12 +45,12 @@ export class Reader {
     if (this.#isFollowing) return;
     this.#isFollowing = true;
     void this.#follow();
-    this.#inBackground(this.#readAll());
+    this.#catchUp();
   }
 
   /** Resolves when the posts that have caused an event are read. */
-  async flush(): Promise<void> {
-    while (this.#running.size > 0) await Promise.all(this.#running);
+  flush(): Promise<void> {
+    return this.#reads.idle();
   }
 
   /** Reads the posts that the store has of a conversation, up to one that must wait. */
@@ -85,9 +84,9 @@ export class Reader {
     if (event.kind === "post") {
       const { address, stage, hash } = event;
       if (stage === "certified") this.#behind.set(address, this.#behind.get(address) ?? 0);
-      if (stage === "certified" || !this.#taken.get(address)?.has(hash)) this.#inBackground(this.#attempt(address));
+      if (stage === "certified" || !this.#taken.get(address)?.has(hash)) void this.#attempt(address);
     }
-    if (event.kind === "missed") this.#inBackground(this.#readAll());
+    if (event.kind === "missed") this.#catchUp();
     const isOnline = event.kind === "connection" && event.state === "online";
     if (isOnline) greetOwnDevices(this.#endpoint).catch(this.#endpoint.log.onFailure("saying hello"));
     const isAccepted = event.kind === "value" && mayEndStop(event.key);
@@ -97,7 +96,11 @@ export class Reader {
   #retry(): void {
     this.#cancelRetry?.();
     this.#cancelRetry = undefined;
-    for (const conversation of this.#stopped.keys()) this.#inBackground(this.#attempt(conversation));
+    for (const conversation of this.#stopped.keys()) void this.#attempt(conversation);
+  }
+
+  #catchUp(): void {
+    this.#reads.join("all", () => this.#readAll()).catch(this.#endpoint.log.onFailure("reading messages"));
   }
 
   /** An object would have to load every conversation. There, `serve` takes each post as it comes. */
@@ -117,13 +120,6 @@ export class Reader {
     await this.#reads
       .join(conversation, () => this.#read(conversation))
       .catch(this.#endpoint.log.onFailure("reading messages", { conversation }));
-  }
-
-  #inBackground(work: Promise<unknown>): void {
-    const running = work
-      .catch(this.#endpoint.log.onFailure("reading messages"))
-      .finally(() => this.#running.delete(running));
-    this.#running.add(running);
   }
 
   async #read(conversation: Address): Promise<Stop | undefined> {

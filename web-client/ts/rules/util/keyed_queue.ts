@@ -25,6 +25,11 @@ export class KeyedQueue<Name> {
     return waiting as Promise<T>;
   }
 
+  /** Resolves when no name has a job. */
+  async idle(): Promise<void> {
+    while (this.#last.size > 0) await Promise.all(this.#last.values());
+  }
+
   /** Resolves when the jobs that these names have now are over. */
   async drained(names: readonly Name[]): Promise<void> {
     for (const name of names) await this.#last.get(name);
