@@ -16,10 +16,11 @@ import { Reader } from "./reader.js";
 import { Repairer } from "./repairer.js";
 import { ThreadStore } from "./thread_store.js";
 
-const READING_LIMIT = {
-  ms: 10_000,
-  late: () => new ConclaveError("network-unavailable", "the conversations were not read in time", { retryable: true }),
-};
+/** How long an answer may take to read. A silent member is not asked again, so a slow device must not give up early. */
+const ANSWER_MS = 60_000;
+
+const late = () =>
+  new ConclaveError("network-unavailable", "the conversations were not read in time", { retryable: true });
 
 /** What a confirmation costs its asker: about the size of its record. */
 const ANSWER_BYTES = 8_192;
@@ -36,9 +37,9 @@ export class Confirmer {
   /**
    * Reads the conversations with all members' devices to their end. Otherwise a confirmation could leave out a published message.
    *
-   * @throws if one of them cannot be read.
+   * @throws if one of them cannot be read within `ms`.
    */
-  async readAll({ name }: Pick<StoredThread, "name">, outer?: AbortSignal): Promise<void> {
+  async readAll({ name }: Pick<StoredThread, "name">, ms: number, outer?: AbortSignal): Promise<void> {
     const endpoint = this.#endpoint;
     const read = async (signal: AbortSignal): Promise<void> => {
       await lookUpMembers(endpoint, name, 0);
@@ -50,7 +51,7 @@ export class Confirmer {
         throw new ConclaveError("quota-exceeded", "a member's quota is used up, so its messages are not read");
     };
     // Neither a lookup nor the reader heeds a signal.
-    await endpoint.clock.withDeadline(READING_LIMIT, outer, (signal) => abortable(read(signal), signal));
+    await endpoint.clock.withDeadline({ ms, late }, outer, (signal) => abortable(read(signal), signal));
   }
 
   /** What this device has now. */
@@ -71,7 +72,7 @@ export class Confirmer {
     const endpoint = this.#endpoint;
     const answer = async (): Promise<void> => {
       if ((await chargeAnswer(endpoint, asker, ANSWER_BYTES)) === "full") return;
-      await this.readAll(thread);
+      await this.readAll(thread, ANSWER_MS);
       const content = signalContent(await this.describe(thread));
       await sendSignal(endpoint, asker.device, `threads/confirmation/${asker.post}`, content, asker.from);
     };

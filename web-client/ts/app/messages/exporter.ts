@@ -24,6 +24,8 @@ import { devicesOf, partyOf, sendSignal } from "./members.js";
 import { ThreadStore } from "./thread_store.js";
 
 const POLL_MS = { first: 10, longest: 250 };
+/** However short the wait for the members is, this device gets this long to read its conversations. */
+const READING_MS_MIN = 10_000;
 /** The pause before the members that differ are asked again. */
 const ROUND_MS = { first: 1_000, longest: 600_000 };
 /** When all members agree, a device whose confirmation would make the file green gets this long to answer. */
@@ -67,7 +69,7 @@ export class Exporter {
     const { clock } = this.#endpoint;
     const { members } = this.#thread.name;
     let deadline = clock.monotonic() + withinMs;
-    const asked = withinMs > 0 ? await this.#readAndAsk() : undefined;
+    const asked = withinMs > 0 ? await this.#readAndAsk(Math.max(withinMs, READING_MS_MIN)) : undefined;
     this.#signal?.throwIfAborted();
     let version = asked ?? (await this.#version());
     let askedAt = clock.monotonic();
@@ -89,11 +91,11 @@ export class Exporter {
   }
 
   /** The first round. A device that cannot read everything, or does not know its `since`, asks nobody and confirms nothing. */
-  async #readAndAsk(): Promise<Version | undefined> {
+  async #readAndAsk(readingMs: number): Promise<Version | undefined> {
     const endpoint = this.#endpoint;
     if (endpoint.state.connection.state === "offline") return undefined;
     try {
-      await endpoint.part(Confirmer).readAll(this.#thread, this.#signal);
+      await endpoint.part(Confirmer).readAll(this.#thread, readingMs, this.#signal);
       const version = await this.#version();
       await abortable(this.#ask(version, this.#thread.name.members, 0), this.#signal);
       return version;
