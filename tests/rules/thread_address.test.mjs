@@ -46,4 +46,5 @@ test("a thread has 2 to 8 members, among them the reader, and a subject of 1 to 
     ...["user:ann", "thread:", "thread:%", encoded(null), null, undefined],
   ])
     assert.throws(() => parsed(target), { code: "invalid-address" }, JSON.stringify(target));
+  assert.throws(() => parsed({ with: ["bob@example.org"] }), /`user:ID` or `agent:NAME`/);
 });

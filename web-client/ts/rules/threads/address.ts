@@ -79,6 +79,6 @@ function addressOfTarget({ with: others, subject = null, ...unknown }: Record<st
   const other = members.find((member) => member !== own);
   // Two programs without a subject have their plain conversation.
   if (members.length === 2 && isThreadName({ ...name, subject: "any" }) && subject === null) return other;
-  const form = `\`with\`, a list of 1 to ${MEMBERS_MAX - 1} other users or programs, and a \`subject\` of 1 to ${SUBJECT_BYTES_MAX} bytes or none`;
+  const form = `\`with\`, a list of 1 to ${MEMBERS_MAX - 1} others as \`user:ID\` or \`agent:NAME\`, and a \`subject\` of 1 to ${SUBJECT_BYTES_MAX} bytes or none`;
   throw new ConclaveError("invalid-address", `a thread has ${form}`);
 }
