@@ -38,6 +38,7 @@ class Store {
   verdicts = {};
   unfinished = {};
   limits = LIMITS;
+  certifies = true;
 
   append(address, author, content) {
     const history = this.histories.get(address) ?? [];
@@ -123,7 +124,7 @@ class Store {
         [...this.inbox.values()]
           .filter(({ sequence }) => sequence >= from)
           .map((delivery) => ({ ...delivery, acknowledge: async () => this.inbox.delete(delivery.id) })),
-      findSent: async (to, key) => (this.keys.has(to + key) ? { isCertified: true } : undefined),
+      findSent: async (to, key) => (this.keys.has(to + key) ? { isCertified: this.certifies } : undefined),
       sendOnce: async (to, key, content) => {
         if (this.refusals.has(to)) throw this.refusals.get(to);
         if (!this.keys.has(to + key)) this.append(to, ME, content);
@@ -260,6 +261,14 @@ test("a device that stays full keeps only the latest messages", async (context) 
   store.open(context);
   await emptied(store);
   assert.deepEqual(store.texts(PHONE), ["three", "four"]);
+});
+
+test("a message whose post is newer than the endpoint's state is not shown as sent", async (context) => {
+  const store = new Store();
+  const talk = store.open(context);
+  store.certifies = false;
+  await talk.attempt("just recorded");
+  assert.equal((await talk.load()).rows[0].status, "waiting");
 });
 
 test("a thread names a device as left out while it has 640 unfinished posts", async (context) => {

@@ -77,7 +77,8 @@ export class Statuses {
       sought = { posts, found: post && { postId: post.postId, isCertified: post.isCertified } };
       this.#sought.set(message, all.set(conversation, sought));
     }
-    return sought?.found && { ...sought.found, conversation, progress: undefined };
+    // An uncertified one was recorded after the snapshot, and may not have left. The next snapshot has its stage.
+    return sought?.found?.isCertified ? { ...sought.found, conversation, progress: undefined } : undefined;
   }
 
   #pendingIn(conversation: ConversationInfo): Map<string | undefined, PostEvent> {
