@@ -135,9 +135,9 @@ export const CHECKERS = {
 
   "a message arrives at most once, and in order": (world) =>
     function* () {
-      for (const { label, texts, earlyNotes } of world.devices) {
+      for (const { label, texts, shownTexts } of world.devices) {
         if (new Set(texts).size < texts.length) yield `${label} gets a message twice`;
-        for (const text of outOfOrder(texts.filter((text) => !earlyNotes.has(text)))) yield `${label} gets "${text}"`;
+        for (const text of outOfOrder(shownTexts)) yield `${label} shows "${text}"`;
       }
       for (const text of outOfOrder(new Set(world.shop.handled))) yield `the handler gets "${text}"`;
     },

@@ -11,8 +11,8 @@ export class Device {
   isCleared = false;
   /** The texts of the messages that the shop has posted to it. */
   texts = [];
-  /** Those of them that are hardly younger than the device. It may get such a note late, when no other device has certified it. */
-  earlyNotes = new Set();
+  /** The texts in its thread with the shop, from the top, when its user last looked. */
+  shownTexts = [];
   /** Its own messages that `thread.send` has taken. */
   messages = [];
   /** The `tick` of each time that it was retired or suspended. */
@@ -50,6 +50,11 @@ export class Device {
     return { requests: this.state.requests.filter(({ asker }) => asker === this.#world.shop.address) };
   }
 
+  async readThread() {
+    const { rows } = await app.thread(this.#process.endpoint, this.#world.shop.address).load();
+    this.shownTexts = rows.flatMap(({ kind, isApproval, text }) => (kind === "post" && !isApproval ? text : []));
+  }
+
   open() {
     if (this.isOpen || this.isCleared) return;
     this.#world.trace?.(`${this.label} opens as ${this.address}`);
@@ -85,9 +90,14 @@ export class Device {
     return this.#follow(`${verdict} ${request.key}`, request[verdict]());
   }
 
-  async write() {
+  /** With `isPlain`, it sends a post that is no signed message. `serve` replies to that without the outbox. */
+  async write({ isPlain = false } = {}) {
+    const [{ endpoint }, { address }] = [this.#process, this.#world.shop];
     const text = `${this.label} ${(this.#messageCount += 1)}`;
-    const { error } = await this.#follow(text, app.thread(this.#process.endpoint, this.#world.shop.address).send(text));
+    const sending = isPlain
+      ? endpoint.send(address, text, { until: "stored" })
+      : app.thread(endpoint, address).send(text);
+    const { error } = await this.#follow(text, sending);
     if (error === undefined) this.messages.push({ text, at: this.#world.time.now });
   }
 

@@ -277,7 +277,7 @@ export const EVENTS = {
       // Her messages then pile up, because the shop cannot check who sends them.
       if (devices === 0) stopRegistry(world, 15 * SECOND);
       const device = world.addDevice(MAL);
-      for (let count = 0; count < messages; count++) void device.write();
+      for (let count = 0; count < messages; count++) void device.write({ isPlain: devices === 0 && to.length === 1 });
       const { unfinished } = device.engine.sideWith(world.shop.address);
       for (let ms = 0; ms < SECOND || (unfinished.size > 0 && ms < SOON); ms += 100) await world.pass(100);
       device.clear();

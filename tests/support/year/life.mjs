@@ -41,6 +41,8 @@ async function live({ quarters, ...setup }, options) {
   world.trace?.("> everybody returns");
   for (const device of world.devices) device.open();
   await world.pass(2 * SOON);
+  for (const device of world.devices) if (device.isOpen && device.texts.length > 0) void device.readThread();
+  await world.pass(SOON);
 }
 
 /** An error of a checker begins with the checker's name. */

@@ -10,7 +10,7 @@ import { OBJECT_CHECKERS } from "./object_checkers.mjs";
 import { ObjectShop } from "./object_shop.mjs";
 import { Operator } from "./operator.mjs";
 import { Registry } from "./registry.mjs";
-import { MINUTE, Scheduler } from "./scheduler.mjs";
+import { Scheduler } from "./scheduler.mjs";
 import { Shop } from "./shop.mjs";
 
 /** The last one floods, and is never asked together with others. */
@@ -137,7 +137,7 @@ export class World {
   }
 
   notePublished(post, to) {
-    const { approval, text, signal, context } = readContent(post.content);
+    const { approval, text, signal } = readContent(post.content);
     const { payload } = approval?.statement ?? {};
     const [author, reader] = [post.author, to].map((address) => this.engines.get(address).identity.label);
     const key = payload && (payload.key ?? this.shop.requestWithId(payload.request)?.key);
@@ -146,9 +146,7 @@ export class World {
     if (payload?.kind === "decision")
       this.decisions.push({ ...published, key, verdict: payload.verdict, device: this.deviceAt(post.author) });
     if (post.author !== this.shop.address || payload !== undefined) return;
-    const device = this.deviceAt(to);
-    device.texts.push(text);
-    if (text.includes(" note ") && context.at < device.registeredAt + MINUTE) device.earlyNotes.add(text);
+    if (signal === undefined) this.deviceAt(to).texts.push(text);
   }
 
   noteLog(process, { label }, level, message, fields) {
