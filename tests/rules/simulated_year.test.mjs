@@ -10,3 +10,11 @@ test("an app keeps its promises through five simulated years, in which requests 
   const outcomes = await liveYears(1, 5, { signal });
   assert.deepEqual(Object.keys(outcomes).sort(), ["approved", "expired", "rejected", "withdrawn"]);
 });
+
+test("threads keep their promises through twelve simulated lives, whose exports have both colours", async ({
+  signal,
+}) => {
+  const counts = await liveYears(1, 12, { threads: true, signal });
+  for (const name of ["same devices/green", "with a liar/green", "with a liar/yellow"])
+    assert.ok(counts[name] > 0, name);
+});

@@ -222,7 +222,7 @@ export const CHECKERS = {
 const LOOKUP_MS = 2 * SECOND;
 
 /** These warnings are each caused by one post of a device that may not speak. */
-const ABOUT_ONE_POST = ["decision ignored", "delivery dropped", "delivery held"];
+const ABOUT_ONE_POST = ["decision ignored", "delivery dropped", "delivery held", "post of a thread ignored"];
 
 /** The shop's calls of its engine, for each user and each open request. Polling every five minutes would take far more. */
 const CALLS_A_DAY = 500;

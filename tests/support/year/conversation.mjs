@@ -55,6 +55,11 @@ export class Side {
     return this.#texts.has(text);
   }
 
+  /** Whether this member knows that a published post is certified. */
+  isCertified(post) {
+    return this.published.indexOf(post) < this.certified;
+  }
+
   /** Reports the posts in progress, as an engine does when it loads the conversation. */
   reportAll() {
     for (const post of this.published.slice(this.certified, this.#read)) this.#report(post, "sent");
@@ -123,7 +128,9 @@ export class Side {
   /** A page of the history, in the lines that `history.ts` parses. */
   page({ start, end = [this.certified, 0], limit }) {
     const members = [this.engine.identity, this.other.engine.identity];
-    const from = start.cursor?.[0] ?? Math.min(start.position, end[0]);
+    const named = start.post && this.published.slice(0, end[0]).findIndex(({ postId }) => postId === start.post);
+    if (named === -1) throw new ConclaveError("not-found", "the history has no such post");
+    const from = named ?? start.cursor?.[0] ?? Math.min(start.position, end[0]);
     const records = this.published
       .slice(from, Math.min(from + limit, end[0]))
       .map(({ author, hash, postId, content }) => {

@@ -11,8 +11,8 @@ import { USERS } from "./world.mjs";
 
 const [ANN, BEN, CEM, MAL] = USERS;
 
-const weighted = (...pairs) => fc.oneof(...pairs.map(([weight, arbitrary]) => ({ weight, arbitrary })));
-const upTo = (max) => fc.nat({ max });
+export const weighted = (...pairs) => fc.oneof(...pairs.map(([weight, arbitrary]) => ({ weight, arbitrary })));
+export const upTo = (max) => fc.nat({ max });
 
 export const which = upTo(999);
 export const user = fc.constantFrom(ANN, BEN, CEM);
@@ -310,10 +310,10 @@ class Command {
 }
 
 /** Returns the arbitrary that draws one of these events. */
-export const commandOf = (events) =>
+export const commandOf = (events, pause = pauseMs) =>
   weighted(
     ...Object.entries(events).map(([name, [weight, args, happen]]) => [
       weight,
-      fc.tuple(fc.record(args), pauseMs).map((drawn) => new Command(name, happen, ...drawn)),
+      fc.tuple(fc.record(args), pause).map((drawn) => new Command(name, happen, ...drawn)),
     ]),
   );

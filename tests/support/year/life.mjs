@@ -2,12 +2,12 @@
 // Lives the year of one seed, with fast-check's model-based testing. Start at `live`.
 
 import * as fc from "fast-check";
-import { SOON } from "./checkers.mjs";
+import { CHECKERS, SOON } from "./checkers.mjs";
 import { commandOf, EVENTS } from "./events.mjs";
 import { OBJECT_CHECKERS } from "./object_checkers.mjs";
 import { OBJECT_EVENTS } from "./object_events.mjs";
 import { DAY } from "./scheduler.mjs";
-import { USERS, World } from "./world.mjs";
+import { SMALL_LIMITS, USERS, World } from "./world.mjs";
 
 const QUARTER = { eventsMax: 30, ms: 91 * DAY };
 
@@ -25,11 +25,7 @@ function yearOf(events) {
   );
 }
 
-let world;
-process.on("unhandledRejection", (error) => world.fail(error));
-
-async function live({ quarters, ...setup }, options) {
-  world = new World(setup, options);
+async function live(world, { quarters }) {
   // The other users have never opened the app.
   for (const user of USERS.slice(0, 2)) world.addDevice(user);
   await world.pass(SOON);
@@ -49,26 +45,34 @@ async function live({ quarters, ...setup }, options) {
 const kindOf = ({ message }) => message.split(":")[0];
 
 /**
- * Returns the `outcomes` of the year's requests, and the `error` if the year has failed. With `explains`, fast-check shrinks a failing
- * year, and `trace` has everything that happened in the shortest one that fails in the same way. `only` names the one checker
- * that looks.
- *
- * In every third year the shop is an `AgentObject`. With `only`, it is one if that checker needs it.
+ * In every third year the shop is an `AgentObject`. With `only`, it is one if that checker needs it. The `counts` are the outcomes of
+ * the year's requests.
  */
-export async function liveYear(seed, { explains = false, only } = {}) {
-  const shrinksUntil = Date.now() + SHRINKING_MS;
+export function yearFor(seed, only) {
   const isObject = only === undefined ? seed % 3 === 0 : only in OBJECT_CHECKERS;
-  const year = yearOf({ ...EVENTS, ...(isObject && OBJECT_EVENTS) });
+  const options = { isObject, limits: SMALL_LIMITS, checkers: { ...CHECKERS, ...(isObject && OBJECT_CHECKERS) }, only };
+  return {
+    arbitrary: yearOf({ ...EVENTS, ...(isObject && OBJECT_EVENTS) }),
+    begin: (drawn, trace) => new World(drawn, { ...options, trace }),
+    live,
+    counts: ({ shop }) => [...shop.requests.values()].flatMap(({ endings }) => endings[0]?.outcome ?? []),
+  };
+}
+
+/**
+ * Lives what `yearFor` or `threadsFor` has returned. Returns its `counts`, and the `error` if it has failed. With `explains`, fast-check
+ * shrinks a failing life, and `trace` has everything that happened in the shortest one that fails in the same way.
+ */
+export async function liveSeed(seed, { arbitrary, begin, live, counts }, explains) {
+  const shrinksUntil = Date.now() + SHRINKING_MS;
   let last;
-  const property = fc.asyncProperty(year, async (drawn) => {
+  const property = fc.asyncProperty(arbitrary, async (drawn) => {
     if (last !== undefined && Date.now() > shrinksUntil) return true;
     const trace = [];
-    const error = await live(drawn, { isObject, only, trace: explains ? (line) => trace.push(line) : undefined }).catch(
-      (error) => error,
-    );
+    const world = begin(drawn, explains ? (line) => trace.push(line) : undefined);
+    const error = await live(world, drawn).catch((error) => error);
     if (last !== undefined && (error === undefined || kindOf(error) !== kindOf(last.error))) return true;
-    const outcomes = [...world.shop.requests.values()].flatMap(({ endings }) => endings[0]?.outcome ?? []);
-    last = { error, trace, outcomes };
+    last = { error, trace, counts: counts(world) };
     return error === undefined;
   });
   await fc.assert(property, { seed, numRuns: 1, endOnFailure: !explains }).catch((error) => {

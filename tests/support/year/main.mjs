@@ -5,33 +5,41 @@
 //   node tests/support/year/main.mjs 1 200              # these seeds, until one fails
 //   node tests/support/year/main.mjs 42 --explain       # everything that happened, after shrinking if the year fails
 //   node tests/support/year/main.mjs 1 200 --mistake X  # with a mistake of `mistakes.mjs`
+//   node tests/support/year/main.mjs 1 500 --threads    # the lives of threads in `threads/`, and the colours of their exports
 //
 // It is a program of its own, because it replaces Web Crypto and may change the modules that it loads.
 
 import { parseArgs } from "node:util";
 import { MISTAKES, plant } from "./mistakes.mjs";
 
-const options = { explain: { type: "boolean" }, mistake: { type: "string" } };
+const options = { explain: { type: "boolean" }, mistake: { type: "string" }, threads: { type: "boolean" } };
 const { values, positionals } = parseArgs({ options, allowPositionals: true });
 const [first = 1, last = first] = positionals.map(Number);
 
 // The stacks of aborted signals would take a twentieth of the time.
 if (!values.explain) Error.stackTraceLimit = 0;
 if (values.mistake !== undefined) plant(values.mistake);
-const { liveYear } = await import("./life.mjs");
+const { liveSeed, yearFor } = await import("./life.mjs");
+const { threadsFor } = await import("./threads/life.mjs");
+const { tableOf } = await import("./threads/colours.mjs");
+const { THREAD_CHECKERS } = await import("./threads/checkers.mjs");
 
-const counts = {};
+/** The one checker that looks. */
+const only = MISTAKES[values.mistake]?.foundBy;
+const isOfThreads = values.threads || only in THREAD_CHECKERS;
+const totals = {};
 for (let seed = first; seed <= last && !process.exitCode; seed++) {
-  const { error, trace, outcomes } = await liveYear(seed, {
-    explains: values.explain,
-    only: MISTAKES[values.mistake]?.foundBy,
-  });
-  for (const outcome of outcomes) counts[outcome] = (counts[outcome] ?? 0) + 1;
+  const { error, trace, counts } = await liveSeed(
+    seed,
+    (isOfThreads ? threadsFor : yearFor)(seed, only),
+    values.explain,
+  );
+  for (const name of counts) totals[name] = (totals[name] ?? 0) + 1;
   for (const line of trace) console.error(line);
   if (error === undefined) continue;
-  console.error(
-    `Seed ${seed} fails. To see why, run: node tests/support/year/main.mjs ${seed} --explain\n${error.stack}`,
-  );
+  const command = `node tests/support/year/main.mjs ${seed}${isOfThreads ? " --threads" : ""} --explain`;
+  console.error(`Seed ${seed} fails. To see why, run: ${command}\n${error.stack}`);
   process.exitCode = 1;
 }
-console.log(JSON.stringify(counts));
+if (isOfThreads) console.error(tableOf(totals));
+console.log(JSON.stringify(totals));

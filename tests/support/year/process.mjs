@@ -28,7 +28,7 @@ export class Process {
   /** When the last call runs. The store's owner takes a tab's calls in order. */
   #busyUntil = 0;
 
-  constructor(engine, { asksAboutNewDevices = false, isObject = false } = {}) {
+  constructor(engine, { asksAboutNewDevices = false, isObject = false, sharesHistoryWithMembers = false } = {}) {
     const { world, identity } = engine;
     [this.#engine, this.#time] = [engine, world.time];
     this.closed = this.#ended.promise;
@@ -37,7 +37,8 @@ export class Process {
     this.log.write = (level, message, fields = {}) => world.noteLog(this, identity, level, message, fields);
     engine.attach(this);
 
-    const settings = { name: identity.agentName, user: identity.user, policy: {}, asksAboutNewDevices };
+    const { agentName: name, user } = identity;
+    const settings = { name, user, policy: {}, asksAboutNewDevices, sharesHistoryWithMembers };
     this.endpoint = new Endpoint(isObject ? { lazy: {} } : {}, settings, this, {});
     const now = () => world.time.now;
     const clock = new Clock({ now, monotonic: now, startTimer: (run, ms) => this.#startTimer(run, ms) });

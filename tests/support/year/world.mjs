@@ -3,10 +3,9 @@
 
 import { readContent } from "../../../target/client-package/dist/rules/content/read.js";
 import { LIMITS } from "../../../target/client-package/dist/rules/limits.js";
-import { CHECKERS, QUIET_MS, SOON } from "./checkers.mjs";
+import { QUIET_MS, SOON } from "./checkers.mjs";
 import { Device } from "./device.mjs";
 import { seedCrypto } from "./identity.mjs";
-import { OBJECT_CHECKERS } from "./object_checkers.mjs";
 import { ObjectShop } from "./object_shop.mjs";
 import { Operator } from "./operator.mjs";
 import { Registry } from "./registry.mjs";
@@ -17,7 +16,8 @@ import { Shop } from "./shop.mjs";
 export const USERS = ["user:ann", "user:ben", "user:cem", "user:mal"];
 
 /** Small, so that they meet. All users together cannot use up an addressee's requests. */
-const SMALL_LIMITS = {
+export const SMALL_LIMITS = {
+  ...LIMITS,
   unfinishedPosts: 16,
   openPerCauser: 5,
   openPerAddressee: 30,
@@ -25,8 +25,10 @@ const SMALL_LIMITS = {
   messagesPerDevice: 6,
 };
 
+let current;
+process.on("unhandledRejection", (error) => current.fail(error));
+
 export class World {
-  limits = { ...LIMITS, ...SMALL_LIMITS };
   users = USERS;
   /** When the last event has ended. It is `Infinity` during one. */
   lastEventAt = 0;
@@ -43,7 +45,9 @@ export class World {
   #failure;
 
   /** `trace` gets a line for each event, and each line of the log. */
-  constructor({ seed, asksAboutNewDevices }, { isObject, trace, only }) {
+  constructor({ seed, asksAboutNewDevices }, { isObject, limits, checkers, trace, only }) {
+    this.limits = limits;
+    current = this;
     this.trace = trace && ((line) => trace(`${new Date(this.time.now).toISOString()} ${line}`));
     this.time = new Scheduler(seed);
     seedCrypto(this.time.draw);
@@ -51,7 +55,6 @@ export class World {
     this.shop = new (isObject ? ObjectShop : Shop)(this, { asksAboutNewDevices });
     this.shop.start(0);
     this.operator = new Operator(this);
-    const checkers = { ...CHECKERS, ...(isObject && OBJECT_CHECKERS) };
     this.checkers = (only ? [only] : Object.keys(checkers)).map((name) => ({ name, check: checkers[name](this) }));
   }
 
@@ -63,6 +66,7 @@ export class World {
       // Node reports an unhandled rejection only between two turns of its loop.
       await new Promise(setImmediate);
       if (this.#failure !== undefined) throw this.#failure;
+      await this.beforeCheck?.();
       for (const { name, check } of this.checkers)
         for (const problem of check()) throw new Error(`${name}: ${problem}`);
     }
