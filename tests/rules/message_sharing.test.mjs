@@ -45,6 +45,7 @@ test("a device that was idle has missed something only if its user has used anot
   // It has been idle from day 40 on.
   assert.equal(after(50, device(PHONE, 2, 45)).since, 50 * DAY + MINUTE);
   assert.equal(after(50, device(PHONE, 2, 38)).since, 0);
+  assert.equal(after(100, device(PHONE, 2, 38)).since, 100 * DAY + MINUTE, "the notices may have expired");
   assert.equal(after(50, device(PHONE, 2, 39.5)).since, 50 * DAY + MINUTE, "it may have stayed open for a day");
   assert.equal(after(50, { ...device(PHONE, 2, 39.5), retiredAt: 39.9 * DAY }).since, 0);
   assert.equal(report(undefined, device(LAPTOP, 1, 50), device(PHONE, 2, 45)).since, 50 * DAY + MINUTE);

@@ -9,6 +9,8 @@ import { DAY_MS } from "../util/time.js";
 
 /** Another device may send by a device list of this age. */
 const LIST_AGE_MS = 60_000;
+/** The backend's default retention. After a longer absence, a device may not find what was posted while it was still active. */
+const NOTICES_MS = 90 * DAY_MS;
 
 export interface Presence {
   readonly since: number;
@@ -28,7 +30,8 @@ export function withReport(
   const isFirst = others.length < devices.length && others.every((other) => other.registeredAt > registeredAt);
   const before = stored ?? { since: isFirst ? 0 : registeredAt + LIST_AGE_MS, openedAt: registeredAt };
   const rivals = others.filter((other) => (other.openedAt ?? now) > before.openedAt);
-  const mayBeIdleFrom = before.openedAt + (rivals.length < ACTIVE.devices ? ACTIVE.ms : 0);
+  const hasGotPosts = rivals.length < ACTIVE.devices && openedAt < before.openedAt + NOTICES_MS;
+  const mayBeIdleFrom = before.openedAt + (hasGotPosts ? ACTIVE.ms : 0);
   // An open device reports once a day. A device has missed nothing if its user has used no other while it was idle.
   const wasUsed = (other: Listed) => (other.retiredAt ?? (other.openedAt ?? now) + DAY_MS) > mayBeIdleFrom;
   const hasMissed = needsHello(openedAt, before.openedAt, devices) && others.some(wasUsed);
