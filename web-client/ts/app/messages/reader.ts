@@ -14,6 +14,7 @@ import { cursorKey, CURSORS } from "../../rules/messages/keys.js";
 import type { Address } from "../../rules/types.js";
 import { KeyedQueue } from "../../rules/util/keyed_queue.js";
 import { backoffMs } from "../../rules/util/time.js";
+import { Directory } from "../users/directory.js";
 import { greetOwnDevices } from "./presence.js";
 import { mayEndStop, type ReceivedPost, Receiver, type Stop } from "./receiver.js";
 
@@ -194,6 +195,9 @@ export class Reader {
   }
 
   async #advance(conversation: Address, found: Cursor): Promise<void> {
-    await this.#endpoint.exemptValues.update<Cursor>(cursorKey(conversation), (old = NO_CURSOR) => merged(old, found));
+    // The conversation may have been read while its user was erased.
+    const advance = (old = NO_CURSOR) =>
+      Directory.of(this.#endpoint).isOfErased(conversation) ? undefined : merged(old, found);
+    await this.#endpoint.exemptValues.update<Cursor>(cursorKey(conversation), advance);
   }
 }

@@ -183,6 +183,11 @@ export class Directory {
     return erased !== undefined && devices.every(({ agent }) => erased.includes(agent));
   }
 
+  /** Whether an agent's user was erased during this opening. */
+  isOfErased(agent: string): boolean {
+    return [...this.#erased.values()].some((devices) => devices.includes(agent as AgentAddress));
+  }
+
   /** Deletes which user a device has. */
   async forgetDevice(agent: AgentAddress): Promise<void> {
     await this.#values.delete(userKey(agent));
