@@ -29,10 +29,13 @@ async function open(t, party) {
   return endpoint;
 }
 
-/** Stores messages with the texts "0", "1" and so on, which the members write in turns. Sending 2,000 would take minutes. */
-async function fill(endpoint, name, count, start = Date.now() - count) {
+/**
+ * Stores messages with the texts "0", "1" and so on, which the members write in turns. Sending 2,000 would take minutes.
+ * `arrivals` has their numbers in the order of their arrival.
+ */
+async function fill(endpoint, name, count, start = Date.now() - count, arrivals = numbers(0, count - 1)) {
   await endpoint.part(ThreadStore).change(name, async (commit) => {
-    for (let had = 0; had < count; had++) {
+    for (const had of arrivals.map(Number)) {
       const [by, hash] = [name.members[had % name.members.length], hashFor(had)];
       const fields = { thread: name, by, had, parents: had ? [hashFor(had - 1)] : [] };
       const content = unsignedMessage(String(had), { ...fields, at: new Date(start + had).toISOString() });
@@ -97,7 +100,9 @@ test("a thread opens at a message, loads in both directions, and returns to its 
   shows(25, 174, true, true);
   await deal.loadNewer();
   shows(25, 199, true, false);
-  for (const key of [hashFor("unknown"), "unknown"]) await assert.rejects(deal.openAt(key), { code: "not-found" });
+  await assert.rejects(deal.openAt(hashFor("unknown")), { code: "not-found" });
+  shows(25, 199, true, false);
+  await assert.rejects(deal.openAt("unknown"), { code: "not-found" });
   await deal.openAt();
   shows(150, 199, true, false);
 
@@ -107,6 +112,22 @@ test("a thread opens at a message, loads in both directions, and returns to its 
   assert.equal((await deal.load()).unread, 88, "the newer ones stay unread");
   await deal.send("200");
   shows(151, 200, true, false);
+});
+
+test("late messages push no newer one off a page, or out of the list", async (t) => {
+  const [max, name] = [await open(t, "user:max"), { members: ["user:max", "user:nia"], subject: "late" }];
+  // A repair fills a gap from its end. Two conversations can also overtake each other.
+  const repaired = ["229", ...numbers(200, 228), ...numbers(170, 199), ...numbers(140, 169)];
+  const arrivals = [...numbers(0, 88), "90", "89", ...numbers(91, 139), ...repaired];
+  const deal = thread(max, await fill(max, name, 230, Date.now() - 60_000, arrivals));
+  assert.deepEqual(textsIn(await deal.load()), numbers(140, 229));
+  await deal.loadOlder();
+  assert.deepEqual(textsIn(deal.get()), numbers(89, 229));
+  assert.equal((await threads(max).load())[0].last.text, "229");
+
+  for (const text of numbers(230, 233)) await deal.send(text);
+  for (const row of (await deal.load()).rows.slice(-4).reverse()) await deal.discard(row);
+  assert.equal((await threads(max).load())[0].last?.text, "229", "nor do discarded ones");
 });
 
 test("a scan has every message once, the newest first, and leaves the rows as they are", async (t) => {

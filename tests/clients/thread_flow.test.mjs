@@ -341,6 +341,26 @@ test("marking a page as read covers the older pages, and no post that was not sh
   assert.equal(await tab.load(), tab.get());
 });
 
+test("scrolling does not cancel a jump that waits for a slow read", async (context) => {
+  const [store, GROUP] = [new Store(), "group:lee-laptop,lee-phone,me-laptop"];
+  const talk = store.open(context, GROUP);
+  for (let count = 0; count < 130; count++) store.append(GROUP, LAPTOP, [{ type: "text", text: `post ${count}` }]);
+  await talk.loadOlder();
+  const [isReading, disk] = [Promise.withResolvers(), Promise.withResolvers()];
+  const slow = async (...args) => (
+    isReading.resolve(), await disk.promise, Store.prototype.listValues.apply(store, args)
+  );
+  store.listValues = slow;
+  const busy = talk.load();
+  await isReading.promise;
+  const jump = talk.openAt();
+  await nextTask();
+  const scroll = talk.loadNewer();
+  disk.resolve();
+  await Promise.all([busy, jump, scroll]);
+  assert.equal(talk.get().rows.length, 50);
+});
+
 test("a reader goes on without a late or failed answer, and is told when to ask again", async (context) => {
   context.mock.timers.enable({ apis: ["setTimeout"] });
   const onChange = context.mock.fn();

@@ -2,8 +2,8 @@
 import { reachOf, type StoredMessage, type StoredThread } from "../../rules/messages/stored.js";
 import type { ThreadStore } from "../messages/thread_store.js";
 
-/** By how many pages the window may grow, so that no message is missing between the loaded ones. */
-const REACH_PAGES_MAX = 10;
+/** By how many messages the window may grow, so that no message is missing between the loaded ones. */
+const REACH_MAX = 500;
 
 /** How a read moves the window. `newest` is the last page, and `at` the page around a message's index. */
 export type Move = "stay" | "older" | "newer" | "newest" | { readonly at: number };
@@ -41,10 +41,12 @@ export class MessageWindow {
     if (move === "older" && start > first) start -= size;
     if (move === "newer") end += size;
     if (typeof move === "object") [start, end] = [move.at - size / 2, move.at + size / 2];
-    if (start !== this.#wanted?.start) this.#floor = start - REACH_PAGES_MAX * size;
+    if (start !== this.#wanted?.start) this.#floor = start - REACH_MAX;
     const load = async () => (thread ? this.#load(thread, Math.max(start, first), Math.min(end, next)) : []);
     let messages = await load();
-    const reach = () => Math.max(reachOf(messages, start), this.#floor);
+    // All messages of the page may have been discarded.
+    const reach = () =>
+      Math.max(messages.length === 0 && start > first ? start - size : reachOf(messages, start), this.#floor);
     while (reach() < start) {
       start = reach();
       messages = await load();

@@ -137,10 +137,12 @@ export class OpenThread implements Thread {
   async openAt(key?: string): Promise<void> {
     const stored = is32Bytes(key) ? await this.#stored() : undefined;
     const message = stored && key && (await this.#source.endpoint.part(ThreadStore).find(stored.id, key));
+    const absent = () => new ConclaveError("not-found", "this device has no such row in the thread");
+    if (is32Bytes(key) && !message) throw absent();
     let state = await this.#load(message ? { at: message.index } : "newest");
     const isShown = () => key === undefined || state.rows.some((row) => row.key === key);
     while (!isShown() && !is32Bytes(key) && state.hasOlder && !state.error) state = await this.#load("older");
-    if (!isShown()) throw state.error ?? new ConclaveError("not-found", "this device has no such row in the thread");
+    if (!isShown()) throw state.error ?? absent();
   }
 
   async *scan(): AsyncGenerator<Row, undefined> {
@@ -229,7 +231,8 @@ export class OpenThread implements Thread {
   }
 
   #load(move: Move): Promise<ThreadState> {
-    this.#move = move;
+    // Scrolling does not cancel a jump that waits for its read.
+    if (this.#move === "stay" || (move !== "older" && move !== "newer")) this.#move = move;
     return this.#live.load();
   }
 
