@@ -190,12 +190,23 @@ test("a thread without a subscriber neither marks nor shows a message that was f
 });
 
 test("closing cancels the timer of a thread that waits for a member", async (context) => {
-  const tab = new Store().open(context);
+  const store = new Store();
+  const tab = store.open(context);
   const [timers, now] = [new Set(), Date.now()];
   await tab.attempt("one");
   const startTimer = (callback) => (timers.add(callback), () => timers.delete(callback));
   const clock = new Clock({ now: () => now, monotonic: () => now, startTimer });
-  Object.assign(tab.endpoint, { clock, now: () => now, findSent: async () => ({ isCertified: false }) });
+  Object.assign(tab.endpoint, { clock, now: () => now });
+  const [{ content }] = store.histories.get(LAPTOP);
+  tab.endpoint.findSent = async () => undefined;
+  tab.endpoint.state.posts.push({
+    address: LAPTOP,
+    author: ME,
+    hash: "pit_one",
+    postId: "one",
+    stage: "sent",
+    content,
+  });
   tab.subscribe(() => undefined);
   await tab.load();
   assert.equal(timers.size, 1);
