@@ -25,6 +25,9 @@ const late = () =>
 /** What a confirmation costs its asker: about the size of its record. */
 const ANSWER_BYTES = 8_192;
 
+/** A member cannot cause more lookups than one of each member in this time. */
+const LIST_AGE_MS = 2_000;
+
 export class Confirmer {
   readonly #endpoint: Endpoint;
   readonly #answers = new KeyedQueue<string>();
@@ -42,13 +45,13 @@ export class Confirmer {
   async readAll({ name }: Pick<StoredThread, "name">, ms: number, outer?: AbortSignal): Promise<void> {
     const endpoint = this.#endpoint;
     const read = async (signal: AbortSignal): Promise<void> => {
-      await lookUpMembers(endpoint, name, 0);
+      await lookUpMembers(endpoint, name, LIST_AGE_MS);
       const devices = await devicesOf(endpoint, name.members, ({ state }) => state !== "retired");
       await endpoint.refreshHeads(devices, signal);
       await Promise.all(devices.map((device) => untilRead(endpoint, device, signal)));
       const stops = await Promise.all(devices.map((device) => endpoint.part(Reader).read(device)));
-      if (stops.includes("full"))
-        throw new ConclaveError("quota-exceeded", "a member's quota is used up, so its messages are not read");
+      if (stops.some((stop) => stop !== undefined))
+        throw new ConclaveError("certification-unavailable", "a member's messages wait for `accept` or `acceptDevice`");
     };
     // Neither a lookup nor the reader heeds a signal.
     await endpoint.clock.withDeadline({ ms, late }, outer, (signal) => abortable(read(signal), signal));
