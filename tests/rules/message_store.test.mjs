@@ -54,6 +54,17 @@ test("a message gets its index by arrival, whatever time it claims, and an old o
   assert.deepEqual([thread.first, thread.next, thread.lastReceived], [-2, 3, 1]);
 });
 
+test("the first message names the inviter, also if a reply has overtaken it", () => {
+  const inviterAfter = (isNamed, fields) => {
+    const arrival = { hash: hashFor("late"), content: unsignedMessage("hi", fields), agent: PHONE, origin: CERTIFIED };
+    const facts = { own: ME, now: NOW, isOld: false, listed: [], links: { isNamed, unknown: [] } };
+    return withMessage(stored({})[0], arrival, facts)[0].invitedBy;
+  };
+  assert.equal(inviterAfter(true, {}), PHONE);
+  assert.equal(inviterAfter(false, {}), LAPTOP);
+  assert.equal(inviterAfter(true, { parents: [hashFor("earlier")] }), LAPTOP);
+});
+
 test("a thread's time never goes back, and is never in the future", () => {
   const at = (ms) => ({ at: new Date(ms).toISOString() });
   assert.equal(stored(at(NOW - 1), at(NOW - 9))[0].time, NOW - 1);

@@ -126,7 +126,11 @@ export class Outbox implements QueueOwner {
 
   start(to: Destination): void {
     void this.#inBackground(this.#deliver(to, STORED));
-    this.#timer.update();
+  }
+
+  /** Call it in every tab after such a commit, which causes no event of the outbox. Its own tab may die before it posts. */
+  recheck(): void {
+    if (!this.#endpoint.state.connection.isReadOnly) this.#timer.update();
   }
 
   async #newEntry(given: NewEntry, after: number): Promise<Entry> {

@@ -88,7 +88,9 @@ export class Receiver {
     }
     const origin = { kind: "post", hash, postId, isCertified } as const;
     const arrival = { hash: claimed.hash, content: claimed.content, agent: author, origin, isRetired, isOld: false };
-    const stored = await this.#copy(name, { device: author, from: by, post: hash }, [arrival], true);
+    // A thief must not use up the quota of the device's user.
+    const from = isRetired ? author : by;
+    const stored = await this.#copy(name, { device: author, from, post: hash }, [arrival], true);
     return stored === "full" ? stored : stored[0];
   }
 

@@ -66,7 +66,8 @@ export interface ThreadActions {
    * Sends the old messages, with the keys of their files, to a device in `historyRequests`. For a device of the own user, it sends all
    * threads. Resolves when the consent is stored: sending goes on after a reload, and the request shows its progress.
    *
-   * @throws {@link client!ConclaveError ConclaveError} `not-found` if that device has no open request.
+   * @throws {@link client!ConclaveError ConclaveError} `not-found` if that device has no open request, and `network-unavailable` in a
+   * tab that has never been online.
    */
   shareHistory(device: AgentAddress): Promise<void>;
   /** Removes a request from `historyRequests`. Its device is not told. It throws like {@link shareHistory}. */

@@ -3,6 +3,7 @@ import type { Endpoint } from "../../endpoint/index.js";
 import { type Destination, type Entry, INDEX, type MessagePayload } from "../../rules/delivery/entry.js";
 import { ConclaveError } from "../../rules/errors.js";
 import type { EndpointEvent } from "../../rules/events.js";
+import { RECORDS } from "../../rules/messages/keys.js";
 import type { Outgoing } from "../../rules/threads/outgoing.js";
 import { CoalescingTask } from "../../rules/util/coalescing_task.js";
 import { settlementOf } from "../../rules/util/settlement.js";
@@ -33,6 +34,7 @@ export class Unsent {
   /** Follows the changes of any tab. Returns whether the event may have changed the unsent messages. */
   take(event: EndpointEvent): boolean {
     if (event.kind === "missed") this.#cache.clear();
+    if (event.kind === "value" && event.key.startsWith(RECORDS)) this.#outbox.recheck();
     const name = event.kind === "value" ? this.#outbox.store.entries.nameOf(event.key) : undefined;
     if (name !== undefined) this.#cache.delete(name);
     return name !== undefined;

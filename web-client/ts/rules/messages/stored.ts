@@ -116,6 +116,9 @@ export function withMessage(
   { own, now, isOld, links, listed }: Circumstances,
 ): [StoredThread, StoredMessage] {
   const [{ hash, origin, isRetired }, payload] = [arrival, payloadIn(arrival.content)];
+  // A reply can overtake the first message, because it comes in another conversation.
+  const inviter =
+    links.isNamed && payload.parents.length === 0 && origin.kind === "post" ? arrival.agent : before.invitedBy;
   const thread = {
     ...before,
     firstHash: before.firstHash ?? hash,
@@ -123,7 +126,7 @@ export function withMessage(
     time: Math.max(before.time, Math.min(Date.parse(payload.at), now)),
     retired: isRetired ? [...before.retired, hash].slice(0, HASHES_MAX) : before.retired,
     // A thief's message accepts nothing.
-    invitedBy: payload.by === own && !isRetired ? undefined : before.invitedBy,
+    invitedBy: payload.by === own && !isRetired ? undefined : before.invitedBy && inviter,
   };
   if (isOld) {
     const [first, unvouched] = [before.first - 1, before.unvouched + (isVouched(origin, own) ? 0 : 1)];
