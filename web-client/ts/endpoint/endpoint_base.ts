@@ -1,6 +1,6 @@
 /** The base class of `Endpoint`. `endpoint.ts` adds opening and closing, posts, files, push and events. */
 import { ConclaveError } from "../rules/errors.js";
-import { cursorKey } from "../rules/messages/keys.js";
+import { cursorKey, fullKey, usageKey } from "../rules/messages/keys.js";
 import type {
   Address,
   AgentAddress,
@@ -226,7 +226,8 @@ export abstract class EndpointBase {
     await this.#client.call("forget", [String(agent)]);
     const party = (await this.values.get<UserAddress>(userKey(agent))) ?? agent;
     if (party !== (this.user ?? this.address)) await forgetThreads(this.exemptValues, party);
-    await this.values.delete(cursorKey(agent));
+    // A retired device has a quota of its own.
+    for (const keyOf of [cursorKey, usageKey, fullKey]) await this.values.delete(keyOf(agent));
   }
 
   /**

@@ -80,7 +80,7 @@ export async function forgetUser(
     await directory.forgetDevice(device);
     if (owner !== undefined) conversations += 1;
   }
-  // Until her conversations were gone, a reply could still leave a copy for her other devices.
+  // Until her conversations were gone, a reply could still wait for her devices.
   await outbox.clear(user);
   await directory.forgetUser(user);
   return { conversations, isDone: true };

@@ -88,9 +88,7 @@ export class Receiver {
     }
     const origin = { kind: "post", hash, postId, isCertified } as const;
     const arrival = { hash: claimed.hash, content: claimed.content, agent: author, origin, isRetired, isOld: false };
-    // A thief must not use up the quota of the device's user.
-    const from = isRetired ? author : by;
-    const stored = await this.#copy(name, { device: author, from, post: hash }, [arrival], true);
+    const stored = await this.#copy(name, { device: author, from: by, post: hash }, [arrival], true);
     return stored === "full" ? stored : stored[0];
   }
 
@@ -164,6 +162,9 @@ export class Receiver {
     const own = partyOf(endpoint);
     const asked = repairs ? sender.device : undefined;
     const invitedBy = sender.from === own ? undefined : sender.device;
+    // A thief must not use up the quota of the device's user.
+    const isThief = all.some(({ isRetired, origin }) => isRetired && origin.kind === "post");
+    const payer = isThief ? { ...sender, from: sender.device } : sender;
     const work = async (commit: Transaction) => {
       const stored: StoredMessage[] = [];
       const added: Content[] = [];
@@ -176,7 +177,7 @@ export class Receiver {
         stored.push(better ? commit.put(better) : (known ?? (await commit.add(arrival, isOld, asked))));
       }
       const isNew = commit.thread.revision === 0 && invitedBy !== undefined;
-      if (added.length > 0) commit.writes.set(...(await charged(endpoint, sender, usageOf(added, isNew))));
+      if (added.length > 0) commit.writes.set(...(await charged(endpoint, payer, usageOf(added, isNew))));
       return { stored, thread: commit.thread };
     };
     try {
@@ -184,7 +185,7 @@ export class Receiver {
       if (repairs && thread.graph.missing > 0) endpoint.part(Repairer).askSoon(name);
       return stored;
     } catch (thrown) {
-      return markFull(endpoint, sender.from, thrown);
+      return markFull(endpoint, payer.from, thrown);
     }
   }
 
