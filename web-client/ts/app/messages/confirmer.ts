@@ -25,9 +25,6 @@ const late = () =>
 /** What a confirmation costs its asker: about the size of its record. */
 const ANSWER_BYTES = 8_192;
 
-/** A member cannot cause more lookups than one of each member in this time. */
-const LIST_AGE_MS = 2_000;
-
 export class Confirmer {
   readonly #endpoint: Endpoint;
   readonly #answers = new KeyedQueue<string>();
@@ -45,7 +42,7 @@ export class Confirmer {
   async readAll({ name }: Pick<StoredThread, "name">, ms: number, outer?: AbortSignal): Promise<void> {
     const endpoint = this.#endpoint;
     const read = async (signal: AbortSignal): Promise<void> => {
-      await lookUpMembers(endpoint, name, LIST_AGE_MS);
+      await lookUpMembers(endpoint, name, 0);
       const devices = await devicesOf(endpoint, name.members, ({ state }) => state !== "retired");
       await endpoint.refreshHeads(devices, signal);
       await Promise.all(devices.map((device) => untilRead(endpoint, device, signal)));
