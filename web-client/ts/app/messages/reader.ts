@@ -13,7 +13,7 @@ import { type Cursor, isPlain, merged, NO_CURSOR } from "../../rules/messages/cu
 import { cursorKey, CURSORS } from "../../rules/messages/keys.js";
 import type { Address } from "../../rules/types.js";
 import { KeyedQueue } from "../../rules/util/keyed_queue.js";
-import { backoffMs } from "../../rules/util/time.js";
+import { backoffMs, HOUR_MS } from "../../rules/util/time.js";
 import { Directory } from "../users/directory.js";
 import { greetOwnDevices } from "./presence.js";
 import { mayEndStop, type ReceivedPost, Receiver, type Stop } from "./receiver.js";
@@ -22,7 +22,7 @@ import { mayEndStop, type ReceivedPost, Receiver, type Stop } from "./receiver.j
 const POSTS_AT_ONCE = 16;
 /** A group carries no messages, so only its last posts are read, for their time. */
 const GROUP_POSTS = 4;
-const RETRY_MS = { first: 2_000, longest: 300_000 };
+const RETRY_MS = { first: 2_000, longest: HOUR_MS };
 
 export class Reader {
   readonly #endpoint: Endpoint;

@@ -8,6 +8,7 @@ import type { History, ThreadName, ThreadSignal } from "../../rules/content/mess
 import type { ContentReading } from "../../rules/content/read.js";
 import type { Party } from "../../rules/content/statement.js";
 import { FULL } from "../../rules/messages/keys.js";
+import { hasCode } from "../../rules/errors.js";
 import { type ClaimedMessage, claimedMessage } from "../../rules/messages/message.js";
 import { type Arrival, type StoredMessage, withOrigin } from "../../rules/messages/stored.js";
 import { usageOf } from "../../rules/messages/usage.js";
@@ -39,6 +40,12 @@ type Incoming = Arrival & { readonly isOld: boolean };
 const LOGGED_MS = 600_000;
 
 const isBarred = (device: DeviceCheck): boolean => device === "retired" || device === "suspended";
+
+/** A restored Registry may never know a device again. Waiting for it would stop its conversation for good. */
+function unlessUnknown(thrown: unknown): undefined {
+  if (!hasCode(thrown, "unknown-agent")) throw thrown;
+  return undefined;
+}
 
 export class Receiver {
   readonly #endpoint: Endpoint;
@@ -196,7 +203,10 @@ export class Receiver {
     if (isBarred(device)) return this.#ignore(post, `its device is ${device}`);
     if (device === "unaccepted") return "held";
     // Unlike `judgePost`, this throws until the Registry has said whose device it is.
-    const from = (await Directory.of(endpoint).userOf(author)) ?? author;
+    const from = await Directory.of(endpoint)
+      .userOf(author)
+      .then((user) => user ?? author, unlessUnknown);
+    if (from === undefined) return this.#ignore(post, "the Registry does not know its device");
     if (thread && !thread.members.includes(from)) return this.#ignore(post, "its sender is no member");
     return { device: author, from, post: hash };
   }
