@@ -1,7 +1,14 @@
 /** Verifies who signed a statement. Start at `verifyStatement`. The caller supplies Ed25519, so nothing here needs the wasm module. */
 import { canonicalBytes, isJson } from "../content/canonical.js";
 import { is32Bytes, matching } from "../content/fields.js";
-import { type Common, isIsoTime, type Payload, type Statement, STATEMENT_DEPTH_MAX } from "../content/statement.js";
+import {
+  type Common,
+  isIsoTime,
+  type Party,
+  type Payload,
+  type Statement,
+  STATEMENT_DEPTH_MAX,
+} from "../content/statement.js";
 import { type GeneralJws, type Member, payloadOf } from "../evidence/certified.js";
 import type { AgentAddress } from "../types.js";
 import { idOf, isUser } from "../addresses.js";
@@ -90,6 +97,10 @@ async function isCard({ payload, signatures: [signed] }: GeneralJws, { keys, isS
   return false;
 }
 
+/** Whether a verified card stands for a party. A device never stands for itself, or its user could count twice. */
+export const standsFor = async (card: Member, party: Party): Promise<boolean> =>
+  isUser(party) ? isDeviceOf(card, idOf(party)) : party === card.agent && !isDevice(card);
+
 /** Verifies the card, the signature, and that the card stands for `by`. */
 export async function verifyStatement<Said extends Common>(
   statement: Statement<Said>,
@@ -101,8 +112,6 @@ export async function verifyStatement<Said extends Common>(
   const [header, signature] = jws.split("..");
   const parts = [header, toBase64url(canonicalBytes(payload)), signature];
   if (!(await isJws(signer.publicKey.x, STATEMENT_TYP, parts, trust.isSigned))) return "signature";
-  // A device never stands for itself. Otherwise a user could count twice: as the user, and as the device.
-  const { by } = payload;
-  if (!(isUser(by) ? await isDeviceOf(signer, idOf(by)) : by === signer.agent && !isDevice(signer))) return "signer";
+  if (!(await standsFor(signer, payload.by))) return "signer";
   return { statement, hash: await hashOf(payload), agent: signer.agent, registered: signer.issuedAt };
 }

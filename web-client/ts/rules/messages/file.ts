@@ -1,6 +1,5 @@
 /** Parses and verifies a thread's export, in the steps of `docs/thread-format.md`. Start at `ThreadFile.verify`. Does no I/O. */
-import { idOf, isUser } from "../addresses.js";
-import { hashOf, isRegistryTime, type IsSigned, type Trust } from "../approvals/check.js";
+import { hashOf, isRegistryTime, type IsSigned, standsFor, type Trust } from "../approvals/check.js";
 import { isTimestamp } from "../approvals/receipt.js";
 import { areRotationsOf, isRotations, keysOf, mergeRotations } from "../approvals/rotations.js";
 import { canonicalJson, isJson } from "../content/canonical.js";
@@ -11,7 +10,6 @@ import { isObject } from "../content/schema.js";
 import { type Party, STATEMENT_DEPTH_MAX } from "../content/statement.js";
 import type { Member } from "../evidence/certified.js";
 import type { Ed25519Jwk, HistoryEntry } from "../types.js";
-import { isDevice, isDeviceOf } from "../users/principal.js";
 import { toBase64url } from "../util/base64url.js";
 import { digestOf, placeOf, type VerifiedMessage, verifyMessage } from "./message.js";
 import { inOrder } from "./order.js";
@@ -214,7 +212,6 @@ export class ThreadFile {
 
 /** The member that a verified card stands for. */
 async function memberOf(card: Member, { members }: ThreadName): Promise<Party | undefined> {
-  for (const member of members)
-    if (isUser(member) ? await isDeviceOf(card, idOf(member)) : member === card.agent && !isDevice(card)) return member;
+  for (const member of members) if (await standsFor(card, member)) return member;
   return undefined;
 }
