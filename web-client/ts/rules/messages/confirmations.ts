@@ -1,4 +1,4 @@
-/** Chooses the confirmations for a thread's export, and says when its exporter has waited enough. Does no I/O. */
+/** Chooses the confirmations for a thread's export. Does no I/O. */
 import type { Confirmation } from "../content/message.js";
 import type { Party } from "../content/statement.js";
 import type { AgentAddress } from "../types.js";

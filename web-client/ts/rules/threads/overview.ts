@@ -144,6 +144,7 @@ export class Overview {
   }
 
   #about<Event extends { readonly address: Address }>(thread: ThreadAddress, events: readonly Event[]): Event[] {
-    return events.filter((event) => this.carriersOf(thread).some(({ address }) => address === event.address));
+    const carriers = this.carriersOf(thread);
+    return events.filter((event) => carriers.some(({ address }) => address === event.address));
   }
 }
