@@ -17,11 +17,9 @@ import {
 } from "../../rules/delivery/mailbox.js";
 import { failureReason } from "../../rules/delivery/wait.js";
 import type { Address, UserAddress } from "../../rules/types.js";
+import { LIST_AGE_MS_MAX } from "../../rules/users/device_list.js";
 import { Directory } from "../users/directory.js";
 import type { OutboxStore } from "./outbox_store.js";
-
-/** The age up to which a stored device list will do for a message. A request needs one that is younger than itself. */
-export const LIST_AGE_MS_MAX = 60_000;
 
 /** What the triggers of one run have asked for. */
 export interface Lookup {

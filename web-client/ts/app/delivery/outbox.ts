@@ -27,12 +27,13 @@ import type { Fields } from "../../rules/log/line.js";
 import type { Address, AgentAddress, UserAddress } from "../../rules/types.js";
 import { KeyedQueue } from "../../rules/util/keyed_queue.js";
 import { RecentSet } from "../../rules/util/recent_set.js";
+import { LIST_AGE_MS_MAX } from "../../rules/users/device_list.js";
 import { DueTimer, inParallel } from "../tables/due_timer.js";
 import { firstTime, scan } from "../tables/table.js";
 import { userOf } from "../users/devices.js";
 import { Directory, userOfKey } from "../users/directory.js";
 import type { Budget, QueueOwner, StatementSource } from "./device_queue.js";
-import { FanOut, LIST_AGE_MS_MAX, type Lookup } from "./fan_out.js";
+import { FanOut, type Lookup } from "./fan_out.js";
 import { boxOf, OUTBOX_PREFIX, OutboxStore } from "./outbox_store.js";
 import { Sender } from "./sender.js";
 

@@ -13,9 +13,6 @@ import { Directory, ErasedUser } from "../users/directory.js";
 /** The user or program that an endpoint speaks for. */
 export const partyOf = ({ user, address }: Endpoint): Party => user ?? address;
 
-/** Whether a device gets new messages. */
-export const isListed = ({ state, isAccepted }: Device): boolean => state === "active" && isAccepted;
-
 /** The members that are programs, and the stored devices of the others, without this agent. It makes no lookup. */
 export async function devicesOf(
   endpoint: Endpoint,

@@ -18,10 +18,10 @@ import {
   withMessage,
 } from "../../rules/messages/stored.js";
 import type { AgentAddress } from "../../rules/types.js";
-import type { Device } from "../../rules/users/device_list.js";
+import { type Device, isListed } from "../../rules/users/device_list.js";
 import { KeyedQueue } from "../../rules/util/keyed_queue.js";
 import { sortable } from "../../rules/util/time.js";
-import { devicesOf, isListed, partyOf } from "./members.js";
+import { devicesOf, partyOf } from "./members.js";
 
 /** Makes a negative index sort too. */
 const INDEX_OFFSET = 1e14;

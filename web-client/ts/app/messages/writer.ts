@@ -12,8 +12,9 @@ import { type Arrival, isIndirect, mayHide, type StoredMessage, withoutMessage }
 import type { Content } from "../../rules/types.js";
 import { toBase64url } from "../../rules/util/base64url.js";
 import { END_OF_TIME } from "../../rules/util/time.js";
+import { isListed } from "../../rules/users/device_list.js";
 import { Outbox } from "../delivery/outbox.js";
-import { devicesOf, isListed, partyOf } from "./members.js";
+import { devicesOf, partyOf } from "./members.js";
 import { ThreadStore, type Transaction } from "./thread_store.js";
 
 /** How many messages are read to find those that the author has not seen. */

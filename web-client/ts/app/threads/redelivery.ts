@@ -12,7 +12,7 @@ import { messageKey } from "../../rules/messages/message.js";
 import { readingOf } from "../../rules/threads/rows.js";
 import type { UserAddress } from "../../rules/types.js";
 import { KeyedQueue } from "../../rules/util/keyed_queue.js";
-import { LIST_AGE_MS_MAX } from "../delivery/fan_out.js";
+import { LIST_AGE_MS_MAX } from "../../rules/users/device_list.js";
 import { Outbox } from "../delivery/outbox.js";
 import { watchDevices } from "../users/devices.js";
 import { Directory } from "../users/directory.js";

@@ -1,4 +1,5 @@
 /** Who has asked for a thread's old messages, and how far a history has come. The state transitions are pure functions. Does no I/O. */
+import { ACTIVE } from "../approvals/hello.js";
 import { canonicalBytes } from "../content/canonical.js";
 import { HASHES_MAX, type History, MESSAGES_BYTES_MAX } from "../content/message.js";
 import type { Party } from "../content/statement.js";
@@ -8,8 +9,6 @@ import type { StoredMessage } from "./stored.js";
 
 /** A request lapses after this time, and a device may then ask again. */
 export const REQUEST_MS = 30 * DAY_MS;
-/** As many as a user has active devices. */
-const DEVICES_PER_MEMBER = 5;
 
 interface OfDevice {
   readonly device: AgentAddress;
@@ -43,7 +42,7 @@ export const NO_SHARING: Sharing = { requests: [], received: [] };
 /** Replaces a device's item. A member's many devices push out only their own. */
 function withItem<Item extends OfDevice>(items: readonly Item[], item: Item): Item[] {
   const siblings = items.filter(({ from, device }) => from === item.from && device !== item.device);
-  return [...items.filter(({ from }) => from !== item.from), ...[...siblings, item].slice(-DEVICES_PER_MEMBER)];
+  return [...items.filter(({ from }) => from !== item.from), ...[...siblings, item].slice(-ACTIVE.devices)];
 }
 
 export const withRequest = (sharing: Sharing, request: Request): Sharing =>

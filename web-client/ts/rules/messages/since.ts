@@ -4,11 +4,9 @@
  */
 import { ACTIVE, needsHello } from "../approvals/hello.js";
 import type { AgentAddress } from "../types.js";
-import type { Listed } from "../users/device_list.js";
+import { LIST_AGE_MS_MAX, type Listed } from "../users/device_list.js";
 import { DAY_MS } from "../util/time.js";
 
-/** Another device may send by a device list of this age. */
-const LIST_AGE_MS = 60_000;
 /** The backend's default retention. After a longer absence, a device may not find what was posted while it was still active. */
 const NOTICES_MS = 90 * DAY_MS;
 
@@ -28,12 +26,13 @@ export function withReport(
   const { registeredAt = now, openedAt = now } = devices.find(({ agent }) => agent === own) ?? {};
   const others = devices.filter(({ agent }) => agent !== own);
   const isFirst = others.length < devices.length && others.every((other) => other.registeredAt > registeredAt);
-  const before = stored ?? { since: isFirst ? 0 : registeredAt + LIST_AGE_MS, openedAt: registeredAt };
+  // Another device may still send by a list that lacks this one.
+  const before = stored ?? { since: isFirst ? 0 : registeredAt + LIST_AGE_MS_MAX, openedAt: registeredAt };
   const rivals = others.filter((other) => (other.openedAt ?? now) > before.openedAt);
   const hasGotPosts = rivals.length < ACTIVE.devices && openedAt < before.openedAt + NOTICES_MS;
   const mayBeIdleFrom = before.openedAt + (hasGotPosts ? ACTIVE.ms : 0);
   // An open device reports once a day. A device has missed nothing if its user has used no other while it was idle.
   const wasUsed = (other: Listed) => (other.retiredAt ?? (other.openedAt ?? now) + DAY_MS) > mayBeIdleFrom;
   const hasMissed = needsHello(openedAt, before.openedAt, devices) && others.some(wasUsed);
-  return { since: hasMissed ? openedAt + LIST_AGE_MS : before.since, openedAt };
+  return { since: hasMissed ? openedAt + LIST_AGE_MS_MAX : before.since, openedAt };
 }

@@ -23,6 +23,12 @@ export interface Device {
   readonly isAccepted: boolean;
 }
 
+/** The age up to which a stored device list will do for a message. A request needs one that is younger than itself. */
+export const LIST_AGE_MS_MAX = 60_000;
+
+/** Whether a device gets new messages. */
+export const isListed = ({ state, isAccepted }: Device): boolean => state === "active" && isAccepted;
+
 /** A device as the Registry lists it. */
 export type Listed = Omit<Device, "user" | "isNew" | "isAccepted">;
 
