@@ -1,9 +1,9 @@
-// Builds the demo's page, and the two scripts that it loads later.
+// Builds the demo's page, and the scripts that it loads later.
 
 import { buildPage, bundle } from "./page.mjs";
 
 /** @param {string} site */
 export async function buildDemo(site) {
   await buildPage(site, "demo");
-  await bundle(site, "demo", ["playground/worker.ts", "forger/main.ts"]);
+  await bundle(site, "demo", ["playground/worker.ts", "forger/main.ts", "approval/card.ts"]);
 }

@@ -20,6 +20,8 @@ export function bundle(site, folder, entries = ["main.ts", "style.css"]) {
     target: "es2022",
     alias: {
       "@conclave/client": "/client/index.js",
+      // `/client/` has no React, so the card is bundled with it.
+      "@conclave/client/react": inCheckout("target/client-package/dist/react.js"),
       ...Object.fromEntries(
         ["app", "backend", "verify", "worker"].map((entry) => [`@conclave/client/${entry}`, `/client/${entry}.js`]),
       ),

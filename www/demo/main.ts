@@ -3,9 +3,8 @@ import { Endpoint, ConclaveError } from "@conclave/client";
 
 import { deployment, withAccess } from "./access.js";
 import { clearFailure, showFailure } from "./alert.js";
-import { approvalPage } from "./approval.js";
+import { showApproval } from "./approval/page.js";
 import { byId, element } from "../shared/dom.js";
-import { action, hint } from "./controls.js";
 import { arriveForm, movedPage } from "./move.js";
 import { roleOf } from "./playground/cast.js";
 import { Playground } from "./playground/playground.js";
@@ -65,26 +64,8 @@ function showRoom(endpoint: Endpoint, playground?: Playground): void {
   });
 }
 
-/** Anybody can send a link, and a registration is permanent. So the approval's agents open only after a click. */
-function showApproval(): void {
-  const start = action("Let the shop ask", "try-approval", async () => {
-    content.replaceChildren(await withAccess(approvalPage));
-    content.focus();
-  });
-  start.className = "primary";
-  const about = "A shop’s agent asks you to approve a refund. You decide, and get a receipt that anybody can check.";
-  const parts = [element("h1", {}, "Try an approval"), element("p", {}, about), start];
-  const invitation = element(
-    "section",
-    { class: "alone" },
-    ...parts,
-    hint("No account needed. The first visit registers two random names."),
-  );
-  content.replaceChildren(element("div", { class: "start" }, invitation));
-}
-
 async function begin(): Promise<void> {
-  if (new URLSearchParams(location.search).has("approval")) return showApproval();
+  if (new URLSearchParams(location.search).has("approval")) return showApproval(content);
   const name = agentOfWindow();
   if (name === undefined) return showStart("");
   const waiting = element("p", { class: "opening quiet", role: "status" }, "Opening…");

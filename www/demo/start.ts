@@ -67,7 +67,7 @@ export function startPage(
   const alone = element(
     "section",
     { class: "alone" },
-    seats(),
+    seats(ROLES.map((role) => PARTS[role])),
     element(first, {}, "Take a seat. ", element("br"), "Try to break it."),
     element(
       "p",
@@ -90,9 +90,9 @@ export function startPage(
   return element("div", { class: "start" }, ...(wantsName ? [named, alone] : [alone, named]), hint(TRUST));
 }
 
-function seats(): HTMLElement {
-  const items = ROLES.map((role, colour) => {
-    const { label, tag = "guest" } = PARTS[role];
+/** The four members that a demo is about to open. */
+export function seats(members: readonly { label: string; tag: string | undefined }[]): HTMLElement {
+  const items = members.map(({ label, tag = "guest" }, colour) => {
     return element(
       "li",
       {},
@@ -101,7 +101,7 @@ function seats(): HTMLElement {
       element("span", { class: "tag" }, tag),
     );
   });
-  return element("ul", { class: "seats", "aria-label": "The room’s members" }, ...items);
+  return element("ul", { class: "seats", "aria-label": "Members" }, ...items);
 }
 
 function remembered(open: (name: string) => Promise<void>): HTMLElement | null {
