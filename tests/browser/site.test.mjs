@@ -74,6 +74,19 @@ describe("the site", () => {
     }
   });
 
+  test("the pictures of the home page and of a guide follow dark mode", async () => {
+    for (const [colorScheme, end] of Object.entries({ light: ".webp", dark: "-dark.webp" })) {
+      const page = await visit("about:blank", { colorScheme });
+      for (const address of ["/", "/docs/quick-start/"]) {
+        await page.goto(address);
+        const shown = await page
+          .locator('main img[src$=".webp"]')
+          .evaluateAll((all) => all.map((image) => image.naturalWidth > 0 && image.currentSrc.split("/").at(-1)));
+        assert.deepEqual(shown, [`approval${end}`, `receipt${end}`], address);
+      }
+    }
+  });
+
   test("on a phone, a guide's samples and tables need no sideways scrolling", async () => {
     const page = await visit("about:blank", { viewport: PHONE });
     for (const guide of ["approvals", "evidence", "examples", "monitoring"]) {

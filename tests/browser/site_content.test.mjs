@@ -69,6 +69,20 @@ describe("the site's content", () => {
     );
   });
 
+  test("llms.txt lists the index's pages, and their links lead on to more Markdown", () => {
+    const text = read("target/site/llms.txt");
+    assert.match(text, /^# Conclave\n\n> .+\n(\n## .+\n\n(- \[.+\]\(\/\S+\.md\): .+\n)+)+$/);
+    const labelsIn = (markdown) => markdown.match(/^- \[.+?\]/gm);
+    assert.deepEqual(labelsIn(text), labelsIn(read("docs/README.md")));
+    const reached = new Set(["/llms.txt"]);
+    for (const address of reached) {
+      const markdown = read(`target/site${address}`);
+      assert.match(markdown, /^# /, address);
+      for (const [, link] of markdown.matchAll(/\]\(([^):#]+\.md)[#)]/g)) reached.add(link);
+    }
+    assert.ok(reached.has("/docs/decisions/0042-one-local-server.md"));
+  });
+
   test("a link cannot publish a hidden file, or one outside the checkout", () => {
     for (const link of ["../.dev.vars", "../%2Egit/config", "../../secret"]) {
       assert.throws(() => resolveLink("docs/keys.md", link), /hidden or outside/);

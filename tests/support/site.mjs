@@ -9,6 +9,8 @@ const TYPES = {
   "/reference/classes/client.Endpoint.html": /^text\/html/,
   "/source/docs/examples/node-agent/agent.ts/": /^text\/html/,
   "/source/docs/certified.svg": /^image\/svg\+xml/,
+  "/llms.txt": /^text\/plain/,
+  "/docs/questions.md": /^text\/markdown/,
   "/docs/style.css": /^text\/css/,
   "/docs/main.js": /^(text|application)\/javascript/,
   "/docs/search.json": /^application\/json/,

@@ -8,6 +8,15 @@ import { exists, inCheckout } from "./files.mjs";
 export const isPicture = (file) => /\.(svg|png|jpg|webp|gif)$/.test(file);
 
 /**
+ * A picture's version for dark mode, if it has one. For `docs/receipt.webp` that is `docs/receipt-dark.webp`.
+ * @param {string} file
+ */
+export function darkPictureOf(file) {
+  const dark = file.replace(/\.\w+$/, "-dark$&");
+  return isPicture(file) && exists(dark) ? dark : undefined;
+}
+
+/**
  * For example, `docs/keys.md` is `/docs/keys/`, `apps/agent/README.md` is `/docs/agent/`, and `LICENSE` is `/source/LICENSE/`.
  * @param {string} file
  */

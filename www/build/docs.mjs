@@ -3,10 +3,11 @@
 /** @import { Section } from "./markdown.mjs" */
 import fs from "node:fs";
 import path from "node:path";
-import { addressOf, isPicture } from "./addresses.mjs";
+import { addressOf, darkPictureOf, isPicture } from "./addresses.mjs";
 import { codeBlock, escapeHtml } from "./code.mjs";
 import { inCheckout, read, write } from "./files.mjs";
 import { frame } from "./frame.mjs";
+import { writeForModels } from "./llms.mjs";
 import { renderMarkdown } from "./markdown.mjs";
 import { INDEX, menuOf, navigation } from "./navigation.mjs";
 import { bundle } from "./page.mjs";
@@ -26,7 +27,8 @@ function collect() {
     if (!file.endsWith(".md")) continue;
     const sections = renderMarkdown(file);
     pages.set(file, sections);
-    for (const link of sections.flatMap(({ links }) => links)) files.add(link.file);
+    for (const link of sections.flatMap(({ links }) => links))
+      files.add(link.file).add(darkPictureOf(link.file) ?? link.file);
   }
   return { pages, others: [...files].filter((file) => !pages.has(file)) };
 }
@@ -87,5 +89,6 @@ export async function buildDocs(site) {
   }
   writePage("/404.html", renderMarkdown("www/docs/404.md"), "index");
   write(site, "/docs/search.json", JSON.stringify([...pages].flatMap(searchEntries)));
+  writeForModels(site, pages.keys());
   await bundle(site, "docs");
 }

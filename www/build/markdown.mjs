@@ -4,7 +4,7 @@
 import Slugger from "github-slugger";
 import MarkdownIt from "markdown-it";
 import { claimsInCheckout, LIST_FILE, listedIn, tablesOf } from "../../xtask/scripts/list.mjs";
-import { resolveLink } from "./addresses.mjs";
+import { addressOf, darkPictureOf, resolveLink } from "./addresses.mjs";
 import { codeBlock, escapeHtml } from "./code.mjs";
 import { read } from "./files.mjs";
 
@@ -25,6 +25,12 @@ const markdown = new MarkdownIt({ html: false });
 
 /** @type {Record<string, RendererRule>} */
 const RULES = {
+  image(tokens, at, options, _env, renderer) {
+    tokens[at].attrSet("alt", textOf(tokens[at]));
+    const [image, dark] = [renderer.renderToken(tokens, at, options), tokens[at].meta?.dark];
+    if (dark === undefined) return image;
+    return `<picture><source media="(prefers-color-scheme: dark)" srcset="${addressOf(String(dark))}">${image}</picture>`;
+  },
   fence(tokens, at) {
     const [language, label] = tokens[at].info.split(" ");
     return codeBlock(tokens[at].content, language, label?.includes(".") ? label : undefined);
@@ -44,7 +50,7 @@ Object.assign(markdown.renderer.rules, RULES);
 const MARKERS = /^<!-- (begin|end) .*-->$|^ *<!-- Test: .*-->\n/gm;
 
 /** A page's Markdown. The tables of requirements are made here, so that a new test changes no committed page. */
-const sourceOf = (/** @type {string} */ file) =>
+export const sourceOf = (/** @type {string} */ file) =>
   read(file)
     .replace(MARKERS, "")
     .replace(/^<!-- requirements -->$/m, () => tablesOf(listedIn(read(LIST_FILE)), claimsInCheckout().claims));
@@ -70,6 +76,7 @@ function rewriteLinks(from, inline) {
       return [];
     }
     token.attrSet(attribute, href);
+    token.meta = { dark: file && darkPictureOf(file) };
     return file === undefined ? [] : [{ file, href, label: children[at + 1]?.content }];
   });
 }

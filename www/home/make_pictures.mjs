@@ -1,12 +1,12 @@
-// Takes docs/approval.webp and docs/receipt.webp again, from a new app of `conclave init` that is running:
+// Takes docs/approval.webp and docs/receipt.webp again, in light and in dark, from a new app of `conclave init`:
 //
-//   node www/home/make_pictures.mjs http://127.0.0.1:8787
+//   cargo xtask release --for-tests && node www/home/make_pictures.mjs
 
 import assert from "node:assert/strict";
 import fs from "node:fs";
 import { ApprovalApp } from "../../tests/support/approval_app.mjs";
 import { launch } from "../../tests/support/browser.mjs";
-import { temporaryFolder } from "../../tests/support/deployment.mjs";
+import { serving, UserMachine } from "../../tests/support/release.mjs";
 
 /** A phone's width, so that a phone shows the pictures' text at its own size. Twice the pixels, for sharp screens. */
 const WINDOW = { viewport: { width: 360, height: 1400 }, deviceScaleFactor: 2, locale: "en-GB" };
@@ -29,23 +29,30 @@ async function takePicture(name, element) {
     scale: WINDOW.deviceScaleFactor,
   };
   const session = await page.context().newCDPSession(page);
-  const { data } = await session.send("Page.captureScreenshot", { format: "webp", quality: 85, clip });
-  fs.writeFileSync(new URL(`../../docs/${name}.webp`, import.meta.url), data, "base64");
+  for (const [colorScheme, file] of Object.entries({ dark: `${name}-dark.webp`, light: `${name}.webp` })) {
+    await page.emulateMedia({ colorScheme });
+    const { data } = await session.send("Page.captureScreenshot", { format: "webp", quality: 85, clip });
+    fs.writeFileSync(new URL(`../../docs/${file}`, import.meta.url), data, "base64");
+  }
 }
 
-const [browser, folder] = [await launch(), temporaryFolder()];
+const [browser, machine] = [await launch(), new UserMachine()];
 try {
-  const app = new ApprovalApp(browser, process.argv[2]);
+  await machine.initStarter();
+  const app = new ApprovalApp(
+    browser,
+    await serving(machine.shell("npx wrangler dev --ip 127.0.0.1 --port 0 --inspector-port 0")),
+  );
   const page = await app.signIn(await app.newDevice(WINDOW));
   await app.ask(page.context());
   await page.getByRole("button", { name: "Approve" }).click({ trial: true });
   await takePicture("approval", page.getByRole("button", { name: "Start a purchase" }));
   await app.approve(page);
   await app.showsApproved(page);
-  const report = await app.check(await app.newDevice(WINDOW), await app.saveEvidence(page, folder.path));
-  assert.equal(await report.getByTestId("verdict").getAttribute("data-verdict"), "verified", "use an app without data");
+  const report = await app.check(await app.newDevice(WINDOW), await app.saveEvidence(page, machine.folder));
+  assert.equal(await report.getByTestId("verdict").getAttribute("data-verdict"), "verified");
   await takePicture("receipt", report.getByTestId("verdict"));
 } finally {
   await browser.close();
-  folder.remove();
+  await machine.stop();
 }
