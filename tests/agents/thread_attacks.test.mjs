@@ -324,6 +324,21 @@ describe("a thread under attack", { concurrency: true, timeout: 3 * LONG_MS }, (
     assert.deepEqual([...addresses], [live.address]);
   });
 
+  test("a program's reply does not bring the thread of a blocked stranger", async (t) => {
+    const [[rita, troll], echo] = [await people("rita", "troll"), await program("echo")];
+    await acquaint(rita, echo);
+    await rita.block(troll.address);
+    void serve(echo, () => "Noted", { signal: t.signal }).catch(() => undefined);
+    const name = nameOf("detour", rita, troll, echo);
+    const live = watch(rita, name);
+    await tell(troll, [echo], name, "Boo");
+    await live.has("Noted", "certified");
+    await rita.settled(QUIET);
+    assert.deepEqual([live.get().isBlocked, await threads(rita).load(), await postsOf(rita, echo)], [true, [], []]);
+    await live.accept();
+    await live.has("Boo");
+  });
+
   test("`serve` acknowledges a hello only after the approvals have taken it", async (t) => {
     const [[greeter], bank, events] = [await people("greeter"), await program("bank"), []];
     t.mock.method(bank.part(Asker), "take").mock.mockImplementationOnce(() => Promise.reject(new Error("not now")));

@@ -55,9 +55,10 @@ test("a conversation that only carries other threads, the own user and a discard
   assert.deepEqual(listed({ "agent:kim-phone": undefined, "agent:me-phone": 2 }, [discarded]), []);
 });
 
-test("blocking hides the pair's threads, and a larger one only if the blocked stranger began it", () => {
+test("blocking hides the pair's threads, and a larger one until the own user has written in it", () => {
   const contacts = [{ agent: "agent:kim-phone", standing: "blocked" }];
   const pairs = [record(pairWith("user:kim"), 1), record({ ...pairWith("user:kim"), subject: "deal" }, 2)];
   assert.deepEqual(listed({}, [...pairs, record(DEAL, 3)], { contacts }), [addressOf(DEAL, "user:me")]);
-  assert.deepEqual(listed({}, [record(DEAL, 3, { invitedBy: "agent:kim-phone" })], { contacts }), []);
+  for (const invitedBy of ["agent:kim-phone", "agent:lee-phone"])
+    assert.deepEqual(listed({}, [record(DEAL, 3, { invitedBy })], { contacts }), []);
 });

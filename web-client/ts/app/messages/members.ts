@@ -9,6 +9,7 @@ import type { AgentAddress, Content, UserAddress } from "../../rules/types.js";
 import type { Device } from "../../rules/users/device_list.js";
 import { Outbox } from "../delivery/outbox.js";
 import { Directory, ErasedUser } from "../users/directory.js";
+import { isBlocked } from "./blocks.js";
 
 /** The user or program that an endpoint speaks for. */
 export const partyOf = ({ user, address }: Endpoint): Party => user ?? address;
@@ -37,10 +38,9 @@ export const isStranger = async (endpoint: Endpoint, agent: AgentAddress): Promi
   (await endpoint.invitations()).some(({ address }) => address === agent);
 
 /** Whether this agent may send signals in a thread. A signal would make a stranger known, and tell him that somebody is there. */
-export async function isAccepted(endpoint: Endpoint, { invitedBy }: StoredThread): Promise<boolean> {
-  if (invitedBy === undefined) return true;
-  const isBlocked = (await endpoint.contacts()).some((one) => one.agent === invitedBy && one.standing === "blocked");
-  return !isBlocked && !(await isStranger(endpoint, invitedBy));
+export async function isAccepted(endpoint: Endpoint, thread: StoredThread): Promise<boolean> {
+  if (thread.invitedBy === undefined) return true;
+  return !(await isBlocked(endpoint, thread)) && !(await isStranger(endpoint, thread.invitedBy));
 }
 
 /** The same for a thread without a message. A member may be a stranger who has sent a plain post, or whose message is not read yet. */

@@ -183,12 +183,13 @@ export class OpenThread implements Thread {
 
   async accept(): Promise<void> {
     const [{ endpoint }, { address }] = [this.#source, this];
-    const { overview } = await this.#source.snapshot();
+    const [{ overview }, stored] = [await this.#source.snapshot(), await this.#stored()];
     const asked = overview.carriersOf(address).flatMap((one) => (one.invitation ? [one.address] : []));
-    const waiting = [...asked, ...overview.fullIn(address)];
+    const stopped = [...asked, ...overview.fullIn(address)];
+    // Accepting one member's invitation must not end the block of another.
+    const waiting = stopped.length > 0 ? stopped : overview.blockedIn(address, stored);
     // Accepting one device of a user accepts them all.
-    const other =
-      waiting.length > 0 ? undefined : ((await this.#stored())?.invitedBy ?? (await this.#otherSide(overview)));
+    const other = waiting.length > 0 ? undefined : (stored?.invitedBy ?? (await this.#otherSide(overview)));
     for (const one of new Set(other ? [other] : waiting)) await endpoint.accept(one);
     for (const member of overview.fullMembers(address)) await grantQuota(endpoint, member);
     this.#lookAround();
@@ -280,7 +281,7 @@ export class OpenThread implements Thread {
       ...(stored && (await endpoint.part(Historian).stateOf(stored.id))),
       invitation: invitation && this.#shownInvitation(invitation, overview),
       isFull: overview.isFull(address),
-      isBlocked: overview.isBlocked(address, stored),
+      isBlocked: overview.blockedIn(address, stored).length > 0,
       ...ending,
     };
   }

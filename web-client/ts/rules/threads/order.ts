@@ -33,7 +33,7 @@ export function newestFirst(
     const asks = conversations.some(({ invitation }) => invitation?.isWaiting) || overview.isFull(address);
     // A conversation that only carries signals, or the messages of other threads, makes no thread.
     const isEmpty = time === 0 && !asks && nameOf(address, overview.own) !== undefined;
-    if (isEmpty || address === overview.own || overview.isBlocked(address, stored)) return [];
+    if (isEmpty || address === overview.own || overview.blockedIn(address, stored).length > 0) return [];
     const isInvitation = asks || overview.invitationOf(address, stored) !== undefined;
     return [{ address, stored, time: time || (isInvitation ? Number.MAX_SAFE_INTEGER : 0) }];
   });

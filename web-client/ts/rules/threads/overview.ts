@@ -109,11 +109,11 @@ export class Overview {
     return conversations.find(({ invitation }) => invitation)?.invitation;
   }
 
-  /** Whether the other side is blocked. Among more members, that is the stranger who has begun the thread. */
-  isBlocked(thread: ThreadAddress, stored: StoredThread | undefined): boolean {
-    const [other, ...more] = isGroup(thread) ? [] : this.membersOf(thread);
-    const party = more.length === 0 ? other : stored?.invitedBy && this.partyOf(stored.invitedBy);
-    return party !== undefined && this.#blocked.some((agent) => agent === party || this.#parties.get(agent) === party);
+  /** The blocked agents that hide a thread. Among more than two members, they do so only until the own user has written in it. */
+  blockedIn(thread: ThreadAddress, stored: StoredThread | undefined): AgentAddress[] {
+    const others = isGroup(thread) ? [] : this.membersOf(thread);
+    if (others.length > 1 && stored?.invitedBy === undefined) return [];
+    return this.#blocked.filter((agent) => others.includes(agent) || others.includes(this.partyOf(agent)));
   }
 
   /** The conversations that carry a thread. */

@@ -145,7 +145,10 @@ export interface ThreadState {
   readonly invitation: ThreadInvitation | undefined;
   /** A member has used up its storage quota. The thread is not read until {@link Thread.accept}. */
   readonly isFull: boolean;
-  /** The other side is blocked, so the list leaves this thread out. {@link Thread.accept} ends that. */
+  /**
+   * A member is blocked, so the list leaves this thread out. {@link Thread.accept} ends the block. A thread of three or more continues if
+   * the own user has written in it.
+   */
   readonly isBlocked: boolean;
   /**
    * So many members are retired devices that no post can be certified again, and {@link Thread.send} fails. Only a plain
