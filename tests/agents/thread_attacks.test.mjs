@@ -339,6 +339,20 @@ describe("a thread under attack", { concurrency: true, timeout: 3 * LONG_MS }, (
     await live.has("Boo");
   });
 
+  test("a program that chooses whom it accepts replies to no stranger whom a member names", async (t) => {
+    const [[sara, theo, guest], club] = [
+      await people("sara", "theo", "guest"),
+      await program("club", { accept: "none" }),
+    ];
+    await acquaint(sara, theo, club);
+    void serve(club, () => "Welcome", { signal: t.signal }).catch(() => undefined);
+    const name = nameOf("party", sara, theo, guest, club);
+    await tell(sara, [club], name, "May he come?");
+    await Promise.all([sara, theo].map((one) => watch(one, name).has("Welcome")));
+    await club.settled({ quietMs: 0 });
+    assert.deepEqual((await club.contacts()).map(({ agent }) => agent).sort(), [sara.address, theo.address].sort());
+  });
+
   test("`serve` acknowledges a hello only after the approvals have taken it", async (t) => {
     const [[greeter], bank, events] = [await people("greeter"), await program("bank"), []];
     t.mock.method(bank.part(Asker), "take").mock.mockImplementationOnce(() => Promise.reject(new Error("not now")));

@@ -48,7 +48,7 @@ export function stage(moreVariables = () => ({})) {
   }
 
   const people = (...users) => Promise.all(users.map((user) => device(user)));
-  return { url, device, people, program: (name) => open({ name, credential: PROGRAM_KEY }) };
+  return { url, device, people, program: (name, options) => open({ name, credential: PROGRAM_KEY, ...options }) };
 }
 
 /** Lets each endpoint list the others' devices, as it does after a minute, and accept them. */

@@ -38,7 +38,7 @@ export class Process {
     engine.attach(this);
 
     const { agentName: name, user } = identity;
-    const settings = { name, user, policy: {}, asksAboutNewDevices, sharesHistoryWithMembers };
+    const settings = { name, user, policy: { admitsAll: true }, asksAboutNewDevices, sharesHistoryWithMembers };
     this.endpoint = new Endpoint(isObject ? { lazy: {} } : {}, settings, this, {});
     const now = () => world.time.now;
     const clock = new Clock({ now, monotonic: now, startTimer: (run, ms) => this.#startTimer(run, ms) });

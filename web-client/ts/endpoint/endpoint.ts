@@ -87,6 +87,8 @@ export class Endpoint extends EndpointBase {
   /** @internal */
   readonly sharesHistoryWithMembers: boolean;
   /** @internal */
+  readonly admitsAll: boolean;
+  /** @internal */
   readonly signatures: Signatures;
   /** @internal */
   readonly appRoutes: AppRoutes;
@@ -116,6 +118,7 @@ export class Endpoint extends EndpointBase {
     this.now = deploymentClock(client);
     this.userRegistry = new UserRegistry(client, connection, this.address, settings.asksAboutNewDevices === true);
     this.sharesHistoryWithMembers = settings.sharesHistoryWithMembers === true;
+    this.admitsAll = settings.policy.admitsAll;
     this.signatures = new Signatures(client);
     this.appRoutes = new AppRoutes(connection);
     this.conversationCache = host.lazy && new ConversationCache(client);

@@ -55,6 +55,7 @@ export async function writeMessage(endpoint: Endpoint, draft: Draft, { isAnswer,
     attempt = await sign(endpoint, draft, { ...had, mixed });
     await commit.add(attempt, false);
     const asker = answered && payloadIn(answered.content).by;
+    if (asker !== undefined) for (const to of await strangersIn(endpoint, draft.thread, asker)) destinations.delete(to);
     // An open tab may be idle, and must still get the answer to its own message.
     const listed = answered && (await devicesOf(endpoint, draft.thread.members, isListed));
     if (answered && !listed?.includes(answered.agent)) destinations.add(answered.agent);
@@ -63,6 +64,18 @@ export async function writeMessage(endpoint: Endpoint, draft: Draft, { isAnswer,
         commit.writes.set(key, value);
   });
   for (const to of destinations) outbox.start(to);
+}
+
+/** The members that get no answer. A post would make them known, so an asker could let in those whom the option `accept` keeps out. */
+async function strangersIn(endpoint: Endpoint, { members }: ThreadName, asker: Party): Promise<Party[]> {
+  const others = members.filter((member) => member !== asker && member !== partyOf(endpoint));
+  if (endpoint.admitsAll || others.length === 0) return [];
+  const contacts = new Set((await endpoint.contacts()).map(({ agent }) => agent));
+  const strangers: Party[] = [];
+  for (const member of others)
+    if (!(await devicesOf(endpoint, [member])).some((agent) => contacts.has(agent))) strangers.push(member);
+  if (strangers.length > 0) endpoint.log.warn("reply not sent to strangers", { from: asker, to: strangers.join() });
+  return strangers;
 }
 
 /**
