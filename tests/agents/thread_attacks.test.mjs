@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
 import { listDevices, retireDevice, serve, thread, threads } from "../../target/client-package/dist/app.js";
 import { Asker } from "../../target/client-package/dist/app/approvals/asker.js";
+import { unseenPosts } from "../../target/client-package/dist/app/notifications/unseen.js";
 import { contentText } from "../../target/client-package/dist/node.js";
 import { hashOf } from "../../target/client-package/dist/rules/approvals/check.js";
 import { keysOf, usageKey } from "../../target/client-package/dist/rules/messages/keys.js";
@@ -154,6 +155,25 @@ describe("a thread under attack", { concurrency: true, timeout: 3 * LONG_MS }, (
     assert.deepEqual([anns.texts(), anns.get().historyRequests], [["first", "last"], []]);
     assert.doesNotMatch(JSON.stringify(await ann.values.list("")), /unheard-of|"lie"/);
     assert.deepEqual(await postsOf(ann, mal), []);
+  });
+
+  test("a notification has no text of a false message, or of a blocked thread", async () => {
+    const [ute, pal, foe] = await people("ute", "pal", "foe");
+    await acquaint(ute, pal);
+    await ute.block(foe.address);
+    const name = nameOf("news", ute, pal);
+    const changed = async (text, from, to) =>
+      JSON.parse(JSON.stringify((await forge(pal, name, text)).content).replace(from, to));
+    await pal.send(ute.address, await changed("signed", "signed", "another body"));
+    await pal.send(ute.address, await changed("false signature", '"had":0', '"had":1'));
+    await tell(pal, [ute], nameOf("news", pal, foe), "for others");
+    await tell(pal, [ute], nameOf("news", ute, pal, foe), "blocked");
+    await tell(pal, [ute], name, "true");
+    await eventually("the posts", async () => (await postsOf(pal, ute)).length === 5);
+    let unseen;
+    await unseenPosts(ute, (found) => void (unseen = found));
+    const texts = Array.from(unseen.posts.keys(), ({ content }) => contentText(content));
+    assert.deepEqual([texts, unseen.hasOthers], [["true"], true]);
   });
 
   test("nine members, a long subject and an unknown id are no address", () => {
