@@ -7,6 +7,7 @@ import { Asker } from "../../target/client-package/dist/app/approvals/asker.js";
 import { unseenPosts } from "../../target/client-package/dist/app/notifications/unseen.js";
 import { contentText } from "../../target/client-package/dist/node.js";
 import { hashOf } from "../../target/client-package/dist/rules/approvals/check.js";
+import { INDEX } from "../../target/client-package/dist/rules/delivery/entry.js";
 import { keysOf, usageKey } from "../../target/client-package/dist/rules/messages/keys.js";
 import { helloContent } from "../../target/client-package/dist/rules/approvals/format.js";
 import { digestOf } from "../../target/client-package/dist/rules/messages/message.js";
@@ -174,6 +175,20 @@ describe("a thread under attack", { concurrency: true, timeout: 3 * LONG_MS }, (
     await unseenPosts(ute, (found) => void (unseen = found));
     const texts = Array.from(unseen.posts.keys(), ({ content }) => contentText(content));
     assert.deepEqual([texts, unseen.hasOthers], [["true"], true]);
+  });
+
+  test("a refused message can be discarded although the own other device has it", async () => {
+    const [vera, rude] = await people("vera", "rude");
+    const phone = await device("vera", "phone");
+    await acquaint(vera, phone);
+    await vera.block(rude.address);
+    const name = nameOf("refused", vera, rude);
+    const live = watch(vera, name);
+    await live.send("Go away");
+    await watch(phone, name).has("Go away");
+    await live.discard(await live.has("Go away", "failed"));
+    await live.when("no row", () => live.texts().length === 0);
+    assert.deepEqual(await vera.values.list(INDEX.unsent), []);
   });
 
   test("nine members, a long subject and an unknown id are no address", () => {

@@ -144,10 +144,18 @@ async function sign(endpoint: Endpoint, { thread, body, replyTo }: Draft, had: A
 /**
  * Deletes an own message, unless a later one names it or another device has it. Resolves with whether it did. If a post is made at
  * this very moment, its receiver will name the message, and repair brings it back.
+ *
+ * @param isRefused The own user's devices then do not count. They get every message at once, so none could be discarded.
  */
-export async function discardMessage(endpoint: Endpoint, name: ThreadName, message: StoredMessage): Promise<boolean> {
+export async function discardMessage(
+  endpoint: Endpoint,
+  name: ThreadName,
+  message: StoredMessage,
+  isRefused: boolean,
+): Promise<boolean> {
   const key = messageKey(message.hash);
-  for (const device of await devicesOf(endpoint, name.members))
+  const holders = name.members.filter((member) => !isRefused || member !== partyOf(endpoint));
+  for (const device of await devicesOf(endpoint, holders))
     if ((await endpoint.findSent(device, key)) !== undefined) return false;
   const isDeleted = await endpoint.part(ThreadStore).change(name, async (commit) => {
     if (!commit.thread.graph.heads.includes(message.hash)) return (await commit.find(message.hash)) === undefined;

@@ -77,12 +77,12 @@ export class Composer {
     return unsent.add(thread.members, (after) => writeMessage(endpoint, draft, { after }));
   }
 
-  async discard({ key, hash, conversation }: Row): Promise<void> {
+  async discard({ key, hash, conversation, status }: Row): Promise<void> {
     const [{ endpoint, unsent }, name] = [this.#source, this.#name];
     const message = name && hash === key ? await endpoint.part(ThreadStore).find(await hashOf(name), key) : undefined;
     if (name === undefined || message === undefined)
       return unsent.discard(({ to, content }) => to === this.#address && ownKey(content) === key);
-    if (message.origin.kind === "own" && (await discardMessage(endpoint, name, message))) return;
+    if (message.origin.kind === "own" && (await discardMessage(endpoint, name, message, status === "failed"))) return;
     // Without its refusal, a message that nobody has would be shown as waiting.
     if (conversation !== undefined)
       await unsent.discard((outgoing) => outgoing.key === messageKey(key) && outgoing.refusal !== undefined);

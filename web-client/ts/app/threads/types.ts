@@ -82,9 +82,11 @@ export interface ThreadActions {
   export(options?: ThreadExportOptions): Promise<ExportedThread>;
   /**
    * Removes a row that is `waiting` or `failed`. Of several signed messages, remove the newest first. If one member has
-   * refused a message that another has, only its `error` is removed.
+   * refused a message that another has, only its `error` is removed. The own user's other devices keep their copy of a `failed`
+   * row, and may pass it on.
    *
-   * @throws {@link client!ConclaveError ConclaveError} `not-found` if a later message names it, or another device has it.
+   * @throws {@link client!ConclaveError ConclaveError} `not-found` if a later message names it, or another member has it. For a `waiting` row, also if
+   * another device of the own user has it.
    */
   discard(row: Row): Promise<void>;
   /** Accepts the invitation, grants another storage quota, or ends the block. */
