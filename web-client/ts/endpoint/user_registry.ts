@@ -1,6 +1,5 @@
 /** The Registry's calls about users. Their answers are not signed, so `app/users/` compares them with the devices' cards. */
-import { idOf, isUser } from "../rules/addresses.js";
-import { looksLikeDevice } from "../rules/users/principal.js";
+import { idOf, isUser, looksLikeDevice } from "../rules/addresses.js";
 import { callOnce, type Rpc } from "./backend/calls.js";
 import { devicesIn, USER, type WireUser } from "./backend/user.js";
 import type { EndpointClient } from "./tabs/endpoint_client.js";

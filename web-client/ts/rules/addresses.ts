@@ -10,9 +10,16 @@ export function isUserId(text: unknown): text is string {
   return text !== "" && new TextEncoder().encode(text).length <= USER_ID_BYTES_MAX;
 }
 
+/** Whether a value is a name that the Registry can give an agent. */
+export const isAgentName = (name: unknown): boolean =>
+  typeof name === "string" && /^(?=.{3,32}$)[a-z0-9]+(?:-[a-z0-9]+)*$/.test(name);
+
 /** Whether a value has the form `agent:NAME`. The wasm module has the exact rules for names. */
 export const isAgent = (address: unknown): address is AgentAddress =>
   typeof address === "string" && /^agent:[a-z0-9-]+$/.test(address);
+
+/** Whether an address has the form of a device's. Only its card shows that it is one. */
+export const looksLikeDevice = (agent: string): boolean => /^agent:u-[a-z2-7]{26}$/.test(agent);
 
 /** Whether an address names a user, and not an agent or a group. {@link userIdOf} also checks the id. */
 export const isUser = (address: string): address is UserAddress => address.startsWith("user:");

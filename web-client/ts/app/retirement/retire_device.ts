@@ -1,8 +1,8 @@
 /** The public function `retireDevice`. It is not in `users/`, because it waits for `approvals/`, which builds on that folder. */
 import type { Endpoint } from "../../endpoint/index.js";
+import { looksLikeDevice } from "../../rules/addresses.js";
 import { ConclaveError } from "../../rules/errors.js";
 import type { AgentAddress } from "../../rules/types.js";
-import { looksLikeDevice } from "../../rules/users/principal.js";
 import { ReceivedRequests } from "../approvals/received_requests.js";
 import { type CancelOptions, checkAgent, checkCancel, checkUser } from "../users/devices.js";
 import { Directory } from "../users/directory.js";

@@ -1,10 +1,9 @@
 /** Finds out from the stored device lists whether a thread has ended. It needs no network. */
 import type { Endpoint } from "../../endpoint/index.js";
-import { isUser } from "../../rules/addresses.js";
+import { isUser, looksLikeDevice } from "../../rules/addresses.js";
 import { othersIn } from "../../rules/threads/address.js";
 import { lacksQuorum, continuationOf } from "../../rules/threads/ending.js";
 import type { ThreadAddress, ThreadState } from "../../rules/threads/types.js";
-import { looksLikeDevice } from "../../rules/users/principal.js";
 import { listDevices } from "../users/devices.js";
 import { Directory } from "../users/directory.js";
 

@@ -2,8 +2,8 @@
  * The interface through which threads look up users and their devices. It wraps `../users/` in a `LookupCache`, so that rendering
  * never waits long for the Registry.
  */
-import { isUser } from "../../rules/addresses.js";
-import { looksLikeDevice, userKey } from "../../rules/users/principal.js";
+import { isUser, looksLikeDevice } from "../../rules/addresses.js";
+import { userKey } from "../../rules/users/principal.js";
 import type { Endpoint } from "../../endpoint/index.js";
 import type { Address, AgentAddress, Post, UserAddress } from "../../rules/types.js";
 import { acceptDevice, listDevices, userOf, watchDevices } from "../users/devices.js";

@@ -5,9 +5,9 @@
  * device's user is checked against its signed card before it is cached.
  */
 import type { Clock, Endpoint, Values } from "../../endpoint/index.js";
-import { idOf, isUserId } from "../../rules/addresses.js";
+import { idOf, isUserId, looksLikeDevice } from "../../rules/addresses.js";
 import type { Log } from "../../rules/log/log.js";
-import { looksLikeDevice, principalOf, userKey } from "../../rules/users/principal.js";
+import { principalOf, userKey } from "../../rules/users/principal.js";
 import { ConclaveError, hasCode, invalidOptions } from "../../rules/errors.js";
 import type { AgentAddress, UserAddress } from "../../rules/types.js";
 import { abortable } from "../../rules/util/abort.js";

@@ -5,9 +5,9 @@
  * A stored high-water mark for each author and conversation keeps posts valid that were checked before their device was retired.
  */
 import type { Endpoint } from "../../endpoint/index.js";
+import { looksLikeDevice } from "../../rules/addresses.js";
 import type { Address, AgentAddress } from "../../rules/types.js";
 import { type Author, checkOf, judge, type JudgedPost, type Judgement } from "../../rules/users/judgement.js";
-import { looksLikeDevice } from "../../rules/users/principal.js";
 import { abortable } from "../../rules/util/abort.js";
 import { toBase64url } from "../../rules/util/base64url.js";
 import { checkAgent, type LookupOptions, maxAgeOf } from "./devices.js";

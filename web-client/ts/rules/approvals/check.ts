@@ -11,7 +11,7 @@ import {
 } from "../content/statement.js";
 import { type GeneralJws, type Member, payloadOf } from "../evidence/certified.js";
 import type { AgentAddress } from "../types.js";
-import { idOf, isUser } from "../addresses.js";
+import { idOf, isAgentName, isUser } from "../addresses.js";
 import { isDevice, isDeviceOf } from "../users/principal.js";
 import { toBase64url } from "../util/base64url.js";
 
@@ -47,7 +47,6 @@ const CARD_TYP = "application/vnd.sharness.agent-card+jws";
 /** The wasm module signs only under this type (`src/statements.rs`). */
 const STATEMENT_TYP = "application/conclave-approval+jws";
 
-const isAgentName = /* @__PURE__ */ matching(/^(?=.{3,32}$)[a-z0-9]+(?:-[a-z0-9]+)*$/);
 const isAgentId = /* @__PURE__ */ matching(/^agt_[\w-]{21}[AQgw]$/);
 
 /** Returns the SHA-256 of a value's canonical JSON, in base64url. */

@@ -2,7 +2,7 @@
  * The forms of a thread's signed message, and of the signals that its devices exchange (decision 0067). `rules/messages/` verifies a
  * message. `docs/thread-format.md` has the same facts for other implementations.
  */
-import { isUser } from "../addresses.js";
+import { isAgentName, isUser, looksLikeDevice } from "../addresses.js";
 import type { Content, JsonValue } from "../types.js";
 import { canonicalBytes, isJson } from "./canonical.js";
 import { type Form, has, is32Bytes, isList, isTime, matching } from "./fields.js";
@@ -98,7 +98,7 @@ const isHashes = (value: unknown): boolean =>
   isList(value, 0, HASHES_MAX, is32Bytes) && new Set(value).size === value.length;
 const isCount = (value: unknown): boolean => Number.isSafeInteger(value) && Number(value) >= 0;
 const isFlag = (value: unknown): boolean => typeof value === "boolean";
-const isProgram = /* @__PURE__ */ matching(/^agent:(?!u-[a-z2-7]{26}$)(?=.{3,32}$)[a-z0-9]+(?:-[a-z0-9]+)*$/);
+const isProgram = (agent: string): boolean => isAgentName(agent.slice("agent:".length)) && !looksLikeDevice(agent);
 const isMember = (value: unknown): boolean => isParty(value) && (isUser(value) || isProgram(value));
 const isSubject = (value: unknown): boolean =>
   matching(/^\P{Cs}+$/u)(value) && new TextEncoder().encode(value as string).length <= SUBJECT_BYTES_MAX;

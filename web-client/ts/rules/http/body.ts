@@ -1,12 +1,11 @@
 /** Parses the body of a call for approvals. Nothing is repaired: what would be signed differently than it was sent is refused. */
-import { isAgent, isUser } from "../addresses.js";
+import { isAgent, isUser, looksLikeDevice } from "../addresses.js";
 import { jsonDifferences } from "../content/exact_json.js";
 import { OBJECT_FILE_BYTES_MAX, FILE_FACTS, type Form, wrongField } from "../content/fields.js";
 import { isObject } from "../content/schema.js";
 import { isParty } from "../content/statement.js";
 import { ConclaveError, invalidOptions } from "../errors.js";
 import type { AgentAddress, UserAddress } from "../types.js";
-import { looksLikeDevice } from "../users/principal.js";
 import { JSON_BYTES_MAX, tooLarge } from "./call.js";
 
 const REQUEST_FIELDS = ["to", "key", "text", "input", "need", "editable", "expiresAt", "causedBy", "files", "state"];

@@ -4,7 +4,7 @@
  * `thread:ID` contains the members and the subject, as `group:` contains its members. So `thread` needs neither the store nor Web
  * Crypto, which are asynchronous, and a new device can open a link to a thread that it has never heard of.
  */
-import { isUser, userIdOf } from "../addresses.js";
+import { isAgentName, isUser, userIdOf } from "../addresses.js";
 import { canonicalBytes } from "../content/canonical.js";
 import { isThreadName, MEMBERS_MAX, SUBJECT_BYTES_MAX, type ThreadName } from "../content/message.js";
 import { isObject } from "../content/schema.js";
@@ -19,7 +19,6 @@ export const isGroup = (address: string): address is GroupAddress => address.sta
 
 /** The names in the address of an agent or a group. */
 const namesOf = (address: string): string[] => address.slice(address.indexOf(":") + 1).split(",");
-const isName = (name: string): boolean => /^(?=.{3,32}$)[a-z0-9]+(?:-[a-z0-9]+)*$/.test(name);
 
 /** The agents in the address of an agent or a group, other than `own`. */
 export const othersIn = (address: string, own: AgentAddress): AgentAddress[] =>
@@ -32,7 +31,7 @@ export function canonical(address: unknown, own: AgentAddress): ThreadAddress | 
   const [names, others] = [namesOf(address), othersIn(address, own)];
   const isValid =
     (isGroup(address) || (address.startsWith("agent:") && names.length === 1)) &&
-    names.every(isName) &&
+    names.every(isAgentName) &&
     new Set(names).size === names.length &&
     others.length <= OTHERS_MAX;
   if (!isValid) return undefined;

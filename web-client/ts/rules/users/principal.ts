@@ -6,9 +6,6 @@ import type { Member } from "../evidence/certified.js";
 const DOMAIN = "org.social-harness/edge/v2/user\0";
 const BASE32 = "abcdefghijklmnopqrstuvwxyz234567";
 
-/** Whether an address has the form of a device's. Only its card shows that it is one. */
-export const looksLikeDevice = (agent: string): boolean => /^agent:u-[a-z2-7]{26}$/.test(agent);
-
 /** The key of the value that has a device's user, once `@conclave/client/app` has looked it up. */
 export const userKey = (agent: string): string => `users/of/${agent}`;
 
