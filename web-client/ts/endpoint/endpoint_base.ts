@@ -1,4 +1,5 @@
 /** The base class of `Endpoint`. `endpoint.ts` adds opening and closing, posts, files, push and events. */
+import { partyOf } from "../rules/addresses.js";
 import { ConclaveError } from "../rules/errors.js";
 import { cursorKey, fullKey, usageKey } from "../rules/messages/keys.js";
 import type {
@@ -225,7 +226,7 @@ export abstract class EndpointBase {
   async forget(agent: AgentAddress): Promise<void> {
     await this.#client.call("forget", [String(agent)]);
     const party = (await this.values.get<UserAddress>(userKey(agent))) ?? agent;
-    if (party !== (this.user ?? this.address)) await forgetThreads(this.exemptValues, party);
+    if (party !== partyOf(this)) await forgetThreads(this.exemptValues, party);
     // A retired device has a quota of its own.
     for (const keyOf of [cursorKey, usageKey, fullKey]) await this.values.delete(keyOf(agent));
   }

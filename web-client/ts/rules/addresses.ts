@@ -32,3 +32,7 @@ export function userIdOf(address: unknown): string | undefined {
   const userId = typeof address === "string" && isUser(address) ? idOf(address) : "";
   return isUserId(userId) ? userId : undefined;
 }
+
+/** The user or program that an endpoint speaks for. */
+export const partyOf = (endpoint: { readonly user: UserAddress | undefined; readonly address: AgentAddress }) =>
+  endpoint.user ?? endpoint.address;

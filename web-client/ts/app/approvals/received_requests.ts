@@ -5,6 +5,7 @@
  * and `postAll` sends those that a crash has left without one.
  */
 import type { Endpoint } from "../../endpoint/index.js";
+import { partyOf } from "../../rules/addresses.js";
 import { type Checked, claimsOf, hashOf } from "../../rules/approvals/check.js";
 import { approvalContent } from "../../rules/approvals/format.js";
 import { decisionBytesMax, decisionProblem, editProblem } from "../../rules/approvals/outcome.js";
@@ -115,10 +116,9 @@ export class ReceivedRequests {
     // Each start reads the newest entries again. Verifying one costs much more than this lookup.
     const known = await this.#storedOutcomeOf(entry, askers);
     if (known !== undefined) return known;
-    const { user, address } = this.#endpoint;
     const verified = await verifyWithFiles(entry, await entryTrustOf(this.#endpoint, askers));
     const { agent, hash, statement } = verified.request;
-    if (!statement.payload.to.includes(user ?? address))
+    if (!statement.payload.to.includes(partyOf(this.#endpoint)))
       throw new ConclaveError("invalid-file", "the entry is refused, because it is for somebody else");
     await this.#change(agent, hash, (received) => withReceipt(received, verified));
     return verified.outcome.hash;
@@ -227,7 +227,7 @@ export class ReceivedRequests {
     const statement = parseStatement(reading.approval?.statement, "request");
     const ignore = (reason: string) => endpoint.log.debug("request ignored", { ...idsOfPost(post), reason });
     if (statement === undefined) return ignore("it is malformed");
-    if (!statement.payload.to.includes(endpoint.user ?? endpoint.address)) return ignore("it is for somebody else");
+    if (!statement.payload.to.includes(partyOf(endpoint))) return ignore("it is for somebody else");
     // Each start reads some posts again. Verifying one costs much more than this lookup.
     if ((await this.table.find(nameOf({ asker: author, id: await hashOf(statement.payload) })))?.delivered) return;
     const request = await checkAuthored(endpoint, statement, author);

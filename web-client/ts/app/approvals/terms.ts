@@ -10,7 +10,7 @@ import { namedFile } from "../../rules/content/read.js";
 import { type AnswerSchema, compile, isEqual, isObject } from "../../rules/content/schema.js";
 import { ADDRESSEES_MAX, isoTime, isParty, NEED_MAX, type Party } from "../../rules/content/statement.js";
 import { ConclaveError, invalidOptions } from "../../rules/errors.js";
-import { isAgent } from "../../rules/addresses.js";
+import { isAgent, partyOf } from "../../rules/addresses.js";
 import { toBase64url } from "../../rules/util/base64url.js";
 import { describeError } from "../../rules/util/foreign_error.js";
 import { tagOf } from "../../rules/util/kinds.js";
@@ -133,7 +133,7 @@ export class Terms {
     this.#endpoint = endpoint;
     this.owner = owner;
     this.key = parseKey(options?.key);
-    this.to = parseAddressees(to, endpoint.user ?? endpoint.address);
+    this.to = parseAddressees(to, partyOf(endpoint));
     this.#causedBy = options.causedBy === undefined ? undefined : parseParty("causedBy", options.causedBy);
     this.causer = causerOf(this.to, this.#causedBy);
     const { need = 1, expiresAt = endpoint.clock.now() + OPEN_MS_DEFAULT } = options;

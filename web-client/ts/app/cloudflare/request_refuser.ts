@@ -5,6 +5,7 @@
  * and nothing is stored in the endpoint's values.
  */
 import type { Endpoint, ObjectStorage } from "../../endpoint/index.js";
+import { partyOf } from "../../rules/addresses.js";
 import { approvalContent } from "../../rules/approvals/format.js";
 import { readContent } from "../../rules/content/read.js";
 import { isoTime, parseStatement } from "../../rules/content/statement.js";
@@ -57,7 +58,6 @@ export class RequestRefuser {
 
   #requestIn({ kind, content }: Message) {
     const statement = parseStatement(readContent(content).approval?.statement, "request");
-    const { user, address } = this.#endpoint;
-    return kind === "direct" && statement?.payload.to.includes(user ?? address) ? statement : undefined;
+    return kind === "direct" && statement?.payload.to.includes(partyOf(this.#endpoint)) ? statement : undefined;
   }
 }

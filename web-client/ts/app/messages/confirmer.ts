@@ -1,5 +1,6 @@
 /** Says what this device has of a thread when a member asks, and keeps the confirmations of the others for an export. */
 import type { Endpoint } from "../../endpoint/index.js";
+import { partyOf } from "../../rules/addresses.js";
 import type { Confirmation } from "../../rules/content/message.js";
 import { ConclaveError } from "../../rules/errors.js";
 import type { Confirmed } from "../../rules/messages/confirmations.js";
@@ -10,7 +11,7 @@ import { abortable } from "../../rules/util/abort.js";
 import { KeyedQueue } from "../../rules/util/keyed_queue.js";
 import { untilRead } from "../posts/until_read.js";
 import { Historian } from "./historian.js";
-import { devicesOf, isAccepted, lookUpMembers, partyOf, type Sender, sendSignal } from "./members.js";
+import { devicesOf, isAccepted, lookUpMembers, type Sender, sendSignal } from "./members.js";
 import { chargeAnswer } from "./quotas.js";
 import { Reader } from "./reader.js";
 import { Repairer } from "./repairer.js";

@@ -5,6 +5,7 @@
  * message, so both sides repair their differences, and a later round agrees.
  */
 import type { Endpoint, KeyedPost } from "../../endpoint/index.js";
+import { partyOf } from "../../rules/addresses.js";
 import { canonicalJson } from "../../rules/content/canonical.js";
 import type { Confirmation } from "../../rules/content/message.js";
 import { readContent } from "../../rules/content/read.js";
@@ -20,7 +21,7 @@ import { beginOf, CLOCK_GAP_MS, type Exported } from "../../rules/messages/verdi
 import { abortable } from "../../rules/util/abort.js";
 import { backoffMs } from "../../rules/util/time.js";
 import { Confirmer } from "./confirmer.js";
-import { devicesOf, partyOf, sendSignal } from "./members.js";
+import { devicesOf, sendSignal } from "./members.js";
 import { ThreadStore } from "./thread_store.js";
 
 const POLL_MS = { first: 10, longest: 250 };

@@ -3,6 +3,7 @@
  * sends them. `rules/messages/sharing.ts` has the record.
  */
 import type { Endpoint } from "../../endpoint/index.js";
+import { partyOf } from "../../rules/addresses.js";
 import { type History, MESSAGES_BYTES_MAX, type ThreadName } from "../../rules/content/message.js";
 import { ConclaveError } from "../../rules/errors.js";
 import { keysOf } from "../../rules/messages/keys.js";
@@ -23,7 +24,7 @@ import { hasListedAlways, type StoredThread } from "../../rules/messages/stored.
 import type { ThreadState } from "../../rules/threads/types.js";
 import type { AgentAddress } from "../../rules/types.js";
 import { Directory } from "../users/directory.js";
-import { isAccepted, partyOf, type Sender, sendSignal } from "./members.js";
+import { isAccepted, type Sender, sendSignal } from "./members.js";
 import { sinceOf } from "./presence.js";
 import { chargeAnswer } from "./quotas.js";
 import { ThreadStore } from "./thread_store.js";

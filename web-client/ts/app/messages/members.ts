@@ -11,9 +11,6 @@ import { Outbox } from "../delivery/outbox.js";
 import { Directory, ErasedUser } from "../users/directory.js";
 import { isBlocked } from "./blocks.js";
 
-/** The user or program that an endpoint speaks for. */
-export const partyOf = ({ user, address }: Endpoint): Party => user ?? address;
-
 /** The members that are programs, and the stored devices of the others, without this agent. It makes no lookup. */
 export async function devicesOf(
   endpoint: Endpoint,

@@ -3,6 +3,7 @@
  * may be given to it any number of times, as a notice and when it is certified. Start at `Receiver.take`.
  */
 import type { Endpoint } from "../../endpoint/index.js";
+import { partyOf } from "../../rules/addresses.js";
 import { hashOf } from "../../rules/approvals/check.js";
 import type { History, ThreadName, ThreadSignal } from "../../rules/content/message.js";
 import type { ContentReading } from "../../rules/content/read.js";
@@ -20,7 +21,7 @@ import { Directory, userOfKey } from "../users/directory.js";
 import { judgePost } from "../users/judge.js";
 import { Confirmer } from "./confirmer.js";
 import { Historian } from "./historian.js";
-import { isAccepted, lookUpMembers, partyOf, type Sender } from "./members.js";
+import { isAccepted, lookUpMembers, type Sender } from "./members.js";
 import { charged, markFull } from "./quotas.js";
 import { Repairer } from "./repairer.js";
 import { ThreadStore, type Transaction } from "./thread_store.js";

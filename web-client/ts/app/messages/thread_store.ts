@@ -4,6 +4,7 @@
  * Every commit compares and swaps the thread's record, so tabs can store the same message at once, and it is stored once.
  */
 import type { Endpoint, Values } from "../../endpoint/index.js";
+import { partyOf } from "../../rules/addresses.js";
 import { hashOf } from "../../rules/approvals/check.js";
 import type { ThreadName } from "../../rules/content/message.js";
 import { keysOf, RECORDS } from "../../rules/messages/keys.js";
@@ -21,7 +22,7 @@ import type { AgentAddress } from "../../rules/types.js";
 import { type Device, isListed } from "../../rules/users/device_list.js";
 import { KeyedQueue } from "../../rules/util/keyed_queue.js";
 import { sortable } from "../../rules/util/time.js";
-import { devicesOf, partyOf } from "./members.js";
+import { devicesOf } from "./members.js";
 
 /** Makes a negative index sort too. */
 const INDEX_OFFSET = 1e14;

@@ -1,5 +1,6 @@
 /** Signs a message, and stores it together with its entries in the outbox. It needs no network. Start at `writeMessage`. */
 import type { Endpoint } from "../../endpoint/index.js";
+import { partyOf } from "../../rules/addresses.js";
 import { hashOf } from "../../rules/approvals/check.js";
 import { canonicalBytes, canonicalJson } from "../../rules/content/canonical.js";
 import { BODY_BYTES_MAX, type MessagePayload, parseMessage, type ThreadName } from "../../rules/content/message.js";
@@ -14,7 +15,7 @@ import { toBase64url } from "../../rules/util/base64url.js";
 import { END_OF_TIME } from "../../rules/util/time.js";
 import { isListed } from "../../rules/users/device_list.js";
 import { Outbox } from "../delivery/outbox.js";
-import { devicesOf, partyOf } from "./members.js";
+import { devicesOf } from "./members.js";
 import { ThreadStore, type Transaction } from "./thread_store.js";
 
 /** How many messages are read to find those that the author has not seen. */

@@ -2,6 +2,7 @@
  * Finds the posts that no earlier push has shown, with a stored cursor into the inbox. Otherwise each push would bring back the
  * notifications that the user has dismissed.
  */
+import { partyOf } from "../../rules/addresses.js";
 import { hashOf } from "../../rules/approvals/check.js";
 import { readContent } from "../../rules/content/read.js";
 import type { Endpoint } from "../../endpoint/index.js";
@@ -54,7 +55,7 @@ async function isHidden(endpoint: Endpoint, { address, author, content }: PostEv
   const claimed = await claimedMessage(content);
   if (typeof claimed === "string") return true;
   const name = claimed.statement.payload.thread;
-  if (!name.members.includes(endpoint.user ?? endpoint.address)) return true;
+  if (!name.members.includes(partyOf(endpoint))) return true;
   if (!(await checkAuthored(endpoint, claimed.statement, author))) return true;
   const stored = await endpoint.values.get<StoredThread>(RECORDS + (await hashOf(name)));
   return isBlocked(endpoint, stored ?? { name, invitedBy: author });

@@ -6,6 +6,7 @@
  * key.
  */
 import type { Endpoint } from "../../endpoint/index.js";
+import { partyOf } from "../../rules/addresses.js";
 import { type Checked, claimsOf, type Trust, verifyStatement } from "../../rules/approvals/check.js";
 import type { Receipt, Statements } from "../../rules/approvals/receipt.js";
 import { keysOf, mergeRotations } from "../../rules/approvals/rotations.js";
@@ -48,7 +49,7 @@ export async function signStatement<Kind extends Payload["kind"]>(
   fields: Unsigned<Kind>,
 ): Promise<Checked<PayloadOf<Kind>>> {
   // The copy has only JSON, and the caller cannot change it after it is signed.
-  const json = encodeContent([{ ...fields, version: 1, by: endpoint.user ?? endpoint.address }]);
+  const json = encodeContent([{ ...fields, version: 1, by: partyOf(endpoint) }]);
   const [payload] = JSON.parse(json) as unknown[];
   const field = invalidField(payload);
   if (field !== undefined) throw new ConclaveError("content-invalid", `the ${fields.kind}'s \`${field}\` is not valid`);

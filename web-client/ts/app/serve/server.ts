@@ -20,10 +20,9 @@ import { type Job, type Rank, type Step, FairScheduler } from "../../rules/serve
 import type { AgentAddress, Content, Delivery, UserAddress } from "../../rules/types.js";
 import type { PostKind } from "../../rules/users/judgement.js";
 import { userKey } from "../../rules/users/principal.js";
-import { isUser, looksLikeDevice } from "../../rules/addresses.js";
+import { isUser, looksLikeDevice, partyOf } from "../../rules/addresses.js";
 import { linkedController } from "../../rules/util/abort.js";
 import { Asker } from "../approvals/asker.js";
-import { partyOf } from "../messages/members.js";
 import { mayEndStop, Receiver } from "../messages/receiver.js";
 import { ThreadStore } from "../messages/thread_store.js";
 import { Transfers } from "../messages/transfers.js";

@@ -4,7 +4,7 @@
  * The signed messages come from the `ThreadStore`. The plain posts come from the histories: a group has only those, and the thread of
  * two members without a subject has both.
  */
-import { isUser } from "../../rules/addresses.js";
+import { isUser, partyOf } from "../../rules/addresses.js";
 import type { ThreadName } from "../../rules/content/message.js";
 import type { PostEvent } from "../../rules/events.js";
 import { type Cursor, isPlain } from "../../rules/messages/cursor.js";
@@ -25,7 +25,6 @@ import type { Party, Row, ThreadAddress } from "../../rules/threads/types.js";
 import type { Address, AgentAddress, HistoryEntry } from "../../rules/types.js";
 import type { Device } from "../../rules/users/device_list.js";
 import type { DeviceCheck } from "../../rules/users/judgement.js";
-import { partyOf } from "../messages/members.js";
 import { ThreadStore } from "../messages/thread_store.js";
 import { MessageWindow, type Move } from "./message_window.js";
 import type { Source, StoreSnapshot } from "./source.js";

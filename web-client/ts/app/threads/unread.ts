@@ -5,6 +5,7 @@
  * A person can also read a post before it is certified, when it has no delivery yet. The hashes of such posts are stored, and
  * `source.ts` acknowledges their deliveries when they arrive.
  */
+import { partyOf } from "../../rules/addresses.js";
 import type { EndpointEvent } from "../../rules/events.js";
 import type { Endpoint } from "../../endpoint/index.js";
 import { ConclaveError } from "../../rules/errors.js";
@@ -14,7 +15,6 @@ import { type ContentReading, readContent } from "../../rules/content/read.js";
 import { isPlain } from "../../rules/messages/cursor.js";
 import { addressOf } from "../../rules/threads/address.js";
 import type { Party, ThreadAddress } from "../../rules/threads/types.js";
-import { partyOf } from "../messages/members.js";
 
 const SEEN = "threads/seen";
 const SEEN_MAX = 2_048;
