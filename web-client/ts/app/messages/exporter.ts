@@ -17,7 +17,7 @@ import { keysOf } from "../../rules/messages/keys.js";
 import { digestOf, messageKey, payloadIn, placeOf, signalContent } from "../../rules/messages/message.js";
 import { inOrder } from "../../rules/messages/order.js";
 import type { StoredMessage, StoredThread } from "../../rules/messages/stored.js";
-import { beginOf, CLOCK_GAP_MS, type Exported } from "../../rules/messages/verdict.js";
+import { beginOf, type Exported, TIMESTAMP_GAP_MS } from "../../rules/messages/verdict.js";
 import { abortable } from "../../rules/util/abort.js";
 import { backoffMs } from "../../rules/util/time.js";
 import { Confirmer } from "./confirmer.js";
@@ -137,7 +137,7 @@ export class Exporter {
     // An answer to an earlier export must not make a silent member look like one who disagrees.
     const isRecent = ({ at, digest }: Confirmed) => at >= this.#startedAt - (digest === version.digest ? SKEW_MS : 0);
     // One from the future would be the newest in every export, and make each file stale.
-    const all = stored.flatMap(([, one]) => (isRecent(one) && one.at < endpoint.now() + CLOCK_GAP_MS ? [one] : []));
+    const all = stored.flatMap(([, one]) => (isRecent(one) && one.at < endpoint.now() + TIMESTAMP_GAP_MS ? [one] : []));
     const own = await this.#certified(name.members, this.#ownKey(version));
     if (own) all.push({ ...(readContent(own.content).signal as Confirmation), ...own, from: partyOf(endpoint) });
     return name.members.map((member) => bestOf(member, all, version));

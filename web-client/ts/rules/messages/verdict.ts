@@ -2,8 +2,8 @@
 import type { Confirmation, MessagePayload } from "../content/message.js";
 import type { Party } from "../content/statement.js";
 
-/** How far two clocks may differ. */
-export const CLOCK_GAP_MS = 300_000;
+/** How far a member's time may be from an export's timestamp. */
+export const TIMESTAMP_GAP_MS = 300_000;
 
 /** What a file says, after all its signatures are verified. */
 export interface ThreadFacts {
@@ -63,7 +63,7 @@ export interface Exported {
 export const warningsOf = (said: Confirmation, { digest, begin, timestamp = said.at }: Exported): ThreadWarning[] =>
   applying({
     differing: said.digest !== digest,
-    stale: Math.abs(timestamp - said.at) > CLOCK_GAP_MS,
+    stale: Math.abs(timestamp - said.at) > TIMESTAMP_GAP_MS,
     since: said.since > begin,
     mixed: said.mixed,
     retired: said.retired.length > 0,
@@ -90,7 +90,7 @@ function messageDoubts({ messages, confirmations, timestamp = Infinity }: Thread
       mixed,
       retired: confirmations.some(({ retired }) => retired.includes(hash)),
       crossed: without > 0 || (positions.get(replyTo ?? hash) ?? 0) > position,
-      postdated: Date.parse(at) - timestamp > CLOCK_GAP_MS,
+      postdated: Date.parse(at) - timestamp > TIMESTAMP_GAP_MS,
     }).map((warning) => ({ warning, member, position, ...(warning === "crossed" && crossing) }));
   });
 }
