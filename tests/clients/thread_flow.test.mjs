@@ -124,7 +124,7 @@ class Store {
         [...this.inbox.values()]
           .filter(({ sequence }) => sequence >= from)
           .map((delivery) => ({ ...delivery, acknowledge: async () => this.inbox.delete(delivery.id) })),
-      findSent: async (to, key) => (this.keys.has(to + key) ? { isCertified: this.certifies } : undefined),
+      findSent: async (to, key) => (this.keys.has(to + key) ? { postId: key, isCertified: this.certifies } : undefined),
       sendOnce: async (to, key, content) => {
         if (this.refusals.has(to)) throw this.refusals.get(to);
         if (!this.keys.has(to + key)) this.append(to, ME, content);

@@ -1,5 +1,5 @@
 /** Finds out how far each signed message has come. For an own one, that is in the posts that carry it to the members' devices. */
-import type { Endpoint, KeyedPost } from "../../endpoint/index.js";
+import type { Endpoint } from "../../endpoint/index.js";
 import type { PostEvent } from "../../rules/events.js";
 import { messageKey, payloadIn } from "../../rules/messages/message.js";
 import type { StoredMessage, StoredThread } from "../../rules/messages/stored.js";
@@ -13,7 +13,8 @@ type Carrier = Pick<ShownMessage, "conversation" | "postId" | "progress"> & { re
 /** A post that was looked for when its conversation had this many certified posts. */
 interface Sought {
   readonly posts: number;
-  readonly found: Pick<KeyedPost, "postId" | "isCertified"> | undefined;
+  /** Its id, if it was certified. */
+  readonly postId: string | undefined;
 }
 
 export class Statuses {
@@ -72,13 +73,14 @@ export class Statuses {
     if (progress !== undefined) return { conversation, postId: progress.postId, progress, isCertified: false };
     const all = this.#sought.get(message) ?? new Map<string, Sought>();
     let sought = all.get(conversation);
-    if (!sought?.found?.isCertified && sought?.posts !== posts) {
+    if (sought?.postId === undefined && sought?.posts !== posts) {
       const post = await this.#endpoint.findSent(conversation, messageKey(message.hash));
-      sought = { posts, found: post && { postId: post.postId, isCertified: post.isCertified } };
+      // An uncertified one was recorded after the snapshot, and may not have left. The next snapshot has its stage.
+      sought = { posts, postId: post?.isCertified ? post.postId : undefined };
       this.#sought.set(message, all.set(conversation, sought));
     }
-    // An uncertified one was recorded after the snapshot, and may not have left. The next snapshot has its stage.
-    return sought?.found?.isCertified ? { ...sought.found, conversation, progress: undefined } : undefined;
+    const postId = sought?.postId;
+    return postId === undefined ? undefined : { conversation, postId, progress: undefined, isCertified: true };
   }
 
   #pendingIn(conversation: ConversationInfo): Map<string | undefined, PostEvent> {
