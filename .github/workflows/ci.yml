@@ -21,14 +21,14 @@ jobs:
       - uses: actions/checkout@de0fac2e4500dabe0009e67214ff5f5447ce83dd # v6.0.2
         with:
           persist-credentials: false
-      - uses: docker://rhysd/actionlint:1.7.12
+      - uses: docker://rhysd/actionlint:1.7.12@sha256:b1934ee5f1c509618f2508e6eb47ee0d3520686341fec936f3b79331f9315667
 
   test:
     runs-on: ubuntu-24.04
     timeout-minutes: 120
     # As root on Debian, xtask installs the three browsers and Python. Ubuntu has Chromium and Firefox only as snaps.
     container:
-      image: rust:1.95-bookworm
+      image: rust:1.95.0-bookworm@sha256:6258907abe69656e41cd992e0b705cdcfabcbbe3db374f92ed2d47121282d4a1
       # Tests kill processes and wait until they are gone, which needs an init process. Browsers need shared memory.
       # The tests of limits open many connections. With IPv6, a server on `localhost` may not listen on 127.0.0.1.
       options: --init --shm-size=2g --ulimit nofile=65536 --sysctl net.ipv6.conf.all.disable_ipv6=1

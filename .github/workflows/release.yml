@@ -13,11 +13,15 @@ jobs:
   test:
     uses: ./.github/workflows/ci.yml
 
-  # This job runs the code of many dependencies, so it has no right to publish. It uses no cache that a pull request could fill.
+  # This job runs the code of many dependencies, so it has no right to publish. No job uses a cache, which a test could fill.
   build:
     runs-on: ubuntu-24.04
     timeout-minutes: 60
-    container: rust:1.95-bookworm
+    container: rust:1.95.0-bookworm@sha256:6258907abe69656e41cd992e0b705cdcfabcbbe3db374f92ed2d47121282d4a1
+    # Any job of this run can delete an artifact and upload another with its name. No job can change these outputs.
+    outputs:
+      artifact-id: ${{ steps.upload.outputs.artifact-id }}
+      digest: ${{ steps.digest.outputs.digest }}
     steps:
       - uses: actions/checkout@de0fac2e4500dabe0009e67214ff5f5447ce83dd # v6.0.2
         with:
@@ -32,9 +36,14 @@ jobs:
           node-version: 24
           package-manager-cache: false
       - run: chown -R root:root . && HOME=/root cargo xtask release --for-npm
-      - uses: actions/upload-artifact@043fb46d1a93c77aae656e7c1c64a875d1fc6a0a # v7.0.1
+      - id: digest
+        working-directory: target/packages
+        run: echo "digest=$(sha256sum -- * | LC_ALL=C sort | sha256sum)" >> "$GITHUB_OUTPUT"
+      - id: upload
+        uses: actions/upload-artifact@043fb46d1a93c77aae656e7c1c64a875d1fc6a0a # v7.0.1
         with:
-          name: packages
+          # Each attempt has its own name, so that none needs to overwrite an artifact.
+          name: packages-${{ github.run_attempt }}
           path: target/packages
           if-no-files-found: error
 
@@ -48,8 +57,11 @@ jobs:
     steps:
       - uses: actions/download-artifact@3e5f45b2cfb9172054b4087a40e8e0b5a5461e7c # v8.0.1
         with:
-          name: packages
-      - run: sha256sum --check SHA256SUMS
+          artifact-ids: ${{ needs.build.outputs.artifact-id }}
+      - name: Compare the files with the build's
+        env:
+          DIGEST: ${{ needs.build.outputs.digest }}
+        run: test "$(sha256sum -- * | LC_ALL=C sort | sha256sum)" = "$DIGEST"
       - uses: actions/setup-node@48b55a011bda9f5d6aeb4c2d9c7362e8dae4041e # v6.4.0
         with:
           node-version: 24
@@ -74,7 +86,7 @@ jobs:
 
   # If npm refuses the first package, no registry has the version yet, and the tag can still be moved.
   pypi:
-    needs: npm
+    needs: [build, npm]
     runs-on: ubuntu-24.04
     timeout-minutes: 15
     environment: release
@@ -83,8 +95,22 @@ jobs:
     steps:
       - uses: actions/download-artifact@3e5f45b2cfb9172054b4087a40e8e0b5a5461e7c # v8.0.1
         with:
-          name: packages
-      - run: sha256sum --check SHA256SUMS && mkdir dist && mv ./*.whl dist
-      - uses: pypa/gh-action-pypi-publish@dc37677b2e1c63e2034f94d8a5b11f265b73ba33 # v1.14.2
+          artifact-ids: ${{ needs.build.outputs.artifact-id }}
+      - name: Compare the files with the build's
+        env:
+          DIGEST: ${{ needs.build.outputs.digest }}
+        run: test "$(sha256sum -- * | LC_ALL=C sort | sha256sum)" = "$DIGEST"
+      - run: mkdir dist && mv ./*.whl dist
+      # The image of pypa/gh-action-pypi-publish v1.14.2. That action would pull it by a tag, which can be moved.
+      # An image has no default inputs, so all are listed.
+      - uses: docker://ghcr.io/pypa/gh-action-pypi-publish@sha256:a68d05519f6d7e47372aeaddab80b851b69afa89be179ec41775c72c4e3ab2d5
         with:
+          user: __token__
+          password: ""
+          repository-url: https://upload.pypi.org/legacy/
+          packages-dir: dist
+          verify-metadata: true
+          skip-existing: false
+          verbose: true
+          print-hash: true
           attestations: true

@@ -25,6 +25,33 @@ test("actionlint accepts the workflows", { skip }, () => {
   assert.equal(status, 0, stdout);
 });
 
+test("the workflows pin every action by its commit, and every image by its digest", () => {
+  const workflows = allFiles(".github/workflows").map(readFile).join("");
+  const used = workflows.match(/(?<=\b(uses|image|container): )[^.\s]\S+/g) ?? assert.fail("nothing is used");
+  for (const name of used) assert.match(name, /@([\da-f]{40}|sha256:[\da-f]{64})$/);
+});
+
+test("each job that publishes downloads the build by its id, and refuses a changed or an added file", () => {
+  const jobs = readFile(".github/workflows/release.yml").split(/^ {2}\w+:$/m);
+  const publishers = jobs.filter((job) => job.includes("id-token: write"));
+  assert.equal(publishers.length, 2);
+  const [, record] = /run: (echo "digest=.+)/.exec(jobs.join("")) ?? [];
+  const scratch = scratchFolder();
+  for (const job of publishers) {
+    assert.match(job, /artifact-ids: \$\{\{ needs\.build\.outputs\.artifact-id }}/);
+    const [, compare] = /needs\.build\.outputs\.digest }}\n +run: (.+)/.exec(job) ?? [];
+    for (const file of [undefined, "built.tgz", "added.tgz"]) {
+      const cwd = fs.mkdtempSync(`${scratch}/`);
+      const output = `${cwd}.output`;
+      write(`${cwd}/built.tgz`, "built");
+      execFileSync("sh", ["-ec", record], { cwd, env: { ...process.env, GITHUB_OUTPUT: output } });
+      const env = { ...process.env, DIGEST: fs.readFileSync(output, "utf8").trim().replace("digest=", "") };
+      if (file) write(`${cwd}/${file}`, "forged");
+      assert.equal(spawnSync("bash", ["-ec", compare], { cwd, env }).status, file ? 1 : 0, `changed: ${file}`);
+    }
+  }
+});
+
 /**
  * Runs the release workflow's step "Publish" on two archives, with an npm that prints what it would publish.
  * @param {(archive: Buffer) => Buffer | string} [published] What npm has for the gateway, given the archive of this build.
