@@ -9,6 +9,7 @@ updates:
       interval: monthly
     cooldown:
       default-days: 7
+    # Run `npm run notices` on such a pull request.
     # Most crates are below 1.0, where a minor version breaks code. Change Cargo.toml by hand.
     versioning-strategy: lockfile-only
     groups:

@@ -34,6 +34,23 @@ describe("the release", () => {
     }
   });
 
+  test("has the licence notices of the code that is compiled or bundled into each package", () => {
+    const client = ["The Rust standard library", "ed25519-dalek", "gloo-timers"];
+    const site = [...client, "@noble/ciphers", "@noble/curves", "@noble/hashes", "lunr", "minisearch", "typedoc"];
+    for (const [folder, names] of Object.entries({
+      conclave: [...site, "worker"],
+      "conclave/dist/site": site,
+      "@conclave/agent": client,
+      "@conclave/client": client,
+      [GATEWAY_PACKAGE]: ["The Rust standard library", "hyper", "ring"],
+    })) {
+      const notices = user.read(`node_modules/${folder}/THIRD_PARTY_NOTICES.txt`);
+      for (const name of names) assert.match(notices, new RegExp(`^==> ${name}( |$)`, "m"), `${folder}: ${name}`);
+      // The crate `subtle` is in every program, and its licence asks for this line.
+      assert.match(notices, /Copyright .* Isis Agora Lovecruft/, folder);
+    }
+  });
+
   test("has the alert rules and the dashboard where docs/monitoring.md says", () => {
     assert.deepEqual(fs.readdirSync(user.file("node_modules/conclave/monitoring")), ["alerts.yml", "dashboard.json"]);
   });

@@ -9,6 +9,7 @@ import { buildDemo } from "./demo.mjs";
 import { buildDocs } from "./docs.mjs";
 import { inCheckout } from "./files.mjs";
 import { buildHome } from "./home.mjs";
+import { buildNotices } from "./notices.mjs";
 import { buildReference } from "./reference.mjs";
 import { buildVerify } from "./verify.mjs";
 
@@ -23,6 +24,7 @@ const PARTS = {
   client: () => buildClient(site),
   demo: () => buildDemo(site),
   verify: () => buildVerify(site),
+  notices: () => buildNotices(site),
 };
 
 for (const file of ["_headers", "favicon.svg"]) fs.cpSync(inCheckout(`www/${file}`), path.join(site, file));

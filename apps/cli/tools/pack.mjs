@@ -18,6 +18,9 @@ import { readWranglerFile } from "./wrangler_file.mjs";
 /** Names in `apps/cli` that only the repository needs. */
 const NOT_SHIPPED = ["tools", "tsconfig.json", "node_modules"];
 
+/** The licences of other people's code in a package. See docs/releases.md. */
+const NOTICES = "THIRD_PARTY_NOTICES.txt";
+
 const { version, license } = manifest;
 const {
   values,
@@ -70,7 +73,7 @@ function packGateway(/** @type {string} */ argument) {
   const name = GATEWAY_PREFIX + platform;
   const folder = scratchFolder();
   copy(program, path.join(folder, GATEWAY_PROGRAM));
-  for (const file of ["CHANGELOG.md", "README.md"]) copy(`apps/gateway/${file}`, path.join(folder, file));
+  for (const file of ["CHANGELOG.md", "README.md", NOTICES]) copy(`apps/gateway/${file}`, path.join(folder, file));
   const description = `Native gRPC for the conclave command, on ${platform}.`;
   pack(folder, { name, version, description, license, os: [os], cpu: [cpu], preferUnplugged: true });
   linkToSource(name, "apps/gateway");
@@ -87,6 +90,9 @@ function packCommand(/** @type {string[]} */ gateways) {
   copy("web-client/ts/endpoint/transport/cleartext.js", path.join(folder, "shared/cleartext.mjs"));
   copy("target/site", path.join(folder, "dist/site"));
   copy("apps/gateway/systemd", path.join(folder, "dist/systemd"));
+  // The site's notices include the client's.
+  const notices = ["edge", "target/site"].map((part) => fs.readFileSync(path.join(part, NOTICES), "utf8"));
+  fs.writeFileSync(path.join(folder, NOTICES), notices.join("\n"));
 
   const { build, main, ...worker } = readWranglerFile();
   const [entry] = copyWorker(main, path.join(folder, "dist/runtime"));

@@ -35,6 +35,8 @@ pub(super) fn build(workspace: &Workspace, tools: &Tools) -> anyhow::Result<()> 
     let client = package.join("dist/node_modules/@conclave/client");
     bundle_client(workspace, tools, &client)?;
     fs::copy(workspace.path("LICENSE"), package.join("LICENSE"))?;
+    let notices = workspace.path("web-client").join(client::NOTICES);
+    fs::copy(notices, package.join(client::NOTICES))?;
     for name in ["package.json", "README.md", "CHANGELOG.md"] {
         fs::copy(workspace.path("apps/agent").join(name), package.join(name))?;
     }

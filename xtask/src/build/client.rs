@@ -22,6 +22,9 @@ use crate::{
 /// The package's folder in `target`.
 pub(crate) const PACKAGE_FOLDER: &str = "client-package";
 
+/// The licence notices of the crates in the module. `npm run notices` writes them into `web-client`.
+pub(super) const NOTICES: &str = "THIRD_PARTY_NOTICES.txt";
+
 /// Where packed packages go, below the target folder.
 const PACKED_FOLDER: &str = "npm";
 
@@ -55,6 +58,7 @@ const PACKAGE_INPUTS: &[&str] = &[
     "web-client/package.json",
     "web-client/README.md",
     "web-client/CHANGELOG.md",
+    "web-client/THIRD_PARTY_NOTICES.txt",
     "LICENSE",
     "xtask/src/build/client.rs",
 ];
@@ -90,7 +94,7 @@ pub(super) fn build(workspace: &Workspace, tools: &Tools, options: Options) -> a
         minify(workspace, tools, &dist)?;
     }
     fs::copy(workspace.path("LICENSE"), package.join("LICENSE"))?;
-    for name in ["package.json", "README.md", "CHANGELOG.md"] {
+    for name in ["package.json", "README.md", "CHANGELOG.md", NOTICES] {
         fs::copy(workspace.path("web-client").join(name), package.join(name))?;
     }
 
