@@ -47,6 +47,9 @@ extern "C" {
     /// A stub of the class in `edge/js/object.js`.
     pub(crate) type ObjectStub;
 
+    #[wasm_bindgen(method, getter)]
+    pub(crate) fn id(this: &ObjectStub) -> js_sys::Object;
+
     #[wasm_bindgen(method, catch)]
     pub(crate) fn call(this: &ObjectStub, method: &str, body: Uint8Array) -> Result<Promise, JsValue>;
 

@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use conclave_topiclog::platform::{Bucket, CallError};
-use worker::{Env, Range, State};
+use worker::{Env, Range};
 
 use crate::{platform::outcome_unknown, time};
 
@@ -19,10 +19,10 @@ pub(crate) struct Folder {
 
 impl Folder {
     /// `None` if no bucket is bound.
-    pub(crate) fn of(env: &Env, state: &State) -> Option<Self> {
+    pub(crate) fn of(env: &Env, object_id: &str) -> Option<Self> {
         Some(Self {
             bucket: env.bucket(BINDING).ok()?,
-            prefix: format!("segments/{}/", state.id()),
+            prefix: format!("segments/{object_id}/"),
         })
     }
 

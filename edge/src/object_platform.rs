@@ -7,7 +7,7 @@ use std::{
 };
 
 use conclave_limits::Pool;
-use conclave_topiclog::platform::{CallError, ObjectPlatform, Post, SocketId};
+use conclave_topiclog::platform::{CallError, ObjectName, ObjectPlatform, Post, SocketId};
 use js_sys::{Date, Uint8Array};
 use wasm_bindgen::JsCast as _;
 use wasm_bindgen_futures::spawn_local;
@@ -17,7 +17,7 @@ use crate::{
     bindings::AcceptedSocket,
     bucket::Folder,
     outbound,
-    platform::{Runtime, Scope, outcome_unknown},
+    platform::{Runtime, Scope, outcome_unknown, stub},
     sql::Database,
 };
 
@@ -96,8 +96,17 @@ impl ObjectPlatform for DurableObject {
     type Bucket = Folder;
     type Sql = Database;
 
-    fn bucket(&self) -> Option<Folder> {
-        Folder::of(&self.env, &self.scope.state)
+    fn bucket(&self, lender: Option<u32>) -> Option<Folder> {
+        let id = match lender {
+            None => self.scope.state.id().to_string(),
+            // A stub calls nothing until it is used. It fails only without the binding that has created this object.
+            Some(shard) => stub(&self.env, ObjectName::Shard(shard))
+                .ok()?
+                .id()
+                .to_string()
+                .into(),
+        };
+        Folder::of(&self.env, &id)
     }
 
     fn sql(&self) -> &Database {

@@ -121,16 +121,21 @@ async fn call(
     request: Vec<u8>,
     deadline_ms: u32,
 ) -> Result<Uint8Array, CallError> {
-    // Every call takes a new stub, because a stub stays broken after its object was reset.
-    let stub = environment::namespace(env, to)?.get_by_name(&to.to_string());
-    let stub: ObjectStub = stub.map_err(outcome_unknown)?.into_rpc();
-    let answer = stub.call(method, request[..].into()).map_err(outcome_unknown)?;
+    let answer = stub(env, to)?
+        .call(method, request[..].into())
+        .map_err(outcome_unknown)?;
     // JavaScript has its own copy now.
     drop(request);
     match time::timeout(deadline_ms, JsFuture::from(answer)).await {
         Some(answer) => Ok(answer.map_err(outcome_unknown)?.unchecked_into()),
         None => Err(CallError::DeadlineExceeded { deadline_ms }),
     }
+}
+
+/// A new stub of the object `name`. Every call takes one, because a stub stays broken after its object was reset.
+pub(crate) fn stub(env: &Env, name: ObjectName) -> Result<ObjectStub, CallError> {
+    let stub = environment::namespace(env, name)?.get_by_name(&name.to_string());
+    Ok(stub.map_err(outcome_unknown)?.into_rpc())
 }
 
 /// The error of an operation that the runtime failed. The operation may still have happened.

@@ -39,6 +39,12 @@ pub struct Event {
 }
 
 impl Event {
+    /// The topic of the envelope.
+    #[must_use]
+    pub fn topic(&self) -> &[u8] {
+        &self.topic
+    }
+
     /// The event of a stored envelope, or `None` if it is not eligible.
     #[must_use]
     pub fn of(envelope: &NewEnvelope, receipt: &Receipt) -> Option<Self> {

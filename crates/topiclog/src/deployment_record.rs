@@ -1,5 +1,5 @@
-//! The deployment record: the identifier, shard count and slot table, which never change, and the Router instance,
-//! which changes when storage is restored to an earlier state. Start at `ensure`.
+//! The deployment record: the identifier, which never changes; the shard count and slot table, which a reshard changes; and
+//! the Router instance, which changes when storage is restored to an earlier state. Start at `ensure`.
 //!
 //! Shard 0 creates the record from its configuration, because it exists at every shard count. The other objects fetch
 //! it from there. From then on the record decides the shard count, whatever the configuration says.
@@ -218,10 +218,21 @@ pub(crate) fn replace_router_instance(sql: &impl Sql, router_instance: &str) -> 
         return Ok(());
     };
     router_instance.clone_into(&mut record.router_instance);
-    sql.execute(
-        "UPDATE deployment_record SET record = ?",
-        &[record.encode_to_vec().into()],
-    )
+    store(sql, &record)
+}
+
+/// Stores `record` with another shard count. The object must restart afterwards.
+pub(crate) fn store_with_count(
+    sql: &impl Sql,
+    record: DeploymentRecord,
+    shard_count: u32,
+) -> Result<(), SqlError> {
+    let record = DeploymentRecord {
+        shard_count,
+        slot_table: Routing::initial(shard_count).to_bytes().into(),
+        ..record
+    };
+    store(sql, &record)
 }
 
 pub(crate) fn load(sql: &impl Sql) -> Result<Option<DeploymentRecord>, SqlError> {
@@ -238,7 +249,7 @@ pub(crate) fn load(sql: &impl Sql) -> Result<Option<DeploymentRecord>, SqlError>
 
 fn store(sql: &impl Sql, record: &DeploymentRecord) -> Result<(), SqlError> {
     sql.execute(
-        "INSERT INTO deployment_record (id, record) VALUES (1, ?)",
+        "INSERT OR REPLACE INTO deployment_record (id, record) VALUES (1, ?)",
         &[record.encode_to_vec().into()],
     )
 }

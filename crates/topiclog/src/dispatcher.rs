@@ -28,7 +28,7 @@ use crate::{
     Configuration,
     answer::{self, Encoded, decode_message, decode_request},
     command::{Body, Command},
-    deployment_record,
+    deployment_record, moved,
     platform::{ObjectName, ObjectPlatform, Platform},
     routing::Routing,
     status::from_sql_error,
@@ -43,7 +43,7 @@ const RETRY_MS: u64 = 5_000;
 pub(crate) struct DispatcherObject<P> {
     platform: P,
     rules: conclave_push::Dispatcher,
-    /// Read from shard 0 at its first use.
+    /// Read from shard 0 at its first use. After a reshard, a shard's answer *moved* corrects it.
     shard_count: Cell<Option<u32>>,
     randomness: RefCell<PlatformRandomness<P>>,
 }
@@ -145,7 +145,11 @@ impl<P: ObjectPlatform> DispatcherObject<P> {
             .begin_update(self.platform.sql(), update, self.now_ms())?;
         // Sets the alarm for maintenance, which cleans up if this update never ends.
         self.send_due(Moment::Other);
-        let answers = self.call_shards("watch", running.watch()).await;
+        let count = self.shard_count.get();
+        let mut answers = self.call_shards("watch", running.watch()).await;
+        if count.is_some() && count != self.shard_count.get() {
+            answers = self.call_shards("watch", running.watch()).await;
+        }
         let mut heads = BTreeMap::new();
         for (part, answer) in answers.map_err(Failure::Refused)? {
             let Heads { sequence_ids } = answer.and_then(decode_message).map_err(Failure::Refused)?;
@@ -175,14 +179,17 @@ impl<P: ObjectPlatform> DispatcherObject<P> {
         let calls = parts.into_iter().map(async |(shard, topics)| {
             let version = watch.version;
             let part = Watch { version, topics };
-            let call = self.platform.call(
-                ObjectName::Shard(shard),
-                method,
-                part.encode_to_vec(),
-                CALL_DEADLINE_MS,
-            );
+            let mut request = part.encode_to_vec();
+            moved::name_count(&mut request, &routing);
+            let call = self
+                .platform
+                .call(ObjectName::Shard(shard), method, request, CALL_DEADLINE_MS);
             let answered = call.await.map_err(Status::from);
-            (part, answered.and_then(|bytes| answer::decode(bytes).result))
+            let result = answered.and_then(|bytes| answer::decode(bytes).result);
+            if let Some(count) = result.as_ref().err().and_then(moved::count_in) {
+                self.shard_count.set(Some(count));
+            }
+            (part, result)
         });
         Ok(join_all(calls).await)
     }

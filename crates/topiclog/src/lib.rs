@@ -21,9 +21,10 @@
 //! - [`sequencer`]: the object that allocates sequence ids;
 //! - `dispatcher`: the object that sends push notifications;
 //! - [`host`]: runs an object, and backs up and restores its database; [`command`]: the operator's commands;
+//! - [`reshard`]: the stages in which a deployment gets more shards;
 //! - [`activity`]: counts events for the metrics;
 //! - [`routing`]: maps topics to shards; [`moved`]: corrects a Worker that assumes the wrong number of them;
-//! - [`deployment_record`]: the settings that are fixed when a deployment is created;
+//! - [`deployment_record`]: the identifier, the shard count and the Router instance;
 //! - [`placement`]: selects the shards for a publish;
 //! - `keys`: the keys for handles and identifiers;
 //! - [`answer`]: how objects answer calls.
@@ -49,6 +50,7 @@ mod meta;
 pub mod moved;
 pub mod placement;
 pub mod platform;
+pub mod reshard;
 pub mod routing;
 pub mod sequencer;
 pub mod session;

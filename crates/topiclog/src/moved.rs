@@ -21,7 +21,7 @@ struct ShardCount {
 }
 
 /// Appends the count of `routing` to an encoded request.
-pub(crate) fn name_count(request: &mut Vec<u8>, routing: &Routing) {
+pub fn name_count(request: &mut Vec<u8>, routing: &Routing) {
     request.reserve_exact(COUNT_BYTES_MAX);
     let count = routing.shard_count();
     ShardCount { count }.encode_raw(request);
@@ -32,7 +32,7 @@ pub(crate) fn count_bytes(request: &[u8]) -> usize {
     ShardCount::decode(request).map_or(0, |count| count.encoded_len())
 }
 
-/// The count that an encoded request names. Objects name none.
+/// The count that an encoded request names. A shard's own requests name none.
 pub(crate) fn named_count(request: &[u8]) -> Option<u32> {
     let ShardCount { count } = ShardCount::decode(request).ok()?;
     (1..=SHARD_COUNT_MAX).contains(&count).then_some(count)

@@ -235,8 +235,8 @@ pub trait ObjectPlatform: Platform {
     /// The object's folder in the deployment's bucket.
     type Bucket: Bucket;
 
-    /// The object's folder, or `None` if no bucket is bound.
-    fn bucket(&self) -> Option<Self::Bucket>;
+    /// The folder of the shard `lender`, or else the object's own. `None` if no bucket is bound.
+    fn bucket(&self, lender: Option<u32>) -> Option<Self::Bucket>;
 
     /// Returns the pool of all objects that share this object's memory. The first of them supplies it as `own`.
     fn shared_memory(&self, own: Pool) -> Pool {

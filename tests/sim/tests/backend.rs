@@ -67,6 +67,28 @@ fn every_push_is_attempted_and_no_other() {
     run(Workload::Push, 1..=6);
 }
 
+/// Every fourth seed moves bodies to the archive.
+fn run_with_reshards(seeds: RangeInclusive<u64>) {
+    for seed in seeds {
+        let options = Options {
+            workload: if seed % 3 == 0 {
+                Workload::Streams
+            } else {
+                Workload::Mixed
+            },
+            reshard: Some(true),
+            ..Options::default()
+        };
+        assert_holds(&simulate(seed, &options));
+    }
+}
+
+// API-201, API-202, API-203, API-220, API-222, API-254, API-289
+#[test]
+fn everything_holds_while_the_deployment_gets_more_shards() {
+    run_with_reshards(1..=4);
+}
+
 #[test]
 fn a_seed_replays_exactly() {
     for seed in [3, 11] {
@@ -121,6 +143,12 @@ mod thorough {
     #[test]
     fn every_push_is_attempted_in_more_seeds() {
         run(Workload::Push, 7..=40);
+    }
+
+    // API-201, API-202, API-203, API-220, API-222, API-254, API-289
+    #[test]
+    fn everything_holds_in_more_seeds_with_reshards() {
+        run_with_reshards(5..=30);
     }
 
     /// A test that a bug is found.

@@ -194,7 +194,7 @@ const SHARD_FAMILIES: [ShardFamily; 4] = [
     ),
     (
         "conclave_more_shards_advised",
-        "1 if the shard is half full although its archive keeps up.",
+        "1 if the shard is 40 % full although its archive keeps up.",
         |shard| shard.needs_more_shards.into(),
     ),
 ];

@@ -5,7 +5,7 @@
 
 use conclave_sql::{Row, Sql, SqlError, Value};
 
-use super::store::Location;
+use super::store::{Location, lender_and_name};
 
 /// `volume` is NULL for the bucket. At `due_ms`, a used segment is rewritten and an unused one is deleted.
 pub(crate) const SEGMENT_TABLE: &str = "CREATE TABLE segment (
@@ -49,7 +49,7 @@ pub(crate) struct Progress {
     pub(crate) moved_through: u64,
     /// When the next envelope was stored, in milliseconds since the Unix epoch. `None` if no body waits to move.
     pub(crate) oldest_ms: Option<u64>,
-    /// The size of all listed segments.
+    /// The size of all listed segments, except borrowed ones.
     pub(crate) bytes: u64,
     /// The value of `CONCLAVE_RESTORED` at the last search for unlisted segments.
     pub(crate) restore_label: String,
@@ -102,6 +102,11 @@ impl Segment {
             is_used: row.unsigned(4)? != 0,
         })
     }
+
+    /// Whether another shard stores it, and will delete it.
+    pub(crate) fn is_borrowed(&self) -> bool {
+        lender_and_name(&self.name).0.is_some()
+    }
 }
 
 /// Lists an unused segment, to be deleted at `due_ms`. Returns its id.
@@ -152,7 +157,7 @@ pub(crate) fn remove(sql: &impl Sql, segment: &Segment) -> Result<(), SqlError> 
     sql.transaction(|| {
         sql.execute(
             "UPDATE archive SET bytes = bytes - ?",
-            &integers([segment.bytes])?,
+            &integers([if segment.is_borrowed() { 0 } else { segment.bytes }])?,
         )?;
         sql.execute("DELETE FROM segment WHERE id = ?", &integers([segment.id])?)
     })

@@ -4,7 +4,7 @@ use conclave_sql::{Sql, SqlError};
 use serde_json::{Value, json};
 
 use super::{catalog::Progress, move_at_ms};
-use crate::Configuration;
+use crate::{Configuration, budgets::halvings};
 
 /// The archive counts as behind when a body is this late, in seconds.
 const BEHIND_SECONDS: u64 = 60 * 60;
@@ -18,7 +18,7 @@ pub struct ShardStorage {
     pub archive_bytes: u64,
     /// How long ago its oldest waiting body should have moved, in seconds.
     pub archive_lag_seconds: u64,
-    /// Whether it is half full although its archive keeps up. Archiving will then not make room.
+    /// Whether it is so full that it lowers its budgets, although its archive keeps up. Archiving will then not make room.
     pub needs_more_shards: bool,
 }
 
@@ -48,7 +48,8 @@ pub(crate) fn describe(
         now_ms.saturating_sub(move_at_ms(oldest_ms, settings.after_ms())) / 1_000
     });
     let is_behind = lag_seconds >= BEHIND_SECONDS;
-    let needs_more_shards = !is_behind && 2 * sql.size_bytes()? >= configuration.budgets.shard_bytes();
+    let needs_more_shards =
+        !is_behind && halvings(10 * sql.size_bytes()? / configuration.budgets.shard_bytes()) > 0;
     let mut advice = Vec::new();
     if !progress.failure.is_empty() {
         advice.push(format!("cannot use its archive: {}", progress.failure));
@@ -61,9 +62,6 @@ pub(crate) fn describe(
             "is {} h behind in moving bodies to its archive",
             lag_seconds / 3_600
         ));
-    }
-    if needs_more_shards {
-        advice.push("is filling up; shorten retention or plan for more shards (docs/archive.md)".to_owned());
     }
     Ok(json!({
         "bytes": progress.bytes,

@@ -38,6 +38,22 @@ enum Owner {
     Files,
 }
 
+impl Owner {
+    const fn volume(self, volume: u32) -> ObjectName {
+        match self {
+            Self::Shard(shard) => ObjectName::Archive { shard, volume },
+            Self::Files => ObjectName::FileVolume(volume),
+        }
+    }
+}
+
+/// Parses a listed name. After a reshard, `3/NAME` is a segment that shard 3 stores as `NAME`. It can only be read.
+pub(crate) fn lender_and_name(listed: &str) -> (Option<u32>, &str) {
+    listed
+        .split_once('/')
+        .map_or((None, listed), |(lender, name)| (lender.parse().ok(), name))
+}
+
 /// The storage of one object's segments.
 #[derive(Debug)]
 pub(crate) struct Store<P> {
@@ -72,13 +88,14 @@ impl<P: ObjectPlatform> Store<P> {
         let mut random = [0; 16];
         self.platform.random(&mut random);
         let name = hex::encode(random);
-        if self.platform.bucket().is_some() {
+        if self.platform.bucket(None).is_some() {
             return Ok((Location::Bucket, name));
         }
         loop {
             let number = self.first_with_room.get();
-            let volume: ListSegmentsResponse =
-                self.call(number, "list", ListSegmentsRequest::default()).await?;
+            let volume: ListSegmentsResponse = self
+                .call(self.owner.volume(number), "list", ListSegmentsRequest::default())
+                .await?;
             if !volume.was_used || volume.bytes < self.volume_bytes {
                 return Ok((Location::Volume(number), name));
             }
@@ -89,10 +106,10 @@ impl<P: ObjectPlatform> Store<P> {
     /// Writes a segment, and resolves when it is durable.
     pub(crate) async fn put(&self, location: Location, name: &str, data: Bytes) -> Result<(), Status> {
         match location {
-            Location::Bucket => Ok(self.bucket()?.put(name, data).await?),
+            Location::Bucket => Ok(self.bucket(None)?.put(name, data).await?),
             Location::Volume(number) => {
                 self.call(
-                    number,
+                    self.owner.volume(number),
                     "put",
                     NamedSegment {
                         name: name.to_owned(),
@@ -107,11 +124,11 @@ impl<P: ObjectPlatform> Store<P> {
     /// Deletes a segment, if it exists.
     pub(crate) async fn delete(&self, location: Location, name: &str) -> Result<(), Status> {
         let Location::Volume(number) = location else {
-            return Ok(self.bucket()?.delete(name).await?);
+            return Ok(self.bucket(None)?.delete(name).await?);
         };
         self.first_with_room.update(|first| first.min(number));
         self.call(
-            number,
+            self.owner.volume(number),
             "delete",
             NamedSegment {
                 name: name.to_owned(),
@@ -123,7 +140,9 @@ impl<P: ObjectPlatform> Store<P> {
 
     /// Reads ranges, in order. Those that follow each other and lie in one volume share a call.
     pub(crate) async fn get(&self, ranges: &[(Location, SegmentRange)]) -> Result<Vec<Bytes>, Status> {
-        let requests = ranges.chunk_by(|one, next| one.0 == next.0 && one.0 != Location::Bucket);
+        let place =
+            |(location, range): &(Location, SegmentRange)| (*location, lender_and_name(&range.name).0);
+        let requests = ranges.chunk_by(|one, next| place(one) == place(next) && one.0 != Location::Bucket);
         let answers = stream::iter(requests).map(|ranges| self.get_together(ranges));
         let parts = answers.buffered(REQUESTS_AT_ONCE).try_concat().await;
         // Even a timeout is UNAVAILABLE. DEADLINE_EXCEEDED would tell a stream's client that it has missed a Ping.
@@ -143,18 +162,23 @@ impl<P: ObjectPlatform> Store<P> {
 
     async fn get_together(&self, ranges: &[(Location, SegmentRange)]) -> Result<Vec<Bytes>, Status> {
         let (location, first) = &ranges[0];
+        let (lender, name) = lender_and_name(&first.name);
         let Location::Volume(number) = *location else {
-            let part = self.bucket()?.get(&first.name, first.start, first.length).await?;
+            let part = self.bucket(lender)?.get(name, first.start, first.length).await?;
             return Ok(vec![part.unwrap_or_default()]);
         };
-        let ranges = ranges.iter().map(|(_, range)| range.clone()).collect();
-        let response: GetRangesResponse = self.call(number, "get", GetRangesRequest { ranges }).await?;
+        let ranges = Vec::from_iter(ranges.iter().map(|(_, range)| SegmentRange {
+            name: lender_and_name(&range.name).1.to_owned(),
+            ..*range
+        }));
+        let volume = lender.map_or(self.owner, Owner::Shard).volume(number);
+        let response: GetRangesResponse = self.call(volume, "get", GetRangesRequest { ranges }).await?;
         Ok(response.parts)
     }
 
     /// Lists the next names in a location, in ascending order. `None` for a volume beyond the last one.
     pub(crate) async fn list(&self, location: Location, after: &str) -> Result<Option<Vec<String>>, Status> {
-        match (location, self.platform.bucket()) {
+        match (location, self.platform.bucket(None)) {
             (Location::Bucket, None) => Ok(Some(Vec::new())),
             (Location::Bucket, Some(bucket)) => Ok(Some(bucket.list(after, LISTED_NAMES).await?)),
             (Location::Volume(number), _) => {
@@ -162,31 +186,28 @@ impl<P: ObjectPlatform> Store<P> {
                     after: after.to_owned(),
                     limit: LISTED_NAMES,
                 };
-                let volume: ListSegmentsResponse = self.call(number, "list", request).await?;
+                let volume: ListSegmentsResponse =
+                    self.call(self.owner.volume(number), "list", request).await?;
                 Ok(volume.was_used.then_some(volume.names))
             }
         }
     }
 
-    fn bucket(&self) -> Result<P::Bucket, Status> {
+    fn bucket(&self, lender: Option<u32>) -> Result<P::Bucket, Status> {
         let unbound = || {
             Status::unavailable(
                 "old envelopes or files are in a bucket that is no longer bound as ConclaveArchive",
             )
         };
-        self.platform.bucket().ok_or_else(unbound)
+        self.platform.bucket(lender).ok_or_else(unbound)
     }
 
     async fn call<R: Message + Default>(
         &self,
-        volume: u32,
+        object: ObjectName,
         method: &str,
         request: impl Message,
     ) -> Result<R, Status> {
-        let object = match self.owner {
-            Owner::Shard(shard) => ObjectName::Archive { shard, volume },
-            Owner::Files => ObjectName::FileVolume(volume),
-        };
         let answered = self
             .platform
             .call(object, method, request.encode_to_vec(), DEADLINE_MS)

@@ -9,7 +9,7 @@
 //! - `files`: CreateUpload, and the upload and download of a file;
 //! - [`registry`]: adds the caller to requests for the Registry, and caches GetSigner;
 //! - `push`: the RPCs for push notifications;
-//! - `operator`: the operator's commands;
+//! - `operator`: the operator's commands; `reshard`: the one that adds shards;
 //! - [`health`]: the health protocol;
 //! - `quotas`: limits each caller's use of memory and chain nodes;
 //! - [`streams`]: opens streams;
@@ -31,6 +31,7 @@ mod query;
 pub(crate) mod quotas;
 mod registry;
 mod rerouting;
+mod reshard;
 mod routes;
 mod streams;
 mod transfer;

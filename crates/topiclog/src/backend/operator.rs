@@ -62,7 +62,10 @@ impl<P: Platform> Backend<P> {
                 self.command(ObjectName::Files, command, COMMAND_DEADLINE_MS)
                     .await
             }
-            Command::BackupBegin => self.routed_by_layout().await?.begin_backup().await,
+            Command::BackupBegin => {
+                let layout = self.layout().await?.without_reshard()?;
+                self.routed_by(layout.shard_count).begin_backup().await
+            }
             Command::BackupEnd { .. } => {
                 let objects = self.routed_by_layout().await?.objects();
                 self.command_all(&objects, command, COMMAND_DEADLINE_MS).await?;
@@ -78,19 +81,14 @@ impl<P: Platform> Backend<P> {
                 let objects = backend.objects_to_restore(*keep_registry, *has_files);
                 backend.finish_restore(restore, &objects).await
             }
+            Command::Reshard { shards, id } => self.reshard(*shards, id.as_deref()).await,
+            Command::AbortReshard => self.abort_reshard().await,
             Command::Step(_) => Err(command.not_served()),
         }
     }
 
-    /// Asks shard 0 for the count. Commands cannot rely on *moved*, because they also run on stopped objects.
-    async fn layout(&self) -> Result<Layout, Status> {
-        let answer = self.platform.call(
-            ObjectName::Shard(0),
-            host::LAYOUT_METHOD,
-            Vec::new(),
-            INSPECT_DEADLINE_MS,
-        );
-        decode_message(crate::answer::decode(answer.await?).result?)
+    pub(super) async fn layout(&self) -> Result<Layout, Status> {
+        Layout::fetch(&self.platform).await
     }
 
     async fn routed_by_layout(&self) -> Result<Self, Status> {
@@ -168,20 +166,30 @@ impl<P: Platform> Backend<P> {
         reports.collect()
     }
 
-    /// Makes every object take a snapshot of the same moment.
-    async fn begin_backup(&self) -> Result<Body, Status> {
+    /// Checks that every object works, so that none is paused while another one starts or fails. Returns the objects.
+    pub(super) async fn wake_objects(&self) -> Result<Vec<ObjectName>, Status> {
         // Creates the deployment record if this is the first call ever.
         self.ask_sequencer("instance", &CallContext::operator()).await?;
-        // Wake the objects first, so that none is paused while another one starts or fails.
         let objects = self.objects();
         let reports = self.inspect(&objects).await;
         if let Some(error) = reports.iter().find_map(|report| report["error"].as_str()) {
             return Err(Status::unavailable(error));
         }
-        let keys = self.registry_keys().await?;
+        Ok(objects)
+    }
+
+    /// An id for a backup or a reshard.
+    pub(super) fn new_id(&self) -> String {
         let mut id = [0; 16];
         self.platform.random(&mut id);
-        let (backup, shards) = (hex::encode(id), self.routing.shard_count());
+        hex::encode(id)
+    }
+
+    /// Makes every object take a snapshot of the same moment.
+    async fn begin_backup(&self) -> Result<Body, Status> {
+        let objects = self.wake_objects().await?;
+        let keys = self.registry_keys().await?;
+        let (backup, shards) = (self.new_id(), self.routing.shard_count());
         let deadline_ms = host::pause_ms_max(shards);
         let pause = Step::BackupPause {
             backup: backup.clone(),
@@ -219,7 +227,7 @@ impl<P: Platform> Backend<P> {
                 self.configuration.identifier
             )));
         }
-        let layout = self.layout().await?;
+        let layout = self.layout().await?.without_reshard()?;
         // The first health check fixes the count, so a new deployment may have one shard before its operator can act.
         if shards != layout.shard_count && !layout.is_one_empty_shard {
             return Err(Status::failed_precondition(format!(

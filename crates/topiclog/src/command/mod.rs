@@ -132,6 +132,16 @@ pub enum Command {
         has_files: bool,
     },
 
+    /// Does the next part of a reshard. The operator repeats it until the response says that it is done.
+    Reshard {
+        /// The new count.
+        shards: u32,
+        /// From the previous response. `None` at first, which may begin a reshard.
+        id: Option<String>,
+    },
+    /// Gives up a reshard that has not switched to the new count.
+    AbortReshard,
+
     /// Sent by the Worker to an object. The operator cannot send it.
     Step(Step),
 }
@@ -210,6 +220,7 @@ impl Command {
                 | Self::BackupPage { .. }
                 | Self::RestorePiece { .. }
                 | Self::RestorePage { .. }
+                | Self::Reshard { id: Some(_), .. }
         )
     }
 }

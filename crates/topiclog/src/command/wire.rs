@@ -87,6 +87,11 @@ impl Command {
                 keep_registry: fields["keepRegistry"] == true,
                 has_files: fields["hasFiles"] == true,
             },
+            "reshard" => Self::Reshard {
+                shards: shards_in(body)?,
+                id: body.optional_text("id")?,
+            },
+            "abort-reshard" => Self::AbortReshard,
             _ => return Err(unknown(name)),
         })
     }
@@ -193,6 +198,8 @@ impl Command {
                 "restore-finish",
                 json!({ "restore": restore, "keepRegistry": keep_registry, "hasFiles": has_files }),
             ),
+            Self::Reshard { shards, id } => ("reshard", json!({ "shards": shards, "id": id })),
+            Self::AbortReshard => ("abort-reshard", Value::Null),
             Self::Step(step) => step.name_and_fields(),
         }
     }
@@ -306,7 +313,7 @@ mod tests {
     const COMMANDS: &str = "status largest-topics largest-callers delete-topic suspend-name resume-name \
         suspend-caller resume-caller suspended name-token rotate-key backup-begin backup-page backup-end \
         restore-begin restore-piece restore-page restore-finish delete-file devices retire-device \
-        retire-user erase-user";
+        retire-user erase-user reshard abort-reshard";
 
     /// Has the fields of every command. No value is a default.
     fn body_for(name: &str) -> Body {
@@ -320,7 +327,7 @@ mod tests {
             "name": "alice", "caller": "api_key:app", "seconds": 60, "offset": 8, "now": true,
             "backup": "b", "restore": "r", "sha256": "s", "identifier": "i", "shards": 4, "schemaVersion": 2,
             "registry": { "firstKey": "f", "configuredKey": "c" }, "keepRegistry": true,
-            "hasFiles": true, "user": "auth0|5f7c", "after": "bob", "digest": hex::encode([9; 32]),
+            "hasFiles": true, "id": "p", "user": "auth0|5f7c", "after": "bob", "digest": hex::encode([9; 32]),
         });
         let data = Bytes::from_static(b"a\npage");
         Body { fields, data }

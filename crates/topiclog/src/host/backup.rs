@@ -34,6 +34,7 @@ impl<P: ObjectPlatform> Host<P> {
     /// Takes a snapshot and pauses the program. Replaces an earlier backup, which may have been abandoned.
     pub(super) fn pause(&self, id: &str, shards: u32) -> Result<(), Status> {
         let (running, sql) = (self.running()?, self.platform.sql());
+        self.job()?.check_no_reshard()?;
         if self.job()?.id != id {
             let job = Job {
                 id: id.to_owned(),

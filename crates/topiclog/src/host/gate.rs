@@ -112,7 +112,9 @@ impl<P: ObjectPlatform> Gate<P> {
             self.wait_while_paused().await;
             output
         });
-        self.unless_stopped(gated).await.ok_or_else(super::restoring)
+        self.unless_stopped(gated)
+            .await
+            .ok_or_else(|| Status::unavailable("the operator stopped the object; the call may have run"))
     }
 
     /// Runs `work`, but drops it as soon as the program is stopped.
@@ -181,8 +183,8 @@ impl<P: ObjectPlatform> ObjectPlatform for Gate<P> {
     type Bucket = P::Bucket;
     type Sql = P::Sql;
 
-    fn bucket(&self) -> Option<P::Bucket> {
-        self.platform.bucket()
+    fn bucket(&self, lender: Option<u32>) -> Option<P::Bucket> {
+        self.platform.bucket(lender)
     }
 
     fn sql(&self) -> &P::Sql {

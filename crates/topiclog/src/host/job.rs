@@ -1,13 +1,16 @@
-//! The stored progress of an object's latest backup or restore.
+//! The stored progress of an object's latest backup, restore or reshard.
 
+use conclave_grpc_web::Status;
 use conclave_sql::{Sql, SqlError};
 use serde::{Deserialize, Serialize};
+
+use crate::reshard::{self, Plan, Reshard, Stage};
 
 /// Not part of the migrations, because a restore replaces those and this table must outlive it.
 const TABLE: &str =
     "CREATE TABLE IF NOT EXISTS maintenance (id INTEGER PRIMARY KEY CHECK (id = 1), job BLOB NOT NULL)";
 
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) enum Phase {
     /// The job is over. Its id stays, so that a repeated call cannot start it again.
     #[default]
@@ -20,14 +23,16 @@ pub(super) enum Phase {
     Restoring,
     /// All pages have arrived. The program stays stopped until the other objects have theirs.
     Restored,
+    /// The object takes part in a reshard.
+    Resharding(Reshard),
 }
 
-#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Job {
-    /// The id of a backup. For a restore, the new Router instance.
+    /// The id of a backup or a reshard. For a restore, the new Router instance.
     pub(super) id: String,
     pub(super) phase: Phase,
-    /// For a backup, the hash of the schema. For a restore, the id of its backup.
+    /// For a snapshot, the hash of the schema. For a restore, the id of its backup.
     pub(super) source: String,
     /// When the snapshot is discarded, in milliseconds since the Unix epoch.
     pub(super) expires_ms: u64,
@@ -40,6 +45,24 @@ pub(super) struct Job {
 }
 
 impl Job {
+    pub(super) fn over(id: &str) -> Self {
+        Self {
+            id: id.to_owned(),
+            ..Self::default()
+        }
+    }
+
+    pub(super) fn of_reshard(plan: &Plan, stage: Stage) -> Self {
+        let phase = Phase::Resharding(Reshard {
+            plan: plan.clone(),
+            stage,
+        });
+        Self {
+            phase,
+            ..Self::over(&plan.id)
+        }
+    }
+
     pub(super) fn load(sql: &impl Sql) -> Result<Self, SqlError> {
         sql.execute(TABLE, &[])?;
         let rows = sql.query("SELECT job FROM maintenance", &[])?;
@@ -64,12 +87,35 @@ impl Job {
     pub(super) fn is_restore(&self) -> bool {
         matches!(self.phase, Phase::Restoring | Phase::Restored)
     }
+
+    pub(super) const fn reshard(&self) -> Option<&Reshard> {
+        match &self.phase {
+            Phase::Resharding(reshard) => Some(reshard),
+            _ => None,
+        }
+    }
+
+    /// Whether the program must not run.
+    pub(super) fn is_stopped(&self) -> bool {
+        self.is_restore() || self.reshard().is_some_and(|reshard| reshard.stage.is_stopped())
+    }
+
+    /// Whether the program may serve only reads.
+    pub(super) fn is_frozen(&self) -> bool {
+        self.reshard().is_some_and(|reshard| reshard.stage.is_frozen())
+    }
+
+    /// No other job may replace a reshard, because its objects could then never finish it.
+    pub(super) fn check_no_reshard(&self) -> Result<(), Status> {
+        self.reshard()
+            .map_or(Ok(()), |reshard| Err(reshard::unfinished(&reshard.plan)))
+    }
 }
 
 fn not_a_job() -> SqlError {
     SqlError::Shape {
         column: 0,
-        expected: "the progress of a backup or restore",
+        expected: "the progress of a backup, restore or reshard",
         found: "other bytes",
     }
 }

@@ -1,7 +1,7 @@
 //! Runs one object's *program*: a shard, the Sequencer, the Dispatcher, the Registry, the files or a volume. The host backs up and restores
 //! the object's database, so that the programs need no code for that (docs/decisions/0030-backup-and-operator-commands.md).
 //!
-//! - `backup`, `restore`: the steps that the Worker asks for. Start here;
+//! - `backup`, `restore`, `reshard`: the steps that the Worker asks for. Start here;
 //! - `job`: their stored progress; `layout`: the shard count that they work with;
 //! - `segments`: copies a shard's archive; `pieces`: joins a page that arrives in several requests;
 //! - `gate`: pauses and stops the program;
@@ -13,6 +13,7 @@ mod job;
 mod layout;
 mod pages;
 mod pieces;
+mod reshard;
 mod restore;
 mod segments;
 mod snapshot;
@@ -33,14 +34,14 @@ use crate::{
     dispatcher::DispatcherObject,
     files::{self, program::Files},
     platform::{ObjectName, ObjectPlatform, SocketId},
-    shard,
+    shard::Access,
     status::from_sql_error,
     storage,
 };
 pub use backup::{SNAPSHOT_LIFETIME_MS, pause_ms_max};
 use gate::Gate;
 use job::Job;
-pub(crate) use layout::{LAYOUT_METHOD, Layout};
+pub(crate) use layout::Layout;
 use pieces::Pieces;
 
 /// An open Registry: takes a method and its request, and returns the response.
@@ -112,7 +113,7 @@ impl<P: ObjectPlatform> Host<P> {
     /// Opens the program now, unless it is open.
     ///
     /// # Errors
-    /// The storage cannot be opened, or a restore has not finished.
+    /// The storage cannot be opened, or a restore or reshard has stopped the program.
     pub fn open(&self) -> Result<(), Status> {
         self.running().map(drop)
     }
@@ -165,7 +166,8 @@ impl<P: ObjectPlatform> Host<P> {
     /// # Errors
     /// The storage cannot be opened. The platform should retry the alarm.
     pub async fn alarm(&self) -> Result<(), Status> {
-        if self.job()?.is_restore() {
+        // While a shard is frozen, retention and archiving rest: its children will need the segments that it has now.
+        if self.job()?.is_stopped() || self.job()?.is_frozen() {
             return Ok(());
         }
         self.expire_snapshot()?;
@@ -184,8 +186,11 @@ impl<P: ObjectPlatform> Host<P> {
 
     /// Runs the host's own methods, and passes all others to the program.
     async fn dispatch(&self, method: &str, request: Bytes) -> Result<Answered<Encoded>, Status> {
-        if method == LAYOUT_METHOD {
+        if method == layout::LAYOUT_METHOD {
             return Ok(Ok(Encoded::of(&self.layout()?)).into());
+        }
+        if method == crate::reshard::METHOD {
+            return Ok(to_answer(self.reshard(request).await));
         }
         let command = Command::from_call(method, &request)?;
         let done = |result: Result<(), Status>| result.map(|()| Body::default());
@@ -241,9 +246,7 @@ impl<P: ObjectPlatform> Host<P> {
                     .into(),
                 (Program::Shard(shard), None) => Rc::clone(shard).handle(method, request).await,
                 (Program::Sequencer(sequencer), _) => Rc::clone(sequencer).handle(method, &request).await,
-                (Program::Shard(shard), Some(command)) => to_answer(
-                    shard::operator::run(self.platform.sql(), command).inspect(|_| shard.arm_archiving()),
-                ),
+                (Program::Shard(shard), Some(command)) => to_answer(shard.operate(command)),
             }
         });
         running.gate.serve(bytes, work).await
@@ -255,12 +258,17 @@ impl<P: ObjectPlatform> Host<P> {
         let state = match error {
             _ if job.is_restore() => "restoring",
             Some(_) => "failing",
+            None if job.is_frozen() => "paused",
+            None if job.reshard().is_some() => "pruning",
             None if job.is_backup() => "backing-up",
             None => "serving",
         };
         let bytes = self.platform.sql().size_bytes().map_err(from_sql_error)?;
         let mut fields =
             json!({ "name": self.name.to_string(), "state": state, "bytes": bytes, "error": error });
+        if let Some(reshard) = job.reshard() {
+            fields["reshardTo"] = reshard.plan.to.into();
+        }
         if self.archive.is_some() && error.is_none() {
             let sql = self.platform.sql();
             let report = match self.name {
@@ -282,7 +290,14 @@ impl<P: ObjectPlatform> Host<P> {
         }
         let job = self.job()?;
         if job.is_restore() {
-            return Err(restoring());
+            return Err(Status::unavailable(
+                "the deployment is being restored from a backup",
+            ));
+        }
+        if job.is_stopped() {
+            return Err(Status::unavailable(
+                "this object is new, and a reshard is filling it",
+            ));
         }
         let running = Rc::new(match self.open_program() {
             // The triggers of a snapshot can block a migration. Serving matters more than the backup.
@@ -295,8 +310,14 @@ impl<P: ObjectPlatform> Host<P> {
 
     fn open_program(&self) -> Result<Running<P>, Status> {
         let (gate, configuration) = (Gate::new(self.platform.clone()), Rc::clone(&self.configuration));
+        let access = match self.job()?.is_frozen() {
+            true => Access::Frozen,
+            false => Access::Full,
+        };
         let program = match self.name {
-            ObjectName::Shard(index) => Program::Shard(Shard::open(gate.clone(), index, configuration)?),
+            ObjectName::Shard(index) => {
+                Program::Shard(Shard::open(gate.clone(), index, configuration, access)?)
+            }
             ObjectName::Sequencer => Program::Sequencer(Sequencer::open(gate.clone(), configuration)?),
             ObjectName::Dispatcher => {
                 Program::Dispatcher(DispatcherObject::open(gate.clone(), &configuration)?)
@@ -309,6 +330,16 @@ impl<P: ObjectPlatform> Host<P> {
             }
         };
         Ok(Running { program, gate })
+    }
+
+    /// Ends the program's run as a crash would, and closes its streams.
+    fn halt(&self) {
+        if let Some(running) = self.running.take() {
+            running.gate.stop();
+        }
+        for socket in self.platform.sockets() {
+            self.platform.close(socket, "the operator stopped the shard");
+        }
     }
 
     fn job(&self) -> Result<Job, Status> {
@@ -338,8 +369,4 @@ fn to_answer(response: Result<Body, Status>) -> Answered<Encoded> {
     response
         .map(|response| Encoded::of_bytes(&response.encode()))
         .into()
-}
-
-fn restoring() -> Status {
-    Status::unavailable("the deployment is being restored from a backup")
 }

@@ -95,9 +95,7 @@ fn read_rows(sql: &impl Sql, table: &Table, after: &[Value], room: &mut Room) ->
 /// Writes a page. The first page drops all tables of the program. Call it in a transaction.
 pub(super) fn write(sql: &impl Sql, page: &BackupPage) -> Result<(), SqlError> {
     if page.number == 0 {
-        for name in tables::names(sql)? {
-            sql.execute(&format!("DROP TABLE {}", quote(&name)), &[])?;
-        }
+        tables::drop_all(sql)?;
     }
     let run = |statements: &[String]| {
         statements

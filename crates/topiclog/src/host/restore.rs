@@ -26,6 +26,7 @@ impl<P: ObjectPlatform> Host<P> {
     /// Stops the program and closes its streams. Replaces an unfinished restore. Deletes no data yet.
     pub(super) fn stop(&self, id: &str, backup: &str, shard_count: u32) -> Result<(), Status> {
         let (previous, sql) = (self.job()?, self.platform.sql());
+        previous.check_no_reshard()?;
         if previous.id == id {
             return Ok(());
         }
@@ -39,12 +40,7 @@ impl<P: ObjectPlatform> Host<P> {
             ..Job::default()
         };
         self.advance(job, &|| snapshot::discard(sql))?;
-        if let Some(running) = self.running.take() {
-            running.gate.stop();
-        }
-        for socket in self.platform.sockets() {
-            self.platform.close(socket, "the deployment is being restored");
-        }
+        self.halt();
         Ok(())
     }
 

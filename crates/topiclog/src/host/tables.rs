@@ -56,11 +56,17 @@ impl Table {
 }
 
 /// The names of the program's tables, in order.
-pub(super) fn names(sql: &impl Sql) -> Result<Vec<String>, SqlError> {
+fn names(sql: &impl Sql) -> Result<Vec<String>, SqlError> {
     texts(
         sql,
         &format!("SELECT name FROM sqlite_master WHERE type = 'table' AND {OF_PROGRAM} ORDER BY name"),
     )
+}
+
+/// Drops the program's tables. Call it in a transaction.
+pub(super) fn drop_all(sql: &impl Sql) -> Result<(), SqlError> {
+    let drop = |name: &String| sql.execute(&format!("DROP TABLE {}", quote(name)), &[]);
+    names(sql)?.iter().try_for_each(drop)
 }
 
 /// The names of the tables whose rows a backup contains, in order.

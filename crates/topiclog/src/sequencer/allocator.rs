@@ -279,9 +279,12 @@ pub(crate) fn stored_mark(sql: &impl Sql) -> Result<u64, SqlError> {
 
 /// Raises the mark of a restored database, so that a cursor from before the restore skips no new envelope.
 pub(crate) fn skip_lost_ids(sql: &impl Sql, mark_before_restore: u64, now_ms: u64) -> Result<(), SqlError> {
-    let mark = mark_before_restore
-        .max(stored_mark(sql)?)
-        .max(now_ms * IDS_PER_MS);
+    raise_mark(sql, mark_before_restore.max(now_ms * IDS_PER_MS))
+}
+
+/// Makes the next allocator continue above `mark`, and above its own.
+pub(crate) fn raise_mark(sql: &impl Sql, mark: u64) -> Result<(), SqlError> {
+    let mark = mark.max(stored_mark(sql)?);
     Allocator::open(sql, 0)?.persist(sql, mark)
 }
 

@@ -13,6 +13,7 @@
 //! - `messages`: answers the messages of streams; `runs`: reads their history;
 //! - `subscribers`, `interests`: the streams and their topics; `filter_index`, `topic_filter`: find them after hibernation;
 //! - `push`: lists envelopes for the Dispatcher, and hands them over;
+//! - `freezing`, `split`, `prune`: the shard in a [reshard](crate::reshard);
 //! - `schema`: the tables.
 //!
 //! A shard has no timers while it is idle, so that it can hibernate. The platform delays its output (answers, calls, messages) until
@@ -27,16 +28,18 @@ pub mod coordinate;
 mod decide;
 mod filter_index;
 mod finish;
+mod freezing;
 mod ids;
 mod interests;
 mod joined;
 mod locks;
 mod lookup;
 mod messages;
-pub(crate) mod operator;
+mod operator;
 pub mod participate;
 mod parts;
 mod prepared;
+pub(crate) mod prune;
 mod push;
 pub mod queue;
 mod read;
@@ -45,6 +48,7 @@ pub mod retention;
 mod rows;
 mod runs;
 mod schema;
+pub(crate) mod split;
 mod subscribers;
 mod times;
 mod topic_filter;
@@ -72,6 +76,8 @@ use crate::{
     status,
     storage::{self, OpenError},
 };
+pub(crate) use archiving::loan;
+pub(crate) use freezing::Access;
 
 /// The latest version of a shard's tables.
 pub(crate) const SCHEMA_VERSION: usize = schema::MIGRATIONS.len();
@@ -81,6 +87,7 @@ pub(crate) const SCHEMA_VERSION: usize = schema::MIGRATIONS.len();
 pub struct Shard<P: ObjectPlatform> {
     platform: P,
     index: u32,
+    access: Access,
     configuration: Rc<Configuration>,
     deployment_record: DeploymentRecordStore<P>,
     ids: ids::Ids<P>,
@@ -106,7 +113,12 @@ impl<P: ObjectPlatform> Shard<P> {
     ///
     /// # Errors
     /// [`OpenError`]; opening can be retried.
-    pub fn open(platform: P, index: u32, configuration: Rc<Configuration>) -> Result<Rc<Self>, OpenError> {
+    pub(crate) fn open(
+        platform: P,
+        index: u32,
+        configuration: Rc<Configuration>,
+        access: Access,
+    ) -> Result<Rc<Self>, OpenError> {
         storage::migrate(platform.sql(), schema::MIGRATIONS)?;
         let deployment_record = DeploymentRecordStore::open(
             platform.clone(),
@@ -134,6 +146,7 @@ impl<P: ObjectPlatform> Shard<P> {
             ),
             platform,
             index,
+            access,
             configuration,
             deployment_record,
         }))
@@ -167,6 +180,7 @@ impl<P: ObjectPlatform> Shard<P> {
     async fn dispatch(self: &Rc<Self>, method: &str, request: Bytes) -> Result<Encoded, Status> {
         self.deployment_record.check_count(&request).await?;
         self.commit.check()?;
+        self.access.check(method)?;
         self.recover_at_first_touch();
         self.keep_armed();
         Ok(match method {
@@ -182,6 +196,7 @@ impl<P: ObjectPlatform> Shard<P> {
             "report" => Encoded::of(&self.report(decode_request(request)?)?),
             "watch" => Encoded::of(&self.watch(&decode_request(request)?)?),
             "unwatch" => Encoded::of(&self.unwatch(&decode_request(request)?)?),
+            "borrows" => Encoded::of(&self.borrows(decode_request(request)?)?),
             "deployment_record" => Encoded::of(&self.deployment_record.answer().await?),
             "instance" => Encoded::of(&self.deployment_record.instance().await?),
             "status" => Encoded::of(&self.status().await?),

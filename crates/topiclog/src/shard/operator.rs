@@ -8,8 +8,10 @@ use conclave_limits::CallerId;
 use conclave_sql::{Row, Sql, SqlError, Value};
 use serde_json::json;
 
+use super::Shard;
 use crate::{
     command::{Body, Command},
+    platform::ObjectPlatform,
     status::from_sql_error,
 };
 
@@ -32,8 +34,20 @@ const SCAN: &str = "SELECT topic_id, max(seq), count(*), sum(size), (SELECT topi
 const DELETE: &str = "DELETE FROM envelope WHERE seq IN (SELECT seq FROM envelope \
      WHERE topic_id = (SELECT id FROM topic WHERE topic = ?1) AND seq <= ?2 ORDER BY seq LIMIT ?3) RETURNING seq";
 
-/// Runs a command.
-pub(crate) fn run(sql: &impl Sql, command: &Command) -> Result<Body, Status> {
+impl<P: ObjectPlatform> Shard<P> {
+    /// Runs a command of the operator.
+    pub(crate) fn operate(&self, command: &Command) -> Result<Body, Status> {
+        if !matches!(
+            command,
+            Command::LargestTopics { .. } | Command::LargestCallers { .. }
+        ) {
+            self.access.check("operate")?;
+        }
+        run(self.platform.sql(), command).inspect(|_| self.arm_archiving())
+    }
+}
+
+fn run(sql: &impl Sql, command: &Command) -> Result<Body, Status> {
     let response = match command {
         Command::LargestTopics { limit, cursor, .. } => largest_topics(sql, *cursor, *limit as usize),
         Command::LargestCallers { .. } => largest_callers(sql),

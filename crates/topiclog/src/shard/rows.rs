@@ -25,6 +25,13 @@ const INSERT_TOPIC: &str = "INSERT INTO topic (topic) VALUES (?) RETURNING id";
 const INSERT: &str = "INSERT INTO envelope \
      (seq, topic_id, hash, server_ns, expiry_ns, is_commit_or_proposal, body) VALUES (?, ?, ?, ?, ?, ?, ?)";
 
+/// Orders rows that go back into the middle of the table: in eight interleaved rounds. Ascending inserts there would leave its
+/// pages a third empty.
+pub(super) fn in_packing_order(rows: &[Row]) -> impl Iterator<Item = &Row> {
+    const ROUNDS: usize = 8;
+    (0..ROUNDS).flat_map(|round| rows.iter().skip(round).step_by(ROUNDS))
+}
+
 /// The result of looking up an idempotency key.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) enum Found {

@@ -22,7 +22,7 @@ const ENVELOPE_TABLE: &str = "CREATE TABLE envelope (
     archived_bytes INTEGER
 )";
 
-/// Never edit a step that was released. Append another one.
+/// Never edit a step that was released. Append another one. A new table also needs a destination in `split`.
 pub(super) const MIGRATIONS: &[Migration] = &[
     &[
         deployment_record::TABLE,
@@ -50,4 +50,5 @@ pub(super) const MIGRATIONS: &[Migration] = &[
     ],
     &[times::TABLE],
     super::push::TABLES,
+    &[super::loan::TABLE],
 ];

@@ -13,7 +13,7 @@ use conclave_proto::{
     xmtp::backend::v1::{ClientEnvelope, Cursor, EnvelopeMeta, MessageHash, Topic, message_hash::Hash},
 };
 use conclave_topiclog::{
-    answer,
+    answer, moved,
     placement::Placement,
     platform::{CallError, ObjectName},
     routing::Routing,
@@ -128,7 +128,9 @@ fn to_new(topic: Bytes, envelope: &ClientEnvelope, retention: Retention) -> NewE
 /// Sends the request once, to the lowest shard involved.
 async fn store(client: &Client, number: usize, request: &StoreRequest) -> Result<(), Status> {
     let world = &client.world;
-    let routing = Routing::initial(world.configuration().shard_count);
+    let routing = Routing::initial(world.shard_count.get());
+    let mut encoded = request.encode_to_vec();
+    moved::name_count(&mut encoded, &routing);
     let home = Placement::of(request, &routing).home();
     let invoked_ns = world.executor.now_ns();
     let attempt = client
@@ -136,12 +138,7 @@ async fn store(client: &Client, number: usize, request: &StoreRequest) -> Result
         .borrow_mut()
         .invoke(client.index, 0, invoked_ns, Asked::Publish(number));
     let called = world
-        .call(
-            ObjectName::Shard(home),
-            "store",
-            request.encode_to_vec(),
-            STORE_DEADLINE_MS,
-        )
+        .call(ObjectName::Shard(home), "store", encoded, STORE_DEADLINE_MS)
         .await;
     let outcome = match called {
         Ok(answered) => answer::decode(answered).result.and_then(|bytes| {
@@ -150,6 +147,9 @@ async fn store(client: &Client, number: usize, request: &StoreRequest) -> Result
         Err(CallError::DeadlineExceeded { .. }) => Err(Status::deadline_exceeded("no answer in time")),
         Err(lost) => Err(Status::unavailable(lost.to_string())),
     };
+    if let Some(count) = outcome.as_ref().err().and_then(moved::count_in) {
+        world.shard_count.set(count);
+    }
     let came = match &outcome {
         Ok(response) => {
             let stored = request.envelopes.iter().zip(&response.receipts);

@@ -68,7 +68,7 @@ impl Platform for Machine {
 
     async fn delay(&self, milliseconds: u32) {
         assert!(
-            (1..=16).any(|shards| milliseconds == conclave_topiclog::host::pause_ms_max(shards)),
+            (1..=64).any(|shards| milliseconds == conclave_topiclog::host::pause_ms_max(shards)),
             "an object's only timer ends the pause of a backup"
         );
         self.world.sleep_ms(milliseconds.into()).await;
@@ -83,10 +83,10 @@ impl ObjectPlatform for Machine {
     type Bucket = Folder;
     type Sql = View;
 
-    fn bucket(&self) -> Option<Folder> {
+    fn bucket(&self, lender: Option<u32>) -> Option<Folder> {
         self.world.bucket.is_bound.get().then(|| Folder {
             world: Rc::clone(&self.world),
-            owner: self.object.name,
+            owner: lender.map_or(self.object.name, ObjectName::Shard),
         })
     }
 

@@ -194,6 +194,11 @@ impl Deployment {
         super::archive::flaws(&self.world)
     }
 
+    /// Describes the shards that have rows which `shard_count` gives to another.
+    pub fn reshard_flaws(&self, shard_count: u32) -> Vec<String> {
+        super::reshard::flaws(&self.world, shard_count)
+    }
+
     /// Whether the object is in memory.
     pub fn is_awake(&self, name: ObjectName) -> bool {
         self.world.object(name).run.borrow().is_some()

@@ -20,7 +20,7 @@ use super::{
     edge::Edge,
     faults::{Fault, FaultSet, LIKELY, Rates},
     history::{Came, History, id_of},
-    reader, subscriber,
+    reader, reshard, subscriber,
     subscription::Manner,
     sweep,
     workload::{self, Plan},
@@ -74,6 +74,9 @@ pub struct Options {
     /// The shard count. By default the seed decides.
     #[arg(long, value_name = "N")]
     pub shards: Option<u32>,
+    /// Reshard twice while the clients work. Not with the workload for push.
+    #[arg(long, value_name = "BOOL")]
+    pub reshard: Option<bool>,
     /// The faults that may happen: all, none, or names joined by commas.
     #[arg(long, value_name = "NAMES", default_value = "all")]
     pub faults: FaultSet,
@@ -91,6 +94,7 @@ impl Simulation for Options {
         vec![
             ("workload", workload.map(name_of)),
             ("shards", self.shards.map(|count| count.to_string())),
+            ("reshard", self.reshard.map(|is_on| is_on.to_string())),
             ("faults", self.faults.argument()),
             ("bug", self.bug.map(name_of)),
         ]
@@ -107,6 +111,12 @@ impl Simulation for Options {
 fn run(seed: u64, options: &Options) -> Outcome {
     let random = Random::new(seed);
     let shard_count = [1, 2, 4, 4, 16][random.below(5)];
+    let reshards = options.reshard == Some(true);
+    let shard_count = if reshards {
+        *random.pick(&reshard::FIRST_COUNTS)
+    } else {
+        shard_count
+    };
     let has_streams = options.workload == Workload::Streams;
     let is_short = random.chance(if has_streams { 600 } else { 300 });
     let rates = Rates::draw(&options.faults, LIKELY, &random);
@@ -145,6 +155,7 @@ fn run(seed: u64, options: &Options) -> Outcome {
         plan: Rc::new(plan),
         workload: options.workload,
         moves_bodies,
+        reshards,
     };
     // Catch a panic here, so that the report still has the history that led to it.
     let ran = catch_unwind(AssertUnwindSafe(|| scenario.run()));
@@ -178,6 +189,7 @@ struct Scenario {
     plan: Rc<Plan>,
     workload: Workload,
     moves_bodies: bool,
+    reshards: bool,
 }
 
 impl Scenario {
@@ -199,6 +211,16 @@ impl Scenario {
             world.executor.spawn(archive::bind_bucket(Rc::clone(world)));
         }
         let running = Rc::new(Cell::new(0_usize));
+        if self.reshards {
+            let (operator, running) = (self.client(0), Rc::clone(&running));
+            running.set(1);
+            world.executor.spawn(async move {
+                let count = reshard::run(Rc::clone(&operator.world), operator.edges).await;
+                let flaws = reshard::flaws(&operator.world, count);
+                operator.history.borrow_mut().unended.extend(flaws);
+                running.set(running.get() - 1);
+            });
+        }
         let clients = 2 + world.random.below(4);
         for index in 0..clients {
             let operations = 4 + world.random.below(10);

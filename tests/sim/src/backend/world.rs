@@ -35,6 +35,8 @@ pub(super) struct World {
     pub(super) executor: Executor,
     pub(super) random: Random,
     pub(super) configuration: RefCell<Rc<Configuration>>,
+    /// The count that a client last heard when it called a shard directly.
+    pub(super) shard_count: Cell<u32>,
     pub(super) bucket: SimulatedBucket,
     pub(super) receivers: Receivers,
     pub(super) script: Script,
@@ -68,6 +70,7 @@ impl World {
         Rc::new(Self {
             executor: Executor::default(),
             random,
+            shard_count: Cell::new(configuration.shard_count),
             configuration: RefCell::new(Rc::new(configuration)),
             bucket: SimulatedBucket::default(),
             receivers: Receivers::default(),

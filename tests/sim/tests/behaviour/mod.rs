@@ -29,6 +29,7 @@ mod push_requests;
 mod query;
 mod quotas;
 mod recipients;
+mod reshard;
 mod restore;
 mod retention;
 mod services;

@@ -24,6 +24,8 @@ impl<P: ObjectPlatform> Shard<P> {
         match catalog::take_due(sql, self.archive_now_ms(), self.retry_at_ms()).map_err(from_sql_error)? {
             None => Ok(()),
             Some(segment) if segment.is_used => self.rewrite(&segment).await,
+            Some(segment) if segment.is_borrowed() => catalog::remove(sql, &segment).map_err(from_sql_error),
+            Some(_) if !self.may_delete_segments().await? => Ok(()),
             Some(segment) => {
                 // Fails in a run that has been replaced, whose list may be out of date.
                 self.platform.sync().await?;

@@ -3,10 +3,12 @@
 //!
 //! - `moving`: moves old bodies into segments;
 //! - `compaction`: rewrites and deletes segments;
-//! - `loading`: puts archived bodies back into the results of reads.
+//! - `loading`: puts archived bodies back into the results of reads;
+//! - `loan`: shares segments with the children of a reshard.
 
 mod compaction;
 mod loading;
+pub(crate) mod loan;
 mod moving;
 
 use std::cell::{Cell, RefCell};

@@ -24,9 +24,6 @@ use crate::{
 const STEP_ROWS: u64 = 500;
 /// A shard that is short of room moves bodies at this part of the usual age: after half an hour instead of a day.
 const HURRIED_PART: u64 = 48;
-/// Rows are inserted again in this many interleaved rounds. Ascending inserts in the middle of a table would leave its
-/// pages a third empty.
-const INSERT_ROUNDS: usize = 8;
 
 const SCAN: &str = "SELECT seq, server_ns, expiry_ns, length(body), topic.topic \
      FROM envelope CROSS JOIN topic ON topic.id = topic_id WHERE seq > ? ORDER BY seq LIMIT ?";
@@ -216,7 +213,7 @@ fn replace_rows(sql: &impl Sql, segment: u64, entries: &[Entry]) -> Result<(), S
         json.push_str(&entry.sequence_id.to_string())
     });
     let rows = sql.query(TAKE_OUT, &[list.into()])?;
-    for row in (0..INSERT_ROUNDS).flat_map(|round| rows.iter().skip(round).step_by(INSERT_ROUNDS)) {
+    for row in rows::in_packing_order(&rows) {
         let sequence_id = row.unsigned(0)?;
         let entry = entries[entries.partition_point(|entry| entry.sequence_id < sequence_id)];
         let mut values = row.clone().into_values();

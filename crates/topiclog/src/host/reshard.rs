@@ -1,0 +1,295 @@
+//! An object's part in a [reshard](crate::reshard): runs one step, and stores the stage that it leads to. Start at `Host::reshard`.
+//!
+//! The rows travel as the pages of a backup, from a parent's snapshot straight to its children. A parent changes nothing before
+//! its switch, so until then the operator can give up.
+
+use std::{pin::pin, rc::Rc};
+
+use bytes::Bytes;
+use conclave_grpc_web::Status;
+use conclave_proto::conclave::internal::v1::{BackupCursor, BackupPage, DeploymentRecord};
+use conclave_sql::SqlError;
+use futures_util::future::join_all;
+use prost::Message as _;
+
+use super::{
+    Host, Layout, Program,
+    job::{Job, Phase},
+    pages, snapshot, tables,
+};
+use crate::{
+    answer::{decode_message, decode_request},
+    command::Body,
+    deployment_record,
+    platform::{ObjectName, ObjectPlatform},
+    reshard::{self, Plan, Request, Response, Stage, Step},
+    routing::Routing,
+    sequencer::allocator,
+    shard::{loan, prune, split},
+    status::from_sql_error,
+};
+
+/// The pages that one step sends. Each takes a call to every child, and Cloudflare allows 1,000 calls in one request.
+const STEP_PAGES: usize = 8;
+
+impl<P: ObjectPlatform> Host<P> {
+    /// Runs a step. A step that the object has passed changes nothing.
+    pub(super) async fn reshard(&self, request: Bytes) -> Result<Body, Status> {
+        let (Request { plan, step }, data) = reshard::decode(request)?;
+        let (plan, sql) = (&plan, self.platform.sql());
+        match (step, self.stage(plan)?) {
+            (Step::Join, None) => self.join(plan).await?,
+            (Step::Drain, Some(Stage::Frozen)) => self.drain().await?,
+            (Step::Snapshot, Some(Stage::Frozen)) => self.take_snapshot(plan)?,
+            (Step::Send, Some(Stage::Sending { .. })) => self.send(plan).await?,
+            (Step::Receive, Some(Stage::Receiving { pages })) => self.receive(plan, pages, data)?,
+            (Step::Switch { mark }, Some(Stage::Sent { .. } | Stage::Received)) => {
+                self.switch(plan, data, mark)?
+            }
+            (Step::Switch { mark }, Some(Stage::Frozen)) if self.name == ObjectName::Sequencer => {
+                self.switch(plan, data, mark)?;
+            }
+            (Step::Prune, Some(Stage::Switched)) => self.prune(plan, prune::Cursor::default(), 0)?,
+            (Step::Prune, Some(Stage::Pruning { cursor, deleted })) => self.prune(plan, cursor, deleted)?,
+            (Step::Revoke, Some(stage)) if stage.is_frozen() => {
+                self.enter(plan, Stage::Revoked, &|| Ok(()))?
+            }
+            (Step::Revoke, Some(_)) => {
+                return Err(Status::failed_precondition(format!(
+                    "it is too late to give up, because the deployment has {0} shards already; run `reshard {0}` to finish",
+                    plan.to
+                )));
+            }
+            (Step::End, stage) => self.end(plan, stage)?,
+
+            (Step::Join | Step::Drain | Step::Snapshot | Step::Send, Some(stage))
+                if stage != Stage::Revoked => {}
+            (Step::Receive, Some(Stage::Received)) => {}
+            (Step::Switch { .. } | Step::Prune, _) if self.shard_count() == Some(plan.to) => {}
+            _ => return Err(ended()),
+        }
+        let response = Response {
+            stage: self.stage(plan)?,
+            // Only the objects that have allocated ids have a mark.
+            mark: allocator::stored_mark(sql).unwrap_or(0),
+        };
+        let record = deployment_record::load(sql).ok().flatten();
+        let record = record.filter(|_| matches!(step, Step::Switch { .. }));
+        Ok(reshard::encode(
+            &response,
+            record.unwrap_or_default().encode_to_vec().into(),
+        ))
+    }
+
+    /// Restarts an old object's program frozen, which ends the publishes under way as a crash does. Stops a new object.
+    async fn join(&self, plan: &Plan) -> Result<(), Status> {
+        let job = self.job()?;
+        job.check_no_reshard()?;
+        if job.phase != Phase::Over {
+            return Err(Status::failed_precondition(
+                "a backup or a restore has not finished; wait for it, or run `abort-backup`",
+            ));
+        }
+        // A late call must not freeze a deployment that has moved on, or overwrite a shard that serves.
+        let is_old = plan.is_old(self.name);
+        if job.id == plan.id
+            || self
+                .shard_count()
+                .is_some_and(|count| !is_old || count != plan.from)
+        {
+            return Err(ended());
+        }
+        if self.name != ObjectName::Shard(0) {
+            let current = Layout::fetch(&self.platform).await?.reshard()?;
+            if current.is_none_or(|current| current.plan != *plan) || self.job()? != job {
+                return Err(ended());
+            }
+        }
+        let stage = match self.name {
+            _ if is_old => Stage::Frozen,
+            ObjectName::Sequencer => Stage::Received,
+            _ => Stage::Receiving { pages: 0 },
+        };
+        self.enter(plan, stage, &|| Ok(()))?;
+        self.halt();
+        Ok(())
+    }
+
+    async fn drain(&self) -> Result<(), Status> {
+        let running = self.running()?;
+        let Program::Shard(shard) = &running.program else {
+            return Ok(());
+        };
+        running.gate.serve(0, pin!(Rc::clone(shard).drain())).await?
+    }
+
+    fn take_snapshot(&self, plan: &Plan) -> Result<(), Status> {
+        let sql = self.platform.sql();
+        let stage = Stage::Sending {
+            cursor: Vec::new(),
+            bytes: 0,
+        };
+        let job = Job {
+            source: tables::schema_hash(sql).map_err(from_sql_error)?,
+            ..Job::of_reshard(plan, stage)
+        };
+        self.advance(job, &|| snapshot::take(sql))
+    }
+
+    /// The cursor moves only when all children have a page. After a failure, the snapshot gives the same page again.
+    async fn send(&self, plan: &Plan) -> Result<(), Status> {
+        let sql = self.platform.sql();
+        for _ in 0..STEP_PAGES {
+            let before = self.stage(plan)?;
+            let Some(Stage::Sending { cursor, bytes }) = &before else {
+                break;
+            };
+            if tables::schema_hash(sql).map_err(from_sql_error)? != self.job()?.source {
+                return Err(Status::aborted(
+                    "an upgrade changed the tables during the reshard; run `abort-reshard`, and begin again",
+                ));
+            }
+            let mut cursor: BackupCursor = decode_message(&cursor[..])?;
+            let page = pages::read(sql, &mut cursor).map_err(from_sql_error)?;
+            let bytes = bytes + split::stored_bytes(&page);
+            let parts = split::split(sql, &page, plan, self.index()).map_err(from_sql_error)?;
+            let calls = parts.into_iter().map(|(child, part)| {
+                let data = part.encode_to_vec().into();
+                plan.run(&self.platform, ObjectName::Shard(child), Step::Receive, data)
+            });
+            join_all(calls)
+                .await
+                .into_iter()
+                .try_for_each(|sent| sent.map(drop))?;
+            // A repeat of this call, or the end of the reshard, may have come in between.
+            if self.stage(plan)? != before {
+                break;
+            }
+            let cursor = cursor.encode_to_vec();
+            let stage = match page.is_last {
+                true => Stage::Sent { bytes },
+                false => Stage::Sending { cursor, bytes },
+            };
+            self.enter(plan, stage, &|| Ok(()))?;
+        }
+        Ok(())
+    }
+
+    fn receive(&self, plan: &Plan, written: u64, data: Bytes) -> Result<(), Status> {
+        let page: BackupPage = decode_request(data)?;
+        if page.number < written {
+            return Ok(());
+        }
+        if page.number > written {
+            return Err(Status::data_loss(
+                "pages are missing; run `abort-reshard`, and begin again",
+            ));
+        }
+        let stage = match page.is_last {
+            true => Stage::Received,
+            false => Stage::Receiving { pages: written + 1 },
+        };
+        self.enter(plan, stage, &|| pages::write(self.platform.sql(), &page))
+    }
+
+    /// Stores the new deployment record, and restarts the program. That closes the streams, which know the old count.
+    fn switch(&self, plan: &Plan, record: Bytes, mark: u64) -> Result<(), Status> {
+        let sql = self.platform.sql();
+        let record: DeploymentRecord = match self.name {
+            ObjectName::Shard(0) => deployment_record::load(sql)
+                .map_err(from_sql_error)?
+                .ok_or_else(ended)?,
+            _ => decode_request(record)?,
+        };
+        if self.job()?.is_stopped() {
+            // Creates the Sequencer's tables, and migrates a shard's after an upgrade.
+            self.open_program()?.gate.stop();
+        }
+        let is_parent = self.name != ObjectName::Sequencer && plan.is_old(self.name);
+        let job = match is_parent {
+            true => Job::of_reshard(plan, Stage::Switched),
+            false => Job::over(&plan.id),
+        };
+        self.advance(job, &|| {
+            deployment_record::store_with_count(sql, record.clone(), plan.to)?;
+            match self.name {
+                ObjectName::Shard(_) if is_parent => snapshot::discard(sql).and_then(|()| loan::lend(sql)),
+                ObjectName::Shard(index) => loan::borrow(sql, index % plan.from),
+                _ => allocator::raise_mark(sql, mark),
+            }
+        })?;
+        self.restart();
+        Ok(())
+    }
+
+    fn prune(&self, plan: &Plan, cursor: prune::Cursor, deleted: u64) -> Result<(), Status> {
+        let (running, sql) = (self.running()?, self.platform.sql());
+        // A crash between the two transactions only repeats a scan, which then finds nothing to delete.
+        let (next, count) =
+            prune::step(sql, cursor, &Routing::initial(plan.to), self.index()).map_err(from_sql_error)?;
+        let deleted = deleted + count;
+        let stage = next.map_or(Stage::Pruned { deleted }, |cursor| Stage::Pruning {
+            cursor,
+            deleted,
+        });
+        self.enter(plan, stage, &|| Ok(()))?;
+        if let Program::Shard(shard) = &running.program {
+            shard.arm_archiving();
+        }
+        Ok(())
+    }
+
+    fn end(&self, plan: &Plan, stage: Option<Stage>) -> Result<(), Status> {
+        let (over, sql) = (Job::over(&plan.id), self.platform.sql());
+        match stage {
+            // The id keeps a late `Join` out. Another job is left alone.
+            None if self.job()?.phase == Phase::Over => self.advance(over, &|| Ok(())),
+            None => Ok(()),
+            Some(Stage::Pruned { .. }) => self.advance(over, &|| Ok(())),
+            Some(stage) if stage.is_switched() => Err(reshard::unfinished(plan)),
+            Some(stage) if stage.is_stopped() => self.advance(over, &|| tables::drop_all(sql)),
+            Some(_) => self
+                .advance(over, &|| snapshot::discard(sql))
+                .map(|()| self.restart()),
+        }
+    }
+
+    /// Lets the next event open the program again. The alarm resumes the work that has rested.
+    fn restart(&self) {
+        self.halt();
+        self.platform.set_alarm(self.now_ms());
+    }
+
+    /// `None` if the object has not joined this reshard, or has left it.
+    fn stage(&self, plan: &Plan) -> Result<Option<Stage>, Status> {
+        let job = self.job()?;
+        let own = job.reshard().filter(|reshard| reshard.plan == *plan);
+        Ok(own.map(|reshard| reshard.stage.clone()))
+    }
+
+    /// Runs `change` and stores `stage`, in one transaction.
+    fn enter(
+        &self,
+        plan: &Plan,
+        stage: Stage,
+        change: &dyn Fn() -> Result<(), SqlError>,
+    ) -> Result<(), Status> {
+        let job = Job {
+            source: self.job()?.source,
+            ..Job::of_reshard(plan, stage)
+        };
+        self.advance(job, change)
+    }
+
+    const fn index(&self) -> u32 {
+        match self.name {
+            ObjectName::Shard(index) => index,
+            _ => 0,
+        }
+    }
+}
+
+/// UNAVAILABLE, because the next call finds out what has become of the reshard.
+fn ended() -> Status {
+    Status::unavailable("this step belongs to a reshard that has ended")
+}

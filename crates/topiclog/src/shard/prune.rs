@@ -1,0 +1,129 @@
+//! Deletes the rows that a [reshard](crate::reshard) has given to other shards, in limited steps. Start at `step`.
+//!
+//! The shard serves meanwhile. No request reaches those rows, because each is routed by the new count. Listed pushes are left
+//! to the hand-over, and the Dispatcher ignores those that it gets twice.
+
+use conclave_sql::{Sql, SqlError, Value};
+use serde::{Deserialize, Serialize};
+
+use super::{
+    rows,
+    split::{DESTINATIONS, Destination, shards_of_topics},
+};
+use crate::{archive::catalog::integers, routing::Routing};
+
+/// The rows that one step looks at.
+const STEP_ROWS: u32 = 2_000;
+/// A step ends with the envelope that makes its bodies reach this size, in bytes.
+const STEP_BYTES: u64 = 4 << 20;
+
+/// Where the next step begins.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) enum Cursor {
+    /// After this sequence id.
+    Envelopes { after: u64 },
+    /// In the table at this index of [`DESTINATIONS`], after this key.
+    Keys { table: usize, after: Vec<u8> },
+}
+
+impl Default for Cursor {
+    fn default() -> Self {
+        Self::Envelopes { after: 0 }
+    }
+}
+
+/// Deletes the next rows that `routing` does not give to `shard`. Returns the next cursor, if work is left, and the number of
+/// deleted envelopes.
+pub(crate) fn step(
+    sql: &impl Sql,
+    cursor: Cursor,
+    routing: &Routing,
+    shard: u32,
+) -> Result<(Option<Cursor>, u64), SqlError> {
+    sql.transaction(|| match cursor {
+        Cursor::Envelopes { after } => envelopes(sql, after, routing, shard),
+        Cursor::Keys { table, after } => Ok((keys(sql, table, &after, routing, shard)?, 0)),
+    })
+}
+
+fn envelopes(
+    sql: &impl Sql,
+    after: u64,
+    routing: &Routing,
+    shard: u32,
+) -> Result<(Option<Cursor>, u64), SqlError> {
+    let scan = "SELECT seq, topic_id, length(body) FROM envelope WHERE seq > ? ORDER BY seq LIMIT ?";
+    let (mut ids, mut topics, mut bytes) = (Vec::new(), Vec::new(), 0);
+    for row in sql.query(scan, &integers([after, STEP_ROWS.into()])?)? {
+        ids.push(row.unsigned(0)?);
+        topics.push(row.integer(1)?);
+        bytes += row.unsigned(2)?;
+        if bytes >= STEP_BYTES {
+            break;
+        }
+    }
+    let last = ids.last().copied().unwrap_or(after);
+    let has_more = bytes >= STEP_BYTES || ids.len() == STEP_ROWS as usize;
+    let shards = ids.iter().zip(shards_of_topics(sql, &topics, routing)?);
+    let foreign = Vec::from_iter(shards.filter(|(_, owner)| *owner != shard).map(|(id, _)| *id));
+    if !foreign.is_empty() {
+        let list = serde_json::Value::from(&foreign[..]).to_string();
+        sql.execute(
+            "DELETE FROM envelope WHERE seq IN (SELECT value FROM json_each(?))",
+            &[list.into()],
+        )?;
+        // SQLite frees no page that is more than a third full. So without this, going to twice the shards would free nothing.
+        let own = sql.query(
+            "DELETE FROM envelope WHERE seq > ? AND seq <= ? RETURNING *",
+            &integers([after, last])?,
+        )?;
+        for row in rows::in_packing_order(&own) {
+            let put_back = "INSERT INTO envelope VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?)";
+            sql.execute(put_back, &row.clone().into_values())?;
+        }
+    }
+    let next = match has_more {
+        true => Some(Cursor::Envelopes { after: last }),
+        false => first_keys_from(0),
+    };
+    Ok((next, foreign.len() as u64))
+}
+
+fn keys(
+    sql: &impl Sql,
+    table: usize,
+    after: &[u8],
+    routing: &Routing,
+    shard: u32,
+) -> Result<Option<Cursor>, SqlError> {
+    let Some((name, Destination::ByKey(key))) = DESTINATIONS.get(table) else {
+        return Ok(first_keys_from(table));
+    };
+    let scan = format!("SELECT DISTINCT {key} FROM {name} WHERE {key} > ? ORDER BY {key} LIMIT {STEP_ROWS}");
+    let (found, delete) = (
+        sql.query(&scan, &[after.into()])?,
+        format!("DELETE FROM {name} WHERE {key} = ?"),
+    );
+    for row in &found {
+        if routing.shard_of(&row.blob(0)?) != shard {
+            sql.execute(&delete, &[Value::Blob(row.blob(0)?)])?;
+        }
+    }
+    Ok(match found.get(STEP_ROWS as usize - 1) {
+        Some(last) => Some(Cursor::Keys {
+            table,
+            after: last.blob(0)?.into(),
+        }),
+        None => first_keys_from(table + 1),
+    })
+}
+
+/// The start of the first table with keys, from the index `table` on.
+fn first_keys_from(table: usize) -> Option<Cursor> {
+    let has_keys = |table: &usize| matches!(DESTINATIONS[*table].1, Destination::ByKey(_));
+    let table = (table..DESTINATIONS.len()).find(has_keys)?;
+    Some(Cursor::Keys {
+        table,
+        after: Vec::new(),
+    })
+}

@@ -1,0 +1,183 @@
+//! Decides which shard gets each row in a [reshard](crate::reshard). Start at `split`.
+
+use std::collections::BTreeMap;
+
+use conclave_proto::conclave::internal::v1::{BackupPage, SqlValue, backup_page::Rows, sql_value::Kind};
+use conclave_push::event::Event;
+use conclave_sql::{Sql, SqlError};
+use prost::Message as _;
+
+use crate::{reshard::Plan, routing::Routing};
+
+/// Where the rows of a table go.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Destination {
+    /// To the shard of the topic or key in this column, which leads an index.
+    ByKey(&'static str),
+    /// To the shard of the topic whose id is in the column `topic_id`.
+    ByTopicId,
+    /// To the shard of the topic that the column `event` names.
+    ByEvent,
+    /// Every child gets a copy.
+    AllChildren,
+    /// They are about the parent alone.
+    Parent,
+}
+
+/// Every table of a shard. `prune` works in this order, and needs the topics to judge the envelopes.
+pub(super) const DESTINATIONS: [(&str, Destination); 20] = [
+    ("envelope", Destination::ByTopicId),
+    ("topic", Destination::ByKey("topic")),
+    ("claim", Destination::ByKey("key")),
+    ("association", Destination::ByKey("key")),
+    ("push_topic", Destination::ByKey("topic")),
+    ("push_event", Destination::ByEvent),
+    ("archive", Destination::AllChildren),
+    ("segment", Destination::AllChildren),
+    ("latest_time", Destination::AllChildren),
+    ("migration", Destination::AllChildren),
+    ("retention", Destination::AllChildren),
+    ("deployment_record", Destination::Parent),
+    ("sequencer", Destination::Parent),
+    ("incarnation", Destination::Parent),
+    ("loan", Destination::Parent),
+    // A budget is for one shard, so a new shard begins with full ones.
+    ("usage", Destination::Parent),
+    // After the drain, these can only be left from publishes that were aborted.
+    ("decision", Destination::Parent),
+    ("prepared", Destination::Parent),
+    ("prepared_association", Destination::Parent),
+    ("prepared_claim", Destination::Parent),
+];
+
+/// What a row takes on disk beyond its values, mostly for an envelope's two indexes, in bytes.
+const ROW_OVERHEAD_BYTES: u64 = 60;
+
+/// Splits a page of `parent` into one page for each of its children. Each has the page's number and statements.
+pub(crate) fn split(
+    sql: &impl Sql,
+    page: &BackupPage,
+    plan: &Plan,
+    parent: u32,
+) -> Result<BTreeMap<u32, BackupPage>, SqlError> {
+    let empty = BackupPage {
+        number: page.number,
+        is_last: page.is_last,
+        tables: page.tables.clone(),
+        triggers: page.triggers.clone(),
+        ..BackupPage::default()
+    };
+    let mut parts: BTreeMap<_, _> = plan
+        .children(parent)
+        .map(|child| (child, empty.clone()))
+        .collect();
+    let routing = Routing::initial(plan.to);
+    for rows in &page.rows {
+        let known = DESTINATIONS.iter().find(|(table, _)| *table == rows.table);
+        let shards = match known
+            .ok_or_else(|| unexpected("a table without a destination"))?
+            .1
+        {
+            Destination::Parent => continue,
+            Destination::AllChildren => None,
+            Destination::ByKey(name) => Some(shards_by_blob(rows, name, &|key| Ok(routing.shard_of(key)))?),
+            Destination::ByEvent => Some(shards_by_blob(rows, "event", &|event| {
+                let event = Event::decode(event).map_err(|_| unexpected("other bytes than an event"))?;
+                Ok(routing.shard_of(event.topic()))
+            })?),
+            Destination::ByTopicId => {
+                let ids = column(rows, "topic_id")?.map(|value| match value.kind {
+                    Some(Kind::Integer(id)) => Ok(id),
+                    _ => Err(unexpected("a topic's id of another type")),
+                });
+                Some(shards_of_topics(
+                    sql,
+                    &ids.collect::<Result<Vec<_>, _>>()?,
+                    &routing,
+                )?)
+            }
+        };
+        for (child, part) in &mut parts {
+            let all = rows.values.chunks(rows.columns.len()).enumerate();
+            let own = all.filter(|(at, _)| shards.as_ref().is_none_or(|shards| shards[*at] == *child));
+            part.rows.push(Rows {
+                table: rows.table.clone(),
+                columns: rows.columns.clone(),
+                values: own.flat_map(|(_, row)| row).cloned().collect(),
+            });
+        }
+    }
+    Ok(parts)
+}
+
+/// Estimates how much of the shard's size the rows of `page` take, in bytes.
+pub(crate) fn stored_bytes(page: &BackupPage) -> u64 {
+    let rows = page
+        .rows
+        .iter()
+        .map(|rows| rows.values.len() / rows.columns.len());
+    page.encoded_len() as u64 + rows.sum::<usize>() as u64 * ROW_OVERHEAD_BYTES
+}
+
+/// The shard of each topic in `ids`, in the same order.
+pub(super) fn shards_of_topics(sql: &impl Sql, ids: &[i64], routing: &Routing) -> Result<Vec<u32>, SqlError> {
+    let statement = "SELECT id, topic FROM topic WHERE id IN (SELECT value FROM json_each(?))";
+    let mut shards = BTreeMap::new();
+    for row in sql.query(statement, &[serde_json::Value::from(ids).to_string().into()])? {
+        shards.insert(row.integer(0)?, routing.shard_of(&row.blob(1)?));
+    }
+    let shard_of = |id| {
+        shards
+            .get(id)
+            .copied()
+            .ok_or_else(|| unexpected("an envelope without a topic"))
+    };
+    ids.iter().map(shard_of).collect()
+}
+
+fn shards_by_blob(
+    rows: &Rows,
+    name: &str,
+    shard_of: &dyn Fn(&[u8]) -> Result<u32, SqlError>,
+) -> Result<Vec<u32>, SqlError> {
+    let shards = column(rows, name)?.map(|value| match &value.kind {
+        Some(Kind::Blob(bytes)) => shard_of(bytes),
+        _ => Err(unexpected("a key of another type")),
+    });
+    shards.collect()
+}
+
+fn column<'a>(rows: &'a Rows, name: &str) -> Result<impl Iterator<Item = &'a SqlValue> + use<'a>, SqlError> {
+    let at = rows.columns.iter().position(|column| column == name);
+    let at = at.ok_or_else(|| unexpected("a table without its key"))?;
+    Ok(rows.values.iter().skip(at).step_by(rows.columns.len()))
+}
+
+const fn unexpected(found: &'static str) -> SqlError {
+    SqlError::Shape {
+        column: 0,
+        expected: "a row that belongs to a shard",
+        found,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use conclave_sql::native::Database;
+
+    use super::*;
+
+    #[test]
+    fn every_table_of_a_shard_has_a_destination() {
+        let database = Database::in_memory().expect("a database");
+        conclave_sql::migrate(&database, crate::shard::schema::MIGRATIONS).expect("the tables");
+        let tables = database.query(
+            "SELECT name FROM sqlite_master WHERE type = 'table' ORDER BY name",
+            &[],
+        );
+        let tables = tables.expect("the names");
+        let mut listed = DESTINATIONS.map(|(table, _)| table);
+        listed.sort_unstable();
+        assert_eq!(Vec::from_iter(tables.iter().flat_map(|row| row.text(0))), listed);
+    }
+}

@@ -1,0 +1,309 @@
+//! Tests that a reshard changes nothing that a client can see, wherever it breaks off.
+
+use conclave_grpc_web::{Code, Status};
+use conclave_identity::building::{Account, Signer as _, Step};
+use conclave_proto::xmtp::backend::v1::{ClientEnvelope, ServerEnvelope, publish_error::Reason};
+use conclave_topiclog::platform::ObjectName;
+use serde_json::{Value, json};
+
+use super::{
+    archive::{DAY_MS, SHARD, assert_at_rest, delete_topic, fill, logs, world_with},
+    client::*,
+    identities::{ETHEREUM, HANDLE, refused},
+    recipients::with_webhooks,
+    world::{CallFate, World},
+};
+
+/// Enough groups to have one on each of four shards.
+const GROUPS: u32 = 12;
+
+impl World {
+    /// Repeats the command until it reports `stage`.
+    fn reshard_until(&self, shards: u32, stage: &str) -> Result<(), Status> {
+        while self.operate("reshard", &json!({ "shards": shards }))?["stage"] != stage {}
+        Ok(())
+    }
+
+    #[track_caller]
+    fn reshard(&self, shards: u32) {
+        self.reshard_until(shards, "done").expect("resharded");
+        assert_eq!(self.status().shard_count, shards);
+        assert_eq!(self.reshard_flaws(shards), [""; 0]);
+    }
+
+    fn abort_reshard(&self) -> Result<Value, Status> {
+        self.operate("abort-reshard", &Value::Null)
+    }
+
+    /// Loses every step of a reshard after the first `delivered`.
+    fn break_off_after(&self, delivered: usize) {
+        let mut calls = 0;
+        self.on_call(move |_, method| {
+            calls += usize::from(method == "reshard");
+            match calls > delivered && method == "reshard" {
+                true => CallFate::LoseRequest,
+                false => CallFate::Answer,
+            }
+        });
+    }
+}
+
+fn to_every_group(text: &str) -> Vec<ClientEnvelope> {
+    (0..GROUPS).map(|n| message(&group(n), text)).collect()
+}
+
+fn every_log(world: &World) -> Vec<Vec<ServerEnvelope>> {
+    (0..GROUPS)
+        .map(|n| world.read_all(&group_topic(&group(n))))
+        .collect()
+}
+
+fn code<T>(result: Result<T, Status>) -> Code {
+    result.map_or_else(|status| status.code, |_| Code::Ok)
+}
+
+// API-222, API-289
+#[test]
+fn envelopes_keep_their_ids_and_new_ones_are_higher_under_the_same_router_instance() {
+    let world = World::new(1);
+    let instance = world.status().router_instance_id;
+    for shards in [4, 16, 64] {
+        let envelopes = to_every_group(&format!("before {shards}"));
+        let stored = world.publish(envelopes.clone()).expect("published");
+        let before = every_log(&world);
+        world.reshard(shards);
+        assert_eq!(every_log(&world), before);
+        assert_eq!(world.publish(envelopes), Ok(stored.clone()));
+        let new = world.publish_expecting(to_every_group(&format!("after {shards}")), &instance);
+        assert!(ids(&new.expect("published")).first() > ids(&stored).last());
+    }
+    let status = world.status();
+    assert_eq!(
+        status.closed_allocation_boundary,
+        Some(status.last_allocated_sequence_id)
+    );
+}
+
+// API-270, API-296
+#[test]
+fn identity_logs_identifiers_and_handles_are_found_on_their_new_shards() {
+    const HANDLES: [&str; 6] = ["alice", "bobby", "carol", "david", "erika", "frank"];
+    let world = World::new(1);
+    let owners = [1, 2, 3, 4, 5, 6].map(Account::new);
+    let inboxes = owners.each_ref().map(|owner| world.open(owner, 0));
+    for ((owner, inbox), handle) in owners.iter().zip(&inboxes).zip(HANDLES) {
+        let claim = inbox.update(2, &[Step::Claim(handle, owner)]);
+        world.publish(vec![claim]).expect("claimed");
+    }
+    world.reshard(4);
+    world.reshard(16);
+    let rival = Account::new(9);
+    let rivals_inbox = world.open(&rival, 0);
+    for ((owner, inbox), handle) in owners.iter().zip(&inboxes).zip(HANDLES) {
+        assert_eq!(world.look_up(handle, HANDLE).as_ref(), Some(&inbox.id));
+        assert_eq!(
+            world.look_up(&owner.identifier().to_string(), ETHEREUM).as_ref(),
+            Some(&inbox.id)
+        );
+        assert_eq!(world.read_all(&inbox.topic()).len(), 2);
+        let taken = world.publish(vec![rivals_inbox.update(2, &[Step::Claim(handle, &rival)])]);
+        assert_eq!(refused(taken), (Some(0), Reason::HandleTaken));
+    }
+}
+
+// PUSH-257
+#[test]
+fn a_push_that_was_listed_before_is_sent_once_and_old_and_new_subscriptions_work() {
+    let world = World::with(with_webhooks(1));
+    let subscribe = |first: u16| {
+        Vec::from_iter((0..GROUPS).map(|n| world.webhook(first + n as u16, &group_topic(&group(n)))))
+    };
+    let early = subscribe(1);
+    world.on_call(|_, method| {
+        if method == "hand_over" {
+            CallFate::LoseRequest
+        } else {
+            CallFate::Answer
+        }
+    });
+    let listed = ids(&world.publish(to_every_group("listed")).expect("published"));
+    world.reshard(4);
+    // The parent never hands over again, so each child must have its own list.
+    let own = |n: usize| {
+        conclave_topiclog::routing::Routing::initial(4).shard_of(&group_topic(&group(n as u32))) == 0
+    };
+    world.run_sql(SHARD, "DELETE FROM push_event");
+    world.without_faults();
+    world.advance_ms(60_000);
+    let late = subscribe(101);
+    let later = ids(&world.publish(to_every_group("later")).expect("published"));
+    world.advance_ms(60_000);
+    for n in 0..GROUPS as usize {
+        assert_eq!(early[n].pushed(), [listed[n], later[n]][usize::from(own(n))..]);
+        assert_eq!(late[n].pushed(), [later[n]]);
+    }
+}
+
+#[test]
+fn the_pause_refuses_writes_serves_reads_and_ends_the_streams_of_the_old_count() {
+    let world = World::with(with_webhooks(2));
+    world.publish(to_every_group("before")).expect("published");
+    let (before, topic) = (every_log(&world), group_topic(&group(0)));
+    let (backup, recipient) = (world.back_up(), world.webhook(1, &topic));
+    world.reshard_until(4, "copying").expect("paused");
+    world.redeploy((*world.configuration()).clone());
+    assert_eq!(code(world.publish(to_every_group("paused"))), Code::Unavailable);
+    assert_eq!(
+        code(recipient.update(vec![super::recipients::to(&topic)], &[])),
+        Code::Unavailable
+    );
+    assert_eq!(
+        code(world.operate("delete-topic", &json!({ "topic": hex::encode(&topic) }))),
+        Code::Unavailable
+    );
+    assert_eq!(every_log(&world), before);
+    for refusal in [
+        code(world.operate("backup-begin", &Value::Null)),
+        code(world.restore(&backup)),
+        code(world.reshard_until(8, "done")),
+    ] {
+        assert_eq!(refusal, Code::FailedPrecondition);
+    }
+    let mut stream = world.subscribe(vec![query_of(&topic, 0)]).expect("a stream");
+    assert_eq!(world.frames(&mut stream).1, None);
+    world.reshard(4);
+    assert_eq!(
+        world.frames(&mut stream).1.map(|status| status.code),
+        Some(Code::Unavailable)
+    );
+}
+
+// API-220
+#[test]
+fn a_publish_across_shards_that_was_decided_before_the_pause_arrives_whole() {
+    let world = World::new(2);
+    world.on_call(|_, method| {
+        if method == "apply" {
+            CallFate::LoseRequest
+        } else {
+            CallFate::Answer
+        }
+    });
+    assert_eq!(code(world.publish(to_every_group("decided"))), Code::Unavailable);
+    assert_eq!(code(world.reshard_until(4, "done")), Code::Unavailable);
+    world.without_faults();
+    world.reshard(4);
+    assert!(every_log(&world).iter().all(|log| log.len() == 1));
+}
+
+#[test]
+fn a_reshard_that_breaks_off_at_any_call_loses_nothing_and_can_be_finished_or_given_up() {
+    for (from, to, gives_up) in [(1, 3, false), (1, 3, true), (2, 4, false), (2, 4, true)] {
+        for delivered in 0.. {
+            let world = World::new(from);
+            world.publish(to_every_group("before")).expect("published");
+            world.break_off_after(delivered);
+            if world.reshard_until(to, "done").is_ok() {
+                assert!(delivered > 15);
+                break;
+            }
+            world.without_faults();
+            world.redeploy((*world.configuration()).clone());
+            let mut count = 1 + usize::from(world.publish(to_every_group("meanwhile")).is_ok());
+            if gives_up && world.abort_reshard().is_ok() {
+                assert_eq!(world.status().shard_count, from);
+                world.publish(to_every_group("given up")).expect("published");
+                count += 1;
+            }
+            world.reshard(to);
+            world.publish(to_every_group("after")).expect("published");
+            for log in every_log(&world) {
+                assert_eq!(log.len(), count + 1, "{from} to {to}, after {delivered} calls");
+            }
+        }
+    }
+}
+
+#[test]
+fn a_running_command_does_not_begin_again_what_another_has_given_up() {
+    let world = World::new(1);
+    let mut request = json!({ "shards": 2 });
+    request["id"] = world.operate("reshard", &request).expect("paused")["id"].take();
+    assert_eq!(world.abort_reshard(), Ok(json!({ "aborted": true })));
+    assert_eq!(code(world.operate("reshard", &request)), Code::Aborted);
+    world.publish(to_every_group("served")).expect("published");
+}
+
+#[test]
+fn a_shard_of_many_pages_shrinks_with_its_share_although_every_step_arrives_twice() {
+    let world = World::new(1);
+    for batch in 0..30 {
+        let envelopes = (0..100).map(|n| message(&group(n % GROUPS), &format!("{batch} {n}")));
+        world.publish(envelopes.collect()).expect("published");
+    }
+    let pages = |shard| {
+        let used = "SELECT page_count - freelist_count FROM pragma_page_count, pragma_freelist_count";
+        world.run_sql(ObjectName::Shard(shard), used)[0]
+            .unsigned(0)
+            .expect("a count")
+    };
+    let (before, pages_before) = (every_log(&world), pages(0));
+    world.on_call(|_, method| {
+        if method == "reshard" {
+            CallFate::Repeat
+        } else {
+            CallFate::Answer
+        }
+    });
+    while world.reshard_until(2, "done").is_err() {}
+    assert_eq!(every_log(&world), before);
+    assert!(
+        pages(0) + pages(1) < pages_before * 5 / 4,
+        "{pages_before} pages became {} and {}",
+        pages(0),
+        pages(1)
+    );
+}
+
+#[test]
+fn archived_bodies_stay_where_they_are_in_the_pause_and_end_with_their_own_shard() {
+    for has_bucket in [false, true] {
+        let world = world_with(has_bucket, |_| {});
+        fill(&world, 0..45);
+        assert_at_rest(&world, 2);
+        let before = logs(&world);
+        let archive_calls = || {
+            let volume = ObjectName::Archive { shard: 0, volume: 0 };
+            world.bucket().requests.get() + world.calls(volume, "get")
+        };
+        let calls = archive_calls();
+        world.reshard(4);
+        world.reshard(16);
+        assert_eq!(archive_calls(), calls);
+        assert!(logs(&world) == before);
+        let restored = World::new(16);
+        restored.set_clock_ns(world.now_ns());
+        restored.restore(&world.back_up()).expect("restored");
+        delete_topic(&world, 0);
+        assert_at_rest(&world, 3);
+        assert!(logs(&world)[1..] == before[1..]);
+        assert_at_rest(&restored, 3);
+        assert!(logs(&restored) == before);
+    }
+}
+
+#[test]
+fn a_lender_keeps_its_segments_for_a_child_that_cannot_copy_them() {
+    let world = world_with(true, |_| {});
+    fill(&world, 0..45);
+    assert_at_rest(&world, 2);
+    let before = logs(&world);
+    (1..4).for_each(|child| world.delay_alarms(ObjectName::Shard(child)));
+    world.reshard(4);
+    world.advance_ms(10 * DAY_MS);
+    assert!(logs(&world) == before);
+    assert!(
+        world.calls(ObjectName::Shard(1), "borrows") <= 4 * 10,
+        "it asks every six hours"
+    );
+}
