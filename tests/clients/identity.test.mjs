@@ -41,6 +41,7 @@ for (const shards of [1, 16]) {
     before(async () => {
       deployment = await Deployment.start({
         shards,
+        isResharded: shards > 1,
         variables: {
           CONCLAVE_HANDLES_MIN_NAME_LENGTH: "4",
           CONCLAVE_HANDLES_RESERVED_NAMES: "operator",

@@ -10,7 +10,7 @@ describe("Subscribe by connect-es", () => {
   let deployment;
   let client;
   before(async () => {
-    deployment = await Deployment.start();
+    deployment = await Deployment.start({ isResharded: true });
     client = connect(deployment.url);
   });
   after(() => deployment?.stop());

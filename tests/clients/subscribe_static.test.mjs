@@ -12,7 +12,7 @@ for (const shards of [1, 16]) {
     let client;
 
     before(async () => {
-      deployment = await Deployment.start({ shards });
+      deployment = await Deployment.start({ shards, isResharded: shards > 1 });
       client = connect(deployment.url);
     });
     after(() => deployment?.stop());

@@ -94,7 +94,7 @@ describe("the operator's commands", () => {
     assert.equal(status.code, 3);
     assert.deepEqual(status.stdout.match(/^warning.*/gm), [
       `warning: ${topics[0].shard} has used half or more of its 4.0 MiB`,
-      `warning: ${topics[0].shard} is filling up; shorten retention or plan for more shards (docs/archive.md)`,
+      `warning: callers' budgets are lowered on ${topics[0].shard}, for lack of room; it is time to run \`reshard 8\`, or to shorten retention`,
     ]);
     assert.match(
       (await runOperator(url, ["callers", "--limit", "1"])).stdout,

@@ -36,7 +36,7 @@ groups:
         expr: conclave_more_shards_advised == 1
         for: 6h
         labels: { severity: warning }
-        annotations: { summary: "Shard {{ $labels.shard }} stays half full although its archive keeps up." }
+        annotations: { summary: "Shard {{ $labels.shard }} stays 40 % full although its archive keeps up." }
       - alert: ConclaveArchiveBehind
         expr: conclave_archive_lag_seconds > 3600
         for: 1h

@@ -7,6 +7,7 @@ import { VERBOSE_OPTION } from "../shared/log.mjs";
 import { abortBackup, backUp, verify } from "./backup.mjs";
 import { eraseUser } from "./erase.mjs";
 import { devices, retireDevice, rotateKey, suspended, suspension, token } from "./registry.mjs";
+import { SHARDS_MAX, abortReshard, reshard } from "./reshard.mjs";
 import { restore } from "./restore.mjs";
 import { callers, deleteFile, deleteTopic, status, topics } from "./storage.mjs";
 
@@ -75,7 +76,7 @@ export const COMMANDS = {
   status: {
     summary: "Show the health, the main settings, and the state and size of every object",
     details:
-      "Exits with 3 after a warning: an object is not serving, a shard is half full, or an archive fails or fills up.",
+      "Exits with 3 after a warning: an object is not serving, it is time to reshard, or an archive fails or fills up.",
     run: status,
   },
   topics: {
@@ -180,5 +181,18 @@ restore finishes. If the restore is interrupted, run it again.
 Exits with 3 if a receipt was not added. An agent that has lost its key needs a successor first, and the command
 then prints the steps.`,
     run: restore,
+  },
+  reshard: {
+    argument: "N",
+    summary: "Take the deployment to N shards",
+    details: `N is a multiple of the present count, up to ${SHARDS_MAX}. Publishes pause while the shards are copied, and clients
+retry them. Reads go on. The command first says how long it expects the pause to last.
+
+Ctrl-C during the pause gives up. After any other interruption, run the command again.`,
+    run: reshard,
+  },
+  "abort-reshard": {
+    summary: "End the pause of an interrupted reshard, and keep the present shards",
+    run: abortReshard,
   },
 };

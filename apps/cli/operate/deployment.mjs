@@ -14,7 +14,7 @@ const OWN_ANSWER = "conclave-operator";
 
 /**
  * @typedef {{ name: string, state: string, bytes: number | null, error: string | null,
- *   archive?: { bytes: number, advice: string[] } }} ObjectStatus
+ *   reshardTo?: number, archive?: { bytes: number, advice: string[], needsMoreShards?: boolean } }} ObjectStatus
  * @typedef {{ identifier: string, version: string, shards: number, shardCapacityBytes: number, routerInstance: string | null,
  *   lastSequenceId: number | null, closedBoundary: number | null, sequencerEpoch: number | null, serving: boolean,
  *   error: string | null, objects: ObjectStatus[], settings?: [label: string, text: string][] }} Status
@@ -37,6 +37,8 @@ const OWN_ANSWER = "conclave-operator";
  *   "backup-begin": Snapshot, "backup-page": { sha256: string, cursor: string | null }, "backup-end": unknown,
  *   "restore-begin": { restore: string }, "restore-piece": unknown, "restore-page": unknown,
  *   "restore-finish": { routerInstance: string },
+ *   "reshard": { id?: string } & ({ stage: "copying", bytes: number } | { stage: "pruning", deleted: number } | { stage: "done" }),
+ *   "abort-reshard": { aborted: boolean },
  * }} Responses
  */
 

@@ -59,7 +59,7 @@ const describe = (/** @type {readonly (keyof typeof OPTIONS)[]} */ names) =>
 
 function overview(/** @type {string} */ program) {
   return [
-    "Inspects, repairs, backs up and restores a running deployment.",
+    "Inspects, repairs, backs up, restores and grows a running deployment.",
     `Usage: ${program} COMMAND [OPTIONS]`,
     `Commands:\n${table(
       Object.entries(COMMANDS).map(([name, { summary }]) => ["", usageOf(name), summary]),

@@ -3,6 +3,7 @@
 /** @import { Context } from "./commands.mjs" */
 /** @import { Deployment, Usage } from "./deployment.mjs" */
 import { forEachInParallel } from "./deployment.mjs";
+import { growthWarnings } from "./reshard.mjs";
 import { progress, size, table } from "../shared/terminal.mjs";
 
 /** The kinds of topic, by their first byte. */
@@ -27,6 +28,7 @@ export async function status(/** @type {Context} */ { deployment }) {
       archive ? size(archive.bytes) : "",
     ];
   });
+  for (const warning of growthWarnings(found)) warnings.add(warning);
   const facts = [
     ["Deployment", `${found.identifier} at ${deployment.url}, version ${found.version}`],
     ["Health check", found.serving ? "passes" : "fails"],

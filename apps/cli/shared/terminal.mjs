@@ -51,6 +51,11 @@ export function size(/** @type {number} */ bytes) {
   return `${(bytes / 1024 ** power).toFixed(power === 0 ? 0 : 1)} ${units[power]}`;
 }
 
+/** A length of time, rounded up to whole seconds or minutes, such as `3 min`. */
+export function duration(/** @type {number} */ ms) {
+  return ms < 120_000 ? `${Math.max(Math.ceil(ms / 1_000), 1)} s` : `${Math.ceil(ms / 60_000)} min`;
+}
+
 /** A stranger's text as a JSON string. It escapes each character that could rewrite the terminal, or hide another. */
 export function quoted(/** @type {unknown} */ text) {
   const escaped = (/** @type {string} */ unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, "0")}`;

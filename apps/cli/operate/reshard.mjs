@@ -1,0 +1,119 @@
+// Takes a deployment to more shards. The deployment knows what is left to do (crates/topiclog/src/backend/reshard.rs), so this file
+// only repeats one command, and tells the operator how far it is.
+
+/** @import { Context } from "./commands.mjs" */
+/** @import { Status } from "./deployment.mjs" */
+import { wholeNumber } from "../shared/command_line.mjs";
+import { Failure, messageOf } from "../shared/failure.mjs";
+import { duration, endProgress, progress, size } from "../shared/terminal.mjs";
+import { Refusal } from "./deployment.mjs";
+
+export const SHARDS_MAX = 64;
+
+/** The bytes of a shard that are copied in a second: of small or archived envelopes, and of large ones (docs/decisions/0083-reshard.md). */
+const [SLOW_RATE, FAST_RATE] = [3e6, 30e6];
+
+/** The command `reshard`. */
+export async function reshard(/** @type {Context} */ { deployment, argument, confirm }) {
+  const shards = wholeNumber("N", argument, SHARDS_MAX);
+  const before = await deployment.call("status");
+  const bytes = before.objects.reduce(
+    (sum, { name, bytes }) => sum + (name.startsWith("shard-") ? (bytes ?? 0) : 0),
+    0,
+  );
+  if (unfinishedReshard(before) === undefined) {
+    if (shards === before.shards)
+      return { json: { shards, pausedMs: 0 }, text: `The deployment has ${shards} shard(s) already.` };
+    if (shards % before.shards !== 0)
+      throw new Failure(`the deployment has ${before.shards} shards, and can only go to a multiple of that`);
+    const [shortest, longest] = [FAST_RATE, SLOW_RATE].map((rate) => duration((1_000 * bytes) / rate));
+    const estimate = shortest === longest ? shortest : `${shortest} to ${longest}`;
+    console.error(`Publishes will pause for about ${estimate}, while ${size(bytes)} are split. Reads go on.`);
+    await confirm(
+      `This takes ${deployment.url} from ${before.shards} to ${shards} shards, for ever.`,
+      before.identifier,
+    );
+  }
+  const pausedMs = await runToEnd(deployment, shards, bytes);
+  const text = [
+    `The deployment has ${shards} shards now. This command paused publishes for ${duration(pausedMs)}.`,
+    "Take a new backup: an older one can only be restored into a new deployment.",
+    `Set CONCLAVE_SHARDS to ${shards} when you next deploy. That saves each new Worker one call.`,
+  ];
+  return { json: { shards, pausedMs }, text: text.join("\n") };
+}
+
+/**
+ * Returns how long publishes were paused, in milliseconds.
+ * @param {Context["deployment"]} deployment @param {number} shards @param {number} totalBytes
+ */
+async function runToEnd(deployment, shards, totalBytes) {
+  const startedMs = Date.now();
+  /** @type {{ pausedMs?: number, first?: { bytes: number, ms: number }, id?: string }} */
+  let { pausedMs, first, id } = {};
+  let isInterrupted = false;
+  const interrupt = () => (isInterrupted = true);
+  process.once("SIGINT", interrupt);
+  try {
+    while (!isInterrupted) {
+      const step = await deployment.call("reshard", { shards, id });
+      id = step.id;
+      if (step.stage === "copying") {
+        // An earlier run may have copied a part, so the speed counts from the first report.
+        first ??= { bytes: step.bytes, ms: Date.now() };
+        const leftMs = ((totalBytes - step.bytes) * (Date.now() - first.ms)) / (step.bytes - first.bytes);
+        const left = leftMs > 0 && Number.isFinite(leftMs) ? `; about ${duration(leftMs)} left` : "";
+        progress(`Publishes are paused. Copied ${Math.min(Math.floor((100 * step.bytes) / totalBytes), 99)} %${left}`);
+        continue;
+      }
+      if (pausedMs === undefined) {
+        pausedMs = Date.now() - startedMs;
+        endProgress();
+        console.error("Publishes are served again. The old shards now delete what they have given away.");
+      }
+      if (step.stage === "done") return pausedMs;
+      progress(`Deleted ${step.deleted.toLocaleString("en")} copied envelopes`);
+    }
+    // Ctrl-C must not leave the deployment paused.
+    if (pausedMs === undefined) await deployment.call("abort-reshard");
+  } catch (error) {
+    if (error instanceof Refusal && id === undefined) throw error;
+    throw new Failure(`${messageOf(error)}\n${pausedMs === undefined ? WHILE_PAUSED : AFTER_PAUSE}`);
+  } finally {
+    process.off("SIGINT", interrupt);
+  }
+  throw new Failure(
+    `the reshard was interrupted. ${pausedMs === undefined ? "Nothing was changed, and publishes are served." : AFTER_PAUSE}`,
+  );
+}
+
+const WHILE_PAUSED =
+  "Publishes may still be paused. Run this command again to continue, or `abort-reshard` to give up.";
+const AFTER_PAUSE = "The deployment serves. Run this command again to finish, because no backup can begin before that.";
+
+/** The command `abort-reshard`. */
+export async function abortReshard(/** @type {Context} */ { deployment }) {
+  const { aborted } = await deployment.call("abort-reshard");
+  return {
+    json: { aborted },
+    text: aborted ? "Gave up the reshard. Publishes are served again." : "No reshard is running.",
+  };
+}
+
+/** The warnings of `status` about the number of shards. */
+export function growthWarnings(/** @type {Status} */ found) {
+  const target = unfinishedReshard(found);
+  if (target !== undefined) {
+    const effect = found.shards === target ? "has not finished" : "has paused publishes";
+    return [`a reshard ${effect}; if it was interrupted, run \`reshard ${target}\` again`];
+  }
+  const full = found.objects.filter(({ archive }) => archive?.needsMoreShards).map(({ name }) => name);
+  const next = [4, 3, 2].map((factor) => factor * found.shards).find((count) => count <= SHARDS_MAX);
+  const remedy =
+    next === undefined ? "shorten retention" : `it is time to run \`reshard ${next}\`, or to shorten retention`;
+  return full.length > 0 ? [`callers' budgets are lowered on ${full.join(", ")}, for lack of room; ${remedy}`] : [];
+}
+
+/** The count that an unfinished reshard leads to. */
+const unfinishedReshard = (/** @type {Status} */ { objects }) =>
+  objects.find(({ name }) => name === "shard-0")?.reshardTo;

@@ -1,0 +1,180 @@
+// Takes a deployment from 1 to 4 to 16 shards in the real runtime, under load, and kills it on the way. tests/sim tests the rules.
+
+import assert from "node:assert/strict";
+import { createHash, randomBytes } from "node:crypto";
+import { describe, test } from "node:test";
+import { connect } from "../support/clients.mjs";
+import { Deployment, temporaryFolder } from "../support/deployment.mjs";
+import { addressOf, startEmulator } from "../support/emulator.mjs";
+import { groupId, groupMessage, groupTopic, textOf } from "../support/envelopes.mjs";
+import { History, check } from "../support/history/history.mjs";
+import { Workload } from "../support/history/workload.mjs";
+import { HANDLE, account, claim, create, identityTopic, identityUpdate, inboxId } from "../support/identities.mjs";
+import { AS_OPERATOR, OPERATOR, operate, runOperator, shardReport } from "../support/operator.mjs";
+import { programsOf } from "../support/programs.mjs";
+import { PushReceiver } from "../support/push.mjs";
+import { chooseSeed } from "../support/random.mjs";
+import { SOON_MS, until } from "../support/until.mjs";
+
+/** Does one part of a reshard, as a command that then dies. */
+async function reshardOnce(url, shards) {
+  const response = await fetch(`${url}/operator/reshard`, {
+    ...AS_OPERATOR,
+    method: "POST",
+    body: JSON.stringify({ shards }),
+  });
+  assert.equal(response.status, 200);
+  return response.json();
+}
+
+/** Publishes one message of `bytes` to each of twelve new groups. Returns a function that asserts that all are still there. */
+async function fill(url, bytes) {
+  const texts = new Map(Array.from({ length: 12 }, () => [groupId(), randomBytes(bytes / 2).toString("hex")]));
+  for (const [group, text] of texts) await connect(url).publish.publish({ envelopes: [groupMessage(group, text)] });
+  return async () => {
+    for (const [group, text] of texts) {
+      const { envelopes } = await connect(url).query.query({ queries: [{ topic: groupTopic(group) }] });
+      assert.ok(envelopes.length === 1 && textOf(envelopes[0]) === text);
+    }
+  };
+}
+
+/** Claims six handles. Returns a function that asserts that each is found, with its identity log. */
+async function claimHandles(client) {
+  const inboxes = new Map();
+  for (const handle of ["alice", "bobby", "carol", "david", "erika", "frank"]) {
+    const owner = account();
+    const inbox = inboxId(owner);
+    for (const action of [create(owner), claim(handle, owner)])
+      await client.publish.publish({ envelopes: [await identityUpdate(inbox, [action])] });
+    inboxes.set(handle, inbox);
+  }
+  return async () => {
+    for (const [identifier, inbox] of inboxes) {
+      const { responses } = await client.identity.getInboxIds({ requests: [{ identifier, identifierKind: HANDLE }] });
+      assert.equal(responses[0].inboxId, inbox);
+      assert.equal((await client.query.query({ queries: [{ topic: identityTopic(inbox) }] })).envelopes.length, 2);
+    }
+  };
+}
+
+/** Subscribes a webhook to six new groups. Returns a function that asserts that a message to each is pushed. */
+async function watchGroups(client, webhook) {
+  const [owner, groups] = [
+    { recipientId: randomBytes(32), recipientSecret: randomBytes(32) },
+    Array.from({ length: 6 }, groupId),
+  ];
+  const { url, signingKey } = webhook;
+  await client.notification.register({ ...owner, delivery: { case: "http", value: { url, signingKey } } });
+  await client.notification.updateSubscriptions({ ...owner, adds: groups.map((group) => groupTopic(group)) });
+  return async () => {
+    const envelopes = groups.map((group) => groupMessage(group, "wake up"));
+    for (const { payload } of envelopes) payload.value.shouldPush = true;
+    await client.publish.publish({ envelopes });
+    await until("a push for each group", () => webhook.received.length >= groups.length);
+  };
+}
+
+/** Uploads a file. Returns a function that asserts that it is served. */
+async function upload(client) {
+  const body = randomBytes(1_000);
+  const contentDigest = createHash("sha256").update(body).digest();
+  const { method, url, headers } = await client.attachment.createUpload({ contentDigest, contentLength: 1_000n });
+  await fetch(url, { method, body, headers: Object.fromEntries(headers.map(({ name, value }) => [name, value])) });
+  return async () => assert.deepEqual(Buffer.from(await (await fetch(url)).arrayBuffer()), body);
+}
+
+describe("a reshard", () => {
+  const suite = {};
+  const openAgent = programsOf(suite);
+
+  // API-201, API-202, API-203, API-220, API-222, API-254, API-289, API-296, PUSH-257
+  test("from 1 to 4 to 16 shards, killed in the middle of a copy, loses nothing, and conversations go on", async (context) => {
+    const receiver = await PushReceiver.start();
+    const variables = { ...OPERATOR, ...receiver.variables, CONCLAVE_FILES_ENABLED: true };
+    const deployment = await Deployment.start({ shards: 1, variables });
+    context.after(() => Promise.all([deployment.stop(), receiver.stop()]));
+    suite.deployment = deployment;
+    const { url } = deployment;
+    const client = connect(url);
+    const [ann, ben] = [await openAgent("ann"), await openAgent("ben")];
+    await ann.send("agent:ben", "on one shard");
+    const { routerInstance } = await operate(url, "status");
+    // More pages than one call copies.
+    const assertions = [await fill(url, 900_000), await fill(url, 900_000), await claimHandles(client)];
+    assertions.push(await watchGroups(client, receiver.webhook()), await upload(client));
+
+    const history = new History();
+    const grow = async () => {
+      await history.after(40);
+      await reshardOnce(url, 4);
+      assert.equal((await reshardOnce(url, 4)).stage, "copying");
+      const inThePause = ben.send("agent:ann", "in the pause");
+      await deployment.killRuntime();
+      const paused = await until("the runtime to answer", async () => {
+        const status = await runOperator(url, ["status"]);
+        return status.code === 3 && status;
+      });
+      assert.match(paused.stdout, /^warning: a reshard has paused publishes; .* run `reshard 4` again$/m);
+      await operate(url, "reshard", "4");
+      await inThePause;
+      await history.after(40);
+      const { code, stderr } = await runOperator(url, ["reshard", "16", "--yes"]);
+      assert.equal(code, 0, stderr);
+      assert.match(stderr, /^Publishes will pause for about \d+ s/);
+      await history.after(40);
+    };
+    await new Workload(url, history, chooseSeed(1)).run(grow());
+
+    assert.deepEqual(check(history), []);
+    for (const assertion of assertions) await assertion();
+    await ann.send("agent:ben", "on sixteen shards");
+    const after = await operate(url, "status");
+    assert.deepEqual([after.shards, after.routerInstance, after.warnings], [16, routerInstance, []]);
+    const postsOf = (endpoint, other) => Array.fromAsync(endpoint.history(other), ({ content }) => content[0].text);
+    await until("both histories", async () => (await postsOf(ben, "agent:ann")).length === 3, 2 * SOON_MS);
+    assert.deepEqual(await postsOf(ann, "agent:ben"), ["on one shard", "in the pause", "on sixteen shards"]);
+  });
+
+  for (const [place, bindings] of [
+    ["archive objects", undefined],
+    ["a bucket", { ConclaveArchive: { type: "r2", name: "archive" } }],
+  ]) {
+    test(`leaves old bodies in ${place}, where the new shards read them and then copy them`, async (context) => {
+      const state = temporaryFolder();
+      const variables = {
+        ...OPERATOR,
+        CONCLAVE_IDENTIFIER: "growth",
+        CONCLAVE_OPEN: "true",
+        CONCLAVE_ARCHIVE_AFTER_SECONDS: "1",
+      };
+      const emulator = startEmulator({ variables, state: state.path, bindings });
+      context.after(() => emulator.dispose().then(state.remove));
+      const url = await addressOf(emulator);
+      const assertFilled = await fill(url, 50_000);
+      await until("the bodies to move", async () => (await shardReport(url)).archive.bytes > 600_000);
+      await operate(url, "reshard", "4");
+      await assertFilled();
+      const archived = async () =>
+        (await operate(url, "status")).objects.filter(({ name }) => /^shard-[123]$/.test(name));
+      await until("a new shard to have its own segment", async () =>
+        (await archived()).some(({ archive }) => archive.bytes > 0),
+      );
+      await assertFilled();
+    });
+  }
+
+  test("that cannot be done, or is not confirmed, changes nothing; one that was interrupted can be given up", async (context) => {
+    const deployment = await Deployment.start({ shards: 2, variables: OPERATOR });
+    context.after(() => deployment.stop());
+    const errorOf = async (...words) => (await runOperator(deployment.url, words)).stderr;
+    assert.match(await errorOf("reshard", "3", "--yes"), /has 2 shards, and can only go to a multiple/);
+    assert.match(await errorOf("reshard", "128", "--yes"), /64/);
+    assert.match(await errorOf("reshard", "4"), /needs confirmation/);
+    await reshardOnce(deployment.url, 4);
+    assert.match(await errorOf("reshard", "8", "--yes"), /a reshard to 4 shards has not finished/);
+    assert.deepEqual(await operate(deployment.url, "abort-reshard"), { aborted: true });
+    await (await fill(deployment.url, 100))();
+    assert.equal((await operate(deployment.url, "status")).shards, 2);
+  });
+});
