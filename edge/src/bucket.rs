@@ -4,7 +4,7 @@ use bytes::Bytes;
 use conclave_topiclog::platform::{Bucket, CallError};
 use worker::{Env, Range};
 
-use crate::{platform::outcome_unknown, time};
+use crate::{environment, platform::outcome_unknown, time};
 
 const BINDING: &str = "ConclaveArchive";
 /// How long one request to the bucket may take, in milliseconds.
@@ -21,7 +21,7 @@ impl Folder {
     /// `None` if no bucket is bound.
     pub(crate) fn of(env: &Env, object_id: &str) -> Option<Self> {
         Some(Self {
-            bucket: env.bucket(BINDING).ok()?,
+            bucket: environment::binding(env, BINDING)?,
             prefix: format!("segments/{object_id}/"),
         })
     }

@@ -1,14 +1,19 @@
 //! Finds out who sent a request, and whether it is served. Start at [`Call::admit`].
 
-use std::net::{IpAddr, Ipv4Addr};
+use std::{
+    cell::Cell,
+    net::{IpAddr, Ipv4Addr},
+};
 
 use conclave_credentials::{Caller as Credential, Rejection, bearer, public_path};
 use conclave_grpc_web::{Code, Status, cors::AGENT_HEADER};
 use conclave_limits::{Caller, CallerId, Login, rate_limited, retry_delay_ms};
 use conclave_operations::configuration::{Arrival, OPERATOR, Privilege, Settings, is_embedded, is_forwarded};
+use worker::{RateLimiter, console_warn};
 
 use crate::{
     authentication::{self, Refusal},
+    bindings::describe,
     call::Call,
     environment,
     head::{Head, SUBPROTOCOL_HEADER},
@@ -19,6 +24,11 @@ use crate::{
 const LOCATION_LIMITER: &str = "ConclaveRateLimiter";
 /// That binding reports no delay. This is its shortest period.
 const LOCATION_DELAY_MS: u64 = 10_000;
+
+thread_local! {
+    /// That binding's failure is logged once per isolate, so callers cannot fill the log.
+    static WARNED_OF_LIMITER: Cell<bool> = const { Cell::new(false) };
+}
 
 impl Call {
     /// Checks the request's origin, login or credential, agent and rate limit, in that order, and sets `self.caller`.
@@ -114,13 +124,15 @@ pub(crate) async fn check_location_limit(
 ) -> Result<(), Status> {
     if settings.backend.limit_scale.is_enabled
         && let Some(account) = caller.account()
-        && let Ok(limiter) = platform.env.rate_limiter(LOCATION_LIMITER)
-        && limiter
-            .limit(account.whole_site().to_string())
-            .await
-            .is_ok_and(|outcome| !outcome.success)
+        && let Some(limiter) = environment::binding::<RateLimiter>(&platform.env, LOCATION_LIMITER)
     {
-        return Err(rate_limited("location", LOCATION_DELAY_MS));
+        match limiter.limit(account.whole_site().to_string()).await {
+            Ok(outcome) if !outcome.success => return Err(rate_limited("location", LOCATION_DELAY_MS)),
+            Err(error) if !WARNED_OF_LIMITER.replace(true) => {
+                console_warn!("warning: {LOCATION_LIMITER} failed: {}", describe(error));
+            }
+            _ => {}
+        }
     }
     Ok(())
 }

@@ -8,8 +8,8 @@ use std::{
 use conclave_grpc_web::Status;
 use conclave_operations::configuration::{Arrival, Placement, Settings, Value};
 use conclave_topiclog::platform::{CallError, ObjectName};
-use js_sys::{Array, JSON, Object};
-use wasm_bindgen::{JsCast as _, JsValue};
+use js_sys::{Array, JSON, Object, Reflect};
+use wasm_bindgen::{JsCast, JsValue};
 use worker::{Env, ObjectNamespace, console_error, console_warn};
 
 use crate::{bindings, time};
@@ -63,20 +63,28 @@ pub(crate) fn warn_of_address(settings: &Settings, arrival: &Arrival<'_>) {
     }
 }
 
+/// The binding `name`, if the deployment declares it.
+///
+/// The methods of [`Env`] also check the name of its class, which wrappers such as Sentry's change. Here a binding of the
+/// wrong type fails at its first call, with the runtime's own error.
+pub(crate) fn binding<T: JsCast>(env: &Env, name: &str) -> Option<T> {
+    // Expected: no error, because `env` is an object of plain values.
+    let value = Reflect::get(env, &name.into()).ok()?;
+    (!value.is_null_or_undefined()).then(|| value.unchecked_into())
+}
+
 /// The namespace of `object`, with the configured placement. Fails if the deployment does not declare its binding.
 pub(crate) fn namespace(env: &Env, object: ObjectName) -> Result<ObjectNamespace, CallError> {
-    let binding = match object {
+    let name = match object {
         ObjectName::Sequencer => "ConclaveSequencer",
         // These objects use the class of the shards, so they need no binding or migration of their own.
         ObjectName::Shard(_) | ObjectName::Archive { .. } => "ConclaveShard",
         ObjectName::Dispatcher | ObjectName::Files | ObjectName::FileVolume(_) => "ConclaveShard",
         ObjectName::Registry => "ConclaveRegistry",
     };
-    let namespace = env
-        .durable_object(binding)
-        .map_err(|_| CallError::OutcomeUnknown {
-            reason: format!("the deployment declares no binding {binding}"),
-        })?;
+    let namespace: ObjectNamespace = binding(env, name).ok_or_else(|| CallError::OutcomeUnknown {
+        reason: format!("the deployment declares no binding {name}"),
+    })?;
     // Without valid settings, a call could create an object in the wrong place.
     let placement = settings(env)
         .map_err(|status| CallError::OutcomeUnknown {

@@ -8,7 +8,7 @@ use conclave_topiclog::files::Digest;
 use js_sys::Function;
 use wasm_bindgen::prelude::wasm_bindgen;
 use worker::{
-    Context, Env, Request, console_error,
+    Context, Env, Fetcher, Request, console_error,
     web_sys::{self, Response},
     worker_sys,
 };
@@ -17,7 +17,7 @@ use crate::{
     app_login::AppLogin,
     bindings::{Upload, header},
     call::{Call, is_rpc_path},
-    call_socket,
+    call_socket, environment,
     files::{self, FileRequest},
     head::Head,
     metrics, operator,
@@ -83,7 +83,7 @@ fn preflight(request: &Request, path: &str) -> Response {
 
 /// Serves a file of the site, if the deployment has one. Needs no credential.
 async fn serve_file(request: Request, env: &Env) -> Response {
-    let Ok(assets) = env.assets("ASSETS") else {
+    let Some(assets) = environment::binding::<Fetcher>(env, "ASSETS") else {
         return plain(404, &[], &[]);
     };
     match assets.fetch_request(request).await {

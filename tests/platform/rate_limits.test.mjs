@@ -13,6 +13,7 @@ import { addressOf, startEmulator } from "../support/emulator.mjs";
 import { groupId, groupMessage, groupMessageOf, groupTopic, welcome } from "../support/envelopes.mjs";
 import { keyPair, now, sign } from "../support/issuer.mjs";
 import { grpcStatus, request, statusDetails } from "../support/raw.mjs";
+import { until } from "../support/until.mjs";
 
 const OPERATOR = "o".repeat(32);
 const daily = (count) => `${count}/86400`;
@@ -175,6 +176,13 @@ test("Cloudflare's rate limiting binding is used if the deployment has one", asy
   const count = await passes("location", () => query.query({}));
   // The binding's window may end during the test.
   assert.ok(count >= 2 && count <= 4, String(count));
+});
+
+test("a rate limiting binding that fails is logged with its error, and the call is served", async (t) => {
+  const deployment = await Deployment.start({ shards: 1, variables: { ConclaveRateLimiter: "no limiter" } });
+  t.after(() => deployment.stop());
+  assert.equal(await passes("location", () => connect(deployment.url).query.query({})), Infinity);
+  await until("the warning", () => /ConclaveRateLimiter failed: .*not a function/.test(deployment.log));
 });
 
 for (const [category, { title, attack }] of Object.entries({ publish: ignoreDelay, proof: forgedProofs })) {

@@ -108,7 +108,7 @@ class Starter {
 }
 
 test("the guide names the packages that are tested", () => {
-  for (const name of PINNED.filter((name) => !name.startsWith("@types/")))
+  for (const name of PINNED.filter((name) => !/^@(types|sentry)\//.test(name)))
     assert.match(source("docs/login.md"), new RegExp(`npm install [\\w -]*${name}`));
 });
 

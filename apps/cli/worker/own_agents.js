@@ -52,9 +52,9 @@ async function deliver(env, url, { method, headers, body }) {
 
 /** @returns {{ conclaveWebhook(request: Request): Promise<number> } | undefined} */
 function objectWithId(/** @type {object} */ env, /** @type {string} */ id) {
-  // A service binding seems to have every method, so only the class tells a namespace.
+  // By its shape, because a wrapper may hide its class. A service binding seems to have every method.
   const isNamespace = (/** @type {unknown} */ value) =>
-    Object.prototype.toString.call(value) === "[object DurableObjectNamespace]";
+    typeof Object(value).idFromString === "function" && Object(value).conclaveNoSuchMethod === undefined;
   for (const namespace of Object.values(env).filter(isNamespace)) {
     try {
       return namespace.get(namespace.idFromString(id));

@@ -305,7 +305,7 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
   /** Calls `work` with an agent that is opening or open. If one is closing, or belongs to an earlier instance, it waits for its end. */
   async #whenAwake<T>(work: (agent: AwakeAgent) => Promise<T>): Promise<T> {
     while (this.#awake?.isClosing !== false) {
-      const other = awakeAgents().get(this.ctx);
+      const other = awakeAgents().get(this.ctx.id);
       if (other === undefined) return work(this.#wake());
       if (other !== this.#awake) other.giveWay();
       await other.closed;
@@ -323,9 +323,9 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
     // This runs before anybody who waits for `closed`, and frees the wasm instance.
     void agent.closed.then(() => {
       this.#awake = undefined;
-      awakeAgents().delete(this.ctx);
+      awakeAgents().delete(this.ctx.id);
     });
-    awakeAgents().set(this.ctx, agent);
+    awakeAgents().set(this.ctx.id, agent);
     return (this.#awake = agent);
   }
 

@@ -11,6 +11,6 @@ type Shared = Pick<AwakeAgent, "closed" | "giveWay">;
 
 const KEY = Symbol.for("conclave.awake-agents");
 
-/** The key is the object's `ctx`. */
+/** The key is the object's `ctx.id`. A wrapper such as Sentry's gives each instance a `ctx` of its own. */
 export const awakeAgents = (): WeakMap<object, Shared> =>
   ((globalThis as { [KEY]?: WeakMap<object, Shared> })[KEY] ??= new WeakMap());

@@ -1,0 +1,97 @@
+// Runs the starter inside Sentry's wrappers, which replace `env`, `ctx`, namespaces, buckets and storage with objects of their own.
+// The link is not delayed, because this tests the Worker's bindings and not the client.
+
+import assert from "node:assert/strict";
+import fs from "node:fs";
+import http from "node:http";
+import path from "node:path";
+import { text } from "node:stream/consumers";
+import { after, before, test } from "node:test";
+import { pathToFileURL } from "node:url";
+import { approvals, thread } from "../../target/client-package/dist/app.js";
+import { Endpoint } from "../../target/client-package/dist/node.js";
+import { listen } from "../support/listen.mjs";
+import { root } from "../support/project.mjs";
+import { UserMachine } from "../support/release.mjs";
+import { until } from "../support/until.mjs";
+
+/** The option that the guide recommends. */
+const [, HIDE_HEADERS] = /`(dataCollection: .*?)`/.exec(fs.readFileSync(path.join(root, "docs/own-worker.md"), "utf8"));
+
+const WORKER = `
+import * as Sentry from "@sentry/cloudflare";
+import * as starter from "./index.ts";
+
+const options = (env) => ({ dsn: env.SENTRY_DSN, tracesSampleRate: 1, rpcTracePropagationBindings: [/./], ${HIDE_HEADERS} });
+const wrap = (Class) => Sentry.instrumentDurableObjectWithSentry(options, Class);
+
+export const ConclaveEntrypoint = Sentry.withSentry(options, starter.ConclaveEntrypoint);
+export const ConclaveRegistry = wrap(starter.ConclaveRegistry);
+export const ConclaveSequencer = wrap(starter.ConclaveSequencer);
+export const ConclaveShard = wrap(starter.ConclaveShard);
+export const Shop = wrap(
+  class extends starter.Shop {
+    // Does what Vite's plugin does after a save. Returns whether the first instance's endpoint had closed when the second's opened.
+    async reload() {
+      let hasClosed = false;
+      await this.use((endpoint) => void endpoint.closed.then(() => (hasClosed = true)));
+      return new Shop(Object.getPrototypeOf(this.ctx), this.env).use(() => hasClosed);
+    }
+  },
+);
+
+export default Sentry.withSentry(options, {
+  async fetch(request, env, ctx) {
+    if (request.url.endsWith("/api/bucket")) return Response.json((await env.ConclaveArchive.list()).objects.length);
+    if (request.url.endsWith("/api/reload")) return Response.json(await env.Shop.getByName("reloaded").reload());
+    return starter.default.fetch(request, env, ctx);
+  },
+});`;
+
+const user = new UserMachine();
+/** All that Sentry's SDK has sent. */
+let reports = "";
+const collector = http.createServer((request, response) =>
+  text(request).then(
+    (report) => response.end(void (reports += report)),
+    () => response.destroy(),
+  ),
+);
+let app;
+
+before(async () => {
+  await user.initStarter();
+  fs.symlinkSync(path.join(root, "tests/logins/node_modules/@sentry"), user.file("node_modules/@sentry"));
+  user.write("worker/sentry.js", WORKER);
+  const settings = JSON.parse(user.read("wrangler.jsonc").replace(/^ *\/\/.*$/gm, ""));
+  settings.main = "worker/sentry.js";
+  settings.r2_buckets = [{ binding: "ConclaveArchive", bucket_name: "archive" }];
+  user.write("wrangler.jsonc", JSON.stringify(settings));
+  const { startApp } = await import(pathToFileURL(user.file("node_modules/conclave/testing/index.mjs")));
+  const SENTRY_DSN = `${(await listen(collector)).replace("//", "//key@")}/1`;
+  app = await startApp({ config: user.file("wrangler.jsonc"), vars: { SENTRY_DSN } });
+});
+after(async () => {
+  await app?.stop();
+  collector.close().closeAllConnections();
+  await user.stop();
+});
+
+test("the shop asks with a file from the bucket, and answers an approval; Sentry gets traces, without content or proofs", async () => {
+  const headers = { cookie: "stand-in-user=dana@example.org" };
+  await using dana = await Endpoint.open({ url: app.url, store: ":memory:", headers });
+  assert.equal((await app.fetch("/api/orders", { method: "POST", headers })).status, 202);
+  const request = await approvals(dana, { from: ["agent:shop"] }).next();
+  assert.match(await (await request.files[0].blob()).text(), /^%PDF/);
+  assert.equal(await (await app.fetch("/api/bucket")).json(), 1);
+  await request.approve();
+  const { load } = thread(dana, "agent:shop");
+  await until("the answer", async () => (await load()).rows.some((row) => row.text.includes("I have ordered")));
+  await until("traces of the Worker and of an object", () => /api\/orders/.test(reports) && /SELECT /.test(reports));
+  assert.doesNotMatch(reports, /chairs|Oak & Iron/);
+  assert.doesNotMatch(reports, /conclave-(agent|upload)":\{"value":\["(?!\[Filtered)/);
+});
+
+test("a second instance of a wrapped object opens its agent only when the first has closed it", async () => {
+  assert.equal(await (await app.fetch("/api/reload")).json(), true);
+});
