@@ -9,7 +9,7 @@ import { until } from "../support/until.mjs";
 
 /** Lets a test delay or fail the store's writes, and counts later network sends. Runs before any page script. */
 function faultyDisk() {
-  const disk = (window.disk = { puts: 0, failAt: 0, failure: undefined, held: undefined, sentAfter: 0 });
+  const disk = (self.disk = { puts: 0, failAt: 0, failure: undefined, held: undefined, sentAfter: 0 });
   const { put } = IDBObjectStore.prototype;
   IDBObjectStore.prototype.put = function (...row) {
     disk.puts += 1;
@@ -18,6 +18,29 @@ function faultyDisk() {
       throw new DOMException("the disk is full", "QuotaExceededError");
     }
     return put.apply(this, row);
+  };
+  // As in Safari, a connection that was lost stays useless. `lostAt` counts writes; with `isStored` the last one commits all the same.
+  const lost = new WeakSet();
+  const unknown = () => new DOMException("Connection to Indexed Database server lost", "UnknownError");
+  const { transaction } = IDBDatabase.prototype;
+  IDBDatabase.prototype.transaction = function (tables, mode, options) {
+    if (disk.isLost) lost.add(this);
+    if (lost.has(this)) throw unknown();
+    const begun = transaction.call(this, tables, mode, options);
+    if (mode !== "readwrite" || (disk.lostAt -= 1) !== 0) return begun;
+    lost.add(this);
+    Object.defineProperty(begun, "error", { value: unknown() });
+    if (!disk.isStored) queueMicrotask(() => begun.abort());
+    begun.addEventListener("complete", (event) => {
+      event.stopImmediatePropagation();
+      begun.onabort(event);
+    });
+    return begun;
+  };
+  const { open } = IDBFactory.prototype;
+  IDBFactory.prototype.open = function (name, version) {
+    if (!disk.failsOnce?.delete(name)) return open.call(this, name, version);
+    throw unknown();
   };
   // Completions are held back while `held` is a list.
   const { set } = Object.getOwnPropertyDescriptor(IDBTransaction.prototype, "oncomplete");
@@ -38,8 +61,8 @@ function faultyDisk() {
   const note = () => {
     if (disk.failure !== undefined || disk.held?.length > 0) disk.sentAfter += 1;
   };
-  const { fetch } = window;
-  window.fetch = (...request) => {
+  const { fetch } = self;
+  self.fetch = (...request) => {
     if (/Publish/.test(String(request[0]?.url ?? request[0]))) note();
     return fetch(...request);
   };
@@ -134,6 +157,77 @@ describe("the store of an open endpoint", () => {
       assert.deepEqual(found, isRecorded ? [...before, `post ${failAt}`] : before);
     }
     assert.ok(stores.size >= 2 && recorded >= 1, [...stores].join());
+  });
+
+  test("a connection that is lost at any write of a post is opened again, and the post is certified once", async () => {
+    const { pages, author, other } = await pair();
+    const expected = ["begin"];
+    for (const isStored of [false, true]) {
+      for (const lostAt of [1, 2, 3]) {
+        expected.push(`${lostAt} ${isStored}`);
+        await pages[0].evaluate(
+          ([fault, to, text]) => Object.assign(window.disk, fault) && window.endpoint.send(`agent:${to}`, text),
+          [{ lostAt, isStored }, other, expected.at(-1)],
+        );
+        await settled(pages[0]);
+        assert.ok(await pages[0].evaluate(() => window.disk.lostAt <= 0), "the write has failed");
+      }
+      // A new endpoint may restart as often again.
+      await pages[0].evaluate(() => window.endpoint.close());
+      await open(pages[0], author);
+    }
+    assert.deepEqual(await texts(pages[0], `agent:${other}`), expected);
+    await until("the last post", async () => (await texts(pages[1], `agent:${author}`)).includes(expected.at(-1)));
+    assert.deepEqual(await texts(pages[1], `agent:${author}`), expected);
+  });
+
+  test("a worker opens its lost connection again, and its page's call is answered", async () => {
+    const opened = await page();
+    await opened.evaluate(async () => {
+      const { Endpoint } = await import("/client/index.js");
+      window.endpoint = await Endpoint.open({ url: location.origin, name: "in-a-worker" });
+      await window.endpoint.values.put("kept", 7);
+    });
+    const [worker] = opened.workers();
+    await worker.evaluate(faultyDisk);
+    await worker.evaluate(() => (self.disk.lostAt = 1));
+    await opened.evaluate(() => window.endpoint.values.put("kept", 8));
+    assert.equal(await opened.evaluate(() => window.endpoint.values.get("kept")), 8);
+    assert.ok(await worker.evaluate(() => self.disk.lostAt < 0), "another write has followed the failed one");
+  });
+
+  test("an opening outlasts one failure of each database, and finds the same agent", async () => {
+    const opened = await page();
+    const left = await opened.evaluate(async () => {
+      const { Endpoint } = await import("/client/index.js");
+      const options = { url: location.origin, name: "sleeper", worker: false };
+      await (await Endpoint.open(options)).close();
+      window.disk.failsOnce = new Set((await indexedDB.databases()).map(({ name }) => name));
+      await (await Endpoint.open(options)).close();
+      return [...window.disk.failsOnce];
+    });
+    assert.deepEqual(left, []);
+  });
+
+  test("a store that stays lost ends the endpoint with the browser's error", async () => {
+    const opened = await page();
+    await open(opened, "unlucky");
+    const ended = await opened.evaluate(async () => {
+      window.disk.isLost = true;
+      const read = await window.endpoint.values.get("any").catch((error) => error.code);
+      return [read, (await window.endpoint.closed).message];
+    });
+    assert.equal(ended[0], "persistence-failed");
+    assert.match(ended[1], /Indexed Database server lost/);
+  });
+
+  test("an endpoint whose site's data is cleared ends, and makes no new agent", async () => {
+    const opened = await page();
+    await open(opened, "cleared");
+    const session = await opened.context().newCDPSession(opened);
+    await session.send("Storage.clearDataForOrigin", { origin: suite.deployment.url, storageTypes: "all" });
+    assert.deepEqual(await opened.evaluate(() => window.ended), ["ConclaveError", "closed", true]);
+    assert.deepEqual(await opened.evaluate(() => indexedDB.databases()), []);
   });
 
   test("nothing is sent before the disk says that it is written", async () => {

@@ -4,7 +4,7 @@ import { acquireLock, onReleased, storeLockName, withStoreLock } from "./lock.js
 import { onSuspend } from "./page_lifecycle.js";
 import { requireStorage } from "./environment.js";
 import type { PlatformHost } from "./host.js";
-import { abandon, open, remove } from "./indexed_db.js";
+import { abandon, onFault, open, remove, withRetries } from "./indexed_db.js";
 import { seedVault } from "./keys/seed_vault.js";
 import { singleRow, withDatabase } from "./rows.js";
 
@@ -16,7 +16,10 @@ function ignoreUnspecific(error: ConclaveError): undefined {
   if (error.code === "store-unavailable") throw error;
 }
 
-const exists = (name: string) => withDatabase(open(name), async () => true).catch(ignoreUnspecific);
+/** A read that failed only once must not pass for "absent": the agent would get a second store. */
+const lookUp = <T>(read: () => Promise<T>) => withRetries(read).catch(ignoreUnspecific);
+
+const exists = (name: string) => lookUp(() => withDatabase(open(name), async () => true));
 
 /** `deployment` is an identifier or an address. Neither has a space. */
 const storeName = (deployment: string, agent: string) => `conclave ${deployment} ${agent}`;
@@ -56,17 +59,18 @@ export const browser: PlatformHost = {
     if ((await databasesOf(name))?.length !== 0) return undefined;
     const store = storeName(url, name);
     // A deleted store of this name may have belonged to another deployment.
-    if ((await browser.recallIdentifier(store)) !== undefined) await identifierAt(store).write(undefined);
+    if ((await browser.recallIdentifier(store)) !== undefined)
+      await withRetries(() => identifierAt(store).write(undefined));
     return store;
   },
 
   async recallIdentifier(url) {
-    const identifier = await identifierAt(url).read().catch(ignoreUnspecific);
+    const identifier = await lookUp(identifierAt(url).read);
     return typeof identifier === "string" ? identifier : undefined;
   },
 
   async rememberIdentifier(url, identifier) {
-    await identifierAt(url).write(identifier);
+    await withRetries(() => identifierAt(url).write(identifier));
   },
 
   peers(store) {
@@ -87,6 +91,7 @@ export const browser: PlatformHost = {
           release();
         };
       },
+      onFault: (signal, callback) => onFault(store, signal, callback),
       enter: (tab, signal) => acquireLock(nameOf(tab), signal),
       onLeft: (tab, signal, callback) => onReleased(nameOf(tab), signal, callback),
       // A query is answered after all earlier releases have taken effect.

@@ -62,6 +62,11 @@ export interface Peers {
   channel(tab: string | undefined, onMessage: (message: unknown) => void): Channel;
   /** Waits for the store's lock and returns its release function. Calls `onCutOff` if messages may have been lost meanwhile. */
   own(signal: AbortSignal, onCutOff: () => void): Promise<() => void>;
+  /**
+   * Calls `callback` until the signal aborts, whenever this context's databases of the store fail in a way that a new connection may
+   * mend. It runs before the failure is reported. If it returns true, all those connections are closed at once.
+   */
+  onFault?(signal: AbortSignal, callback: (reason: string) => boolean): void;
   /** Marks this tab as alive until the returned function is called, or until the tab dies. */
   enter(tab: string, signal: AbortSignal): Promise<() => void>;
   /** Tells the owner when a tab is no longer alive, unless the signal aborts first. */

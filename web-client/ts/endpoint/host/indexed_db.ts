@@ -6,6 +6,8 @@
 import { ConclaveError, type ErrorCode } from "../../rules/errors.js";
 import { describeError } from "../../rules/util/foreign_error.js";
 import { isError } from "../../rules/util/kinds.js";
+import { RestartLimit } from "../../rules/util/restart_limit.js";
+import { sleep } from "../time/timer.js";
 import type { Change, Database, Decide, Key, Lookup, Row } from "./host.js";
 
 /** How long an upgrade waits for other pages to close the database. This package closes it immediately. */
@@ -24,12 +26,45 @@ const CODES: Readonly<Record<string, ErrorCode>> = {
 /** The open connections, each with a function that aborts its transactions and closes it. */
 const connections = new Map<IDBDatabase, () => void>();
 
+/** For each store that this context owns, what to call after a fault. */
+const faultListeners = new Map<string, (reason: string) => void>();
+
+const belongsTo = (store: string, name: string): boolean => `${name} `.startsWith(`${store} `);
+
+/** Safari fails every request in this way once it has lost its storage process, as it can during a sleep. */
+const isUnknown = (thrown: unknown): boolean => isError(thrown) && thrown.name === "UnknownError";
+
+/** See `Peers.onFault`. The caller has the store's lock. */
+export function onFault(store: string, signal: AbortSignal, callback: (reason: string) => boolean): void {
+  if (signal.aborted) return;
+  faultListeners.set(store, (reason) => callback(reason) && abandon(store));
+  signal.addEventListener("abort", () => faultListeners.delete(store));
+}
+
+function reportFault(name: string, reason: string): void {
+  for (const [store, listener] of [...faultListeners]) if (belongsTo(store, name)) listener(reason);
+}
+
+/** Repeats work a few times after an `UnknownError`. It must open its own connection, and be safe to repeat. */
+export async function withRetries<T>(work: () => Promise<T>): Promise<T> {
+  const limit = new RestartLimit();
+  for (;;) {
+    try {
+      return await work();
+    } catch (thrown) {
+      const delayMs = thrown instanceof ConclaveError && isUnknown(thrown.cause) ? limit.failed(Date.now()) : undefined;
+      if (delayMs === undefined) throw thrown;
+      await sleep(delayMs);
+    }
+  }
+}
+
 /**
  * Ends this context's use of a store's databases before it returns. An open transaction of a suspended page would block the next
  * owner, and an open connection would let the old endpoint write again when the page resumes.
  */
 export function abandon(store: string): void {
-  for (const [{ name }, interrupt] of connections) if (`${name} `.startsWith(`${store} `)) interrupt();
+  for (const [{ name }, interrupt] of connections) if (belongsTo(store, name)) interrupt();
 }
 
 /** Whether the browser can put `value` into IndexedDB from this context. Stores nothing. */
@@ -99,7 +134,10 @@ export function open(
       event.preventDefault();
       failed();
     };
-  }).catch(throwTyped);
+  }).catch((thrown: unknown) => {
+    if (isUnknown(thrown)) reportFault(name, describeError(thrown));
+    return throwTyped(thrown);
+  });
 }
 
 /** See `Host.remove`. */
@@ -126,8 +164,10 @@ function wrap(database: IDBDatabase): Database {
     }
   });
   database.onclose = () => {
+    const reason = "the browser closed the database";
+    if (connections.has(database)) reportFault(database.name, reason);
     close();
-    wrapped.onLost?.("the browser closed the database");
+    wrapped.onLost?.(reason);
   };
   database.onversionchange = () => {
     close();
@@ -160,7 +200,12 @@ function wrap(database: IDBDatabase): Database {
       const last = reads.at(-1)?.request;
       if (last === undefined) finish();
       else last.onsuccess = finish;
-    }).catch(throwTyped);
+    }).catch((thrown: unknown) => {
+      // A browser may refuse a transaction before it says that it has closed the connection.
+      const isLost = isUnknown(thrown) || (isError(thrown) && thrown.name === "InvalidStateError");
+      if (isLost && connections.has(database)) reportFault(database.name, describeError(thrown));
+      return throwTyped(thrown);
+    });
   const wrapped: Database = {
     version: database.version,
     tables: [...database.objectStoreNames],

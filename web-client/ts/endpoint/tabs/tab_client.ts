@@ -4,6 +4,8 @@
  * This is leader election: the owner is the tab that holds the store's lock. Every tab queues for the lock, so the host picks the next
  * owner as soon as the current one closes or crashes. Tabs then resend their unanswered calls. That is safe: posts carry their id,
  * acknowledgments are idempotent, and the subscription skips repeated deliveries.
+ *
+ * An owner whose database has a passing fault takes the same path: it leaves as if it had crashed, and queues again. See `#restart`.
  */
 import { ConclaveError } from "../../rules/errors.js";
 import type { RoleEvent } from "../../rules/events.js";
@@ -14,9 +16,11 @@ import { isPlatform } from "../host/select.js";
 import type { ArgumentsOf, LocalEndpoint, Operation, ResultOf } from "../owner/local_endpoint.js";
 import { abortable, whenAborted } from "../../rules/util/abort.js";
 import { Deferred } from "../../rules/util/deferred.js";
+import { RestartLimit } from "../../rules/util/restart_limit.js";
 import { settlementOf } from "../../rules/util/settlement.js";
 import type { EndpointClient, Subscription } from "./endpoint_client.js";
 import type { Watcher } from "../owner/messages.js";
+import { startTimer } from "../time/timer.js";
 import { locked } from "../host/lock.js";
 import { onResume, onSuspend } from "../host/page_lifecycle.js";
 import { type ForeignMessage, type OwnerState, parse, type TabMessage, TABS_MAX, withVersion } from "./protocol.js";
@@ -33,7 +37,7 @@ const OWNER_WAIT_MS = 10_000;
 /** How long a tab that does not share waits for the lock. After a reload, the old page may still hold it. */
 const LOCK_WAIT_MS = 1500;
 
-/** The reason for leaving a store only until the page resumes. */
+/** The reason for leaving a store only until the page resumes, or until a restart. */
 const SUSPENDED = Symbol("the page is suspended");
 
 /**
@@ -102,6 +106,10 @@ export class TabClient implements EndpointClient {
   #sendHello: () => void = () => undefined;
   /** Stops the timer that limits the wait for an owner. */
   #stopOwnerTimer: () => void = () => undefined;
+  readonly #restarts = new RestartLimit();
+  #cancelRestart: () => void = () => undefined;
+  /** Whether this tab has ever been connected to an owner. */
+  #wasOpen = false;
   readonly #stopWatchingPage: readonly (() => void)[];
 
   private constructor(options: TabOptions) {
@@ -187,6 +195,16 @@ export class TabClient implements EndpointClient {
     if (this.#presence.signal.reason === SUSPENDED) this.#enter();
   }
 
+  /** Leaves the store and enters it again, unless that has happened too often. The calls wait meanwhile, and none sees the fault. */
+  #restart(reason: string): boolean {
+    const delayMs = this.#restarts.failed(Date.now());
+    if (delayMs === undefined) return false;
+    this.log.warn("reopening the store", { reason });
+    this.#suspend();
+    this.#cancelRestart = startTimer(() => this.#resume(), delayMs);
+    return true;
+  }
+
   #enter(): void {
     const { signal } = (this.#presence = new AbortController());
     const fail = (failure: unknown): void => {
@@ -200,6 +218,7 @@ export class TabClient implements EndpointClient {
 
   /** Leaves the store and its owner. Resolves when this tab has released its locks. */
   async #leave(reason?: typeof SUSPENDED): Promise<void> {
+    this.#cancelRestart();
     this.#presence.abort(reason);
     const ownership = this.#ownership;
     if (ownership === undefined) return void (await this.#left);
@@ -273,9 +292,12 @@ export class TabClient implements EndpointClient {
     this.#disconnect();
     this.#epoch = epoch;
     this.#announce("opening");
+    this.#peers.onFault?.(signal, (reason) => this.#restart(reason));
+    if (this.#wasOpen && this.#peers.onFault) await requireStore(this.#options);
     const endpoint = await this.#options.run(signal);
     // The tab left while the endpoint was still opening.
     if (signal.aborted) return endpoint.close();
+    this.#restarts.started(Date.now());
     const server = new RpcServer(endpoint, epoch, () => this.#peers.flush());
     const { promise: givenUp, reject: giveUp } = new Deferred<never>();
     this.#ownership = { endpoint, server, giveUp };
@@ -304,6 +326,7 @@ export class TabClient implements EndpointClient {
   #end(failure: ConclaveError | undefined): void {
     if (this.#ended !== undefined) return;
     this.#ended = new Ended(failure);
+    this.#cancelRestart();
     this.#presence.abort();
     this.#channel.close();
     this.#disconnect();
@@ -322,6 +345,7 @@ export class TabClient implements EndpointClient {
   #connect(rpc: RpcClient): void {
     this.#disconnect();
     this.#rpc = rpc;
+    this.#wasOpen = true;
     this.#connected.resolve(rpc);
     this.#setRole(this.#epoch === undefined ? "attached" : "owner");
     for (const [watcher, watch] of this.#watchers) watch.stop = rpc.watch(watcher, watch.logLevels);
@@ -438,6 +462,13 @@ export class TabClient implements EndpointClient {
 const TOO_MANY_TABS = "too-many-tabs";
 
 function nothing(): void {}
+
+/** A browser also closes a database when it clears the site's data. Opening then would put a new agent behind the old endpoint. */
+async function requireStore({ host, store }: TabOptions): Promise<void> {
+  const database = await host.existing(store);
+  if (database === undefined) throw new ConclaveError("closed", "the store was deleted", { retryable: true });
+  database.close();
+}
 
 function superseded(): ConclaveError {
   return new ConclaveError(
