@@ -162,7 +162,7 @@ const paidBy = ({ lines }) => lines.flatMap((line) => line.match(/^Paying (\d+) 
 
 test("the examples have the types of the SDKs that they name", async () => {
   const { dependencies } = JSON.parse(read(`${EXAMPLES}/package.json`));
-  assert.deepEqual(dependencies, JSON.parse(read("tests/sdks/package.json")).devDependencies);
+  assert.partialDeepStrictEqual(JSON.parse(read("tests/sdks/package.json")).devDependencies, dependencies);
   machine.project.write("tsconfig.json", read("docs/examples/tsconfig.json"));
   fs.symlinkSync(path.join(root, "node_modules/@types"), machine.file("node_modules/@types"));
   const compiler = machine.spawn([tool("tsc"), "--project", "hooks"]);

@@ -49,7 +49,7 @@ const lookUp = (endpoint, user) => listDevices(endpoint, user, { maxAgeMs: 0 });
 /** Subscribes, as a page does. Nothing calls `load`, so a missing notification fails the test. */
 function watched(live) {
   const history = [];
-  live.subscribe(() => history.push(live.get()));
+  live.subscribe((state) => state && history.push(state));
   const when = (what, holds) => until(what, () => history.length > 0 && holds(history.at(-1)) && history.at(-1));
   const shows = (...lines) =>
     when(lines.join(), ({ rows }) => rows.map(({ text, status }) => `${text} ${status}`).join() === lines.join());

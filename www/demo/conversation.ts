@@ -93,12 +93,11 @@ export class ConversationView {
   /** Call this when the panes are on the page. They follow the thread until the signal aborts. */
   async open(signal: AbortSignal): Promise<void> {
     const render = () => this.#render();
-    signal.addEventListener("abort", this.#thread.subscribe(render));
     document.addEventListener("visibilitychange", render, { signal });
     this.#composer.focus();
     this.#timeline.follow();
     this.#phase = "opening";
-    render();
+    signal.addEventListener("abort", this.#thread.subscribe(render));
     await this.#thread.load();
     if (signal.aborted) return;
     this.#phase = "returning";

@@ -187,10 +187,10 @@ export class ApprovalList {
     };
   }
 
-  #show(listener: () => void): () => void {
+  #show(listener: (state: ApprovalsState) => void): () => void {
+    let unsubscribe: (() => void) | undefined = this.#live.subscribe(listener);
     const page = (this.#page ??= { guard: new ClickGuard(), subscribers: 0 });
     page.subscribers += 1;
-    let unsubscribe: (() => void) | undefined = this.#live.subscribe(listener);
     this.#refresh();
     return () => {
       if (unsubscribe !== undefined && (page.subscribers -= 1) === 0) this.#page = undefined;

@@ -1,5 +1,5 @@
 /**
- * An observable value with immutable snapshots, in the form that React's `useSyncExternalStore` and other frameworks' stores take.
+ * An observable value with immutable snapshots, which fits React's `useSyncExternalStore` and Svelte's store contract.
  *
  * Snapshots use structural sharing (`keepUnchanged`), so a view can skip an unchanged part by comparing references.
  */
@@ -12,8 +12,8 @@ import { CoalescingTask } from "../../rules/util/coalescing_task.js";
 export interface Live<T> {
   /** Returns the latest snapshot. It is the same object until something in it changes, and so is each of its parts. */
   get(): T;
-  /** Calls `listener` after each new snapshot. Returns the function that stops it. */
-  subscribe(listener: () => void): () => void;
+  /** Calls `listener` at once with the latest snapshot, and then with each new one. Returns the function that stops it. */
+  subscribe(listener: (value: T) => void): () => void;
   /** Reads the store now, and resolves with the snapshot. It needs no subscriber. */
   load(): Promise<T>;
 }
@@ -82,8 +82,10 @@ export class LiveValue<T> implements Live<T> {
     return this.#value;
   }
 
-  subscribe(listener: () => void): () => void {
-    const own = (): void => listener();
+  subscribe(listener: (value: T) => void): () => void {
+    const own = (): void => listener(this.#value);
+    // First, so that a listener that throws leaves no subscription behind.
+    own();
     this.#listeners.add(own);
     if (this.#stopWatching === undefined) {
       this.#stopWatching = this.#watch(() => this.refresh());

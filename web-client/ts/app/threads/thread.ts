@@ -84,8 +84,8 @@ export class OpenThread implements Thread {
     return state;
   }
 
-  subscribe(listener: () => void): () => void {
-    return this.#live.subscribe(listener);
+  subscribe(listener: (state: ThreadState) => void): () => void {
+    return this.#live.subscribe(() => listener(this.get()));
   }
 
   async load(): Promise<ThreadState> {

@@ -11,7 +11,7 @@ export interface ThreadSendOptions extends Omit<AttachOptions, "name"> {
   readonly files?: Iterable<Blob> | ArrayLike<Blob> | undefined;
   /** The row that this message answers. */
   readonly replyTo?: Row | undefined;
-  /** The rows that the author was shown. The default is those that `get` or `load` returned last. */
+  /** The rows that the author was shown. The default is those that `get`, `load` or `subscribe` gave last. */
   readonly shown?: readonly Row[] | undefined;
 }
 
@@ -46,7 +46,7 @@ export interface ThreadActions {
   send(content: string | Content, options?: ThreadSendOptions): Promise<void>;
   /**
    * Marks the `shown` rows and the pages before them as read, in every tab. It acknowledges their deliveries, so `Endpoint.messages`
-   * no longer returns them. The default is the rows that `get` or `load` returned last.
+   * no longer returns them. The default is the rows that `get`, `load` or `subscribe` gave last.
    */
   markRead(shown?: readonly Row[]): Promise<void>;
   /** Adds about 50 older rows. */

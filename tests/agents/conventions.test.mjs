@@ -1,0 +1,73 @@
+// Runs the conventions that the guides promise with the real libraries. React and pino have their tests elsewhere.
+
+import assert from "node:assert/strict";
+import fs from "node:fs";
+import { createRequire } from "node:module";
+import { Writable } from "node:stream";
+import { test } from "node:test";
+import { pathToFileURL } from "node:url";
+import { computed, shallowRef } from "@vue/reactivity";
+import { approvals, submitApproval, thread, threads } from "../../target/client-package/dist/app.js";
+import { parties } from "../support/approval_parties.mjs";
+import { temporaryFolder } from "../support/deployment.mjs";
+import { until } from "../support/until.mjs";
+
+const { program, device } = parties();
+
+const require = createRequire(new URL("../sdks/", import.meta.url));
+const urlOf = (name) => pathToFileURL(require.resolve(name)).href;
+
+/** Compiles a Svelte component, and returns a function that renders it as text. */
+async function component(t, source) {
+  const folder = temporaryFolder();
+  t.after(() => folder.remove());
+  const { code } = require("svelte/compiler").compile(source, { generate: "server" }).js;
+  const file = `${folder.path}/component.mjs`;
+  fs.writeFileSync(file, code.replace("svelte/internal/server", urlOf));
+  const [{ default: compiled }, { render }] = await Promise.all([import(file), import(urlOf("svelte/server"))]);
+  return (props) => render(compiled, { props }).body.replace(/<!--.*?-->/g, "");
+}
+
+test("a thread, the list of threads and the list of approvals are stores of Svelte", async (t) => {
+  const [shop, dana] = [await program(t, "shop"), await device(t, "dana")];
+  const stores = { talk: thread(dana, shop.address), list: threads(dana), asked: approvals(dana) };
+  const render = await component(
+    t,
+    "<script>const { talk, list, asked } = $props();</script>{$talk.rows[0]?.text}|{$list?.[0]?.address}|{$asked.requests[0]?.text}",
+  );
+  assert.equal(render(stores), "||");
+
+  // A component on a server reads once. `derived` stays subscribed, as a component in a page does.
+  const { derived } = await import(urlOf("svelte/store"));
+  const texts = derived(Object.values(stores), ([talk, list, asked]) =>
+    [talk.rows[0]?.text, list?.[0]?.address, asked.requests[0]?.text].join("|"),
+  );
+  let shown;
+  t.after(texts.subscribe((text) => (shown = text)));
+  await shop.send(dana.address, "Hello");
+  await submitApproval(shop, "user:dana", { key: "order", text: "Buy?" });
+  await until("the new states", () => shown === "Hello|agent:shop|Buy?");
+  assert.equal(render(stores), shown);
+});
+
+test("a thread's states drive a `shallowRef` of Vue", async (t) => {
+  const [ann, ben] = [await program(t, "ann"), await program(t, "ben")];
+  const state = shallowRef();
+  t.after(thread(ben, ann.address).subscribe((next) => (state.value = next)));
+  const texts = computed(() => state.value.rows.map(({ text }) => text).join());
+  assert.equal(texts.value, "");
+  await ann.send(ben.address, "Hello");
+  await until("the message", () => texts.value === "Hello");
+});
+
+test("winston is a logger as it is, and its own level decides", async (t) => {
+  const { createLogger, transports } = require("winston");
+  const lines = [];
+  const stream = new Writable({ write: (json, _, done) => done(void lines.push(JSON.parse(json))) });
+  const logger = createLogger({ level: "info", transports: [new transports.Stream({ stream })] });
+  await (await program(t, "with-winston", { logger })).close();
+  await until("the line", () =>
+    lines.some(({ message }) => message.startsWith("conclave[with-winston] endpoint opened")),
+  );
+  assert.deepEqual(new Set(lines.map(({ level }) => level)), new Set(["info"]));
+});
