@@ -30,6 +30,8 @@ updates:
       - /apps/cli/init/templates/react
       - /tests/logins
       - /tests/sdks
+    # That folder pins old bundlers on purpose.
+    exclude-paths: ["tests/oldest/**"]
     schedule:
       interval: monthly
     cooldown:

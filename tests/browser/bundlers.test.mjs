@@ -1,13 +1,16 @@
-// Builds apps from the packed package with common bundlers, and checks that two agents can talk in Chromium.
+// Builds and serves apps from the packed package with common bundlers, and checks that two agents can talk in Chromium. Each bundler
+// runs in a current version, and in the oldest one that the README promises.
 
 import assert from "node:assert/strict";
-import { execFileSync } from "node:child_process";
 import fs from "node:fs";
 import path from "node:path";
 import { after, describe, test } from "node:test";
+import { promisify } from "node:util";
+import DevServer from "webpack-dev-server";
+import { loadOldest } from "../oldest/load.mjs";
 import { watch } from "../support/browser.mjs";
-import { makeProject, serve, tool } from "../support/project.mjs";
-import { policy } from "../support/readme.mjs";
+import { makeProject, serve } from "../support/project.mjs";
+import { oldest, policy, VITE_LINE } from "../support/readme.mjs";
 import { inBrowser } from "../support/suite.mjs";
 import { SOON_MS } from "../support/until.mjs";
 
@@ -17,8 +20,8 @@ import { Endpoint } from "@conclave/client";
 
 const parameters = new URLSearchParams(location.search);
 const output = document.querySelector("output");
-try {
-  const open = (role) => Endpoint.open({ url: parameters.get("url"), name: parameters.get("app") + "-" + role });
+async function main() {
+  const open = (role) => Endpoint.open({ url: parameters.get("backend"), name: parameters.get("app") + "-" + role });
   const [writer, reader] = await Promise.all(["writer", "reader"].map(open));
   if (writer.state.role !== "attached") throw new Error("the endpoint does not run in a worker");
   const heard = (async () => {
@@ -30,9 +33,8 @@ try {
   await writer.send(reader.address, "hello");
   output.textContent = await heard;
   await Promise.all([writer.close(), reader.close()]);
-} catch (error) {
-  output.textContent = "failed: " + (error.stack ?? error);
 }
+main().catch((error) => (output.textContent = "failed: " + (error.stack ?? error)));
 `;
 
 const page = (script, kind = 'type="module"') => `<!doctype html>
@@ -41,6 +43,61 @@ const page = (script, kind = 'type="module"') => `<!doctype html>
 <output></output>
 <script ${kind} src="${script}"></script>
 `;
+
+const MODULE = "conclave_web_client_bg.wasm";
+const LOCAL = { host: "127.0.0.1", port: 0 };
+
+const viteOptions = (root) => ({ root, logLevel: "warn", configFile: false });
+
+const webpackOptions = (context, mode) => ({
+  context,
+  mode,
+  entry: "./app.js",
+  output: { path: path.join(context, "dist"), filename: "app.js" },
+});
+
+function esbuildOptions(folder) {
+  // esbuild leaves `new URL(…, import.meta.url)` unchanged, so copy the module next to the scripts.
+  fs.copyFileSync(path.join(folder, "node_modules/@conclave/client/dist", MODULE), path.join(folder, "dist", MODULE));
+  const entryPoints = { app: "app.js", conclave_worker: "@conclave/client/worker" };
+  return { absWorkingDir: folder, entryPoints, bundle: true, format: "esm", splitting: true, outdir: "dist" };
+}
+
+/** By the name in the README. `build` writes the folder `dist`, and `develop` starts the dev server. */
+const BUNDLERS = {
+  Vite: {
+    files: { "index.html": page("/app.js") },
+    build: (vite, folder) => vite.build({ ...viteOptions(folder), base: "./" }),
+    async develop(vite, folder, options = {}) {
+      const server = await vite.createServer({ ...viteOptions(folder), server: LOCAL, ...options });
+      await server.listen();
+      return { port: server.httpServer.address().port, stop: () => server.close() };
+    },
+  },
+  webpack: {
+    files: { "dist/index.html": page("app.js", "defer") },
+    async build(webpack, folder) {
+      const stats = await promisify(webpack)(webpackOptions(folder, "production"));
+      assert.ok(!stats.hasErrors(), stats.toString("errors-only"));
+    },
+    async develop(webpack, folder) {
+      const quiet = { stats: "errors-only", infrastructureLogging: { level: "warn" } };
+      const compiler = webpack({ ...webpackOptions(folder, "development"), ...quiet });
+      const server = new DevServer({ ...LOCAL, static: path.join(folder, "dist") }, compiler);
+      await server.start();
+      return { port: server.server.address().port, stop: () => server.stop() };
+    },
+  },
+  esbuild: {
+    files: { "dist/index.html": page("app.js") },
+    build: (esbuild, folder) => esbuild.build({ ...esbuildOptions(folder), minify: true }),
+    async develop(esbuild, folder) {
+      const context = await esbuild.context({ ...esbuildOptions(folder), write: false });
+      const { port } = await context.serve({ host: LOCAL.host, servedir: path.join(folder, "dist") });
+      return { port, stop: () => context.dispose() };
+    },
+  },
+};
 
 describe("the packed package in an app", () => {
   const suite = inBrowser();
@@ -63,7 +120,7 @@ describe("the packed package in an app", () => {
       const opened = await context.newPage();
       await opened.route("**/favicon.ico", (route) => route.fulfill({ status: 204 }));
       const said = watch(opened, app);
-      await opened.goto(`${url}/?${new URLSearchParams({ url: suite.deployment.url, app })}`);
+      await opened.goto(`${url}/?${new URLSearchParams({ backend: suite.deployment.url, app })}`);
       const output = opened.locator("output").filter({ hasText: /./ });
       await output.waitFor({ timeout: 2 * SOON_MS, state: "attached" }).catch((error) => {
         throw new Error(`${error.message}\n${said.join("\n")}`);
@@ -84,62 +141,47 @@ describe("the packed package in an app", () => {
     }
   };
 
-  const run = (name, flags, cwd) =>
-    execFileSync(tool(name), flags, { cwd, stdio: "pipe", env: { ...process.env, NODE_ENV: "production" } });
-
-  test("built by esbuild, under the README's Content Security Policy", async () => {
-    const { path: folder } = project({ "app.js": APP, "dist/index.html": page("app.js") });
-    const flags = [
-      "app=app.js",
-      "conclave_worker=@conclave/client/worker",
-      "--bundle",
-      "--format=esm",
-      "--splitting",
-      "--outdir=dist",
-      "--minify",
-    ];
-    run("esbuild", flags, folder);
-    // esbuild leaves `new URL(…, import.meta.url)` unchanged, so copy the module next to the scripts.
-    const module = "conclave_web_client_bg.wasm";
-    fs.copyFileSync(path.join(folder, "node_modules/@conclave/client/dist", module), path.join(folder, "dist", module));
-    await served(path.join(folder, "dist"), "esbuild", { "content-security-policy": policy(suite.deployment.url) });
-  });
-
-  test("built by webpack, under the README's Content Security Policy", async () => {
-    const { path: folder } = project({ "app.js": APP, "dist/index.html": page("app.js", "defer") });
-    const flags = [
-      "--mode=production",
-      "--devtool=false",
-      "--entry=./app.js",
-      "--output-path=dist",
-      "--output-filename=app.js",
-    ];
-    run("webpack", flags, folder);
-    await served(path.join(folder, "dist"), "webpack", { "content-security-policy": policy(suite.deployment.url) });
-  });
-
-  test("built by Vite, under the README's Content Security Policy", async () => {
-    const { path: folder } = project({ "app.js": APP, "index.html": page("/app.js") });
-    const { build } = await import("vite");
-    await build({ root: folder, logLevel: "warn", configFile: false, base: "./" });
-    await served(path.join(folder, "dist"), "vite-build", { "content-security-policy": policy(suite.deployment.url) });
-  });
-
-  test("served by Vite during development", async () => {
-    const { path: folder } = project({ "app.js": APP, "index.html": page("/app.js") });
-    const { createServer } = await import("vite");
-    const server = await createServer({
-      root: folder,
-      logLevel: "warn",
-      configFile: false,
-      server: { port: 0, host: "127.0.0.1" },
-    });
+  /** Checks that the agents talk under a dev server, and stops it. */
+  const developed = async ({ port, stop }, app) => {
     try {
-      await server.listen();
-      await talks(server.resolvedUrls.local[0].replace(/\/$/, ""), "vite-dev");
+      await talks(`http://${LOCAL.host}:${port}`, app);
     } finally {
-      await server.close();
+      await stop();
     }
+  };
+
+  for (const [name, { files, build, develop }] of Object.entries(BUNDLERS)) {
+    for (const [age, load] of Object.entries({ current: (id) => import(id), oldest: loadOldest })) {
+      const id = name.toLowerCase();
+      const bundler = () => load(id).then((module) => module.default ?? module);
+
+      test(`built by the ${age} ${name}, under the README's Content Security Policy`, async () => {
+        if (age === "oldest") assert.equal((await bundler()).version, `${oldest(name)}.0`);
+        const { path: folder } = project({ "app.js": APP, ...files });
+        await build(await bundler(), folder);
+        const headers = { "content-security-policy": policy(suite.deployment.url) };
+        await served(path.join(folder, "dist"), `${age}-${id}-build`, headers);
+      });
+
+      test(`served by the ${age} ${name} during development`, async () => {
+        const { path: folder } = project({ "app.js": APP, ...files });
+        await developed(await develop(await bundler(), folder), `${age}-${id}-dev`);
+      });
+    }
+  }
+
+  test("in a workspace, the oldest Vite's dev server needs the line that the error and the README name", async () => {
+    const { files, develop } = BUNDLERS.Vite;
+    const workspace = project({
+      "package.json": JSON.stringify({ workspaces: ["web"] }),
+      "web/package.json": "{}",
+      "web/app.js": APP,
+      "web/index.html": files["index.html"],
+    });
+    const start = async (options) => develop(await loadOldest("vite"), path.join(workspace.path, "web"), options);
+    // `actual` is the text on the page.
+    await assert.rejects(developed(await start(), "workspace"), ({ actual }) => actual.includes(VITE_LINE));
+    await developed(await start(new Function(`return { ${VITE_LINE} }`)()), "workspace");
   });
 
   test("as it is, imported by a plain module script, under the README's Content Security Policy", async () => {

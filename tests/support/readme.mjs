@@ -13,7 +13,7 @@ function find(pattern) {
 }
 
 /**
- * The oldest supported version of "TypeScript", "Node" or a browser.
+ * The oldest supported version of "TypeScript", "Node", a bundler or a browser.
  * @param {string} name
  */
 export const oldest = (name) => find(new RegExp(String.raw`^\| ${name} \| ([\d.]+) \|$`, "m"));
@@ -28,3 +28,6 @@ export function policy(url) {
     .replace("wss://conclave.example", url.replace("http", "ws"));
   return `default-src 'none'; ${sources}`;
 }
+
+/** The line of `vite.config` for the apps in which Vite's dev server does not find the wasm module. */
+export const VITE_LINE = find(/`(optimizeDeps: .+?)`/);

@@ -1,7 +1,14 @@
 /** Starts the package's workers. This file lies beside their script, for the same reason as `module_address.ts`. */
+import { isInViteCache, moduleAddress } from "./module_address.js";
 
-// Bundlers look for these literal forms.
+const installedScript = () => new URL("conclave_worker.js", moduleAddress());
+
+// Bundlers look for the literal forms with `import.meta.url`.
 export const startDedicated = () =>
-  new Worker(new URL("./conclave_worker.js", import.meta.url), { type: "module", name: "conclave" });
+  isInViteCache()
+    ? new Worker(installedScript(), { type: "module", name: "conclave" })
+    : new Worker(new URL("./conclave_worker.js", import.meta.url), { type: "module", name: "conclave" });
 export const startShared = () =>
-  new SharedWorker(new URL("./conclave_worker.js", import.meta.url), { type: "module", name: "conclave" });
+  isInViteCache()
+    ? new SharedWorker(installedScript(), { type: "module", name: "conclave" })
+    : new SharedWorker(new URL("./conclave_worker.js", import.meta.url), { type: "module", name: "conclave" });

@@ -13,6 +13,7 @@ export type WasmSource = URL | string | Response | BufferSource | WebAssembly.Mo
 /** The module's name in the package's `exports`. */
 const EXPORTED = "@conclave/client/conclave_web_client_bg.wasm";
 const ADVICE = `Copy ${EXPORTED} to that place, or pass its address or its bytes as the option \`wasm\``;
+const SERVER_ADVICE = `${ADVICE}. If this is Vite's dev server, just add \`optimizeDeps: { exclude: ["@conclave/client"] }\` to vite.config`;
 
 /** The first bytes of every module. They are also the smallest valid module. */
 const PREAMBLE = [0, 0x61, 0x73, 0x6d, 1, 0, 0, 0];
@@ -103,7 +104,11 @@ async function download(address: string): Promise<WebAssembly.Module> {
 async function fromResponse(response: Response, place: string): Promise<WebAssembly.Module> {
   const { ok, status, headers } = response;
   if (!ok)
-    throw unavailable(`${place} has HTTP status ${status}. ${ADVICE}`, undefined, status === 429 || status >= 500);
+    throw unavailable(
+      `${place} has HTTP status ${status}. ${SERVER_ADVICE}`,
+      undefined,
+      status === 429 || status >= 500,
+    );
   // Only browsers gain by streaming, and Node refuses a `Response` that is not its own.
   if (headers.get("content-type") === "application/wasm" && "compileStreaming" in WebAssembly && !nodeProcess()) {
     return WebAssembly.compileStreaming(response).catch(async (cause: unknown) => {
@@ -116,7 +121,9 @@ async function fromResponse(response: Response, place: string): Promise<WebAssem
   });
   // Many servers answer a missing file with the app's own page.
   if (!PREAMBLE.every((byte, at) => new Uint8Array(bytes)[at] === byte))
-    throw unavailable(`${place} is not WebAssembly, but ${headers.get("content-type") ?? "something else"}. ${ADVICE}`);
+    throw unavailable(
+      `${place} is not WebAssembly, but ${headers.get("content-type") ?? "something else"}. ${SERVER_ADVICE}`,
+    );
   return fromBytes(bytes, place);
 }
 
