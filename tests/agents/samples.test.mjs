@@ -350,6 +350,7 @@ const SCRIPTS = {
       assert.deepEqual(opened, [deal.get().rows[0].key]);
     },
   },
+  "docs/vite.md": { "import.meta.env": ["release/vite_guide", "two tabs certify a post"] },
   "docs/troubleshooting.md": {
     "logger: console": (code) => stage.run(code).then(() => stage.prints(/own post certified conversation=agent:bob/)),
   },
