@@ -249,7 +249,10 @@ export function streamResponse(headers, source, beforeClose) {
         if (isLost) return;
         const chunk = await source.next();
         if (chunk) controller.enqueue(chunk);
-        else await close(controller);
+        else if (!isCancelled && source.isCut()) {
+          release();
+          controller.error(new Error("the client does not read the stream"));
+        } else await close(controller);
       },
       cancel() {
         isCancelled = true;

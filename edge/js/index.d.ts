@@ -35,6 +35,7 @@ export class ObjectHost {
 export interface BodySource {
   next(trySend?: (chunk: Uint8Array) => boolean): Promise<Uint8Array | undefined>;
   isSpent(): boolean;
+  isCut(): boolean;
   status(): number;
   cancel(): void;
 }

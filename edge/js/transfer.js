@@ -84,14 +84,16 @@ export class Upload {
 }
 
 /**
- * A successful response that frees `memory` when it is sent, when its client has gone, or at the deadline.
- * @param {Headers} headers @param {Uint8Array[]} parts @param {{ free(): void }} memory
+ * A successful response that frees `memory` when it is sent, when its client has gone, or at the deadline. If the client
+ * stalls and another call needs the memory, `memory` empties `parts`, and the response breaks off.
+ * @param {Headers} headers @param {Uint8Array[]} parts @param {{ tookPiece(): void, free(): void }} memory
  */
 export function largeResponse(headers, parts, memory) {
   /** @type {ReturnType<typeof setTimeout>} */
   let deadline;
   let isReleased = false;
   let isRead = false;
+  let unsentBytes = parts.reduce((sum, part) => sum + part.length, 0);
   let onReleased = () => {};
   // Otherwise the runtime drops the timer together with a client that has gone.
   waitUntil(new Promise((resolve) => (onReleased = () => resolve(undefined))));
@@ -107,12 +109,13 @@ export function largeResponse(headers, parts, memory) {
       // Expected: the WebAssembly instance is lost, and its count of memory with it.
     }
   };
+  const giveUp = (/** @type {ReadableStreamDefaultController} */ controller) => {
+    release();
+    controller.error(new Error("the client does not read the response"));
+  };
   const giveUpAfter = (/** @type {number} */ ms, /** @type {ReadableStreamDefaultController} */ controller) => {
     clearTimeout(deadline);
-    deadline = setTimeout(() => {
-      release();
-      controller.error(new Error("the client does not read the response"));
-    }, ms);
+    deadline = setTimeout(() => giveUp(controller), ms);
   };
   const body = new ReadableStream(
     {
@@ -122,11 +125,20 @@ export function largeResponse(headers, parts, memory) {
         isRead = true;
         const part = parts.shift();
         if (!part) {
+          if (unsentBytes > 0) return giveUp(controller);
           release();
           return controller.close();
         }
         if (part.length > PIECE_BYTES) parts.unshift(part.subarray(PIECE_BYTES));
-        controller.enqueue(part.subarray(0, PIECE_BYTES));
+        // A copy, because a view that waits for the network would keep the whole part in memory.
+        const piece = part.slice(0, PIECE_BYTES);
+        unsentBytes -= piece.length;
+        controller.enqueue(piece);
+        try {
+          memory.tookPiece();
+        } catch {
+          // Expected: the WebAssembly instance is lost. The response does not need it.
+        }
       },
       cancel: release,
     },

@@ -5,7 +5,7 @@
 //! The functions of `edge/js` replace its body streams and WebSocket events; the header of each file says why. Speed and
 //! size are not the reason (docs/decisions/0001-worker-build.md).
 
-use js_sys::{Promise, Uint8Array};
+use js_sys::{Array, Promise, Uint8Array};
 use wasm_bindgen::prelude::*;
 use worker::web_sys::{Headers, Request, Response};
 
@@ -138,11 +138,7 @@ extern "C" {
     pub(crate) fn drop_first(this: &Upload, bytes: usize);
 
     #[wasm_bindgen(js_name = largeResponse)]
-    pub(crate) fn large_response(
-        headers: Headers,
-        parts: Vec<Uint8Array>,
-        memory: ResponseMemory,
-    ) -> Response;
+    pub(crate) fn large_response(headers: Headers, parts: &Array, memory: ResponseMemory) -> Response;
 }
 
 #[wasm_bindgen(raw_module = "./files.js")]

@@ -24,10 +24,11 @@ pub struct BodySource {
     session: RefCell<Option<(StreamSession<WorkerPlatform>, Recording)>>,
     encoding: Encoding,
     max_response_bytes: usize,
-    /// Whether ready frames are joined into one chunk.
+    /// Whether ready frames are joined into one chunk, and long ones are split.
     joins: bool,
     /// The stream's final status.
     status: Cell<Code>,
+    is_cut: Cell<bool>,
     /// Aborts the pending `next` call.
     waiting: Cell<Option<AbortHandle>>,
 }
@@ -45,6 +46,7 @@ impl BodySource {
             max_response_bytes,
             joins: true,
             status: Cell::new(Code::Ok),
+            is_cut: Cell::new(false),
             waiting: Cell::default(),
         }
     }
@@ -56,17 +58,34 @@ impl BodySource {
 
     async fn take_chunk(&self) -> Option<Uint8Array> {
         let (mut session, recording) = self.session.take()?;
+        match session.next_piece() {
+            Ok(None) => {}
+            Ok(Some(piece)) => {
+                self.session.replace(Some((session, recording)));
+                return Some(piece[..].into());
+            }
+            Err(status) => {
+                recording.ended(status.code);
+                self.is_cut.set(true);
+                return None;
+            }
+        }
         let frames = FrameJoiner::new(self.encoding, self.max_response_bytes);
         let (chunk, handle) = abortable(next_chunk(&mut session, frames, self.joins));
         self.waiting.set(Some(handle));
-        let (chunk, ended) = chunk.await.ok()?;
+        let (mut chunk, ended) = chunk.await.ok()?;
         recording.sent(chunk.len());
         match ended {
             Some(code) => {
                 recording.ended(code);
                 self.status.set(code);
             }
-            None => drop(self.session.replace(Some((session, recording)))),
+            None => {
+                if self.joins {
+                    chunk = session.first_piece(chunk);
+                }
+                self.session.replace(Some((session, recording)));
+            }
         }
         Some(chunk[..].into())
     }
@@ -95,6 +114,12 @@ impl BodySource {
     pub fn is_spent(&self) -> bool {
         let running = self.session.borrow();
         running.as_ref().is_some_and(|(session, _)| session.is_spent())
+    }
+
+    /// Whether the chunks have ended in the middle of a frame, because its rest was evicted.
+    #[wasm_bindgen(js_name = isCut)]
+    pub fn is_cut(&self) -> bool {
+        self.is_cut.get()
     }
 
     /// Returns the number of the status in the last chunk.

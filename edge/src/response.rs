@@ -1,14 +1,19 @@
 //! Builds responses, and records their size and status.
 
+use std::{
+    cell::{Cell, RefCell},
+    rc::Rc,
+};
+
 use bytes::Bytes;
 use conclave_grpc_web::{
     Code, Encoding, Status, Trailers,
     cors::{EXPOSED_HEADERS, NOW_HEADER, REQUEST_ID_HEADER, ROUTER_INSTANCE_HEADER},
     server::{self, RESPONSE_HTTP_STATUS},
 };
-use conclave_limits::Lease;
+use conclave_limits::{Evictable, Eviction, Lease};
 use conclave_topiclog::{Reply, TRANSPORT_CEILING_BYTES, platform::Passed};
-use js_sys::Uint8Array;
+use js_sys::{Array, Uint8Array};
 use wasm_bindgen::prelude::wasm_bindgen;
 use worker::{
     console_error,
@@ -28,8 +33,47 @@ const UNCOUNTED_BYTES_MAX: usize = 16 << 10;
 /// The memory of a response that is being sent. JavaScript frees it.
 #[wasm_bindgen]
 #[allow(unreachable_pub, reason = "wasm-bindgen exports only what is public")]
-pub struct ResponseMemory {
-    _lease: Lease,
+pub struct ResponseMemory(Rc<UnsentParts>);
+
+#[wasm_bindgen]
+#[allow(unreachable_pub, reason = "wasm-bindgen exports only what is public")]
+impl ResponseMemory {
+    /// Records that the client has taken a piece.
+    #[wasm_bindgen(js_name = tookPiece)]
+    pub fn took_piece(&self) {
+        self.0.taken_ns.set(time::now_ns());
+    }
+}
+
+struct UnsentParts {
+    /// The same array from which JavaScript sends.
+    parts: Array,
+    lease: RefCell<Lease>,
+    taken_ns: Cell<u64>,
+}
+
+impl ResponseMemory {
+    fn new(parts: Array, mut lease: Lease) -> Self {
+        Self(Rc::<UnsentParts>::new_cyclic(|unsent| {
+            lease.set_evictable(unsent.clone());
+            UnsentParts {
+                parts,
+                lease: RefCell::new(lease),
+                taken_ns: Cell::new(time::now_ns()),
+            }
+        }))
+    }
+}
+
+impl Evictable for UnsentParts {
+    fn unread_since_ns(&self) -> Option<u64> {
+        Some(self.taken_ns.get())
+    }
+
+    fn evict(&self, _: Eviction) {
+        self.parts.set_length(0);
+        self.lease.take();
+    }
 }
 
 /// The response of a call that ends at once. It leaves as an HTTP response, or as a message on a WebSocket.
@@ -49,10 +93,13 @@ impl WholeResponse {
 
     pub(crate) fn into_http(self) -> Response {
         let headers = to_headers(&self.fields);
-        let parts = self.parts.into_iter().map(Uint8Array::from).collect();
+        let parts = self.parts.into_iter().map(Uint8Array::from);
         match self.memory {
-            Some(memory) => large_response(headers, parts, ResponseMemory { _lease: memory }),
-            None => whole_response(self.http_status, headers, parts),
+            Some(lease) => {
+                let parts: Array = parts.collect();
+                large_response(headers, &parts, ResponseMemory::new(parts.clone(), lease))
+            }
+            None => whole_response(self.http_status, headers, parts.collect()),
         }
     }
 

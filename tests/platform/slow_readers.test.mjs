@@ -1,11 +1,13 @@
 // Tests clients that stop reading while others continue, and a stream with many topics.
 
 import assert from "node:assert/strict";
+import { once } from "node:events";
 import { after, before, describe, test } from "node:test";
 import { connect } from "../support/clients.mjs";
 import { Deployment } from "../support/deployment.mjs";
 import * as envelopes from "../support/envelopes.mjs";
-import { request } from "../support/raw.mjs";
+import { PUBLISH, begin, bodyOf, call, variantOf } from "../support/flood.mjs";
+import { grpcStatus, request } from "../support/raw.mjs";
 import { DeafSocket, TRANSPORTS } from "../support/subscriber.mjs";
 import { until } from "../support/until.mjs";
 
@@ -13,6 +15,7 @@ const RESOURCE_EXHAUSTED = 8;
 /** Enough data to fill a stream's output queue and all network buffers. */
 const BIG_ENVELOPES = 40;
 const BIG_BYTES = 1_000_000;
+const SUBSCRIBE_STATIC = "/xmtp.backend.v1.SubscriptionService/SubscribeStatic";
 const TOPICS = 1_000;
 
 const body = TRANSPORTS["an open request body"];
@@ -68,6 +71,37 @@ describe("readers", () => {
     assert.equal(slow.ended.status, RESOURCE_EXHAUSTED);
     assert.equal(await deaf.read(), RESOURCE_EXHAUSTED);
     for (const stream of [...fast, deaf]) stream.leave();
+  });
+
+  // API-281
+  test("that stop give up their memory before a call from their address is refused", async (t) => {
+    const { url } = deployment;
+    const group = envelopes.groupId();
+    const subscribe = bodyOf("SubscribeStaticRequest", { topics: [{ topic: envelopes.groupTopic(group) }] });
+    const open = () => once(begin({ url }, SUBSCRIBE_STATIC, subscribe.length).end(subscribe), "response");
+    const responses = (await Promise.all([open(), open(), open()])).flat();
+    const large = envelopes.groupMessageOf(BIG_BYTES, group);
+    const publishMany = (length, to) =>
+      call(
+        { url },
+        PUBLISH,
+        bodyOf("PublishRequest", { envelopes: Array.from({ length }, () => variantOf(large, to)) }),
+      );
+    // The streams grow in small steps. So, whatever the network buffers, they come to hold the room of a large call.
+    const elsewhere = envelopes.groupId();
+    for (let number = 0; number < BIG_ENVELOPES && (await sockets()) > 0; number += 2) {
+      assert.deepEqual([await publishMany(2, group), await publishMany(4, elsewhere)], ["ok", "ok"]);
+    }
+    const endingOf = (response) =>
+      response.toArray().then(
+        (chunks) => grpcStatus({ headers: response.headers, body: Buffer.concat(chunks) }),
+        () => "cut",
+      );
+    // A stream that is still taking frames may evict the half-sent frame of another, but the last one gets its status.
+    const endings = new Set(await Promise.all(responses.map(endingOf)));
+    t.diagnostic([...endings].join());
+    endings.delete("cut");
+    assert.deepEqual([...endings], [RESOURCE_EXHAUSTED]);
   });
 
   // API-252, API-254

@@ -4,9 +4,16 @@
 //! One caller gets at most a third of a [`Pool`]. A reserve on top serves callers that use very little, so small calls
 //! still work while a few callers hold everything else.
 
-use std::{cell::RefCell, collections::BTreeMap, rc::Rc};
+mod eviction;
+
+use std::{
+    cell::RefCell,
+    collections::BTreeMap,
+    rc::{Rc, Weak},
+};
 
 use crate::CallerId;
+pub use eviction::{Evictable, Eviction};
 
 /// The reserve is this part of the capacity.
 const RESERVE_PART: u64 = 8;
@@ -35,6 +42,7 @@ struct Entry {
     caller: CallerId,
     units: u64,
     is_renewed: bool,
+    output: Option<Weak<dyn Evictable>>,
 }
 
 impl Pool {
@@ -60,6 +68,7 @@ impl Pool {
             holder: caller.map(|caller| (self.clone(), caller.clone())),
             id: state.last_id,
             units: 0,
+            output: None,
         }
     }
 
@@ -71,9 +80,11 @@ impl Pool {
 }
 
 impl State {
-    fn room(&self, caller: &CallerId) -> u64 {
-        let held = self.by_caller.get(caller).copied().unwrap_or(0);
-        let within = |own: u64, all: u64| own.saturating_sub(held).min(all.saturating_sub(self.used));
+    /// The room of `caller` after it has returned `own_units`, and others have returned `other_units`.
+    fn room_after(&self, caller: &CallerId, own_units: u64, other_units: u64) -> u64 {
+        let held = self.by_caller.get(caller).copied().unwrap_or(0) - own_units;
+        let used = self.used - own_units - other_units;
+        let within = |own: u64, all: u64| own.saturating_sub(held).min(all.saturating_sub(used));
         let with_reserve = self.capacity.saturating_add(self.capacity / RESERVE_PART);
         within(self.capacity / Pool::QUOTAS, self.capacity)
             .max(within(self.capacity / SMALL_PART, with_reserve))
@@ -111,6 +122,7 @@ pub struct Lease {
     holder: Option<(Pool, CallerId)>,
     id: u64,
     units: u64,
+    output: Option<Weak<dyn Evictable>>,
 }
 
 impl Lease {
@@ -123,9 +135,9 @@ impl Lease {
     /// How many more units its caller may acquire now.
     #[must_use]
     pub fn room(&self) -> u64 {
-        self.holder
-            .as_ref()
-            .map_or(u64::MAX, |(pool, caller)| pool.0.borrow().room(caller))
+        self.holder.as_ref().map_or(u64::MAX, |(pool, caller)| {
+            pool.0.borrow().room_after(caller, 0, 0)
+        })
     }
 
     /// Changes the size to `units`. Growing fails, and changes nothing, unless it leaves the caller `spare` more units.
@@ -155,6 +167,7 @@ impl Lease {
                     caller: caller.clone(),
                     units,
                     is_renewed: true,
+                    output: self.output.clone(),
                 },
             );
         }

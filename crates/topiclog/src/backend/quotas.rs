@@ -1,14 +1,14 @@
 //! Gives each caller a quota of an isolate's memory and of its connections to chain nodes (docs/limits.md).
 //!
 //! Each resource is a [`Pool`], and a call acquires a lease before it allocates. If its caller has no room, the call
-//! retries with exponential backoff for a few seconds, and is then refused.
+//! retries with exponential backoff for a few seconds. It then evicts stalled readers, or is refused.
 
 use std::cell::RefCell;
 
 use bytes::Bytes;
 use conclave_envelope::request::{AdmittedPublish, publish::overhead_bytes};
 use conclave_grpc_web::{Code, Status};
-use conclave_limits::{BucketTable, CallerId, CallerKind, Lease, Pool, rate_limited};
+use conclave_limits::{BucketTable, CallerId, CallerKind, Eviction, Lease, Pool, rate_limited};
 
 use super::{Backend, CallContext};
 use crate::{
@@ -25,6 +25,10 @@ const CHAIN_REQUESTS_MAX: u64 = 36;
 const WAITING_CALLS_MAX: u64 = 768;
 /// How long a call waits for room, in milliseconds.
 const WAIT_MS_MAX: u32 = 5_000;
+/// How often a waiting call tries to evict stalled readers, in milliseconds. Running calls usually make room sooner.
+const EVICTION_INTERVAL_MS: u32 = 1_000;
+/// After this wait, in milliseconds, it also evicts half-sent frames, whose streams then end without a status.
+const EVICT_ALL_AFTER_MS: u32 = 4_000;
 /// The longest pause between two attempts to get a lease, in milliseconds.
 const BACKOFF_MS_MAX: u32 = 200;
 
@@ -227,7 +231,16 @@ impl<P: Platform> Backend<P> {
             let pause_ms = (waited_ms / 2).clamp(2, BACKOFF_MS_MAX);
             self.platform.delay(pause_ms).await;
             waited_ms += pause_ms;
-            if lease.try_resize(units, spare) {
+            let most = if waited_ms < EVICT_ALL_AFTER_MS {
+                Eviction::Queue
+            } else {
+                Eviction::All
+            };
+            let fits = match waited_ms % EVICTION_INTERVAL_MS < pause_ms {
+                true => lease.try_resize_evicting(units, spare, most, self.platform.now_ns()),
+                false => lease.try_resize(units, spare),
+            };
+            if fits {
                 return Some(lease);
             }
         }

@@ -5,6 +5,7 @@ use std::rc::Rc;
 use bytes::Bytes;
 use conclave_envelope::request::StaticPlan;
 use conclave_grpc_web::Status;
+use conclave_limits::Eviction;
 use conclave_proto::grpc::health::v1::{
     HealthCheckRequest, HealthCheckResponse, health_check_response::ServingStatus,
 };
@@ -75,7 +76,7 @@ impl<P: Platform> Backend<P> {
         let HealthCheckRequest { service } = decode(message)?;
         let router_instance = self.router_instance.borrow().clone();
         let mut memory = self.memory(context);
-        if !memory.try_resize(WATCH_BYTES, 0) {
+        if !memory.try_resize_evicting(WATCH_BYTES, 0, Eviction::All, self.platform.now_ns()) {
             return Err(crate::status::busy("memory"));
         }
         let platform = self.platform.clone();

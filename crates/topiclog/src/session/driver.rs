@@ -5,11 +5,11 @@
 //! Both share one cell. Dropping the client side closes all shard connections directly, because the task may never be
 //! polled again.
 
+mod eviction;
 mod requests;
 mod shard_links;
 
 use std::{
-    cell::RefCell,
     collections::VecDeque,
     future::{Future, poll_fn},
     pin::Pin,
@@ -17,6 +17,7 @@ use std::{
     task::{Context, Poll, Waker},
 };
 
+use bytes::Bytes;
 use conclave_envelope::request::StaticPlan;
 use conclave_grpc_web::Status;
 use futures_util::{
@@ -35,6 +36,7 @@ use crate::{
     platform::{CallError, Platform, Upstream as _},
     routing::Routing,
 };
+use eviction::SharedCell;
 pub use requests::Requests;
 pub use shard_links::ShardLinks;
 
@@ -71,7 +73,7 @@ struct Shared<P: Platform> {
 
 /// The client side of a stream, which yields its response frames.
 pub(super) struct Driver<P: Platform> {
-    shared: Rc<RefCell<Shared<P>>>,
+    shared: Rc<SharedCell<P>>,
 }
 
 /// Opens a SubscribeStatic stream. Resolves when its Started frame is ready.
@@ -86,7 +88,7 @@ pub(crate) async fn open_static<P: Platform>(
 ) -> Result<StreamSession<P>, Status> {
     let mut session = Session::new_static(plan, configuration, routing, platform.now_ns())?;
     session.memory = memory;
-    session.check_memory()?;
+    session.check_memory(platform.now_ns())?;
     let driver = start(platform, session, charges, configuration, deadline_ms);
     let limit = platform.clone();
     let deadline = Box::pin(async move { limit.delay(START_DEADLINE_MS).await });
@@ -112,7 +114,7 @@ pub(crate) fn open_bidirectional<P: Platform>(
     let mut session = Session::new_bidirectional(configuration, routing, platform.now_ns())?;
     session.router_instance.clone_from(&router_instance);
     session.memory = memory;
-    session.check_memory()?;
+    session.check_memory(platform.now_ns())?;
     let driver = start(platform, session, charges, configuration, deadline_ms);
     let requests = Requests {
         shared: Rc::downgrade(&driver.shared),
@@ -128,7 +130,7 @@ fn start<P: Platform>(
     deadline_ms: Option<u32>,
 ) -> Driver<P> {
     session.charges = charges;
-    let shared = Rc::new(RefCell::new(Shared {
+    let shared = Rc::new(SharedCell::new(Shared {
         platform: platform.clone(),
         session,
         links: Vec::new(),
@@ -148,6 +150,8 @@ fn start<P: Platform>(
         max_pong_wait_ms: configuration.max_pong_wait_ms,
         deadline: deadline_ms.map(|milliseconds| start_timer(platform, milliseconds)),
     };
+    let stream = Rc::downgrade(&shared);
+    shared.borrow_mut().session.memory.set_evictable(stream);
     shared.borrow_mut().flush();
     platform.spawn(run(Rc::clone(&shared), timers));
     Driver { shared }
@@ -183,6 +187,15 @@ impl<P: Platform> Driver<P> {
         }
         shared.client = Some(context.waker().clone());
         Poll::Pending
+    }
+
+    pub(super) fn first_piece(&self, chunk: Bytes) -> Bytes {
+        self.shared.borrow_mut().session.memory.first_piece(chunk)
+    }
+
+    pub(super) fn next_piece(&self) -> Result<Option<Bytes>, Status> {
+        let shared = &mut *self.shared.borrow_mut();
+        shared.session.memory.next_piece(shared.platform.now_ns())
     }
 
     /// Whether only the final status is left.
@@ -257,7 +270,7 @@ impl<P: Platform> Shared<P> {
                 let message =
                     message.ok_or_else(|| Status::unavailable("the connection to a shard was lost"))?;
                 self.session.receive(link_index, message)?;
-                self.session.check_memory()?;
+                self.session.check_memory(self.platform.now_ns())?;
                 taken += 1;
                 if taken == MESSAGES_PER_POLL {
                     may_have_more = true;
@@ -379,27 +392,30 @@ fn connect<P: Platform>(
     }
 }
 
-/// Whether an ended stream still has frames for its client. Drops them if the client stalls for too long.
+/// Whether an ended stream still has output for its client. Drops its queue if the client stalls for too long.
 fn lingers<P: Platform>(shared: &mut Shared<P>, timers: &mut Timers, context: &mut Context<'_>) -> bool {
-    while shared.session.has_frame() && timers.stall_check.as_mut().poll(context).is_ready() {
+    while shared.session.has_unsent() && timers.stall_check.as_mut().poll(context).is_ready() {
         timers.stall_check = start_timer(&shared.platform, STALL_CHECK_MS);
         // Ignore this error: if the client reads again, it gets the stream's original failure.
         let _given_up = shared.session.check_unread();
     }
-    shared.session.has_frame()
+    shared.session.has_unsent()
 }
 
 /// Runs the background task until the `Driver` is dropped, or the stream has ended and no frames remain.
-async fn run<P: Platform>(shared: Rc<RefCell<Shared<P>>>, mut timers: Timers) {
+async fn run<P: Platform>(shared: Rc<SharedCell<P>>, mut timers: Timers) {
     let mut connecting = FuturesUnordered::new();
     poll_fn(|context| {
         let mut state = shared.borrow_mut();
         state.task = Some(context.waker().clone());
         if state.is_over {
-            return match lingers(&mut state, &mut timers, context) {
-                true => Poll::Pending,
-                false => Poll::Ready(()),
-            };
+            // An evicted stream still has its connections.
+            let left = state.take_links();
+            state.wake();
+            let is_done = !lingers(&mut state, &mut timers, context);
+            drop(state);
+            drop(left);
+            return if is_done { Poll::Ready(()) } else { Poll::Pending };
         }
         let outcome = connect(&mut state, &mut connecting, context)
             .and_then(|()| state.receive(context))

@@ -163,7 +163,8 @@ impl Session {
     /// Takes the next frame, which may make room to read more history.
     pub(super) fn pop_frame(&mut self, now_ns: u64) -> Option<Vec<u8>> {
         let frame = self.output.pop_frame();
-        self.memory.sending_bytes = frame.as_ref().map_or(0, |frame| frame.bytes.len());
+        self.memory
+            .took_frame(frame.as_ref().map(|frame| frame.bytes.len()), now_ns);
         self.count_memory();
         if let Some(frame) = &frame {
             self.liveness.took(frame.ping, now_ns);
@@ -300,7 +301,7 @@ impl Session {
     /// Drops the queued frames after the client has disconnected.
     pub(super) fn forget_frames(&mut self) {
         self.output.clear();
-        self.memory = Memory::default();
+        self.memory.release();
     }
 
     /// Frees a failed stream's state, except the queued frames, which the client may be slow to read.

@@ -1,7 +1,11 @@
 //! Counts a session's topics and queues against its caller's quota of the isolate's memory.
 
+use std::rc::Weak;
+
+use bytes::Bytes;
+use conclave_envelope::limits::STREAM_FRAME_BYTES;
 use conclave_grpc_web::Status;
-use conclave_limits::Lease;
+use conclave_limits::{Evictable, Eviction, Lease};
 
 use super::machine::Session;
 use crate::status;
@@ -13,12 +17,23 @@ const SESSION_BYTES: usize = 2_560;
 /// A session reads history ahead of its client only while its caller has room for this many pages.
 const READ_AHEAD_PAGES: usize = 6;
 
+/// The most that a response body gets at once. The runtime never gives back bytes that wait for the network.
+const PIECE_BYTES: usize = 64 << 10;
+
 /// The size of an isolate's pool for history reads. A page's size is unknown until it arrives, so the pool limits their
 /// number: 7 for one caller and about 21 in all. Its reserve gives 16 more callers one read each.
 pub(crate) const READ_POOL_UNITS: u64 = 128;
 const UNITS_PER_READ: u64 = 6;
 /// The longest pause between two attempts to start a read, in milliseconds.
 const READ_PAUSE_MS_MAX: u32 = 250;
+
+#[derive(Debug, Default)]
+enum Unsent {
+    #[default]
+    Nothing,
+    Rest(Bytes),
+    Evicted,
+}
 
 /// What a session has acquired. The default is not counted.
 #[derive(Debug, Default)]
@@ -29,7 +44,11 @@ pub(crate) struct Memory {
     /// The caller that holds the leases. A shard charges the same one for archived bodies.
     pub(super) holder: String,
     /// The last frame that the transport took. It is sent when the transport asks for the next one.
-    pub(super) sending_bytes: usize,
+    sending_bytes: usize,
+    /// The part of that frame that a response body has not taken yet.
+    unsent: Unsent,
+    /// Since when output has waited without the transport taking any.
+    unread_since_ns: Option<u64>,
     /// The part of a request frame that the transport has received.
     pub(super) receiving_bytes: usize,
 }
@@ -61,20 +80,86 @@ impl Memory {
         }
     }
 
+    pub(super) fn set_evictable(&mut self, stream: Weak<dyn Evictable>) {
+        self.lease.set_evictable(stream);
+    }
+
+    pub(super) fn unread_since_ns(&self) -> Option<u64> {
+        self.unread_since_ns
+    }
+
+    /// Records that the transport asked for a frame, and got one of `bytes` or none.
+    pub(super) fn took_frame(&mut self, bytes: Option<usize>, now_ns: u64) {
+        self.sending_bytes = bytes.unwrap_or(0);
+        self.unread_since_ns = bytes.map(|_| now_ns);
+    }
+
+    /// Returns the first piece of `chunk`, and keeps the rest for [`Memory::next_piece`].
+    pub(super) fn first_piece(&mut self, mut chunk: Bytes) -> Bytes {
+        if chunk.len() <= PIECE_BYTES {
+            return chunk;
+        }
+        let piece = chunk.split_to(PIECE_BYTES);
+        self.unsent = Unsent::Rest(chunk);
+        piece
+    }
+
+    /// # Errors
+    /// RESOURCE_EXHAUSTED if the rest was evicted.
+    pub(super) fn next_piece(&mut self, now_ns: u64) -> Result<Option<Bytes>, Status> {
+        match std::mem::take(&mut self.unsent) {
+            Unsent::Nothing => Ok(None),
+            Unsent::Rest(rest) => {
+                self.unread_since_ns = Some(now_ns);
+                Ok(Some(self.first_piece(rest)))
+            }
+            Unsent::Evicted => Err(Status::resource_exhausted(super::NOT_READING)),
+        }
+    }
+
+    /// Returns the leases, and drops the rest of a frame that is half sent.
+    pub(super) fn release(&mut self) {
+        let unsent = match self.unsent {
+            Unsent::Nothing => Unsent::Nothing,
+            Unsent::Rest(_) | Unsent::Evicted => Unsent::Evicted,
+        };
+        *self = Self {
+            unsent,
+            ..Self::default()
+        };
+    }
+
     pub(super) fn renew(&mut self) {
         self.lease.resize(self.lease.units());
     }
 }
 
 impl Session {
-    /// Acquires the memory that the session uses now.
+    /// Whether the session has a frame, or the rest of one, for its client.
+    pub(super) fn has_unsent(&self) -> bool {
+        self.has_frame() || matches!(self.memory.unsent, Unsent::Rest(_))
+    }
+
+    /// Acquires the memory that the session uses now. It may evict readers that stalled before its own client did.
     ///
     /// # Errors
     /// RESOURCE_EXHAUSTED if the caller has no room. A session must leave as much room as its output takes. So among a
     /// caller's streams, those that are not read fail first.
-    pub(super) fn check_memory(&mut self) -> Result<(), Status> {
+    pub(super) fn check_memory(&mut self, now_ns: u64) -> Result<(), Status> {
+        let read_ns = self.memory.unread_since_ns.unwrap_or(now_ns);
+        if self.has_frame() {
+            self.memory.unread_since_ns = Some(read_ns);
+        }
         let (bytes, spare) = (self.memory_bytes(), self.output.bytes() as u64);
-        if bytes == self.memory.lease.units() || self.memory.lease.try_resize(bytes, spare) {
+        // A stream that is behind itself is no reason to end another one without its status.
+        let most = if spare > STREAM_FRAME_BYTES {
+            Eviction::Queue
+        } else {
+            Eviction::All
+        };
+        if bytes == self.memory.lease.units()
+            || self.memory.lease.try_resize_evicting(bytes, spare, most, read_ns)
+        {
             return Ok(());
         }
         self.output.clear();

@@ -31,6 +31,7 @@ mod updates;
 
 use std::{fmt, future::poll_fn, pin::Pin};
 
+use bytes::Bytes;
 use conclave_grpc_web::Status;
 use futures_util::stream::{Stream, StreamExt as _};
 
@@ -95,6 +96,29 @@ impl<P: Platform> StreamSession<P> {
             Source::Shards(driver) => driver.is_spent(),
             Source::Frames(_) => false,
         }
+    }
+
+    /// Returns the first piece of a `chunk` that a response body has made from frames. The session keeps the rest, where
+    /// it can be evicted. Take it with [`StreamSession::next_piece`] before the next frame.
+    #[must_use]
+    pub fn first_piece(&self, chunk: Bytes) -> Bytes {
+        match &self.source {
+            Source::Shards(driver) => driver.first_piece(chunk),
+            Source::Frames(_) => chunk,
+        }
+    }
+
+    /// Returns the next piece of that chunk, or `None` after the last.
+    ///
+    /// # Errors
+    /// RESOURCE_EXHAUSTED if the rest was evicted. No frame can follow half a frame, so the transport must break off.
+    pub fn next_piece(&mut self) -> Result<Option<Bytes>, Status> {
+        let Source::Shards(driver) = &self.source else {
+            return Ok(None);
+        };
+        driver.next_piece().inspect_err(|failure| {
+            self.count.iter_mut().for_each(|count| count.failed(failure));
+        })
     }
 
     /// Yields the encoded response messages, then the error if there is one, then `None`. Cancelling the future loses

@@ -126,7 +126,7 @@ impl Output {
     }
 
     pub(super) fn clear(&mut self) {
-        self.items.clear();
+        self.items = VecDeque::new();
         self.bytes = 0;
     }
 

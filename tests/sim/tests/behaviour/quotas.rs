@@ -155,6 +155,57 @@ fn unread_streams_end_at_their_callers_quota_and_return_its_memory() {
     assert_eq!(backend.memory(&by("eve")).room(), quota);
 }
 
+/// Opens a stream of `name` on `group`. It is read only when the test asks for its frames.
+fn subscribe(world: &World, backend: &Rc<Backend<Worker>>, name: &str, group: &GroupId) -> Duplex {
+    let mut stream = open(world, backend, name);
+    stream.update(1, vec![query_of(&group_topic(group), 0)], &[]);
+    stream.frames(world);
+    stream
+}
+
+// API-254, API-281
+#[test]
+fn a_stalled_stream_gives_up_its_memory_before_a_call_is_refused_and_a_slow_one_does_not() {
+    let world = World::new(1);
+    let backend = world.client();
+    let [mut slow, mut stalled] = [(); 2].map(|()| subscribe(&world, &backend, "office", &group(0)));
+    (0..5).for_each(|fill| publish_large(&world, &group(0), fill));
+    world.settle();
+    let waiting = world.start({
+        let backend = Rc::clone(&backend);
+        async move { backend.acquire_for_request(4_000_000, &by("office")).await }
+    });
+    world.advance_ms(1_500);
+    assert!(matches!(poll_once(&mut slow.stream), Some(Some(Ok(_)))));
+    world.advance_ms(1_000);
+    assert!(matches!(waiting.take(), Some(Ok(_))));
+    world.say(&group(0), "after the gap");
+    let (frames, ending) = stalled.frames(&world);
+    let code = ending.and_then(Result::err).map(|status| status.code);
+    assert_eq!((frames.len(), code), (0, Some(Code::ResourceExhausted)));
+    assert_eq!(slow.frames(&world).1, None);
+}
+
+// API-254
+#[test]
+fn a_stream_that_is_read_evicts_a_stalled_one_and_its_half_sent_frame_if_it_must() {
+    let world = World::new(1);
+    let backend = world.client();
+    let [mut stalled, mut reading] = [0, 1].map(|n| subscribe(&world, &backend, "office", &group(n)));
+    publish_large(&world, &group(0), 0);
+    world.settle();
+    let frame = poll_once(&mut stalled.stream).flatten().expect("a frame");
+    let piece = stalled.stream.first_piece(frame.expect("no failure").into());
+    assert!(piece.len() < 100_000 && matches!(stalled.stream.next_piece(), Ok(Some(_))));
+    let mut held = backend.memory(&by("office"));
+    held.resize(held.room() - 1_500_000);
+    world.advance_ms(2_000);
+    publish_large(&world, &group(1), 1);
+    let (frames, ending) = reading.frames(&world);
+    assert_eq!((frames.len(), ending), (1, None));
+    assert!(stalled.stream.next_piece().is_err());
+}
+
 // API-254
 #[test]
 fn a_caller_with_little_memory_left_still_gets_its_whole_history() {

@@ -1,16 +1,16 @@
 //! The client's sending side of a Subscribe stream.
 
-use std::{cell::RefCell, fmt, future::poll_fn, rc::Weak, task::Poll};
+use std::{fmt, future::poll_fn, rc::Weak, task::Poll};
 
 use bytes::Bytes;
 use conclave_grpc_web::Status;
 
-use super::{ShardLinks, Shared};
+use super::{ShardLinks, Shared, SharedCell};
 use crate::platform::Platform;
 
 /// Passes a client's requests to a Subscribe stream. Does nothing once the stream has ended.
 pub struct Requests<P: Platform> {
-    pub(super) shared: Weak<RefCell<Shared<P>>>,
+    pub(super) shared: Weak<SharedCell<P>>,
 }
 
 impl<P: Platform> Requests<P> {
@@ -84,7 +84,8 @@ impl<P: Platform> Requests<P> {
         if state.is_over {
             return;
         }
-        let outcome = act(&mut state).and_then(|()| state.session.check_memory());
+        let now_ns = state.platform.now_ns();
+        let outcome = act(&mut state).and_then(|()| state.session.check_memory(now_ns));
         state.flush();
         let links = match outcome {
             Ok(()) => Vec::new(),

@@ -1,6 +1,6 @@
 //! Lends a stream's connections to the publishes of the same client (docs/decisions/0058-a-cheaper-backend.md).
 
-use std::{cell::RefCell, fmt, pin::pin, rc::Weak};
+use std::{fmt, pin::pin, rc::Weak};
 
 use conclave_proto::conclave::internal::v1::{
     ToShard,
@@ -9,7 +9,7 @@ use conclave_proto::conclave::internal::v1::{
 use futures_util::future::{Either, select};
 use prost::Message as _;
 
-use super::{Link, Shared};
+use super::{Link, SharedCell};
 use crate::platform::{CallError, Platform, Upstream as _};
 
 /// A longer request is sent as a call, so that it delays no read of the stream.
@@ -20,7 +20,7 @@ const REQUEST_BYTES_MAX: usize = 256 << 10;
 /// The runtime lets only the request that opened a connection use it.
 #[derive(Clone)]
 pub struct ShardLinks<P: Platform> {
-    pub(super) shared: Weak<RefCell<Shared<P>>>,
+    pub(super) shared: Weak<SharedCell<P>>,
 }
 
 impl<P: Platform> ShardLinks<P> {

@@ -1,0 +1,45 @@
+//! Ends a stream whose client has stopped reading, when another call needs its memory.
+
+use std::{cell::RefCell, ops::Deref};
+
+use conclave_limits::{Evictable, Eviction};
+
+use super::Shared;
+use crate::platform::Platform;
+
+/// The state of a stream, which its client side, its task and the isolate's memory pool share.
+pub(super) struct SharedCell<P: Platform>(RefCell<Shared<P>>);
+
+impl<P: Platform> SharedCell<P> {
+    pub(super) fn new(shared: Shared<P>) -> Self {
+        Self(RefCell::new(shared))
+    }
+}
+
+impl<P: Platform> Deref for SharedCell<P> {
+    type Target = RefCell<Shared<P>>;
+
+    fn deref(&self) -> &Self::Target {
+        &self.0
+    }
+}
+
+impl<P: Platform> Evictable for SharedCell<P> {
+    fn unread_since_ns(&self) -> Option<u64> {
+        self.try_borrow().ok()?.session.memory.unread_since_ns()
+    }
+
+    /// Only the stream's own request may close its connections. Its task does that at the next message or timer.
+    fn evict(&self, eviction: Eviction) {
+        let Ok(mut shared) = self.try_borrow_mut() else {
+            return;
+        };
+        let failure = shared.session.output.give_up();
+        shared.failure.get_or_insert(failure);
+        shared.is_over = true;
+        shared.session.retire();
+        if eviction == Eviction::All {
+            shared.session.memory.release();
+        }
+    }
+}
