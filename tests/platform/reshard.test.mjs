@@ -84,6 +84,8 @@ async function upload(client) {
   return async () => assert.deepEqual(Buffer.from(await (await fetch(url)).arrayBuffer()), body);
 }
 
+const postsOf = (endpoint, other) => Array.fromAsync(endpoint.history(other), ({ content }) => content[0].text);
+
 describe("a reshard", () => {
   const suite = {};
   const openAgent = programsOf(suite);
@@ -109,7 +111,9 @@ describe("a reshard", () => {
       await history.after(40);
       await reshardOnce(url, 4);
       assert.equal((await reshardOnce(url, 4)).stage, "copying");
-      const inThePause = ben.send("agent:ann", "in the pause");
+      const inThePause = ben
+        .send("agent:ann", "in the pause")
+        .catch(({ code }) => assert.equal(code, "delivery-pending"));
       await deployment.killRuntime();
       const paused = await until("the runtime to answer", async () => {
         const status = await runOperator(url, ["status"]);
@@ -118,6 +122,7 @@ describe("a reshard", () => {
       assert.match(paused.stdout, /^warning: a reshard has paused publishes; .* run `reshard 4` again$/m);
       await operate(url, "reshard", "4");
       await inThePause;
+      await until("the post of the pause", async () => (await postsOf(ann, "agent:ben")).length === 2, 2 * SOON_MS);
       await history.after(40);
       const { code, stderr } = await runOperator(url, ["reshard", "16", "--yes"]);
       assert.equal(code, 0, stderr);
@@ -131,7 +136,6 @@ describe("a reshard", () => {
     await ann.send("agent:ben", "on sixteen shards");
     const after = await operate(url, "status");
     assert.deepEqual([after.shards, after.routerInstance, after.warnings], [16, routerInstance, []]);
-    const postsOf = (endpoint, other) => Array.fromAsync(endpoint.history(other), ({ content }) => content[0].text);
     await until("both histories", async () => (await postsOf(ben, "agent:ann")).length === 3, 2 * SOON_MS);
     assert.deepEqual(await postsOf(ann, "agent:ben"), ["on one shard", "in the pause", "on sixteen shards"]);
   });
