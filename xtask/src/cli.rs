@@ -82,7 +82,7 @@ pub(crate) struct OperateArguments {
 #[command(after_help = "Examples:\n  \
     cargo xtask dev                            state is kept in target/state and survives restarts\n  \
     cargo xtask dev --fresh --port 0           a free port and a temporary, empty state\n  \
-    cargo xtask dev --shards 4 --fresh         four topic shards; the number is fixed when a state is created\n\n\
+    cargo xtask dev --shards 4 --fresh         a new state with four topic shards\n\n\
     Native gRPC, gRPC-Web and the site are served on one port, over HTTP/1.1 and HTTP/2 without TLS.\n\
     Prints exactly one line on standard output, `ready http://127.0.0.1:PORT`, when it can serve requests.\n\
     Ctrl-C stops the server and its child processes.")]
@@ -388,7 +388,7 @@ mod tests {
         "docs/releases.md",
         "docs/deploy.md",
         "docs/names.md",
-        "docs/archive.md",
+        "docs/capacity.md",
         "docs/operations.md",
         "docs/backup.md",
         "docs/configuration.md",

@@ -18,7 +18,7 @@ pub fn slot_of(topic: &[u8]) -> u16 {
     u16::try_from(slot).unwrap_or_default()
 }
 
-/// Places topics on a fixed number of shards.
+/// Places topics on a given number of shards.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Routing {
     shard_count: u16,
