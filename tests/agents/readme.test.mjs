@@ -25,7 +25,7 @@ const inObject = (sample) => `import { AgentObject } from "@conclave/client/clou
     onApproval({ key, outcome }) { return key + " is " + outcome; }
   }`;
 
-test("the README's first sample asks from an `AgentObject`, a device approves, and the receipt is valid", async (t) => {
+test("the README's approval asks from an `AgentObject`, a device approves, and the receipt is valid", async (t) => {
   const stage = new Stage();
   t.after(() => stage.stop());
   await stage.start();

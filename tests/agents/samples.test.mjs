@@ -31,6 +31,7 @@ const EXAMPLES = {
 
 /** Who `endpoint` is, on the pages where it is not Alice. */
 const SPEAKERS = {
+  "README.md": "user:flo",
   "docs/approvals.md": "desk",
   "docs/login.md": "user:erin@example.org",
   "docs/threads.md": "user:fay",
@@ -80,7 +81,8 @@ const withMethods = (methods) => `import { AgentObject } from "@conclave/client/
  */
 const SCRIPTS = {
   "README.md": {
-    "shop.example/quote": ["agents/readme", "the README's first sample asks"],
+    "deal-17": (code, scope) => stage.run(code, scope).then(() => stage.prints(/5 million.*certified/)),
+    "shop.example/quote": ["agents/readme", "the README's approval asks"],
     "function Requests": ["browser/shown_code", "the README's and the guide's lists show a request, and approve it"],
     "alice.export": ["agents/readme", "the README's two programs talk"],
     "serve(bob": ["agents/readme", "the README's two programs talk"],
