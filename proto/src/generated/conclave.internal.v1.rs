@@ -570,7 +570,7 @@ pub struct NewestRequest {
     #[prost(string, tag = "4")]
     pub reader: ::prost::alloc::string::String,
 }
-// ---- The deployment record: settings that can never change ----
+// ---- The deployment record: what all objects must agree on ----
 
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct DeploymentRecord {
