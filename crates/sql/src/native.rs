@@ -3,7 +3,7 @@
 use std::{cell::Cell, path::Path};
 
 use rusqlite::{
-    Connection, ErrorCode,
+    Connection, ErrorCode, StatementStatus,
     backup::{Backup, StepResult},
     types::{ToSqlOutput, ValueRef},
 };
@@ -22,6 +22,7 @@ pub struct Database {
     connection: Connection,
     depth: Cell<u32>,
     rows_written: Cell<u64>,
+    instructions: Cell<u64>,
 }
 
 impl Database {
@@ -58,12 +59,19 @@ impl Database {
         }
     }
 
+    /// How many instructions SQLite has run for queries. It stands in for the rows read, which only a Durable Object counts.
+    #[must_use]
+    pub fn instructions(&self) -> u64 {
+        self.instructions.get()
+    }
+
     fn over(connection: Connection) -> Self {
         connection.set_prepared_statement_cache_capacity(PREPARED_STATEMENTS);
         Self {
             connection,
             depth: Cell::new(0),
             rows_written: Cell::new(0),
+            instructions: Cell::new(0),
         }
     }
 
@@ -88,6 +96,8 @@ impl Sql for Database {
             rows.push(Row::new(values));
         }
         drop(found);
+        let steps = prepared.reset_status(StatementStatus::VmStep).unsigned_abs();
+        self.instructions.set(self.instructions.get() + u64::from(steps));
         if !prepared.readonly() {
             self.rows_written
                 .set(self.rows_written.get() + self.connection.changes());

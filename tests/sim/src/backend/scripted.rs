@@ -245,6 +245,11 @@ impl Deployment {
         self.world.object(name).disk.rows_written()
     }
 
+    /// How many instructions the object's SQLite has run. They grow with the rows read.
+    pub fn sql_instructions(&self, name: ObjectName) -> u64 {
+        self.world.object(name).disk.instructions()
+    }
+
     /// Stops the object and runs a statement on its disk. A change is durable at once.
     ///
     /// # Panics

@@ -68,6 +68,10 @@ impl Disk {
         self.database.rows_written()
     }
 
+    pub(super) fn instructions(&self) -> u64 {
+        self.database.instructions()
+    }
+
     /// Runs a query without disturbing the current run.
     pub(super) fn read(&self, statement: &str) -> Vec<Row> {
         self.database.query(statement, &[]).expect("the query runs")
