@@ -62,7 +62,7 @@ class SubscriptionTarget extends Target {
   }
 }
 
-/** A caller's recipients get one request at a time from each host. So give a target that hangs its own receiver. */
+/** A caller's webhooks get one request at a time from each host. So give a target that hangs its own receiver. */
 export class PushReceiver {
   origin = "";
   /** @type {Map<string, Target>} */

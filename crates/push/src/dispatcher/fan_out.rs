@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 use bytes::Bytes;
 use conclave_sql::{Row, Sql, SqlError, Value};
 
-use super::{Dispatcher, counts::Counted};
+use super::{Dispatcher, counts::Counted, recipients};
 use crate::{
     calls::HandOver,
     event::{Event, Subscriber, SubscriberFilter, Verdict, is_welcome},
@@ -30,6 +30,10 @@ const SUBSCRIBERS: &str = "SELECT id, is_web, start, include_commits, epoch_base
      WHERE subscription.topic = ?1 AND NOT EXISTS (SELECT 1 FROM delivery WHERE delivery.recipient = recipient.id \
        AND delivery.topic = CASE is_web WHEN 0 THEN ?1 ELSE ?2 END AND seq = 0)";
 
+const RESCHEDULE: &str = "UPDATE recipient \
+     SET due_ms = max(rest_ms, (SELECT min(due_ms) FROM delivery WHERE recipient = ?1)) \
+     WHERE id = ?1 RETURNING is_web, account, host, due_ms";
+
 impl Dispatcher {
     /// Stores the deliveries for a shard's envelopes. Those of a repeated hand-over are ignored.
     ///
@@ -42,58 +46,75 @@ impl Dispatcher {
         }
         sql.transaction(|| {
             let mut topics = topics.iter();
-            topics.try_for_each(|(topic, events)| accept_topic(sql, topic, events, now_ms))
+            topics.try_for_each(|(topic, events)| self.accept_topic(sql, topic, events, now_ms))
         })
     }
-}
 
-fn accept_topic(sql: &impl Sql, topic: &[u8], events: &[&Event], now_ms: u64) -> Result<(), SqlError> {
-    let rows = sql.query("SELECT newest FROM topic WHERE topic = ?", &[topic.into()])?;
-    let (Some(row), Some(kind)) = (rows.first(), topic.get(..1)) else {
-        return Ok(());
-    };
-    // A topic's ids rise, and a shard always begins with the oldest that it lists. So all ids up to this one were seen.
-    let seen = row.unsigned(0)?;
-    let fresh = events.iter().filter(|event| event.sequence_id > seen);
-    let mut filters = Vec::from_iter(fresh.map(|event| SubscriberFilter::new(event)));
-    let Some(last) = filters.last() else { return Ok(()) };
-    sql.execute(
-        "UPDATE topic SET newest = ? WHERE topic = ?",
-        &[Value::integer(last.event.sequence_id)?, topic.into()],
-    )?;
-    let mut suppressed = BTreeMap::new();
-    for row in sql.query(SUBSCRIBERS, &[topic.into(), kind.into(), WAITING_MAX.into()])? {
-        let (id, subscriber) = (row.blob(0)?, subscriber_of(&row)?);
-        let (topic, room, due_ms) = match subscriber.channel {
-            Channel::Webhook => (topic, u64::from(WAITING_MAX) - row.unsigned(7)?, now_ms),
-            Channel::WebPush if is_welcome(topic) => (kind, 0, now_ms.max(row.unsigned(6)?)),
-            Channel::WebPush => (kind, 0, now_ms),
+    fn accept_topic(
+        &self,
+        sql: &impl Sql,
+        topic: &[u8],
+        events: &[&Event],
+        now_ms: u64,
+    ) -> Result<(), SqlError> {
+        let rows = sql.query("SELECT newest FROM topic WHERE topic = ?", &[topic.into()])?;
+        let (Some(row), Some(kind)) = (rows.first(), topic.get(..1)) else {
+            return Ok(());
         };
-        let mut added = 0;
-        for filter in &mut filters {
-            match filter.verdict(&subscriber) {
-                Verdict::Skip => {}
-                Verdict::Suppress => *suppressed.entry(subscriber.channel).or_insert(0) += 1,
-                Verdict::Wake => {
-                    let seq = if added < room {
-                        filter.event.sequence_id
-                    } else {
-                        OPEN
-                    };
-                    insert(sql, &id, topic, seq, due_ms)?;
-                    added += 1;
-                    if seq == OPEN {
-                        break;
+        // A topic's ids rise, and a shard always begins with the oldest that it lists. So all ids up to this one were seen.
+        let seen = row.unsigned(0)?;
+        let fresh = events.iter().filter(|event| event.sequence_id > seen);
+        let mut filters = Vec::from_iter(fresh.map(|event| SubscriberFilter::new(event)));
+        let Some(last) = filters.last() else { return Ok(()) };
+        sql.execute(
+            "UPDATE topic SET newest = ? WHERE topic = ?",
+            &[Value::integer(last.event.sequence_id)?, topic.into()],
+        )?;
+        let mut suppressed = BTreeMap::new();
+        for row in sql.query(SUBSCRIBERS, &[topic.into(), kind.into(), WAITING_MAX.into()])? {
+            let (id, subscriber) = (row.blob(0)?, subscriber_of(&row)?);
+            let (topic, room, due_ms) = match subscriber.channel {
+                Channel::Webhook => (topic, u64::from(WAITING_MAX) - row.unsigned(7)?, now_ms),
+                Channel::WebPush if is_welcome(topic) => (kind, 0, now_ms.max(row.unsigned(6)?)),
+                Channel::WebPush => (kind, 0, now_ms),
+            };
+            let mut added = 0;
+            for filter in &mut filters {
+                match filter.verdict(&subscriber) {
+                    Verdict::Skip => {}
+                    Verdict::Suppress => *suppressed.entry(subscriber.channel).or_insert(0) += 1,
+                    Verdict::Wake => {
+                        let seq = if added < room {
+                            filter.event.sequence_id
+                        } else {
+                            OPEN
+                        };
+                        insert(sql, &id, topic, seq, due_ms)?;
+                        added += 1;
+                        if seq == OPEN {
+                            break;
+                        }
                     }
                 }
             }
+            if added > 0 {
+                self.reschedule(sql, &id)?;
+            }
         }
-        if added > 0 {
-            reschedule(sql, &id)?;
-        }
+        let mut suppressed = suppressed.into_iter();
+        suppressed.try_for_each(|(channel, count)| Counted::Deliveries(channel, "suppressed").add(sql, count))
     }
-    let mut suppressed = suppressed.into_iter();
-    suppressed.try_for_each(|(channel, count)| Counted::Deliveries(channel, "suppressed").add(sql, count))
+
+    /// Computes when the recipient's next attempt is due. Call it after every change to its deliveries.
+    pub(super) fn reschedule(&self, sql: &impl Sql, id: &Bytes) -> Result<(), SqlError> {
+        let rows = sql.query(RESCHEDULE, &[Value::Blob(id.clone())])?;
+        let Some(row) = rows.first() else { return Ok(()) };
+        if let Some(due_ms) = row.optional_unsigned(3)? {
+            let claim = recipients::claim_of(id, row)?;
+            self.queue(claim.lane).rescheduled(claim, due_ms);
+        }
+        Ok(())
+    }
 }
 
 fn subscriber_of(row: &Row) -> Result<Subscriber, SqlError> {
@@ -122,14 +143,5 @@ pub(super) fn insert(
             Value::integer(seq)?,
             Value::integer(due_ms)?,
         ],
-    )
-}
-
-/// Computes when the recipient's next attempt is due. Call it after every change to its deliveries.
-pub(super) fn reschedule(sql: &impl Sql, id: &Bytes) -> Result<(), SqlError> {
-    sql.execute(
-        "UPDATE recipient SET due_ms = max(rest_ms, (SELECT min(due_ms) FROM delivery WHERE recipient = ?1)) \
-         WHERE id = ?1",
-        &[Value::Blob(id.clone())],
     )
 }

@@ -3,6 +3,7 @@
 //!
 //! Maintenance runs on the full hour, and only if work may be due. So an idle Dispatcher sleeps until a recipient expires.
 
+use bytes::Bytes;
 use conclave_sql::{Sql, SqlError, Value};
 
 use super::{Dispatcher, recipients::Recipient, subscriptions};
@@ -28,23 +29,11 @@ impl Dispatcher {
                 return Ok(Watch::default());
             }
             expire(sql, now_ms)?;
-            sql.execute(
-                "UPDATE topic SET is_doubtful = 0 WHERE is_doubtful = 1 \
-                 AND EXISTS (SELECT 1 FROM subscription WHERE subscription.topic = topic.topic)",
-                &[],
-            )?;
+            let version = subscriptions::version(sql)?;
+            let topics = unused_topics(sql, self.updates.oldest().unwrap_or(version + 1), now_ms)?;
             if may_have_unused_topics(sql)? {
                 schedule_after(sql, now_ms)?;
             }
-            let version = subscriptions::version(sql)?;
-            let rows = sql.query(
-                "SELECT topic FROM topic WHERE is_doubtful = 1 AND version < ? LIMIT ?",
-                &[
-                    Value::integer(self.updates.oldest().unwrap_or(version + 1))?,
-                    STEP_TOPICS.into(),
-                ],
-            )?;
-            let topics = rows.iter().map(|row| row.blob(0)).collect::<Result<_, _>>()?;
             Ok(Watch { version, topics })
         })
     }
@@ -80,6 +69,29 @@ fn expire(sql: &impl Sql, now_ms: u64) -> Result<(), SqlError> {
         Some(expires_ms) => schedule_after(sql, expires_ms),
         None => Ok(()),
     }
+}
+
+/// Checks one step's doubtful topics that are older than `version`. Returns those that have no subscriber.
+fn unused_topics(sql: &impl Sql, version: u64, now_ms: u64) -> Result<Vec<Bytes>, SqlError> {
+    let statement = "SELECT topic, EXISTS (SELECT 1 FROM subscription WHERE subscription.topic = topic.topic) \
+         FROM topic WHERE is_doubtful = 1 AND version < ? LIMIT ?";
+    let rows = sql.query(statement, &[Value::integer(version)?, STEP_TOPICS.into()])?;
+    let mut unused = Vec::new();
+    for row in &rows {
+        let topic = row.blob(0)?;
+        match row.unsigned(1)? {
+            0 => unused.push(topic),
+            _ => sql.execute(
+                "UPDATE topic SET is_doubtful = 0 WHERE topic = ?",
+                &[Value::Blob(topic)],
+            )?,
+        }
+    }
+    // If some are unused, `released` asks for the next step.
+    if unused.is_empty() && rows.len() == STEP_TOPICS as usize {
+        schedule(sql, now_ms + STEP_PAUSE_MS)?;
+    }
+    Ok(unused)
 }
 
 fn may_have_unused_topics(sql: &impl Sql) -> Result<bool, SqlError> {

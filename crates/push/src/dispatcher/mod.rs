@@ -2,7 +2,7 @@
 //!
 //! - `recipients`, `subscriptions`: the RPCs, and the limits of each *account*, the caller who registered a recipient;
 //! - `fan_out`: turns a shard's envelopes into deliveries. Start here;
-//! - `sending`: begins and ends attempts; `slots`: limits how many run at once;
+//! - `sending`: begins and ends attempts; `queue`: whose turn it is; `slots`: limits how many run at once;
 //! - `maintenance`: deletes expired recipients, and finds the topics that shards need not watch any more;
 //! - `schema`: the tables; `counts`: the metrics; `secrets`: the VAPID key, and the salt that hides accounts.
 //!
@@ -11,6 +11,7 @@
 mod counts;
 mod fan_out;
 mod maintenance;
+mod queue;
 mod recipients;
 mod schema;
 mod secrets;
@@ -18,7 +19,7 @@ mod sending;
 mod slots;
 mod subscriptions;
 
-use std::cell::RefCell;
+use std::cell::{RefCell, RefMut};
 
 use conclave_grpc_web::Status;
 use conclave_limits::Scale;
@@ -27,6 +28,7 @@ use conclave_sql::SqlError;
 use crate::PushSettings;
 pub use counts::counts;
 pub use fan_out::WAITING_MAX;
+pub use queue::READ_AHEAD_MAX;
 pub use recipients::ACCOUNT_RECIPIENTS_MAX;
 pub use schema::{MIGRATIONS, SALT_TABLE};
 pub use sending::{Attempt, Moment};
@@ -38,6 +40,7 @@ pub struct Dispatcher {
     settings: PushSettings,
     scale: Scale,
     capacity_bytes: u64,
+    queues: [RefCell<queue::Queue>; slots::Lane::ALL.len()],
     slots: RefCell<slots::Slots>,
     updates: subscriptions::RunningUpdates,
 }
@@ -50,9 +53,14 @@ impl Dispatcher {
             settings,
             scale,
             capacity_bytes,
+            queues: Default::default(),
             slots: RefCell::default(),
             updates: subscriptions::RunningUpdates::default(),
         }
+    }
+
+    fn queue(&self, lane: slots::Lane) -> RefMut<'_, queue::Queue> {
+        self.queues[lane as usize].borrow_mut()
     }
 }
 

@@ -4,10 +4,15 @@ use bytes::Bytes;
 use conclave_crypto::Randomness;
 use conclave_grpc_web::Status;
 use conclave_proto::xmtp::backend::v1::{self as wire, RecipientState};
-use conclave_sql::{Sql, SqlError, Value};
+use conclave_sql::{Row, Sql, SqlError, Value};
 use p256::elliptic_curve::subtle::ConstantTimeEq as _;
 
-use super::{Dispatcher, Failure, counts::Counted, exhausted, fan_out, maintenance, secrets};
+use super::{
+    Dispatcher, Failure,
+    counts::Counted,
+    exhausted, maintenance, secrets,
+    slots::{Claim, Lane},
+};
 use crate::{
     calls::{Owner, Payer, Register},
     target::Channel,
@@ -24,21 +29,36 @@ pub(super) struct Recipient {
     pub(super) channel: Channel,
     pub(super) target: Bytes,
     pub(super) topic_count: u64,
+    pub(super) claim: Claim,
+    /// `None` if nothing waits.
+    pub(super) due_ms: Option<u64>,
+}
+
+/// Reads a row that begins with `is_web, account, host`.
+pub(super) fn claim_of(id: &Bytes, row: &Row) -> Result<Claim, SqlError> {
+    let host = row.text(2)?;
+    Ok(Claim {
+        recipient: id.clone(),
+        lane: Lane::of(Channel::of(row.unsigned(0)? != 0), host),
+        account: row.text(1)?.to_owned(),
+        host: host.to_owned(),
+    })
 }
 
 impl Recipient {
     pub(super) fn load(sql: &impl Sql, id: &Bytes) -> Result<Option<Self>, SqlError> {
-        let statement =
-            "SELECT secret_hash, account, is_web, target, topic_count FROM recipient WHERE id = ?";
+        let statement = "SELECT is_web, account, host, target, topic_count, secret_hash, due_ms FROM recipient WHERE id = ?";
         let rows = sql.query(statement, &[Value::Blob(id.clone())])?;
         let Some(row) = rows.first() else { return Ok(None) };
         Ok(Some(Self {
             id: id.clone(),
-            secret_hash: row.blob(0)?,
+            secret_hash: row.blob(5)?,
             account: row.text(1)?.to_owned(),
-            channel: Channel::of(row.unsigned(2)? != 0),
+            channel: Channel::of(row.unsigned(0)? != 0),
             target: row.blob(3)?,
             topic_count: row.unsigned(4)?,
+            claim: claim_of(id, row)?,
+            due_ms: row.optional_unsigned(6)?,
         }))
     }
 
@@ -119,25 +139,29 @@ impl Dispatcher {
                 None => self.count_recipient(sql, &call.payer, randomness)?,
             };
             sql.execute(
-                "INSERT INTO recipient (id, account, secret_hash, is_web, host, target, expires_ms) \
-                 VALUES (?1, ?2, ?3, ?4, ?5, ?6, 0) ON CONFLICT (id) DO UPDATE SET is_web = ?4, host = ?5, target = ?6",
+                "INSERT INTO recipient (id, account, secret_hash, is_web, host, target, lane, expires_ms) \
+                 VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, 0) \
+                 ON CONFLICT (id) DO UPDATE SET is_web = ?4, host = ?5, target = ?6, lane = ?7",
                 &[
                     id.clone(),
                     account.into(),
                     Value::Blob(call.owner.secret_hash.clone()),
                     (channel == Channel::WebPush).into(),
-                    host.into(),
+                    host.as_str().into(),
                     target[..].into(),
+                    (Lane::of(channel, &host) as u32).into(),
                 ],
             )?;
             if let Some(known) = known.as_ref().filter(|known| known.target != target) {
                 // The channels keep their deliveries in different forms.
                 let statement = match known.channel == channel {
-                    true => "UPDATE delivery SET attempts = 0, misses = 0 WHERE recipient = ? AND attempts > 0",
+                    true => {
+                        "UPDATE delivery SET attempts = 0, misses = 0 WHERE recipient = ? AND attempts > 0"
+                    }
                     false => "DELETE FROM delivery WHERE recipient = ?",
                 };
                 sql.execute(statement, &[known.key()])?;
-                fan_out::reschedule(sql, &known.id)?;
+                self.reschedule(sql, &known.id)?;
             }
             Counted::Recipients("registered").add(sql, 1)?;
             let topic_count = known.map_or(0, |known| known.topic_count);

@@ -4,7 +4,7 @@
 const STATE: &str =
     "CREATE TABLE state (id INTEGER PRIMARY KEY CHECK (id = 1), version INTEGER NOT NULL, chores_ms INTEGER)";
 
-/// `id` is a salted hash. Accounts are served round robin: the one with the lowest `turn` has waited longest.
+/// `id` is a salted hash.
 const ACCOUNT: &str = "CREATE TABLE account (
     id TEXT PRIMARY KEY,
     recipients INTEGER NOT NULL,
@@ -62,7 +62,9 @@ const DELIVERY: &str = "CREATE TABLE delivery (
 pub const SALT_TABLE: &str = "account_salt";
 
 /// The statements of each version. Never edit a step that was released. Append another one.
-pub const MIGRATIONS: &[&[&str]] = &[&[
+pub const MIGRATIONS: &[&[&str]] = &[TABLES, LANES];
+
+const TABLES: &[&str] = &[
     STATE,
     "INSERT INTO state (id, version) VALUES (1, 0)",
     "CREATE TABLE vapid_key (id INTEGER PRIMARY KEY CHECK (id = 1), value BLOB NOT NULL)",
@@ -78,4 +80,14 @@ pub const MIGRATIONS: &[&[&str]] = &[&[
     "CREATE INDEX subscription_by_recipient ON subscription (recipient)",
     DELIVERY,
     "CREATE INDEX delivery_by_due ON delivery (recipient, due_ms, seq)",
-]];
+];
+
+/// Gives each lane a queue of its own. The accounts' turns are kept in memory.
+const LANES: &[&str] = &[
+    "ALTER TABLE account DROP COLUMN turn",
+    "DROP INDEX recipient_by_due",
+    "ALTER TABLE recipient ADD COLUMN lane INTEGER NOT NULL DEFAULT 2",
+    "UPDATE recipient SET lane = (host != 'conclave.invalid') WHERE is_web = 0",
+    "CREATE INDEX recipient_by_due ON recipient (lane, due_ms, id, account, host) WHERE due_ms IS NOT NULL",
+    "CREATE INDEX recipient_by_account ON recipient (account)",
+];

@@ -4,7 +4,7 @@
 
 use bytes::Bytes;
 use conclave_crypto::{Randomness, randomness::random_array};
-use conclave_sql::{Row, Sql, SqlError, Value};
+use conclave_sql::{Sql, SqlError, Value};
 
 use super::{
     Dispatcher,
@@ -12,7 +12,7 @@ use super::{
     fan_out::{self, OPEN},
     recipients::Recipient,
     secrets,
-    slots::Slot,
+    slots::{Claim, Lane},
 };
 use crate::{
     event::is_welcome,
@@ -27,13 +27,11 @@ const WELCOME_REST_MS: u64 = 10 * 60 * 1_000;
 /// When the alarm looks for attempts that a crash has cut short, in milliseconds after they began.
 const WATCHDOG_MS: u64 = ATTEMPT_DEADLINE_MS as u64 + 5_000;
 
-/// The due recipient that is not busy, and whose account has waited longest.
-const NEXT_RECIPIENT: &str = "WITH busy AS (SELECT value FROM json_each(?2)) \
-     SELECT recipient.id, host, is_web FROM recipient INDEXED BY recipient_by_due \
-     CROSS JOIN account ON account.id = recipient.account \
-     WHERE due_ms <= ?1 AND host NOT IN busy AND recipient.account NOT IN busy \
-       AND recipient.account || ' ' || host NOT IN busy AND hex(recipient.id) NOT IN busy \
-     ORDER BY turn, due_ms LIMIT 1";
+/// When maintenance is due, and the next recipient of each lane.
+const NEXT_TIMES: &str = "SELECT chores_ms FROM state \
+     UNION ALL SELECT min(due_ms) FROM recipient WHERE lane = 0 AND due_ms > ?1 \
+     UNION ALL SELECT min(due_ms) FROM recipient WHERE lane = 1 AND due_ms > ?1 \
+     UNION ALL SELECT min(due_ms) FROM recipient WHERE lane = 2 AND due_ms > ?1";
 
 const NEXT_DELIVERY: &str = "SELECT topic, seq, attempts, misses, \
        (SELECT newest FROM topic WHERE topic.topic = delivery.topic) \
@@ -56,7 +54,6 @@ pub struct Attempt {
     /// As it was when the attempt began.
     recipient: Recipient,
     delivery: Delivery,
-    slot: Slot,
 }
 
 struct Delivery {
@@ -150,8 +147,7 @@ impl Ending {
 }
 
 impl Dispatcher {
-    /// Begins the next attempt that is due and has a free slot. Call it until it returns `None`. Nobody overtakes a webhook that
-    /// waits for its [`Moment`], or browsers could keep all slots.
+    /// Begins the next attempt that is due and has a free slot. Call it until it returns `None`.
     ///
     /// # Errors
     /// The database failed.
@@ -162,13 +158,19 @@ impl Dispatcher {
         moment: Moment,
         randomness: &mut dyn Randomness,
     ) -> Result<Option<(Attempt, Post)>, SqlError> {
-        while let Some(row) = self.next_recipient(sql, now_ms)? {
-            if Channel::of(row.unsigned(2)? != 0) == Channel::Webhook && moment != Moment::StartOfAlarm {
-                break;
-            }
-            if let Some(begun) = sql.transaction(|| self.begin_for(sql, &row, now_ms, randomness))? {
-                self.slots.borrow_mut().take(begun.0.slot.clone());
-                return Ok(Some(begun));
+        for lane in Lane::ALL {
+            loop {
+                self.queue(lane).refill(sql, lane, now_ms)?;
+                let may_begin = lane == Lane::Browsers || moment == Moment::StartOfAlarm;
+                let Some(claim) = may_begin.then(|| self.next_claim(lane, now_ms)).flatten() else {
+                    break;
+                };
+                self.queue(lane).remove(&claim);
+                let begun = sql.transaction(|| self.begin_for(sql, &claim, now_ms, randomness));
+                if let Some(begun) = begun.inspect_err(|_| self.clear_queues())? {
+                    self.slots.borrow_mut().take(claim, now_ms);
+                    return Ok(Some(begun));
+                }
             }
         }
         Ok(None)
@@ -188,10 +190,12 @@ impl Dispatcher {
         let Attempt {
             recipient: then,
             mut delivery,
-            slot,
         } = attempt;
-        self.slots.borrow_mut().free(&slot);
         let answer = then.channel.answer(status);
+        self.slots
+            .borrow_mut()
+            .free(&then.claim, answer != Answer::Transient, now_ms);
+        self.queue(then.claim.lane).end_turn(&then.account);
         sql.transaction(|| {
             let Some(recipient) = Recipient::load(sql, &then.id)? else {
                 return Ok(());
@@ -199,7 +203,7 @@ impl Dispatcher {
             // An old target's failure says nothing about the new one, which gets the delivery next (PUSH-234).
             let is_same = recipient.target == then.target && recipient.secret_hash == then.secret_hash;
             if !is_same && answer != Answer::Delivered {
-                return Ok(());
+                return self.reschedule(sql, &recipient.id);
             }
             match delivery.count(answer, self.settings.max_attempts) {
                 None => delivery.retry(sql, &recipient, now_ms + RETRY_MS)?,
@@ -211,8 +215,9 @@ impl Dispatcher {
                     delivery.delete(sql, &recipient)?;
                 }
             }
-            rest(sql, &recipient, now_ms)
+            self.rest(sql, &recipient, now_ms)
         })
+        .inspect_err(|_| self.clear_queues())
     }
 
     /// When the alarm must fire next. Call it after [`Dispatcher::begin_attempt`] has returned `None` for `now_ms`.
@@ -220,42 +225,48 @@ impl Dispatcher {
     /// # Errors
     /// The database failed.
     pub fn next_alarm_ms(&self, sql: &impl Sql, now_ms: u64) -> Result<Option<u64>, SqlError> {
-        if self.next_recipient(sql, now_ms)?.is_some() {
+        if Lane::ALL
+            .iter()
+            .any(|lane| self.next_claim(*lane, now_ms).is_some())
+        {
             return Ok(Some(now_ms));
         }
-        let statement = "SELECT chores_ms, (SELECT min(due_ms) FROM recipient WHERE due_ms > ?) FROM state";
-        let rows = sql.query(statement, &[Value::integer(now_ms)?])?;
-        let Some(row) = rows.first() else { return Ok(None) };
-        let watchdog_ms = (!self.slots.borrow().is_idle()).then_some(now_ms + WATCHDOG_MS);
-        let times = [row.optional_unsigned(0)?, row.optional_unsigned(1)?, watchdog_ms];
+        let mut times = vec![(!self.slots.borrow().is_idle()).then_some(now_ms + WATCHDOG_MS)];
+        for row in sql.query(NEXT_TIMES, &[Value::integer(now_ms)?])? {
+            times.push(row.optional_unsigned(0)?);
+        }
         Ok(times.into_iter().flatten().min())
     }
 
-    /// The row of `NEXT_RECIPIENT`, if a slot is free.
-    fn next_recipient(&self, sql: &impl Sql, now_ms: u64) -> Result<Option<Row>, SqlError> {
-        let Some(busy) = self.slots.borrow().busy() else {
-            return Ok(None);
-        };
-        let parameters = [
-            Value::integer(now_ms)?,
-            serde_json::Value::from(busy).to_string().into(),
-        ];
-        Ok(sql.query(NEXT_RECIPIENT, &parameters)?.into_iter().next())
+    /// The lane's next recipient that can have a slot.
+    fn next_claim(&self, lane: Lane, now_ms: u64) -> Option<Claim> {
+        let slots = self.slots.borrow();
+        let first = || self.queue(lane).first(|claim| slots.admits(claim, now_ms));
+        slots.has_room(lane).then(first).flatten()
     }
 
-    /// Begins an attempt for a row of `NEXT_RECIPIENT`. If it returns `None`, the recipient is no longer due.
+    /// After a failed transaction, a recipient that has left its queue is still due.
+    fn clear_queues(&self) {
+        for lane in Lane::ALL {
+            self.queue(lane).clear();
+        }
+    }
+
+    /// Begins an attempt. Returns `None` if the claim is stale, or nothing can be sent.
     fn begin_for(
         &self,
         sql: &impl Sql,
-        row: &Row,
+        claim: &Claim,
         now_ms: u64,
         randomness: &mut dyn Randomness,
     ) -> Result<Option<(Attempt, Post)>, SqlError> {
-        let Some(recipient) = Recipient::load(sql, &row.blob(0)?)? else {
+        let is_due =
+            |found: &Recipient| found.claim == *claim && found.due_ms.is_some_and(|due_ms| due_ms <= now_ms);
+        let Some(recipient) = Recipient::load(sql, &claim.recipient)?.filter(is_due) else {
             return Ok(None);
         };
         let Some(delivery) = Delivery::next(sql, &recipient, now_ms)? else {
-            return fan_out::reschedule(sql, &recipient.id).map(|()| None);
+            return self.reschedule(sql, &recipient.id).map(|()| None);
         };
         let Some(post) = self.post(sql, &recipient, &delivery, now_ms, randomness)? else {
             let dropped = sql.query(
@@ -263,32 +274,17 @@ impl Dispatcher {
                 &[recipient.key()],
             )?;
             Ending::Rejected.add(sql, recipient.channel, dropped.len())?;
-            return fan_out::reschedule(sql, &recipient.id).map(|()| None);
+            return self.reschedule(sql, &recipient.id).map(|()| None);
         };
         if recipient.channel == Channel::WebPush {
             // Stored before the push leaves, so that a crash does not shorten the pauses.
-            rest(sql, &recipient, now_ms)?;
+            self.rest(sql, &recipient, now_ms)?;
             if is_welcome(&delivery.topic) {
                 let values = [Value::integer(now_ms + WELCOME_REST_MS)?, recipient.key()];
                 sql.execute("UPDATE recipient SET welcome_ms = ? WHERE id = ?", &values)?;
             }
         }
-        let turn = self.slots.borrow_mut().next_turn(now_ms);
-        sql.execute(
-            "UPDATE account SET turn = ? WHERE id = ?",
-            &[Value::integer(turn)?, recipient.account.as_str().into()],
-        )?;
-        let slot = Slot {
-            recipient: hex::encode_upper(&recipient.id),
-            account: recipient.account.clone(),
-            host: row.text(1)?.to_owned(),
-        };
-        let attempt = Attempt {
-            recipient,
-            delivery,
-            slot,
-        };
-        Ok(Some((attempt, post)))
+        Ok(Some((Attempt { recipient, delivery }, post)))
     }
 
     /// Builds the request. `None` if the settings no longer allow the target (PUSH-256).
@@ -324,14 +320,14 @@ impl Dispatcher {
             }
         })
     }
-}
 
-/// Begins the recipient's pause. Even a pause of 0 puts it behind its account's other recipients.
-fn rest(sql: &impl Sql, recipient: &Recipient, now_ms: u64) -> Result<(), SqlError> {
-    let values = [
-        Value::integer(now_ms + recipient.channel.rest_ms())?,
-        recipient.key(),
-    ];
-    sql.execute("UPDATE recipient SET rest_ms = ? WHERE id = ?", &values)?;
-    fan_out::reschedule(sql, &recipient.id)
+    /// Begins the recipient's pause. Even a pause of 0 puts it behind its account's other recipients.
+    fn rest(&self, sql: &impl Sql, recipient: &Recipient, now_ms: u64) -> Result<(), SqlError> {
+        let values = [
+            Value::integer(now_ms + recipient.channel.rest_ms())?,
+            recipient.key(),
+        ];
+        sql.execute("UPDATE recipient SET rest_ms = ? WHERE id = ?", &values)?;
+        self.reschedule(sql, &recipient.id)
+    }
 }

@@ -1,26 +1,61 @@
-//! Concurrency limits for attempts, so that one slow host or one account cannot take all slots.
+//! Concurrency limits for attempts, so that no lane, slow host or account can take all slots. Start at `Slots::admits`.
 //!
-//! A recipient has one attempt at a time. An account has one at each host, so it never takes both slots of a host that
-//! others share, such as a browser's push service.
+//! A recipient has one attempt at a time. Within a lane, an account has one at each host, so it never takes both slots of a
+//! host that others share. Only a push service that answers promptly may have more: callers cannot make it slow.
+
+use std::collections::VecDeque;
+
+use bytes::Bytes;
+
+use crate::target::Channel;
 
 /// Cloudflare lets one invocation wait for six answers. A seventh request would spend its deadline in a queue.
 const ATTEMPTS_MAX: usize = 6;
+/// Leaves one slot for the Worker's own agents, and one for browsers.
+const WEBHOOK_ATTEMPTS_MAX: usize = ATTEMPTS_MAX - 2;
 const HOST_ATTEMPTS_MAX: usize = 2;
 const ACCOUNT_ATTEMPTS_MAX: usize = 2;
+/// A push service is prompt while its answers take less than this, in milliseconds.
+const PROMPT_MS: u64 = 1_000;
+/// The host of the agents in the backend's own Worker. See `apps/cli/worker/own_agents.js`.
+const OWN_AGENTS_HOST: &str = "conclave.invalid";
 
-/// Who has one running attempt.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Slot {
-    /// The recipient's id, in upper-case hexadecimal.
-    pub(super) recipient: String,
+/// A class of recipients with its own queue and limits (a bulkhead). The numbers are stored.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Lane {
+    OwnAgents = 0,
+    Webhooks = 1,
+    Browsers = 2,
+}
+
+impl Lane {
+    /// In the order in which they get a free slot.
+    pub(super) const ALL: [Self; 3] = [Self::OwnAgents, Self::Webhooks, Self::Browsers];
+
+    pub(super) fn of(channel: Channel, host: &str) -> Self {
+        match channel {
+            Channel::WebPush => Self::Browsers,
+            Channel::Webhook if host == OWN_AGENTS_HOST => Self::OwnAgents,
+            Channel::Webhook => Self::Webhooks,
+        }
+    }
+}
+
+/// A recipient, with all that decides whether it gets a slot.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Claim {
+    pub(super) recipient: Bytes,
+    pub(super) lane: Lane,
     pub(super) account: String,
     pub(super) host: String,
 }
 
 #[derive(Debug, Default)]
 pub(super) struct Slots {
-    taken: Vec<Slot>,
-    last_turn: u64,
+    /// Each with the time at which its attempt began.
+    taken: Vec<(Claim, u64)>,
+    /// The latest few push services whose last answer was prompt.
+    prompt_hosts: VecDeque<String>,
 }
 
 impl Slots {
@@ -28,33 +63,56 @@ impl Slots {
         self.taken.is_empty()
     }
 
-    /// The recipients, accounts, hosts and pairs `account host` that must wait. `None` if everybody must.
-    pub(super) fn busy(&self) -> Option<Vec<String>> {
-        let count = |is_same: &dyn Fn(&Slot) -> bool| self.taken.iter().filter(|slot| is_same(slot)).count();
-        let mut busy = Vec::new();
-        for slot in &self.taken {
-            busy.extend([slot.recipient.clone(), format!("{} {}", slot.account, slot.host)]);
-            if count(&|other| other.host == slot.host) >= HOST_ATTEMPTS_MAX {
-                busy.push(slot.host.clone());
-            }
-            if count(&|other| other.account == slot.account) >= ACCOUNT_ATTEMPTS_MAX {
-                busy.push(slot.account.clone());
+    pub(super) fn has_room(&self, lane: Lane) -> bool {
+        let free = ATTEMPTS_MAX - self.taken.len();
+        match lane {
+            Lane::OwnAgents => free > 0,
+            Lane::Webhooks => free > 0 && self.of(lane).count() < WEBHOOK_ATTEMPTS_MAX,
+            // Browsers never take the last slot, so no webhook waits behind them.
+            Lane::Browsers => free > 1,
+        }
+    }
+
+    /// Whether an attempt may begin, given that its lane has room.
+    pub(super) fn admits(&self, claim: &Claim, now_ms: u64) -> bool {
+        if self
+            .taken
+            .iter()
+            .any(|(other, _)| other.recipient == claim.recipient)
+        {
+            return false;
+        }
+        let at_host = || self.of(claim.lane).filter(|(other, _)| other.host == claim.host);
+        let is_prompt = claim.lane == Lane::Browsers
+            && self.prompt_hosts.contains(&claim.host)
+            && at_host().all(|(_, began_ms)| now_ms < began_ms + PROMPT_MS);
+        let of_account = |(other, _): &&(Claim, u64)| other.account == claim.account;
+        is_prompt
+            || (at_host().count() < HOST_ATTEMPTS_MAX
+                && at_host().filter(of_account).count() == 0
+                && self.of(claim.lane).filter(of_account).count() < ACCOUNT_ATTEMPTS_MAX)
+    }
+
+    pub(super) fn take(&mut self, claim: Claim, now_ms: u64) {
+        self.taken.push((claim, now_ms));
+    }
+
+    /// `is_answered` is false if the host failed, or asked us to slow down.
+    pub(super) fn free(&mut self, claim: &Claim, is_answered: bool, now_ms: u64) {
+        let Some(index) = self.taken.iter().position(|(taken, _)| taken == claim) else {
+            return;
+        };
+        let (Claim { lane, host, .. }, began_ms) = self.taken.swap_remove(index);
+        if lane == Lane::Browsers {
+            self.prompt_hosts.retain(|known| *known != host);
+            if is_answered && now_ms < began_ms + PROMPT_MS {
+                self.prompt_hosts.push_front(host);
+                self.prompt_hosts.truncate(ATTEMPTS_MAX);
             }
         }
-        (self.taken.len() < ATTEMPTS_MAX).then_some(busy)
     }
 
-    /// A number that puts an account behind all that were served before. The clock carries it across restarts.
-    pub(super) fn next_turn(&mut self, now_ms: u64) -> u64 {
-        self.last_turn = now_ms.max(self.last_turn + 1);
-        self.last_turn
-    }
-
-    pub(super) fn take(&mut self, slot: Slot) {
-        self.taken.push(slot);
-    }
-
-    pub(super) fn free(&mut self, slot: &Slot) {
-        self.taken.retain(|taken| taken != slot);
+    fn of(&self, lane: Lane) -> impl Iterator<Item = &(Claim, u64)> {
+        self.taken.iter().filter(move |(claim, _)| claim.lane == lane)
     }
 }

@@ -15,7 +15,7 @@ use conclave_grpc_web::Status;
 use conclave_proto::xmtp::backend::v1::{RecipientState, Subscription};
 use conclave_sql::{INTEGER_MAX, Sql, SqlError, Value};
 
-use super::{Dispatcher, Failure, counts::Counted, exhausted, fan_out, maintenance, recipients::Recipient};
+use super::{Dispatcher, Failure, counts::Counted, exhausted, maintenance, recipients::Recipient};
 use crate::calls::{Update, Watch};
 
 /// The most recipients of one account that subscribe to one topic. It limits the work that one envelope causes.
@@ -130,7 +130,7 @@ impl Dispatcher {
             }
             if !plan.removed.is_empty() {
                 maintenance::schedule_after(sql, now_ms)?;
-                fan_out::reschedule(sql, &recipient.id)?;
+                self.reschedule(sql, &recipient.id)?;
             }
             let of_account = plan.after(subscriptions_of(sql, &recipient.account)?);
             sql.execute(
@@ -155,7 +155,7 @@ impl Dispatcher {
             if !is_stored(&add.topic)? {
                 added += 1;
                 let max = self.limit(ACCOUNT_SUBSCRIBERS_MAX, &update.payer);
-                if subscribers_of(sql, &add.topic, &recipient.account)? >= max {
+                if has_subscribers(sql, &add.topic, &recipient.account, max)? {
                     return Err(exhausted(format!(
                         "adds[{index}]: a caller may have {max} recipients on one topic"
                     )));
@@ -226,10 +226,25 @@ fn subscriptions_of(sql: &impl Sql, account: &str) -> Result<u64, SqlError> {
     )
 }
 
-fn subscribers_of(sql: &impl Sql, topic: &Bytes, account: &str) -> Result<u64, SqlError> {
-    let statement = "SELECT count(*) FROM subscription CROSS JOIN recipient ON recipient.id = subscription.recipient \
-         WHERE topic = ? AND account = ?";
-    number(sql, statement, &[Value::Blob(topic.clone()), account.into()])
+/// Whether `count` recipients of `account` subscribe to `topic`. Reads the shorter list: the account's or the topic's.
+fn has_subscribers(sql: &impl Sql, topic: &Bytes, account: &str, count: u64) -> Result<bool, SqlError> {
+    let recipients = number(
+        sql,
+        "SELECT recipients FROM account WHERE id = ?",
+        &[account.into()],
+    )?;
+    if recipients < count {
+        return Ok(false);
+    }
+    let topic = Value::Blob(topic.clone());
+    let statement = "SELECT count(*) FROM (SELECT 1 FROM subscription WHERE topic = ? LIMIT ?)";
+    let tables = match number(sql, statement, &[topic.clone(), Value::integer(recipients)?])? < recipients {
+        true => "subscription CROSS JOIN recipient",
+        false => "recipient CROSS JOIN subscription",
+    };
+    let statement =
+        format!("SELECT count(*) FROM {tables} ON id = recipient WHERE topic = ? AND account = ?");
+    Ok(number(sql, &statement, &[topic, account.into()])? >= count)
 }
 
 fn number(sql: &impl Sql, statement: &str, parameters: &[Value]) -> Result<u64, SqlError> {

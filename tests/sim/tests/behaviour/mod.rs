@@ -25,6 +25,7 @@ mod publish;
 mod publish_faults;
 mod publish_on_streams;
 mod push_delivery;
+mod push_load;
 mod push_requests;
 mod query;
 mod quotas;

@@ -23,7 +23,7 @@ const DISPATCHER: ObjectName = ObjectName::Dispatcher;
 const KEY: [u8; 42] = [9; 42];
 const GROUP: GroupId = [1; 16];
 /// A group whose messages need no signature, so that a test can change their flags.
-const PLAIN_TOPIC: [u8; 17] = [0, 1, 1, 1, 1, 1, 1, 1, 1, 1, 1, 1, 1, 1, 1, 1, 1];
+pub(super) const PLAIN_TOPIC: [u8; 17] = [0, 1, 1, 1, 1, 1, 1, 1, 1, 1, 1, 1, 1, 1, 1, 1, 1];
 
 fn plain(content_type: u8, text: &str, change: impl FnOnce(&mut GroupMessage)) -> ClientEnvelope {
     let mut envelope = Edition::Contract.message(&GROUP, content_type, text.as_bytes());
@@ -34,7 +34,7 @@ fn plain(content_type: u8, text: &str, change: impl FnOnce(&mut GroupMessage)) -
 }
 
 /// A message whose sender has the key `KEY`.
-fn notice(text: &str) -> ClientEnvelope {
+pub(super) fn notice(text: &str) -> ClientEnvelope {
     plain(APPLICATION, text, |message| {
         let hmac = Hmac::<sha2::Sha256>::new_from_slice(&KEY).expect("a key");
         message.sender_hmac = hmac

@@ -1,0 +1,117 @@
+//! The due recipients of one lane, served round robin by account. Start at `Queue::refill`.
+//!
+//! The column `recipient.due_ms` is the durable queue. This is a cache of its front, so that each row is read once, and not
+//! once for every push. An entry may be stale, so the caller checks it against its row.
+
+use std::{
+    collections::{BTreeMap, BTreeSet, VecDeque},
+    rc::Rc,
+};
+
+use bytes::Bytes;
+use conclave_sql::{Sql, SqlError, Value};
+
+use super::slots::{Claim, Lane};
+
+/// The most recipients that one lane reads ahead. The others wait in the order in which they became due.
+pub const READ_AHEAD_MAX: usize = 10_000;
+
+const DUE_AFTER_CURSOR: &str = "SELECT due_ms, id, account, host FROM recipient \
+     WHERE lane = ?1 AND (due_ms, id) > (?2, ?3) AND due_ms <= ?4 ORDER BY due_ms, id LIMIT ?5";
+
+#[derive(Debug, Default)]
+pub(super) struct Queue {
+    /// The `due_ms` and `id` of the last row read. Every recipient up to it is in this queue, or has an attempt running.
+    cursor: (u64, Bytes),
+    claims: BTreeSet<Rc<Claim>>,
+    /// Each account's claims, under its turn. The lowest turn has waited longest.
+    rotation: BTreeMap<u64, VecDeque<Rc<Claim>>>,
+    turns: BTreeMap<String, u64>,
+    last_turn: u64,
+}
+
+impl Queue {
+    /// Reads the recipients that have become due.
+    pub(super) fn refill(&mut self, sql: &impl Sql, lane: Lane, now_ms: u64) -> Result<(), SqlError> {
+        if now_ms < self.cursor.0 {
+            // The clock went back, so some entries are not due.
+            self.clear();
+        }
+        let parameters = [
+            (lane as u32).into(),
+            Value::integer(self.cursor.0)?,
+            Value::Blob(self.cursor.1.clone()),
+            Value::integer(now_ms)?,
+            Value::integer(READ_AHEAD_MAX.saturating_sub(self.claims.len()) as u64)?,
+        ];
+        for row in sql.query(DUE_AFTER_CURSOR, &parameters)? {
+            let claim = Claim {
+                recipient: row.blob(1)?,
+                lane,
+                account: row.text(2)?.to_owned(),
+                host: row.text(3)?.to_owned(),
+            };
+            self.cursor = (row.unsigned(0)?, claim.recipient.clone());
+            self.push(claim);
+        }
+        Ok(())
+    }
+
+    /// Adds a recipient whose `due_ms` was just written, if `refill` is already past it.
+    pub(super) fn rescheduled(&mut self, claim: Claim, due_ms: u64) {
+        if (due_ms, &claim.recipient) <= (self.cursor.0, &self.cursor.1) {
+            self.push(claim);
+        }
+        if self.claims.len() > 2 * READ_AHEAD_MAX {
+            self.clear();
+        }
+    }
+
+    /// Makes `refill` start again from the first row.
+    pub(super) fn clear(&mut self) {
+        *self = Self::default();
+    }
+
+    /// The admitted claim whose account has waited longest.
+    pub(super) fn first(&self, admits: impl Fn(&Claim) -> bool) -> Option<Claim> {
+        let mut claims = self.rotation.values().flatten();
+        claims
+            .find(|claim| admits(claim))
+            .map(|claim| Claim::clone(claim))
+    }
+
+    /// Removes a claim, and ends its account's turn.
+    pub(super) fn remove(&mut self, claim: &Claim) {
+        self.claims.remove(claim);
+        let turn = self.turns.get(&claim.account);
+        if let Some(waiting) = turn.and_then(|turn| self.rotation.get_mut(turn))
+            && let Some(index) = waiting.iter().position(|other| **other == *claim)
+        {
+            waiting.remove(index);
+        }
+        self.end_turn(&claim.account);
+    }
+
+    /// Puts an account behind all others.
+    pub(super) fn end_turn(&mut self, account: &str) {
+        let turn = self.turns.remove(account);
+        let waiting = turn.and_then(|turn| self.rotation.remove(&turn));
+        if let Some(waiting) = waiting.filter(|waiting| !waiting.is_empty()) {
+            *self.waiting_of(account) = waiting;
+        }
+    }
+
+    fn push(&mut self, claim: Claim) {
+        let claim = Rc::new(claim);
+        if self.claims.insert(Rc::clone(&claim)) {
+            self.waiting_of(&claim.account).push_back(Rc::clone(&claim));
+        }
+    }
+
+    /// An account that has no turn gets the last one.
+    fn waiting_of(&mut self, account: &str) -> &mut VecDeque<Rc<Claim>> {
+        self.last_turn += 1;
+        let turn = self.turns.entry(account.to_owned()).or_insert(self.last_turn);
+        self.rotation.entry(*turn).or_default()
+    }
+}

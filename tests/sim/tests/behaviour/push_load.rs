@@ -1,0 +1,247 @@
+//! Tests push under load, in virtual time: its rate, who waits for whom, and that no query reads a whole table.
+
+use conclave_push::dispatcher::{MIGRATIONS, READ_AHEAD_MAX};
+use conclave_topiclog::platform::ObjectName;
+
+use super::{
+    client::*,
+    push_delivery::{PLAIN_TOPIC, notice},
+    recipients::*,
+    world::World,
+};
+
+const DISPATCHER: ObjectName = ObjectName::Dispatcher;
+const GOOGLE: &str = "https://fcm.googleapis.com/";
+const MOZILLA: &str = "https://updates.push.services.mozilla.com/";
+const OWN_AGENT: &str = "https://conclave.invalid/agent";
+const GROUP: GroupId = [2; 16];
+const WELCOMES: [u8; 33] = [1; 33];
+
+fn world() -> World {
+    let mut configuration = with_webhooks(1);
+    configuration.push.webhook_domains = "*.example.org, conclave.invalid".parse().expect("domains");
+    World::with(configuration)
+}
+
+/// Makes `count` copies of the only recipient and its subscription. `account` is an SQL expression of their number `n`.
+fn multiply(world: &World, count: usize, account: &str) {
+    let numbers =
+        format!("WITH RECURSIVE copy(n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM copy WHERE n < {count})");
+    let id = "CAST(printf('%032d', n) AS BLOB)";
+    for statement in [
+        format!(
+            "INSERT INTO recipient (id, account, is_web, host, lane, expires_ms, secret_hash, target) \
+             SELECT {id}, {account}, is_web, host, lane, expires_ms, secret_hash, target FROM copy, recipient"
+        ),
+        format!("INSERT INTO subscription SELECT topic, {id}, start, 0, 0, keys FROM copy, subscription"),
+    ] {
+        world.run_sql(DISPATCHER, &format!("{numbers} {statement}"));
+    }
+}
+
+fn publish_notice(world: &World) {
+    world.publish(vec![notice("for all")]).expect("published");
+}
+
+fn requests(world: &World, prefix: &str) -> usize {
+    world.receivers().arrivals(prefix).len()
+}
+
+/// The SQL instructions that the Dispatcher runs during `work`.
+fn cost(world: &World, work: impl FnOnce()) -> u64 {
+    let before = world.sql_instructions(DISPATCHER);
+    work();
+    world.sql_instructions(DISPATCHER) - before
+}
+
+#[test]
+fn a_service_that_answers_in_100_ms_gets_five_requests_at_once_for_one_caller_or_many() {
+    for account in ["account", "n"] {
+        let world = world();
+        world.browser(1, &PLAIN_TOPIC).answer(201, 100);
+        multiply(&world, 100, account);
+        publish_notice(&world);
+        world.advance_ms(150);
+        let before = requests(&world, GOOGLE);
+        world.advance_ms(1_000);
+        assert_eq!(requests(&world, GOOGLE) - before, 50, "{account}");
+    }
+}
+
+#[test]
+fn the_cost_of_a_push_does_not_grow_with_the_queue() {
+    for (is_browser, account) in [(true, "n"), (true, "account"), (false, "n"), (false, "account")] {
+        let [short, long] = [50, 1_600].map(|count| {
+            let world = world();
+            match is_browser {
+                true => world.browser(1, &PLAIN_TOPIC).answer(201, 100),
+                false => world.webhook(1, &PLAIN_TOPIC).answer(200, 100),
+            }
+            multiply(&world, count, account);
+            publish_notice(&world);
+            cost(&world, || world.advance_ms(450))
+        });
+        assert!(
+            short > 0 && long == short,
+            "{is_browser} {account}: {short}, {long}"
+        );
+    }
+}
+
+#[test]
+fn the_cost_of_subscribing_does_not_grow_with_the_topics_subscribers() {
+    for own in [1, 70] {
+        let [few, many] = [100, 1_600].map(|count| {
+            let world = world();
+            world.webhook(0, &PLAIN_TOPIC);
+            multiply(&world, count, "n");
+            let caller = world.recipient(1);
+            for number in 1..=own {
+                let recipient = world.recipient(number).of_same_caller_as(&caller);
+                recipient.register().expect("registered");
+            }
+            cost(&world, || drop(caller.subscribed(&PLAIN_TOPIC)))
+        });
+        assert_eq!(few, many, "{own}");
+    }
+}
+
+#[test]
+fn maintenance_checks_each_topic_once() {
+    let [few, many] = [2_000, 8_000].map(|count| {
+        let world = world();
+        world.webhook(1, &PLAIN_TOPIC);
+        // The first quarter has a subscriber.
+        for statement in [
+            format!(
+                "WITH RECURSIVE copy(n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM copy WHERE n < {count}) \
+                 INSERT INTO topic SELECT CAST(printf('%c%032d', char(1), n) AS BLOB), 0, 0, 1 FROM copy"
+            ),
+            format!(
+                "INSERT INTO subscription SELECT topic, x'00', 0, 0, 0, x'' FROM topic WHERE version = 0 \
+                 ORDER BY topic LIMIT {count} / 4"
+            ),
+        ] {
+            world.run_sql(DISPATCHER, &statement);
+        }
+        let cost = cost(&world, || world.advance_ms(HOUR_MS + 60_000));
+        let left = world.run_sql(DISPATCHER, "SELECT count(*), sum(is_doubtful) FROM topic");
+        assert_eq!(
+            (left[0].unsigned(0), left[0].unsigned(1)),
+            (Ok(count / 4 + 1), Ok(0))
+        );
+        cost
+    });
+    assert!(many <= 4 * few, "{few}, {many}");
+}
+
+#[test]
+fn no_webhook_waits_behind_browsers_not_even_behind_its_own_callers() {
+    let world = world();
+    let browser = world.browser(1, &PLAIN_TOPIC);
+    multiply(&world, READ_AHEAD_MAX + 100, "account");
+    let agents = [world.recipient(2), world.recipient(3).at(OWN_AGENT)]
+        .map(|agent| agent.of_same_caller_as(&browser).subscribed(&group_topic(&GROUP)));
+    browser.answer(201, 100);
+    publish_notice(&world);
+    browser.answer(201, 60_000);
+    world.advance_ms(150);
+    assert_eq!(requests(&world, GOOGLE), 1 + 5);
+    let id = world.say(&GROUP, "one");
+    assert!(agents.iter().all(|agent| agent.pushed() == [id]));
+}
+
+#[test]
+fn a_service_that_begins_to_hang_holds_up_the_others_for_one_deadline() {
+    let world = world();
+    let hanging = world.browser(1, &PLAIN_TOPIC);
+    multiply(&world, 100, "n");
+    let other = world.browser(2, &WELCOMES).at(MOZILLA);
+    other.register_web(|_| {}).expect("retargeted");
+    hanging.answer(201, 100);
+    publish_notice(&world);
+    hanging.answer(201, 60_000);
+    world.advance_ms(150);
+    assert_eq!(requests(&world, GOOGLE), 2 + 5);
+    world.advance_ms(10_000);
+    assert_eq!(requests(&world, GOOGLE), 2 + 5 + 2);
+    world.publish(vec![welcome([1; 32], "one")]).expect("published");
+    assert_eq!(requests(&world, MOZILLA), 1);
+}
+
+#[test]
+fn strangers_whose_webhooks_hang_hold_up_neither_own_agents_nor_browsers() {
+    let world = world();
+    for number in 10..20 {
+        world.webhook(number, &WELCOMES).answer(200, 60_000);
+    }
+    let browser = world.browser(1, &PLAIN_TOPIC);
+    browser.answer(201, 60_000);
+    let agent = world.recipient(2).at(OWN_AGENT).subscribed(&group_topic(&GROUP));
+    world.publish(vec![welcome([1; 32], "many")]).expect("published");
+    publish_notice(&world);
+    let id = world.say(&GROUP, "one");
+    assert_eq!(requests(&world, "https://host-"), 4);
+    assert_eq!((browser.arrivals().len(), agent.pushed()), (1, vec![id]));
+}
+
+#[test]
+fn a_recipient_beyond_the_read_ahead_gets_its_push() {
+    let world = world();
+    let last = world.webhook(u16::MAX, &group_topic(&GROUP));
+    multiply(&world, READ_AHEAD_MAX + 1, "n");
+    // The copies are due first, but have nothing to send, which keeps the test short.
+    world.run_sql(DISPATCHER, "UPDATE recipient SET due_ms = 1 WHERE id < x'ff'");
+    world.run_sql(DISPATCHER, "DELETE FROM subscription WHERE recipient < x'ff'");
+    let id = world.say(&GROUP, "one");
+    assert_eq!(last.pushed(), [id]);
+}
+
+#[test]
+fn a_waiting_recipient_that_moves_to_another_host_does_not_wait_for_the_old_one() {
+    let world = world();
+    let hanging = world.webhook(1, &PLAIN_TOPIC);
+    hanging.answer(200, 60_000);
+    multiply(&world, 10, "n");
+    let mover = world
+        .recipient(2)
+        .at(&hanging.url)
+        .subscribed(&group_topic(&GROUP));
+    publish_notice(&world);
+    world.advance_ms(1);
+    let id = world.say(&GROUP, "one");
+    let moved = mover.at("https://new.example.org/");
+    moved.register().expect("retargeted");
+    world.settle();
+    assert_eq!(moved.pushed(), [id]);
+}
+
+#[test]
+fn the_recipients_of_the_first_schema_get_their_lanes_and_their_waiting_pushes() {
+    let world = world();
+    let recipients = [
+        world.recipient(1).at(OWN_AGENT).subscribed(&PLAIN_TOPIC),
+        world.webhook(2, &PLAIN_TOPIC),
+        world.browser(3, &PLAIN_TOPIC),
+    ];
+    world.receivers().answer("https://", 200, 5_000);
+    publish_notice(&world);
+    world.crash(DISPATCHER);
+    let old_index = MIGRATIONS[0]
+        .iter()
+        .find(|text| text.contains("recipient_by_due"));
+    for statement in [
+        "DROP INDEX recipient_by_due",
+        "DROP INDEX recipient_by_account",
+        "ALTER TABLE recipient DROP COLUMN lane",
+        "ALTER TABLE account ADD COLUMN turn INTEGER NOT NULL DEFAULT 0",
+        old_index.expect("an index"),
+        "DELETE FROM migration WHERE version > 1",
+    ] {
+        world.run_sql(DISPATCHER, statement);
+    }
+    world.advance_ms(60_000);
+    assert!(recipients.iter().all(|recipient| recipient.arrivals().len() == 2));
+    let rows = world.run_sql(DISPATCHER, "SELECT group_concat(lane ORDER BY id) FROM recipient");
+    assert_eq!(rows[0].text(0), Ok("0,1,2"));
+}
