@@ -34,6 +34,8 @@ const PLAINTEXT_BYTES_MAX: usize = 3_993;
 const TTL_SECONDS: u32 = 28 * 86_400;
 /// How long the sender's proof is valid, in seconds. RFC 8292 allows a day.
 const PROOF_SECONDS: u64 = 12 * 3_600;
+/// How long one proof is reused, in seconds.
+const PROOF_REUSE_SECONDS: u64 = 3_600;
 
 /// A browser's subscription, and the notification that it gets.
 #[derive(Clone, PartialEq, prost::Message)]
@@ -89,23 +91,22 @@ impl WebPush {
         &self.endpoint
     }
 
-    /// The request of one attempt. `None` if the stored key is damaged.
-    pub(crate) fn post(
-        &self,
-        route: &Route,
-        (vapid, contact): (&SigningKey, Option<&str>),
-        now_ms: u64,
-        randomness: &mut dyn Randomness,
-    ) -> Option<Post> {
+    /// What the sender's proof says. It is the same for all browsers of one service and app, for an hour.
+    pub(crate) fn proof_claims(&self, route: &Route, contact: Option<&str>, now_ms: u64) -> String {
         let claims = json!({
             "aud": route.origin.to_string(),
-            "exp": now_ms / 1_000 + PROOF_SECONDS,
+            "exp": now_ms / 1_000 / PROOF_REUSE_SECONDS * PROOF_REUSE_SECONDS + PROOF_SECONDS,
             "sub": contact.unwrap_or(&self.site),
         });
+        claims.to_string()
+    }
+
+    /// The request of one attempt. `None` if the stored key is damaged.
+    pub(crate) fn post(&self, route: &Route, proof: String, randomness: &mut dyn Randomness) -> Option<Post> {
         Some(Post {
             url: self.endpoint.clone(),
             headers: vec![
-                ("authorization", authorization(vapid, &claims.to_string())),
+                ("authorization", proof),
                 ("content-encoding", "aes128gcm".to_owned()),
                 ("content-type", "application/octet-stream".to_owned()),
                 ("ttl", TTL_SECONDS.to_string()),
@@ -170,7 +171,7 @@ fn derive<const N: usize>(salt: &[u8], secret: &[u8], info: &[u8]) -> Option<[u8
 }
 
 /// RFC 8292, section 3.
-fn authorization(vapid: &SigningKey, claims: &str) -> String {
+pub(crate) fn authorization(vapid: &SigningKey, claims: &str) -> String {
     let signed = [r#"{"typ":"JWT","alg":"ES256"}"#, claims]
         .map(|part| base64url::encode(part.as_bytes()))
         .join(".");

@@ -19,7 +19,10 @@ mod sending;
 mod slots;
 mod subscriptions;
 
-use std::cell::{RefCell, RefMut};
+use std::{
+    cell::{RefCell, RefMut},
+    collections::BTreeMap,
+};
 
 use conclave_grpc_web::Status;
 use conclave_limits::Scale;
@@ -40,6 +43,8 @@ pub struct Dispatcher {
     settings: PushSettings,
     scale: Scale,
     capacity_bytes: u64,
+    /// The signed VAPID tokens, by their claims.
+    proofs: RefCell<BTreeMap<String, String>>,
     queues: [RefCell<queue::Queue>; slots::Lane::ALL.len()],
     slots: RefCell<slots::Slots>,
     updates: subscriptions::RunningUpdates,
@@ -53,6 +58,7 @@ impl Dispatcher {
             settings,
             scale,
             capacity_bytes,
+            proofs: RefCell::default(),
             queues: Default::default(),
             slots: RefCell::default(),
             updates: subscriptions::RunningUpdates::default(),

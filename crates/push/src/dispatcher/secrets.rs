@@ -9,6 +9,9 @@ use p256::ecdsa::SigningKey;
 use super::{Dispatcher, SALT_TABLE};
 use crate::{web_push, webhook::hmac};
 
+/// The most proofs that are cached.
+const PROOFS_MAX: usize = 64;
+
 impl Dispatcher {
     /// Answers GetKey.
     ///
@@ -18,10 +21,29 @@ impl Dispatcher {
         let public_key = web_push::public_key(&vapid_key(sql, randomness)?).into();
         Ok(GetKeyResponse { public_key })
     }
+
+    /// The sender's proof for a push service. It is cached, because signing takes as long as encrypting the push.
+    pub(super) fn proof(
+        &self,
+        sql: &impl Sql,
+        claims: String,
+        randomness: &mut dyn Randomness,
+    ) -> Result<String, SqlError> {
+        let mut proofs = self.proofs.borrow_mut();
+        if let Some(proof) = proofs.get(&claims) {
+            return Ok(proof.clone());
+        }
+        if proofs.len() >= PROOFS_MAX {
+            proofs.clear();
+        }
+        let proof = web_push::authorization(&vapid_key(sql, randomness)?, &claims);
+        proofs.insert(claims, proof.clone());
+        Ok(proof)
+    }
 }
 
 /// Browsers bind their subscriptions to this key, so it never changes.
-pub(super) fn vapid_key(sql: &impl Sql, randomness: &mut dyn Randomness) -> Result<SigningKey, SqlError> {
+fn vapid_key(sql: &impl Sql, randomness: &mut dyn Randomness) -> Result<SigningKey, SqlError> {
     let bytes = load_or_draw(sql, "vapid_key", || {
         web_push::new_key(randomness).to_bytes().into()
     })?;

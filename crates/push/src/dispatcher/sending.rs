@@ -11,7 +11,6 @@ use super::{
     counts::Counted,
     fan_out::{self, OPEN},
     recipients::Recipient,
-    secrets,
     slots::{Claim, Lane},
 };
 use crate::{
@@ -167,7 +166,7 @@ impl Dispatcher {
                 };
                 self.queue(lane).remove(&claim);
                 let begun = sql.transaction(|| self.begin_for(sql, &claim, now_ms, randomness));
-                if let Some(begun) = begun.inspect_err(|_| self.clear_queues())? {
+                if let Some(begun) = begun.inspect_err(|_| self.clear_caches())? {
                     self.slots.borrow_mut().take(claim, now_ms);
                     return Ok(Some(begun));
                 }
@@ -217,7 +216,7 @@ impl Dispatcher {
             }
             self.rest(sql, &recipient, now_ms)
         })
-        .inspect_err(|_| self.clear_queues())
+        .inspect_err(|_| self.clear_caches())
     }
 
     /// When the alarm must fire next. Call it after [`Dispatcher::begin_attempt`] has returned `None` for `now_ms`.
@@ -245,8 +244,9 @@ impl Dispatcher {
         slots.has_room(lane).then(first).flatten()
     }
 
-    /// After a failed transaction, a recipient that has left its queue is still due.
-    fn clear_queues(&self) {
+    /// After a failed transaction, a recipient that has left its queue is still due, and a new VAPID key is not stored.
+    fn clear_caches(&self) {
+        self.proofs.borrow_mut().clear();
         for lane in Lane::ALL {
             self.queue(lane).clear();
         }
@@ -310,13 +310,8 @@ impl Dispatcher {
                 Some(webhook.post(&notification, id, now_ms, route.is_local))
             }
             Some((route, Target::WebPush(browser))) => {
-                let vapid = secrets::vapid_key(sql, randomness)?;
-                browser.post(
-                    &route,
-                    (&vapid, self.settings.contact.as_deref()),
-                    now_ms,
-                    randomness,
-                )
+                let claims = browser.proof_claims(&route, self.settings.contact.as_deref(), now_ms);
+                browser.post(&route, self.proof(sql, claims, randomness)?, randomness)
             }
         })
     }

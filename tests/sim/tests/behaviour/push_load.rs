@@ -69,6 +69,26 @@ fn a_service_that_answers_in_100_ms_gets_five_requests_at_once_for_one_caller_or
 }
 
 #[test]
+fn a_proof_serves_one_push_service_for_an_hour() {
+    let world = world();
+    let [google, mozilla] = [1, 2].map(|number| world.browser(number, &PLAIN_TOPIC));
+    let mozilla = mozilla.at(MOZILLA);
+    mozilla.register_web(|_| {}).expect("retargeted");
+    world.advance_ms(HOUR_MS - world.now_ns() / 1_000_000 % HOUR_MS);
+    for text in ["one", "two", "three"] {
+        world.publish(vec![notice(text)]).expect("published");
+        world.advance_ms(HOUR_MS / 2);
+    }
+    let proof = |browser: &Recipient, index: usize| {
+        let mut headers = browser.arrivals().remove(index).post.headers.into_iter();
+        headers.find(|(name, _)| *name == "authorization")
+    };
+    assert_eq!(proof(&google, 0), proof(&google, 1));
+    assert_ne!(proof(&google, 0), proof(&google, 2));
+    assert_ne!(proof(&google, 0), proof(&mozilla, 0));
+}
+
+#[test]
 fn the_cost_of_a_push_does_not_grow_with_the_queue() {
     for (is_browser, account) in [(true, "n"), (true, "account"), (false, "n"), (false, "account")] {
         let [short, long] = [50, 1_600].map(|count| {
