@@ -6,7 +6,7 @@ import { Machine } from "../support/machine.mjs";
 import { Relay } from "../support/relay.mjs";
 import { SOON_MS } from "../support/until.mjs";
 import { loginOf, PROGRAM_KEY, WITH_USERS } from "../support/users.mjs";
-import { isQuick, reportTurns, reportValue } from "./support/figures.mjs";
+import { isQuick, repeatNearGoal, reportTurns, reportValue } from "./support/figures.mjs";
 
 const TRIP_MS = 500;
 const RUNS = isQuick ? 1 : 3;
@@ -125,14 +125,16 @@ async function reportRush() {
     // The first request to a device also begins its conversation.
     await slowestMs(devices, CALLERS);
     http.link.tripMs = TRIP_MS;
-    const turns = [];
-    while (turns.length < RUNS) turns.push([await slowestMs(devices.slice(0, 1), 1), await slowestMs(devices, RUSH)]);
-    reportTurns(
-      `over HTTP, the slowest of ${RUSH} from ${CALLERS} callers, over one, on the slow link`,
-      turns,
-      "ms",
-      3,
-    );
+    await repeatNearGoal(async () => {
+      const turns = [];
+      while (turns.length < RUNS) turns.push([await slowestMs(devices.slice(0, 1), 1), await slowestMs(devices, RUSH)]);
+      reportTurns(
+        `over HTTP, the slowest of ${RUSH} from ${CALLERS} callers, over one, on the slow link`,
+        turns,
+        "ms",
+        3,
+      );
+    });
   } finally {
     await http.stop();
   }
@@ -142,16 +144,18 @@ try {
   await machine.start({ ...WITH_USERS, CONCLAVE_LIMITS_FACTOR: "100" });
   relay = await Relay.start(machine.url);
   asker = await machine.member("desk", { url: relay.url, credential: PROGRAM_KEY });
-  const runs = [];
-  while (runs.length < RUNS) runs.push(await run());
+  await repeatNearGoal(async () => {
+    const runs = [];
+    while (runs.length < RUNS) runs.push(await run());
 
-  const reportRatio = (what, goal, pairOf) => reportTurns(what, runs.map(pairOf), "ms", goal);
-  reportRatio("from the click to the result, on a known device", 2.5, ({ known }) => [TRIP_MS, known.ms]);
-  reportRatio("from the click to the result, on a new device", null, ({ one }) => [TRIP_MS, one.ms]);
-  reportRatio(`the same with ${MANY} open requests, over one`, 1.5, ({ one, many }) => [one.ms, many.ms]);
-  const lost = runs.filter(({ isCounted }) => !isCounted).length;
-  reportValue(`clicks without a receipt, if the device is cut off after ${CUT_OFF_MS} ms`, lost, `of ${RUNS}`, 0);
-  reportValue("a receipt", Math.max(...runs.map(({ known }) => known.receiptBytes)) / 1_000, "KB", 5);
+    const reportRatio = (what, goal, pairOf) => reportTurns(what, runs.map(pairOf), "ms", goal);
+    reportRatio("from the click to the result, on a known device", 2.5, ({ known }) => [TRIP_MS, known.ms]);
+    reportRatio("from the click to the result, on a new device", null, ({ one }) => [TRIP_MS, one.ms]);
+    reportRatio(`the same with ${MANY} open requests, over one`, 1.5, ({ one, many }) => [one.ms, many.ms]);
+    const lost = runs.filter(({ isCounted }) => !isCounted).length;
+    reportValue(`clicks without a receipt, if the device is cut off after ${CUT_OFF_MS} ms`, lost, `of ${RUNS}`, 0);
+    reportValue("a receipt", Math.max(...runs.map(({ known }) => known.receiptBytes)) / 1_000, "KB", 5);
+  });
 } finally {
   relay?.stop();
   await machine.stop();

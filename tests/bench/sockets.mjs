@@ -1,16 +1,19 @@
-// `cargo xtask bench sockets`: the backend's CPU time for a post of four members, against baseline/relay.js, and the first
+// `cargo xtask bench sockets`: what a post of four members costs the backend, on WebSockets and over HTTP, and the first
 // publish after a shard has slept. The clients are Node's WebSockets, which offer compression as browsers do.
 
 import { randomBytes } from "node:crypto";
 import { once } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";
 import { registerAgent } from "../support/agents.mjs";
-import { Deployment } from "../support/deployment.mjs";
+import { CALLS_OVER_HTTP, Deployment } from "../support/deployment.mjs";
 import { groupId, groupMessage, groupTopic } from "../support/envelopes.mjs";
 import { frame, headFrame } from "../support/raw.mjs";
 import { encode } from "../support/wire.mjs";
+import { Connection, post as httpRequest } from "./support/http.mjs";
+import { reportPrice } from "./support/price.mjs";
+import { expectSuccess } from "./support/requests.mjs";
 import { cpuMs } from "./support/cpu.mjs";
-import { TURNS, TURN_MS, WARM_UP_MS, isQuick, reportTurns } from "./support/figures.mjs";
+import { TURNS, TURN_MS, WARM_UP_MS, isQuick, repeatNearGoal, reportTurns } from "./support/figures.mjs";
 import { startBaseline } from "./support/baseline.mjs";
 import { RAISED_LIMITS, addressOf, median } from "./support/load.mjs";
 import { profile } from "./support/profile.mjs";
@@ -75,7 +78,7 @@ async function baselineMember(baseline) {
   return { publish, close: () => member.close() };
 }
 
-/** Opens a stream on `groups`. Its publishes go to the first. */
+/** Opens a stream on `groups`. Its publishes go to the first, on that stream or over HTTP. */
 async function conclaveMember(deployment, groups, headers = {}) {
   const member = await Member.open(deployment.url.replace("http", "ws") + SUBSCRIBE, ["conclave.calls"]);
   // The first frame is Started, and the second is Applied.
@@ -86,14 +89,21 @@ async function conclaveMember(deployment, groups, headers = {}) {
     "frame",
   );
   const envelope = () => groupMessage(groups[0], randomBytes(ENVELOPE_BYTES / 2).toString("hex"));
-  const publish = async (count) => {
-    const request = encode("xmtp.backend.v1.PublishRequest", { envelopes: Array.from({ length: count }, envelope) });
-    const answer = await member.ask(
-      Buffer.concat([headFrame({ id: 1, path: PUBLISH, ...headers }), frame(Buffer.from(request))]),
+  const request = (count) =>
+    frame(
+      Buffer.from(encode("xmtp.backend.v1.PublishRequest", { envelopes: Array.from({ length: count }, envelope) })),
     );
+  const publish = async (count) => {
+    const answer = await member.ask(Buffer.concat([headFrame({ id: 1, path: PUBLISH, ...headers }), request(count)]));
     if (!answer.includes("grpc-status:0")) throw new Error(`the backend answered ${answer}`);
   };
-  return { publish, close: () => member.close() };
+  let connection;
+  const publishOverHttp = async (count) => {
+    connection ??= await Connection.open(Number(new URL(deployment.url).port));
+    const all = { "content-type": "application/grpc-web+proto", ...headers };
+    expectSuccess(await connection.send(httpRequest(PUBLISH, all, request(count))));
+  };
+  return { publish, publishOverHttp, close: () => [member, connection].forEach((one) => one?.close()) };
 }
 
 /** Posts for `milliseconds`. Returns the CPU time of the process `pid` for a post. */
@@ -105,6 +115,7 @@ async function post(members, pid, milliseconds) {
   return (cpuMs(pid) - before) / posts;
 }
 
+/** Returns the CPU time of a post, on sockets and over HTTP. */
 async function measurePosts(deployment, baseline) {
   const [what, group, ours, theirs] = ["a post of four; the clients offer compression", groupId(), [], []];
   const { pid } = addressOf(deployment);
@@ -112,13 +123,29 @@ async function measurePosts(deployment, baseline) {
     ours.push(await conclaveMember(deployment, [group], (await registerAgent(deployment.url, name)).headers));
     theirs.push(await baselineMember(baseline));
   }
-  const both = async (ms) => [await post(theirs, baseline.pid, ms), await post(ours, pid, ms)];
-  await both(2 * WARM_UP_MS);
-  const turns = [];
-  while (turns.length < TURNS) turns.push(await both(2 * TURN_MS));
+  const overHttp = ours.map((member) => ({ publish: member.publishOverHttp }));
+  const turn = async (ms) => [
+    await post(theirs, baseline.pid, ms),
+    await post(ours, pid, ms),
+    await post(overHttp, pid, ms),
+  ];
+  await turn(2 * WARM_UP_MS);
+  const all = [];
+  await repeatNearGoal(async () => {
+    const turns = [];
+    while (turns.length < TURNS) turns.push(await turn(2 * TURN_MS));
+    reportTurns(what, turns, "ms of CPU", 1.8);
+    reportTurns(
+      "the same post over HTTP, against one on sockets",
+      turns.map((one) => one.slice(1)),
+      "ms of CPU",
+      null,
+    );
+    all.push(...turns);
+  });
   await profile(what, pid, (ms) => post(ours, pid, ms));
   for (const member of [...ours, ...theirs]) member.close();
-  reportTurns(what, turns, "ms of CPU", 1.8);
+  return [1, 2].map((side) => median(all.map((one) => one[side])));
 }
 
 async function measureWaking(deployment) {
@@ -148,9 +175,13 @@ async function measureWaking(deployment) {
 
 const deployment = await Deployment.start({ shards: 1, direct: true, variables });
 const baseline = await startBaseline("relay");
+let socketsMs, httpMs;
 try {
-  await measurePosts(deployment, baseline);
-  await measureWaking(deployment);
+  [socketsMs, httpMs] = await measurePosts(deployment, baseline);
+  await repeatNearGoal(() => measureWaking(deployment));
 } finally {
   await Promise.all([deployment.stop(), baseline.stop()]);
 }
+// Only the test build counts events and rows.
+await reportPrice("on sockets", socketsMs, { testBuild: true, variables });
+await reportPrice("over HTTP", httpMs, { testBuild: true, variables: { ...variables, ...CALLS_OVER_HTTP } });

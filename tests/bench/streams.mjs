@@ -7,7 +7,7 @@ import { chooseSeed, seededRandom } from "../support/random.mjs";
 import { frame, request } from "../support/raw.mjs";
 import { encode } from "../support/wire.mjs";
 import { cpuMs } from "./support/cpu.mjs";
-import { TURNS, TURN_MS, WARM_UP_MS, report, reportValue } from "./support/figures.mjs";
+import { TURNS, TURN_MS, WARM_UP_MS, repeatNearGoal, report, reportValue } from "./support/figures.mjs";
 import { startBaseline } from "./support/baseline.mjs";
 import { Connection } from "./support/http.mjs";
 import { Listener } from "./support/listener.mjs";
@@ -159,11 +159,13 @@ async function deliver(baseline) {
   const deployment = await Deployment.start({ shards: 1, variables, direct: true });
   try {
     const scenes = async (count) => [
-      await baselineScene(baseline, `fan-${count}`, count),
+      await baselineScene(baseline, `fan-${crypto.randomUUID()}`, count),
       await conclaveScene(deployment, [envelopes.groupId()], count),
     ];
-    await compare("live delivery", await scenes(1), [latency("p50", 2.4)]);
-    await compare("fan-out to 1,000 streams", await scenes(FAN_OUT), [deliveries(0.23), latency("p99", null)]);
+    await repeatNearGoal(async () => compare("live delivery", await scenes(1), [latency("p50", 2.4)]));
+    await repeatNearGoal(async () =>
+      compare("fan-out to 1,000 streams", await scenes(FAN_OUT), [deliveries(0.23), latency("p99", null)]),
+    );
   } finally {
     await deployment.stop();
   }

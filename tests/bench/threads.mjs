@@ -3,7 +3,7 @@
 import { Machine } from "../support/machine.mjs";
 import { Relay } from "../support/relay.mjs";
 import { loginOf, PROGRAM_KEY, WITH_USERS } from "../support/users.mjs";
-import { chosenParts, isQuick, reportTurns, reportValue } from "./support/figures.mjs";
+import { chosenParts, isQuick, repeatNearGoal, reportTurns, reportValue } from "./support/figures.mjs";
 
 const TRIP_MS = 500;
 const RUNS = isQuick ? 1 : 5;
@@ -67,21 +67,23 @@ async function message() {
   };
   await write("the first", devices.slice(1));
   await Promise.all(devices.map((one) => settle(one)));
-  const [before, turns] = [await postsOf(author), []];
-  while (turns.length < RUNS) {
-    await relay.idle();
-    relay.tripMs = TRIP_MS;
-    turns.push([TRIP_MS, await write(`number ${turns.length}`, [reader])]);
-    relay.tripMs = 0;
-    await settle(author);
-  }
-  reportTurns("from `send` until another member is shown the message", turns, "ms", 1.3);
-  reportValue(
-    "posts for a message, among three people with two devices each",
-    ((await postsOf(author)) - before) / RUNS,
-    "posts",
-    5,
-  );
+  await repeatNearGoal(async (run) => {
+    const [before, turns] = [await postsOf(author), []];
+    while (turns.length < RUNS) {
+      await relay.idle();
+      relay.tripMs = TRIP_MS;
+      turns.push([TRIP_MS, await write(`number ${run}.${turns.length}`, [reader])]);
+      relay.tripMs = 0;
+      await settle(author);
+    }
+    reportTurns("from `send` until another member is shown the message", turns, "ms", 1.3);
+    reportValue(
+      "posts for a message, among three people with two devices each",
+      ((await postsOf(author)) - before) / RUNS,
+      "posts",
+      5,
+    );
+  });
   await Promise.all(devices.map((one) => one.close()));
 }
 

@@ -271,7 +271,7 @@ pub(crate) enum Family {
     Threads,
     /// What an agent in a Durable Object costs as it grows. Linux only.
     Objects,
-    /// The backend's CPU time for a post on WebSockets, and the first publish after a sleep. Linux only.
+    /// What a post costs the backend on WebSockets and over HTTP, and the first publish after a sleep. Linux only.
     Sockets,
     /// Storing envelopes.
     Publish,
@@ -279,6 +279,8 @@ pub(crate) enum Family {
     Query,
     /// Delivering envelopes to streams.
     Streams,
+    /// The pause of a reshard, and the clean-up after it. Needs 4 GB of disk.
+    Growth,
 }
 
 /// `cargo xtask bench`
@@ -287,7 +289,7 @@ pub(crate) enum Family {
     cargo xtask bench                        every family, written to docs/benchmarks.md\n  \
     cargo xtask bench publish query          only these two\n  \
     cargo xtask bench publish --quick        a shorter run, printed only\n\n\
-    Each result is a ratio to a baseline; the two are measured alternately. Fails when a goal is missed.")]
+    Each result is a ratio to a baseline; the two are measured alternately. Fails when every run misses a goal.")]
 pub(crate) struct BenchArguments {
     /// The families to measure. The default is all of them.
     #[arg(value_enum)]

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import fs from "node:fs";
 import { launch } from "../../support/browser.mjs";
 import { writeLongHistory } from "../../support/long_history.mjs";
-import { isQuick, reportTurns, reportValue } from "../support/figures.mjs";
+import { isQuick, repeatNearGoal, reportTurns, reportValue } from "../support/figures.mjs";
 import { median } from "../support/load.mjs";
 import { newNames } from "./agents.mjs";
 import { checkMs } from "./baseline.mjs";
@@ -54,14 +54,16 @@ export async function history(machine) {
   const [name, newcomer] = newNames(2);
   const store = await longHistory(machine, name);
   await start(machine, newcomer);
-  const turns = [];
-  while (turns.length < TURNS)
-    turns.push([checkMs(), await start(machine, newcomer), await start(machine, name, store)]);
+  await repeatNearGoal(async () => {
+    const turns = [];
+    while (turns.length < TURNS)
+      turns.push([checkMs(), await start(machine, newcomer), await start(machine, name, store)]);
 
-  const what = `a start with ${POSTS} posts of 2 members`;
-  reportValue(what, median(turns.map(([, , long]) => long.seconds)), "s");
-  const cpu = turns.map(([check, none, long]) => [check, (long.cpuMs - none.cpuMs) / POSTS]);
-  reportTurns(`${what}: each post, over one signature check`, cpu, "ms of CPU", 3);
-  const memory = turns.map(([, none, long]) => [none.mib, long.mib]);
-  reportTurns(`${what}: peak memory, over a start with none`, memory, "MiB", 1.5);
+    const what = `a start with ${POSTS} posts of 2 members`;
+    reportValue(what, median(turns.map(([, , long]) => long.seconds)), "s");
+    const cpu = turns.map(([check, none, long]) => [check, (long.cpuMs - none.cpuMs) / POSTS]);
+    reportTurns(`${what}: each post, over one signature check`, cpu, "ms of CPU", 3);
+    const memory = turns.map(([, none, long]) => [none.mib, long.mib]);
+    reportTurns(`${what}: peak memory, over a start with none`, memory, "MiB", 1.5);
+  });
 }

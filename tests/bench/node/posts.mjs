@@ -1,6 +1,6 @@
 // A member's CPU time for a post, over the bare cryptography.
 
-import { isQuick, reportTurns } from "../support/figures.mjs";
+import { isQuick, repeatNearGoal, reportTurns } from "../support/figures.mjs";
 import { Conversation, cpuMsOf } from "./agents.mjs";
 import { postMs } from "./baseline.mjs";
 
@@ -15,12 +15,19 @@ export async function posts(machine) {
     const conversation = await Conversation.apart(machine, members);
     // WebAssembly starts unoptimised, and the keys have no tables yet.
     await conversation.post(isQuick ? count : warmUp);
-    const turns = [];
-    while (turns.length < TURNS) {
-      const cpuMs = await cpuMsOf(conversation.processes, () => conversation.post(count));
-      turns.push([postMs(members, count), cpuMs / count / members]);
-    }
-    reportTurns(`a post of ${members} members, for each member, over its bare cryptography`, turns, "ms of CPU", goal);
+    await repeatNearGoal(async () => {
+      const turns = [];
+      while (turns.length < TURNS) {
+        const cpuMs = await cpuMsOf(conversation.processes, () => conversation.post(count));
+        turns.push([postMs(members, count), cpuMs / count / members]);
+      }
+      reportTurns(
+        `a post of ${members} members, for each member, over its bare cryptography`,
+        turns,
+        "ms of CPU",
+        goal,
+      );
+    });
     await conversation.stop();
   }
 }

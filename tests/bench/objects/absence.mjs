@@ -1,7 +1,7 @@
-// Runs approvals for a team of two while one member is away, and then measures his return.
+// Runs approvals for a team of four while three members are away, and then measures their return.
 
 import { approvals } from "../../../target/client-package/dist/app.js";
-import { reportTurns, reportValue } from "../support/figures.mjs";
+import { repeatNearGoal, reportTurns, reportValue } from "../support/figures.mjs";
 import { counted, eventually } from "./stage.mjs";
 
 const DAY_MS = 86_400_000;
@@ -10,30 +10,35 @@ const DAY_MS = 86_400_000;
 const APPROVALS_MIN = 100;
 
 export async function measure(stage, scaled) {
-  const total = Math.max(scaled(1_000), APPROVALS_MIN);
+  const total = Math.max(scaled(300), APPROVALS_MIN);
   await stage.start();
   const { objects } = stage;
-  const [ann, ben, cem] = await Promise.all(["ann", "ben", "cem"].map((user) => stage.device(user)));
-  for (const device of [ann, ben, cem]) await stage.approval("shop", device);
-  await Promise.all([ben, cem].map((device) => device.settled().then(device.close)));
+  // A return can be timed only once, so each of the three runs has its own users.
+  const open = (name) => Promise.all([0, 1, 2].map((run) => stage.device(`${name}-${run}`)));
+  const [ann, bens, cems] = [await stage.device("ann"), await open("ben"), await open("cem")];
+  for (const device of [ann, ...bens, ...cems]) await stage.approval("shop", device);
+  await Promise.all([...bens, ...cems].map((device) => device.settled().then(device.close)));
+  const away = bens.map(({ user }) => user);
   await stage.asleep("shop");
 
   const work = async () => {
-    for (let done = 0; done < total; done += 1) await stage.approval("shop", ann, [ben.user]);
+    for (let done = 0; done < total; done += 1) await stage.approval("shop", ann, away);
   };
-  const { reports, openings } = await stage.cost("shop", work, { expects: ben.user });
+  const { reports, openings } = await stage.cost("shop", work, { expects: "user:ben-" });
   if (reports === 0) throw new Error("no report names the member who is away");
   const { alarm, sweptAt } = await objects.call("shop", "stored");
   // The approvals follow each other without a pause, so they need one opening. The next one is that of the daily sweep.
   const extra = openings - 1 + Number(alarm < sweptAt + DAY_MS);
-  reportValue(`${counted(total)} approvals with one member away: reports`, reports, "reports", 1);
+  reportValue(`${counted(total)} approvals with three members away: reports`, reports, "reports", away.length);
   reportValue("the same: extra openings, past or scheduled", extra, "openings", 0);
 
   await ann.close();
-  const times = {};
-  for (const user of ["cem", "dana", "ben"]) times[user] = await timeReturn(stage, user);
-  reportTurns("on his return, an open request shows: over a new device", [[times.dana, times.ben]], "ms", 2);
-  reportTurns("the same, over a device that has missed only that request", [[times.cem, times.ben]], "ms", 2);
+  await repeatNearGoal(async (run) => {
+    const times = {};
+    for (const user of ["cem", "dana", "ben"]) times[user] = await timeReturn(stage, `${user}-${run}`);
+    reportTurns("on a return, an open request shows: over a new device", [[times.dana, times.ben]], "ms", 2);
+    reportTurns("the same, over a device that has missed only that request", [[times.cem, times.ben]], "ms", 2);
+  });
 }
 
 /** Asks a user who is away, or has no device yet. Returns the time from the opening of the user's device until its list has that request. */

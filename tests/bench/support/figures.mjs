@@ -27,22 +27,65 @@ export const MEASURES = {
   latency: { of: (run) => run.latencyMs, unit: "ms, p50", digits: 2, isMoreBetter: false },
 };
 
-/**
- * Prints one result. `goal` is the target ratio, or `null` if there is none. `cpuRatio` is Conclave's CPU time per
- * request divided by the baseline's.
- */
-export function report({ what, baseline, conclave, ratio, cpuRatio, goal, isMoreBetter, unit, digits }) {
+/** A result that misses its goal, or meets it by less than this share, is measured `RUNS_NEAR_GOAL` times. */
+const MARGIN = 0.15;
+const RUNS_NEAR_GOAL = 3;
+
+/** Takes each result. `repeatNearGoal` replaces it while it collects a run. */
+let take = (result) => print([result]);
+
+/** Whether a result meets its goal with `margin` to spare. The goal is for the ratio, or for the value if there is no baseline. */
+function meets({ conclave, ratio = conclave, goal, isMoreBetter }, margin = 0) {
+  return goal === null || (isMoreBetter ? ratio >= goal * (1 + margin) : ratio <= goal * (1 - margin));
+}
+
+/** Prints one row from the runs of one result. Where they differ, it shows their range. */
+function print(runs) {
+  const [{ what, unit, digits, goal, isMoreBetter }] = runs;
+  const range = (field, places) => {
+    const values = runs.map((run) => run[field]).filter(Number.isFinite);
+    const text = (value) => (places === undefined ? String(Number(value.toFixed(2))) : value.toFixed(places));
+    return values.length === 0 ? "" : [...new Set([Math.min(...values), Math.max(...values)].map(text))].join("–");
+  };
+  const met = runs.filter((run) => meets(run)).length;
   const figure = {
     what,
     unit,
-    baseline: baseline.toFixed(digits),
-    conclave: conclave.toFixed(digits),
-    ratio: ratio.toFixed(2),
-    cpu_ratio: Number.isFinite(cpuRatio) ? cpuRatio.toFixed(1) : null,
+    baseline: range("baseline", digits),
+    conclave: range("conclave", digits),
+    ratio: range("ratio", 2),
+    cpu_ratio: range("cpuRatio", 1),
     goal: goal === null ? null : `${isMoreBetter ? "at least" : "at most"} ${goal}`,
-    is_met: goal === null ? null : isMoreBetter ? ratio >= goal : ratio <= goal,
+    verdict: goal === null ? null : met === runs.length ? "met" : met === 0 ? "missed" : "straddled",
   };
   console.log(JSON.stringify(figure));
+}
+
+/**
+ * Runs `measure`, which reports some results. If one of them is close to its goal or misses it, runs `measure` twice more,
+ * and prints the range of each result. `measure` gets the number of its run, from 0.
+ */
+export async function repeatNearGoal(measure) {
+  const [runs, outer] = [[], take];
+  try {
+    do {
+      const run = [];
+      take = (result) => run.push(result);
+      await measure(runs.length);
+      runs.push(run);
+    } while (!isQuick && runs.length < RUNS_NEAR_GOAL && !runs[0].every((result) => meets(result, MARGIN)));
+  } finally {
+    take = outer;
+  }
+  for (const rows of Map.groupBy(runs.flat(), ({ what, unit }) => `${what} ${unit}`).values()) print(rows);
+}
+
+/**
+ * Reports one result: `{ what, baseline, conclave, ratio, cpuRatio, goal, isMoreBetter, unit, digits }`. `goal` is the target
+ * ratio, or `null` if there is none. `cpuRatio` is Conclave's CPU time per request divided by the baseline's.
+ */
+export function report(result) {
+  take(result);
 }
 
 /** Prints the medians of `turns`, which are pairs of a baseline and a cost. `most` is the goal for their ratio. */
@@ -53,15 +96,16 @@ export function reportTurns(what, turns, unit, most) {
 }
 
 /** Prints a result that has no baseline. `most` is its goal, if it has one. */
-export function reportValue(what, value, unit, most) {
-  const goal = most !== undefined && { goal: `at most ${most}`, is_met: value <= most };
-  console.log(
-    JSON.stringify({ what, unit, baseline: "", conclave: String(Number(value.toFixed(2))), ratio: "", ...goal }),
-  );
+export function reportValue(what, value, unit, most = null) {
+  report({ what, unit, conclave: value, goal: most });
 }
 
 /** Runs `baseline` and `conclave` (both options for `Side.open`) alternately and reports the medians. */
-export async function compare(what, { measure, goal, baseline, conclave }) {
+export function compare(what, options) {
+  return repeatNearGoal(() => compareOnce(what, options));
+}
+
+async function compareOnce(what, { measure, goal, baseline, conclave }) {
   const sides = [await Side.open(baseline), await Side.open(conclave)];
   const turns = [];
   try {

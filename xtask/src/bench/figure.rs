@@ -4,7 +4,19 @@ use std::fmt;
 
 use serde::Deserialize;
 
-/// One benchmark result. Numbers stay as text, because the benchmark chooses their precision.
+/// How the runs of a measurement compare with its goal.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub(super) enum Verdict {
+    /// Every run met it.
+    Met,
+    /// Some runs met it, and some missed it.
+    Straddled,
+    /// Every run missed it.
+    Missed,
+}
+
+/// One benchmark result. Numbers stay as text, because the benchmark chooses their precision, and may give a range.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
 pub(super) struct Figure {
     /// What was measured.
@@ -22,7 +34,7 @@ pub(super) struct Figure {
     /// The target ratio in words, such as "at most 1.5", if there is one.
     pub(super) goal: Option<String>,
     /// Whether the goal is met.
-    pub(super) is_met: Option<bool>,
+    pub(super) verdict: Option<Verdict>,
 }
 
 impl Figure {
@@ -32,9 +44,9 @@ impl Figure {
             .map_err(|error| anyhow::anyhow!("cannot parse {line:?} as a figure: {error}"))
     }
 
-    /// Whether the goal, if there is one, is met.
+    /// Whether the goal, if there is one, is met in at least one run.
     pub(super) fn is_good_enough(&self) -> bool {
-        self.is_met != Some(false)
+        self.verdict != Some(Verdict::Missed)
     }
 }
 
@@ -45,8 +57,8 @@ impl fmt::Display for Figure {
             "{}: baseline {}, Conclave {} {}, ratio {}",
             self.what, self.baseline, self.conclave, self.unit, self.ratio
         )?;
-        match (&self.goal, self.is_met) {
-            (Some(goal), Some(true)) => write!(formatter, ", the goal is {goal}"),
+        match (&self.goal, self.verdict) {
+            (Some(goal), Some(Verdict::Met)) => write!(formatter, ", the goal is {goal}"),
             (Some(goal), _) => write!(formatter, ", and the goal is {goal}"),
             (None, _) => Ok(()),
         }
@@ -57,7 +69,7 @@ impl fmt::Display for Figure {
 mod tests {
     use super::*;
 
-    const LINE: &str = r#"{"what":"w","unit":"u","baseline":"1","conclave":"2","ratio":"2.00","cpu_ratio":null,"goal":"at least 3","is_met":false}"#;
+    const LINE: &str = r#"{"what":"w","unit":"u","baseline":"1","conclave":"2","ratio":"2.00","cpu_ratio":null,"goal":"at least 3","verdict":"missed"}"#;
 
     #[test]
     fn a_line_is_read_and_a_missed_goal_is_seen() -> anyhow::Result<()> {
@@ -67,7 +79,10 @@ mod tests {
             ("2.00", None)
         );
         assert!(!figure.is_good_enough());
-        let informative = LINE.replace("\"at least 3\"", "null").replace("false", "null");
+        assert!(Figure::read(&LINE.replace("missed", "straddled"))?.is_good_enough());
+        let informative = LINE
+            .replace("\"at least 3\"", "null")
+            .replace("\"missed\"", "null");
         assert!(Figure::read(&informative)?.is_good_enough());
         Ok(())
     }

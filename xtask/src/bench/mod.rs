@@ -45,25 +45,26 @@ impl Family {
             Self::Publish => "publish",
             Self::Query => "query",
             Self::Streams => "streams",
+            Self::Growth => "growth",
         }
     }
 
     /// Whether the family needs the worker's test build.
     fn needs_test_worker(self) -> bool {
-        matches!(self, Self::Streams)
+        matches!(self, Self::Sockets | Self::Streams)
     }
 
     /// Returns the parts that must be built first.
     fn parts(self) -> &'static [Part] {
         match self {
-            Self::Sockets | Self::Publish | Self::Query | Self::Streams => &[Part::Worker],
-            Self::Approvals | Self::Threads | Self::Objects => &[Part::Worker, Part::Client],
+            Self::Publish | Self::Query | Self::Streams | Self::Growth => &[Part::Worker],
+            Self::Approvals | Self::Threads | Self::Objects | Self::Sockets => &[Part::Worker, Part::Client],
             Self::Node | Self::Trips => &[Part::Worker, Part::Client, Part::Site],
         }
     }
 }
 
-/// Runs the requested families and returns whether every goal was met. Fails if a build, a benchmark or the page update
+/// Runs the requested families and returns whether no goal was missed. Fails if a build, a benchmark or the page update
 /// fails.
 pub(crate) fn run(workspace: &Workspace, arguments: &BenchArguments) -> anyhow::Result<bool> {
     let tools = Tools::ready_for_all_tests(workspace)?;

@@ -4,7 +4,7 @@ use std::fmt::Write as _;
 
 use anyhow::Context as _;
 
-use super::figure::Figure;
+use super::figure::{Figure, Verdict};
 
 /// The figures as a Markdown table.
 pub(super) fn table(figures: &[Figure]) -> String {
@@ -12,9 +12,10 @@ pub(super) fn table(figures: &[Figure]) -> String {
         "| what | baseline | Conclave | | ratio | goal | | CPU ratio |\n|---|---|---|---|---|---|---|---|\n",
     );
     for figure in figures {
-        let verdict = match figure.is_met {
-            Some(true) => "met",
-            Some(false) => "**missed**",
+        let verdict = match figure.verdict {
+            Some(Verdict::Met) => "met",
+            Some(Verdict::Straddled) => "*straddled*",
+            Some(Verdict::Missed) => "**missed**",
             None => "",
         };
         let _ = writeln!(
