@@ -160,7 +160,7 @@ pub(crate) struct Request {
 pub(crate) struct Response {
     /// `None` if the object's part is over.
     pub(crate) stage: Option<Stage>,
-    /// No sequence id above this one was allocated by the object.
+    /// After shard 0's switch, its high-water mark. Otherwise 0.
     pub(crate) mark: u64,
 }
 

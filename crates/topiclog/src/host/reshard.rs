@@ -68,17 +68,21 @@ impl<P: ObjectPlatform> Host<P> {
             (Step::Switch { .. } | Step::Prune, _) if self.shard_count() == Some(plan.to) => {}
             _ => return Err(ended()),
         }
-        let response = Response {
-            stage: self.stage(plan)?,
-            // Only the objects that have allocated ids have a mark.
-            mark: allocator::stored_mark(sql).unwrap_or(0),
+        let stage = self.stage(plan)?;
+        // All other objects store these two values, so a failed read must fail the step.
+        let (mark, record) = match (self.name, step) {
+            (ObjectName::Shard(0), Step::Switch { .. }) => (
+                allocator::stored_mark(sql).map_err(from_sql_error)?,
+                self.own_record()?.encode_to_vec(),
+            ),
+            _ => (0, Vec::new()),
         };
-        let record = deployment_record::load(sql).ok().flatten();
-        let record = record.filter(|_| matches!(step, Step::Switch { .. }));
-        Ok(reshard::encode(
-            &response,
-            record.unwrap_or_default().encode_to_vec().into(),
-        ))
+        Ok(reshard::encode(&Response { stage, mark }, record.into()))
+    }
+
+    fn own_record(&self) -> Result<DeploymentRecord, Status> {
+        let record = deployment_record::load(self.platform.sql()).map_err(from_sql_error)?;
+        record.ok_or_else(ended)
     }
 
     /// Restarts an old object's program frozen, which ends the publishes under way as a crash does. Stops a new object.
@@ -196,9 +200,7 @@ impl<P: ObjectPlatform> Host<P> {
     fn switch(&self, plan: &Plan, record: Bytes, mark: u64) -> Result<(), Status> {
         let sql = self.platform.sql();
         let record: DeploymentRecord = match self.name {
-            ObjectName::Shard(0) => deployment_record::load(sql)
-                .map_err(from_sql_error)?
-                .ok_or_else(ended)?,
+            ObjectName::Shard(0) => self.own_record()?,
             _ => decode_request(record)?,
         };
         if self.job()?.is_stopped() {
