@@ -92,7 +92,8 @@ pub(crate) enum Stage {
     Receiving { pages: u64 },
     /// It has all its rows, and is still stopped.
     Received,
-    /// Only shard 0: the operator has given up, and some objects may not know it yet.
+    /// Only shard 0: the operator has given up, and some objects may not know it yet. It serves writes again, so that a new
+    /// object that fails cannot prolong the pause.
     Revoked,
     /// An old shard serves under the new count, and still has its children's rows. From shard 0's switch on, there is no way back.
     Switched,
@@ -113,9 +114,9 @@ impl Stage {
         matches!(self, Self::Switched | Self::Pruning { .. } | Self::Pruned { .. })
     }
 
-    /// Whether the object still serves under the old count, and so must not change.
+    /// Whether the object's rows are being copied, and so must not change.
     pub(crate) const fn is_frozen(&self) -> bool {
-        !self.is_stopped() && !self.is_switched()
+        matches!(self, Self::Frozen | Self::Sending { .. } | Self::Sent { .. })
     }
 }
 

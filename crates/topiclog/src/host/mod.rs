@@ -259,7 +259,7 @@ impl<P: ObjectPlatform> Host<P> {
             _ if job.is_restore() => "restoring",
             Some(_) => "failing",
             None if job.is_frozen() => "paused",
-            None if job.reshard().is_some() => "pruning",
+            None if job.reshard().is_some_and(|reshard| reshard.stage.is_switched()) => "pruning",
             None if job.is_backup() => "backing-up",
             None => "serving",
         };

@@ -51,8 +51,10 @@ impl<P: ObjectPlatform> Host<P> {
             }
             (Step::Prune, Some(Stage::Switched)) => self.prune(plan, prune::Cursor::default(), 0)?,
             (Step::Prune, Some(Stage::Pruning { cursor, deleted })) => self.prune(plan, cursor, deleted)?,
+            (Step::Revoke, Some(Stage::Revoked)) => {}
             (Step::Revoke, Some(stage)) if stage.is_frozen() => {
-                self.enter(plan, Stage::Revoked, &|| Ok(()))?
+                self.enter(plan, Stage::Revoked, &|| snapshot::discard(sql))?;
+                self.restart();
             }
             (Step::Revoke, Some(_)) => {
                 return Err(Status::failed_precondition(format!(
@@ -247,7 +249,7 @@ impl<P: ObjectPlatform> Host<P> {
             // The id keeps a late `Join` out. Another job is left alone.
             None if self.job()?.phase == Phase::Over => self.advance(over, &|| Ok(())),
             None => Ok(()),
-            Some(Stage::Pruned { .. }) => self.advance(over, &|| Ok(())),
+            Some(Stage::Pruned { .. } | Stage::Revoked) => self.advance(over, &|| Ok(())),
             Some(stage) if stage.is_switched() => Err(reshard::unfinished(plan)),
             Some(stage) if stage.is_stopped() => self.advance(over, &|| tables::drop_all(sql)),
             Some(_) => self

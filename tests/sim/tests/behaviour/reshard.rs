@@ -235,6 +235,21 @@ fn a_running_command_does_not_begin_again_what_another_has_given_up() {
 }
 
 #[test]
+fn giving_up_ends_the_pause_although_a_new_shard_does_not_answer() {
+    let world = World::new(1);
+    world.reshard_until(2, "copying").expect("paused");
+    world.on_call(|to, _| match to {
+        ObjectName::Shard(1) => CallFate::LoseRequest,
+        _ => CallFate::Answer,
+    });
+    assert!(world.abort_reshard().is_err());
+    world.publish(to_every_group("served")).expect("published");
+    world.without_faults();
+    world.reshard(2);
+    assert!(every_log(&world).iter().all(|log| log.len() == 1));
+}
+
+#[test]
 fn a_shard_of_many_pages_shrinks_with_its_share_although_every_step_arrives_twice() {
     let world = World::new(1);
     for batch in 0..30 {
