@@ -107,7 +107,8 @@ impl<P: ObjectPlatform> Host<P> {
         }
         if self.name != ObjectName::Shard(0) {
             let current = Layout::fetch(&self.platform).await?.reshard()?;
-            if current.is_none_or(|current| current.plan != *plan) || self.job()? != job {
+            let is_joining = current.is_some_and(|first| first.plan == *plan && first.stage == Stage::Frozen);
+            if !is_joining || self.job()? != job {
                 return Err(ended());
             }
         }
