@@ -37,7 +37,7 @@ async function copyBackend(deployment, archive, manifest) {
       );
   let [finished, isInterrupted] = [0, false];
   const interrupt = () => (isInterrupted = true);
-  process.once("SIGINT", interrupt);
+  process.on("SIGINT", interrupt);
   try {
     await forEachInParallel(objects, async (object, signal) => {
       manifest.pages[object] = [];

@@ -53,7 +53,8 @@ async function runToEnd(deployment, shards, totalBytes) {
   let { pausedMs, first, id } = {};
   let isInterrupted = false;
   const interrupt = () => (isInterrupted = true);
-  process.once("SIGINT", interrupt);
+  // One Ctrl-C can arrive twice: from the terminal, and from npx.
+  process.on("SIGINT", interrupt);
   try {
     while (!isInterrupted) {
       const step = await deployment.call("reshard", { shards, id });
@@ -77,7 +78,8 @@ async function runToEnd(deployment, shards, totalBytes) {
     // Ctrl-C must not leave the deployment paused.
     if (pausedMs === undefined) await deployment.call("abort-reshard");
   } catch (error) {
-    if (error instanceof Refusal && id === undefined) throw error;
+    // Even the first call can be refused after it has paused shard 0.
+    if (error instanceof Refusal && !(await mayBeUnfinished(deployment))) throw error;
     throw new Failure(`${messageOf(error)}\n${pausedMs === undefined ? WHILE_PAUSED : AFTER_PAUSE}`);
   } finally {
     process.off("SIGINT", interrupt);
@@ -86,6 +88,13 @@ async function runToEnd(deployment, shards, totalBytes) {
     `the reshard was interrupted. ${pausedMs === undefined ? "Nothing was changed, and publishes are served." : AFTER_PAUSE}`,
   );
 }
+
+const mayBeUnfinished = (/** @type {Context["deployment"]} */ deployment) =>
+  deployment.call("status").then(
+    (status) => unfinishedReshard(status) !== undefined,
+    // Expected: the deployment does not answer. The caller reports the first failure.
+    () => true,
+  );
 
 const WHILE_PAUSED =
   "Publishes may still be paused. Run this command again to continue, or `abort-reshard` to give up.";

@@ -1,0 +1,35 @@
+// Runs the command `reshard` against a scripted deployment, for the moments that a real one passes too quickly.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { Refusal } from "../../apps/cli/operate/deployment.mjs";
+import { reshard } from "../../apps/cli/operate/reshard.mjs";
+
+/** Runs `reshard 2` on one shard, which is paused from the first step until `abort-reshard`. */
+function run(step) {
+  let reshardTo;
+  const commands = {
+    status: () => ({ shards: 1, objects: [{ name: "shard-0", bytes: 1_000, reshardTo }] }),
+    reshard() {
+      reshardTo = 2;
+      return step();
+    },
+    "abort-reshard": () => (reshardTo = undefined),
+  };
+  return reshard({ deployment: { call: async (command) => commands[command]() }, argument: "2", confirm() {} });
+}
+
+test("Ctrl-C gives up, although npx sends the signal a second time", async () => {
+  const others = process.listenerCount("SIGINT");
+  const interrupted = run(() => {
+    process.rawListeners("SIGINT").at(-1)();
+    assert.equal(process.listenerCount("SIGINT"), others + 1, "the second signal would end the process");
+    return { stage: "copying", bytes: 0, id: "a" };
+  });
+  await assert.rejects(interrupted, /interrupted. Nothing was changed/);
+});
+
+test("a first step that is refused after it has paused shard 0 says so", async () => {
+  const refused = run(() => Promise.reject(new Refusal("shard-1: a backup or a restore has not finished")));
+  await assert.rejects(refused, /Publishes may still be paused/);
+});
