@@ -25,6 +25,9 @@ export function wholeResponse(status, headers, parts) {
 
 const TEXT_TYPE = "application/grpc-web-text";
 
+/** A session splits long frames into pieces of this size (`PIECE_BYTES` in crates/topiclog/src/session/memory.rs). */
+const FULL_PIECE_BYTES = 64 << 10;
+
 const UNAVAILABLE = 14;
 const LOST_MESSAGE = "the call was cut short by a failure";
 
@@ -227,6 +230,7 @@ export function streamResponse(headers, source, beforeClose) {
   const keepOpen = setInterval(() => {}, KEEP_OPEN_MS);
   let isCancelled = false;
   let isLost = false;
+  let mayBeInFrame = false;
   const release = () => {
     watch.end();
     clearInterval(keepOpen);
@@ -236,11 +240,17 @@ export function streamResponse(headers, source, beforeClose) {
     await beforeClose?.();
     if (!isCancelled) controller.close();
   };
+  const breakOff = (/** @type {ReadableStreamDefaultController} */ controller, /** @type {string} */ reason) => {
+    release();
+    controller.error(new Error(reason));
+  };
   const body = new ReadableStream(
     {
       start(controller) {
         watch.lost.then(() => {
           isLost = true;
+          // A client would read trailers in the middle of a frame as the bytes of a message.
+          if (mayBeInFrame) return breakOff(controller, LOST_MESSAGE);
           controller.enqueue(lostTrailers(headers.get("content-type")));
           return close(controller);
         });
@@ -248,11 +258,10 @@ export function streamResponse(headers, source, beforeClose) {
       async pull(controller) {
         if (isLost) return;
         const chunk = await source.next();
+        mayBeInFrame = chunk?.length === FULL_PIECE_BYTES;
         if (chunk) controller.enqueue(chunk);
-        else if (!isCancelled && source.isCut()) {
-          release();
-          controller.error(new Error("the client does not read the stream"));
-        } else await close(controller);
+        else if (!isCancelled && source.isCut()) breakOff(controller, "the client does not read the stream");
+        else await close(controller);
       },
       cancel() {
         isCancelled = true;
