@@ -17,6 +17,9 @@ use crate::{
 
 const FIRST: ObjectName = ObjectName::Shard(0);
 
+/// The steps of pruning for each call of the operator. A step is short, because its shard serves nobody else meanwhile.
+const PRUNE_ROUNDS: usize = 8;
+
 impl<P: Platform> Backend<P> {
     /// Does the next part of a reshard to `count` shards, and reports the progress. The operator repeats it until `stage` is "done".
     /// A repeat names the reshard by its `id`, so that it does not begin again what somebody else has given up.
@@ -107,7 +110,10 @@ impl<P: Platform> Backend<P> {
     }
 
     async fn prune(&self, plan: &Plan) -> Result<Body, Status> {
-        let stages = self.step(plan, &shards(0, plan.from), Step::Prune).await?;
+        let mut stages = Vec::new();
+        for _ in 0..PRUNE_ROUNDS {
+            stages = self.step(plan, &shards(0, plan.from), Step::Prune).await?;
+        }
         let deleted = stages.iter().map(|stage| match stage {
             Some(Stage::Pruning { deleted, .. } | Stage::Pruned { deleted }) => *deleted,
             _ => 0,

@@ -32,7 +32,7 @@ pub(super) struct Job {
     /// The id of a backup or a reshard. For a restore, the new Router instance.
     pub(super) id: String,
     pub(super) phase: Phase,
-    /// For a snapshot, the hash of the schema. For a restore, the id of its backup.
+    /// For a snapshot, what its pages depend on. For a restore, the id of its backup.
     pub(super) source: String,
     /// When the snapshot is discarded, in milliseconds since the Unix epoch.
     pub(super) expires_ms: u64,

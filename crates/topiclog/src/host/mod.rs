@@ -166,7 +166,7 @@ impl<P: ObjectPlatform> Host<P> {
     /// # Errors
     /// The storage cannot be opened. The platform should retry the alarm.
     pub async fn alarm(&self) -> Result<(), Status> {
-        // While a shard is frozen, retention and archiving rest: its children will need the segments that it has now.
+        // A frozen shard must not compact its archive: its children will need the segments that it has now.
         if self.job()?.is_stopped() || self.job()?.is_frozen() {
             return Ok(());
         }

@@ -18,6 +18,7 @@ use super::{
     pages, snapshot, tables,
 };
 use crate::{
+    SERVER_VERSION,
     answer::{decode_message, decode_request},
     command::Body,
     deployment_record,
@@ -137,10 +138,16 @@ impl<P: ObjectPlatform> Host<P> {
             bytes: 0,
         };
         let job = Job {
-            source: tables::schema_hash(sql).map_err(from_sql_error)?,
+            source: self.page_format()?,
             ..Job::of_reshard(plan, stage)
         };
         self.advance(job, &|| snapshot::take(sql))
+    }
+
+    /// A child knows a repeated page by its number. So neither the tables nor the release that cuts the pages may change.
+    fn page_format(&self) -> Result<String, Status> {
+        let schema = tables::schema_hash(self.platform.sql()).map_err(from_sql_error)?;
+        Ok(format!("{SERVER_VERSION} {schema}"))
     }
 
     /// The cursor moves only when all children have a page. After a failure, the snapshot gives the same page again.
@@ -151,9 +158,9 @@ impl<P: ObjectPlatform> Host<P> {
             let Some(Stage::Sending { cursor, bytes }) = &before else {
                 break;
             };
-            if tables::schema_hash(sql).map_err(from_sql_error)? != self.job()?.source {
+            if self.page_format()? != self.job()?.source {
                 return Err(Status::aborted(
-                    "an upgrade changed the tables during the reshard; run `abort-reshard`, and begin again",
+                    "the deployment was upgraded during the reshard; run `abort-reshard`, and begin again",
                 ));
             }
             let mut cursor: BackupCursor = decode_message(&cursor[..])?;

@@ -22,8 +22,8 @@ const STEP_BYTES: u64 = 4 << 20;
 pub(crate) enum Cursor {
     /// After this sequence id.
     Envelopes { after: u64 },
-    /// In the table at this index of [`DESTINATIONS`], after this key.
-    Keys { table: usize, after: Vec<u8> },
+    /// In this table, after this key.
+    Keys { table: String, after: Vec<u8> },
 }
 
 impl Default for Cursor {
@@ -42,7 +42,7 @@ pub(crate) fn step(
 ) -> Result<(Option<Cursor>, u64), SqlError> {
     sql.transaction(|| match cursor {
         Cursor::Envelopes { after } => envelopes(sql, after, routing, shard),
-        Cursor::Keys { table, after } => Ok((keys(sql, table, &after, routing, shard)?, 0)),
+        Cursor::Keys { table, after } => Ok((keys(sql, &table, &after, routing, shard)?, 0)),
     })
 }
 
@@ -78,26 +78,32 @@ fn envelopes(
             &integers([after, last])?,
         )?;
         for row in rows::in_packing_order(&own) {
-            let put_back = "INSERT INTO envelope VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?)";
-            sql.execute(put_back, &row.clone().into_values())?;
+            let values = row.clone().into_values();
+            let put_back = format!(
+                "INSERT INTO envelope VALUES (?{})",
+                ", ?".repeat(values.len() - 1)
+            );
+            sql.execute(&put_back, &values)?;
         }
     }
     let next = match has_more {
         true => Some(Cursor::Envelopes { after: last }),
-        false => first_keys_from(0),
+        false => start_of(keyed_tables().next()),
     };
     Ok((next, foreign.len() as u64))
 }
 
 fn keys(
     sql: &impl Sql,
-    table: usize,
+    table: &str,
     after: &[u8],
     routing: &Routing,
     shard: u32,
 ) -> Result<Option<Cursor>, SqlError> {
-    let Some((name, Destination::ByKey(key))) = DESTINATIONS.get(table) else {
-        return Ok(first_keys_from(table));
+    let mut tables = keyed_tables().skip_while(|(name, _)| *name != table);
+    let Some((name, key)) = tables.next() else {
+        // An upgrade has removed the table.
+        return Ok(start_of(keyed_tables().next()));
     };
     let scan = format!("SELECT DISTINCT {key} FROM {name} WHERE {key} > ? ORDER BY {key} LIMIT {STEP_ROWS}");
     let (found, delete) = (
@@ -111,19 +117,26 @@ fn keys(
     }
     Ok(match found.get(STEP_ROWS as usize - 1) {
         Some(last) => Some(Cursor::Keys {
-            table,
+            table: table.to_owned(),
             after: last.blob(0)?.into(),
         }),
-        None => first_keys_from(table + 1),
+        None => start_of(tables.next()),
     })
 }
 
-/// The start of the first table with keys, from the index `table` on.
-fn first_keys_from(table: usize) -> Option<Cursor> {
-    let has_keys = |table: &usize| matches!(DESTINATIONS[*table].1, Destination::ByKey(_));
-    let table = (table..DESTINATIONS.len()).find(has_keys)?;
-    Some(Cursor::Keys {
-        table,
+/// The name and the key column of each table whose rows go by their key.
+fn keyed_tables() -> impl Iterator<Item = (&'static str, &'static str)> {
+    DESTINATIONS
+        .into_iter()
+        .filter_map(|(table, destination)| match destination {
+            Destination::ByKey(key) => Some((table, key)),
+            _ => None,
+        })
+}
+
+fn start_of(table: Option<(&str, &str)>) -> Option<Cursor> {
+    table.map(|(table, _)| Cursor::Keys {
+        table: table.to_owned(),
         after: Vec::new(),
     })
 }

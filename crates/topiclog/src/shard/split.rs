@@ -24,7 +24,7 @@ pub(super) enum Destination {
     Parent,
 }
 
-/// Every table of a shard. `prune` works in this order, and needs the topics to judge the envelopes.
+/// Every table of a shard.
 pub(super) const DESTINATIONS: [(&str, Destination); 20] = [
     ("envelope", Destination::ByTopicId),
     ("topic", Destination::ByKey("topic")),
