@@ -37,7 +37,7 @@ export async function reshard(/** @type {Context} */ { deployment, argument, con
   const pausedMs = await runToEnd(deployment, shards, bytes);
   const text = [
     `The deployment has ${shards} shards now. This command paused publishes for ${duration(pausedMs)}.`,
-    "Take a new backup: an older one can only be restored into a new deployment.",
+    "Take a new backup once `status` has no warning. An older one can only be restored into a new deployment.",
     `Set CONCLAVE_SHARDS to ${shards} when you next deploy. That saves each new Worker one call.`,
   ];
   return { json: { shards, pausedMs }, text: text.join("\n") };

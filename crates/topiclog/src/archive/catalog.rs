@@ -163,6 +163,12 @@ pub(crate) fn remove(sql: &impl Sql, segment: &Segment) -> Result<(), SqlError> 
     })
 }
 
+/// Whether an envelope still points to a borrowed segment. Those are always due, so the index finds them.
+pub(crate) fn needs_borrowed(sql: &impl Sql) -> Result<bool, SqlError> {
+    let statement = "SELECT 1 FROM segment WHERE due_ms IS NOT NULL AND is_used AND instr(name, '/') LIMIT 1";
+    Ok(!sql.query(statement, &[])?.is_empty())
+}
+
 /// When the next segment must be rewritten or deleted.
 pub(crate) fn next_due_ms(sql: &impl Sql) -> Result<Option<u64>, SqlError> {
     only_row(sql.query("SELECT min(due_ms) FROM segment WHERE due_ms IS NOT NULL", &[])?).optional_unsigned(0)

@@ -3,7 +3,10 @@
 use conclave_sql::{Sql, SqlError};
 use serde_json::{Value, json};
 
-use super::{catalog::Progress, move_at_ms};
+use super::{
+    catalog::{self, Progress},
+    move_at_ms,
+};
 use crate::{Configuration, budgets::halvings};
 
 /// The archive counts as behind when a body is this late, in seconds.
@@ -62,6 +65,12 @@ pub(crate) fn describe(
             "is {} h behind in moving bodies to its archive",
             lag_seconds / 3_600
         ));
+    }
+    if catalog::needs_borrowed(sql)? {
+        advice.push(
+            "is still copying its share of the archive after a reshard; until then, a backup is larger"
+                .to_owned(),
+        );
     }
     Ok(json!({
         "bytes": progress.bytes,

@@ -296,11 +296,17 @@ fn archived_bodies_stay_where_they_are_in_the_pause_and_end_with_their_own_shard
         world.reshard(16);
         assert_eq!(archive_calls(), calls);
         assert!(logs(&world) == before);
+        let is_copying = || {
+            let status = world.operate("status", &Value::Null).expect("a status");
+            status.to_string().contains("still copying")
+        };
+        assert!(is_copying());
         let restored = World::new(16);
         restored.set_clock_ns(world.now_ns());
         restored.restore(&world.back_up()).expect("restored");
         delete_topic(&world, 0);
         assert_at_rest(&world, 3);
+        assert!(!is_copying());
         assert!(logs(&world)[1..] == before[1..]);
         assert_at_rest(&restored, 3);
         assert!(logs(&restored) == before);
