@@ -110,8 +110,8 @@ impl Dispatcher {
         let rows = sql.query(RESCHEDULE, &[Value::Blob(id.clone())])?;
         let Some(row) = rows.first() else { return Ok(()) };
         if let Some(due_ms) = row.optional_unsigned(3)? {
-            let claim = recipients::claim_of(id, row)?;
-            self.queue(claim.lane).rescheduled(claim, due_ms);
+            let candidate = recipients::candidate_of(id, row)?;
+            self.queue(candidate.lane).rescheduled(candidate, due_ms);
         }
         Ok(())
     }

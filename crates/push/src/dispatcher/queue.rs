@@ -11,7 +11,7 @@ use std::{
 use bytes::Bytes;
 use conclave_sql::{Sql, SqlError, Value};
 
-use super::slots::{Claim, Lane};
+use super::slots::{Candidate, Lane};
 
 /// The most recipients that one lane reads ahead. The others wait in the order in which they became due.
 pub const READ_AHEAD_MAX: usize = 10_000;
@@ -23,9 +23,9 @@ const DUE_AFTER_CURSOR: &str = "SELECT due_ms, id, account, host FROM recipient 
 pub(super) struct Queue {
     /// The `due_ms` and `id` of the last row read. Every recipient up to it is in this queue, or has an attempt running.
     cursor: (u64, Bytes),
-    claims: BTreeSet<Rc<Claim>>,
-    /// Each account's claims, under its turn. The lowest turn has waited longest.
-    rotation: BTreeMap<u64, VecDeque<Rc<Claim>>>,
+    candidates: BTreeSet<Rc<Candidate>>,
+    /// Each account's candidates, under its turn. The lowest turn has waited longest.
+    rotation: BTreeMap<u64, VecDeque<Rc<Candidate>>>,
     turns: BTreeMap<String, u64>,
     last_turn: u64,
 }
@@ -42,27 +42,27 @@ impl Queue {
             Value::integer(self.cursor.0)?,
             Value::Blob(self.cursor.1.clone()),
             Value::integer(now_ms)?,
-            Value::integer(READ_AHEAD_MAX.saturating_sub(self.claims.len()) as u64)?,
+            Value::integer(READ_AHEAD_MAX.saturating_sub(self.candidates.len()) as u64)?,
         ];
         for row in sql.query(DUE_AFTER_CURSOR, &parameters)? {
-            let claim = Claim {
+            let candidate = Candidate {
                 recipient: row.blob(1)?,
                 lane,
                 account: row.text(2)?.to_owned(),
                 host: row.text(3)?.to_owned(),
             };
-            self.cursor = (row.unsigned(0)?, claim.recipient.clone());
-            self.push(claim);
+            self.cursor = (row.unsigned(0)?, candidate.recipient.clone());
+            self.push(candidate);
         }
         Ok(())
     }
 
     /// Adds a recipient whose `due_ms` was just written, if `refill` is already past it.
-    pub(super) fn rescheduled(&mut self, claim: Claim, due_ms: u64) {
-        if (due_ms, &claim.recipient) <= (self.cursor.0, &self.cursor.1) {
-            self.push(claim);
+    pub(super) fn rescheduled(&mut self, candidate: Candidate, due_ms: u64) {
+        if (due_ms, &candidate.recipient) <= (self.cursor.0, &self.cursor.1) {
+            self.push(candidate);
         }
-        if self.claims.len() > 2 * READ_AHEAD_MAX {
+        if self.candidates.len() > 2 * READ_AHEAD_MAX {
             self.clear();
         }
     }
@@ -72,24 +72,24 @@ impl Queue {
         *self = Self::default();
     }
 
-    /// The admitted claim whose account has waited longest.
-    pub(super) fn first(&self, admits: impl Fn(&Claim) -> bool) -> Option<Claim> {
-        let mut claims = self.rotation.values().flatten();
-        claims
-            .find(|claim| admits(claim))
-            .map(|claim| Claim::clone(claim))
+    /// The admitted candidate whose account has waited longest.
+    pub(super) fn first(&self, admits: impl Fn(&Candidate) -> bool) -> Option<Candidate> {
+        let mut candidates = self.rotation.values().flatten();
+        candidates
+            .find(|candidate| admits(candidate))
+            .map(|candidate| Candidate::clone(candidate))
     }
 
-    /// Removes a claim, and ends its account's turn.
-    pub(super) fn remove(&mut self, claim: &Claim) {
-        self.claims.remove(claim);
-        let turn = self.turns.get(&claim.account);
+    /// Removes a candidate, and ends its account's turn.
+    pub(super) fn remove(&mut self, candidate: &Candidate) {
+        self.candidates.remove(candidate);
+        let turn = self.turns.get(&candidate.account);
         if let Some(waiting) = turn.and_then(|turn| self.rotation.get_mut(turn))
-            && let Some(index) = waiting.iter().position(|other| **other == *claim)
+            && let Some(index) = waiting.iter().position(|other| **other == *candidate)
         {
             waiting.remove(index);
         }
-        self.end_turn(&claim.account);
+        self.end_turn(&candidate.account);
     }
 
     /// Puts an account behind all others.
@@ -101,15 +101,16 @@ impl Queue {
         }
     }
 
-    fn push(&mut self, claim: Claim) {
-        let claim = Rc::new(claim);
-        if self.claims.insert(Rc::clone(&claim)) {
-            self.waiting_of(&claim.account).push_back(Rc::clone(&claim));
+    fn push(&mut self, candidate: Candidate) {
+        let candidate = Rc::new(candidate);
+        if self.candidates.insert(Rc::clone(&candidate)) {
+            self.waiting_of(&candidate.account)
+                .push_back(Rc::clone(&candidate));
         }
     }
 
     /// An account that has no turn gets the last one.
-    fn waiting_of(&mut self, account: &str) -> &mut VecDeque<Rc<Claim>> {
+    fn waiting_of(&mut self, account: &str) -> &mut VecDeque<Rc<Candidate>> {
         self.last_turn += 1;
         let turn = self.turns.entry(account.to_owned()).or_insert(self.last_turn);
         self.rotation.entry(*turn).or_default()

@@ -11,7 +11,7 @@ use super::{
     Dispatcher, Failure,
     counts::Counted,
     exhausted, maintenance, secrets,
-    slots::{Claim, Lane},
+    slots::{Candidate, Lane},
 };
 use crate::{
     calls::{Owner, Payer, Register},
@@ -29,15 +29,15 @@ pub(super) struct Recipient {
     pub(super) channel: Channel,
     pub(super) target: Bytes,
     pub(super) topic_count: u64,
-    pub(super) claim: Claim,
+    pub(super) candidate: Candidate,
     /// `None` if nothing waits.
     pub(super) due_ms: Option<u64>,
 }
 
 /// Reads a row that begins with `is_web, account, host`.
-pub(super) fn claim_of(id: &Bytes, row: &Row) -> Result<Claim, SqlError> {
+pub(super) fn candidate_of(id: &Bytes, row: &Row) -> Result<Candidate, SqlError> {
     let host = row.text(2)?;
-    Ok(Claim {
+    Ok(Candidate {
         recipient: id.clone(),
         lane: Lane::of(Channel::of(row.unsigned(0)? != 0), host),
         account: row.text(1)?.to_owned(),
@@ -57,7 +57,7 @@ impl Recipient {
             channel: Channel::of(row.unsigned(0)? != 0),
             target: row.blob(3)?,
             topic_count: row.unsigned(4)?,
-            claim: claim_of(id, row)?,
+            candidate: candidate_of(id, row)?,
             due_ms: row.optional_unsigned(6)?,
         }))
     }

@@ -11,7 +11,7 @@ use super::{
     counts::Counted,
     fan_out::{self, OPEN},
     recipients::Recipient,
-    slots::{Claim, Lane},
+    slots::{Candidate, Lane},
 };
 use crate::{
     event::is_welcome,
@@ -161,13 +161,13 @@ impl Dispatcher {
             loop {
                 self.queue(lane).refill(sql, lane, now_ms)?;
                 let may_begin = lane == Lane::Browsers || moment == Moment::StartOfAlarm;
-                let Some(claim) = may_begin.then(|| self.next_claim(lane, now_ms)).flatten() else {
+                let Some(candidate) = may_begin.then(|| self.next_candidate(lane, now_ms)).flatten() else {
                     break;
                 };
-                self.queue(lane).remove(&claim);
-                let begun = sql.transaction(|| self.begin_for(sql, &claim, now_ms, randomness));
+                self.queue(lane).remove(&candidate);
+                let begun = sql.transaction(|| self.begin_for(sql, &candidate, now_ms, randomness));
                 if let Some(begun) = begun.inspect_err(|_| self.clear_caches())? {
-                    self.slots.borrow_mut().take(claim, now_ms);
+                    self.slots.borrow_mut().take(candidate, now_ms);
                     return Ok(Some(begun));
                 }
             }
@@ -193,8 +193,8 @@ impl Dispatcher {
         let answer = then.channel.answer(status);
         self.slots
             .borrow_mut()
-            .free(&then.claim, answer != Answer::Transient, now_ms);
-        self.queue(then.claim.lane).end_turn(&then.account);
+            .free(&then.candidate, answer != Answer::Transient, now_ms);
+        self.queue(then.candidate.lane).end_turn(&then.account);
         sql.transaction(|| {
             let Some(recipient) = Recipient::load(sql, &then.id)? else {
                 return Ok(());
@@ -226,7 +226,7 @@ impl Dispatcher {
     pub fn next_alarm_ms(&self, sql: &impl Sql, now_ms: u64) -> Result<Option<u64>, SqlError> {
         if Lane::ALL
             .iter()
-            .any(|lane| self.next_claim(*lane, now_ms).is_some())
+            .any(|lane| self.next_candidate(*lane, now_ms).is_some())
         {
             return Ok(Some(now_ms));
         }
@@ -238,9 +238,12 @@ impl Dispatcher {
     }
 
     /// The lane's next recipient that can have a slot.
-    fn next_claim(&self, lane: Lane, now_ms: u64) -> Option<Claim> {
+    fn next_candidate(&self, lane: Lane, now_ms: u64) -> Option<Candidate> {
         let slots = self.slots.borrow();
-        let first = || self.queue(lane).first(|claim| slots.admits(claim, now_ms));
+        let first = || {
+            self.queue(lane)
+                .first(|candidate| slots.admits(candidate, now_ms))
+        };
         slots.has_room(lane).then(first).flatten()
     }
 
@@ -252,17 +255,18 @@ impl Dispatcher {
         }
     }
 
-    /// Begins an attempt. Returns `None` if the claim is stale, or nothing can be sent.
+    /// Begins an attempt. Returns `None` if the candidate is stale, or nothing can be sent.
     fn begin_for(
         &self,
         sql: &impl Sql,
-        claim: &Claim,
+        candidate: &Candidate,
         now_ms: u64,
         randomness: &mut dyn Randomness,
     ) -> Result<Option<(Attempt, Post)>, SqlError> {
-        let is_due =
-            |found: &Recipient| found.claim == *claim && found.due_ms.is_some_and(|due_ms| due_ms <= now_ms);
-        let Some(recipient) = Recipient::load(sql, &claim.recipient)?.filter(is_due) else {
+        let is_due = |found: &Recipient| {
+            found.candidate == *candidate && found.due_ms.is_some_and(|due_ms| due_ms <= now_ms)
+        };
+        let Some(recipient) = Recipient::load(sql, &candidate.recipient)?.filter(is_due) else {
             return Ok(None);
         };
         let Some(delivery) = Delivery::next(sql, &recipient, now_ms)? else {

@@ -43,7 +43,7 @@ impl Lane {
 
 /// A recipient, with all that decides whether it gets a slot.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct Claim {
+pub(super) struct Candidate {
     pub(super) recipient: Bytes,
     pub(super) lane: Lane,
     pub(super) account: String,
@@ -53,7 +53,7 @@ pub(super) struct Claim {
 #[derive(Debug, Default)]
 pub(super) struct Slots {
     /// Each with the time at which its attempt began.
-    taken: Vec<(Claim, u64)>,
+    taken: Vec<(Candidate, u64)>,
     /// The latest few push services whose last answer was prompt.
     prompt_hosts: VecDeque<String>,
 }
@@ -74,35 +74,38 @@ impl Slots {
     }
 
     /// Whether an attempt may begin, given that its lane has room.
-    pub(super) fn admits(&self, claim: &Claim, now_ms: u64) -> bool {
+    pub(super) fn admits(&self, candidate: &Candidate, now_ms: u64) -> bool {
         if self
             .taken
             .iter()
-            .any(|(other, _)| other.recipient == claim.recipient)
+            .any(|(other, _)| other.recipient == candidate.recipient)
         {
             return false;
         }
-        let at_host = || self.of(claim.lane).filter(|(other, _)| other.host == claim.host);
-        let is_prompt = claim.lane == Lane::Browsers
-            && self.prompt_hosts.contains(&claim.host)
+        let at_host = || {
+            self.of(candidate.lane)
+                .filter(|(other, _)| other.host == candidate.host)
+        };
+        let is_prompt = candidate.lane == Lane::Browsers
+            && self.prompt_hosts.contains(&candidate.host)
             && at_host().all(|(_, began_ms)| now_ms < began_ms + PROMPT_MS);
-        let of_account = |(other, _): &&(Claim, u64)| other.account == claim.account;
+        let of_account = |(other, _): &&(Candidate, u64)| other.account == candidate.account;
         is_prompt
             || (at_host().count() < HOST_ATTEMPTS_MAX
                 && at_host().filter(of_account).count() == 0
-                && self.of(claim.lane).filter(of_account).count() < ACCOUNT_ATTEMPTS_MAX)
+                && self.of(candidate.lane).filter(of_account).count() < ACCOUNT_ATTEMPTS_MAX)
     }
 
-    pub(super) fn take(&mut self, claim: Claim, now_ms: u64) {
-        self.taken.push((claim, now_ms));
+    pub(super) fn take(&mut self, candidate: Candidate, now_ms: u64) {
+        self.taken.push((candidate, now_ms));
     }
 
     /// `is_answered` is false if the host failed, or asked us to slow down.
-    pub(super) fn free(&mut self, claim: &Claim, is_answered: bool, now_ms: u64) {
-        let Some(index) = self.taken.iter().position(|(taken, _)| taken == claim) else {
+    pub(super) fn free(&mut self, candidate: &Candidate, is_answered: bool, now_ms: u64) {
+        let Some(index) = self.taken.iter().position(|(taken, _)| taken == candidate) else {
             return;
         };
-        let (Claim { lane, host, .. }, began_ms) = self.taken.swap_remove(index);
+        let (Candidate { lane, host, .. }, began_ms) = self.taken.swap_remove(index);
         if lane == Lane::Browsers {
             self.prompt_hosts.retain(|known| *known != host);
             if is_answered && now_ms < began_ms + PROMPT_MS {
@@ -112,7 +115,9 @@ impl Slots {
         }
     }
 
-    fn of(&self, lane: Lane) -> impl Iterator<Item = &(Claim, u64)> {
-        self.taken.iter().filter(move |(claim, _)| claim.lane == lane)
+    fn of(&self, lane: Lane) -> impl Iterator<Item = &(Candidate, u64)> {
+        self.taken
+            .iter()
+            .filter(move |(candidate, _)| candidate.lane == lane)
     }
 }
