@@ -110,21 +110,23 @@ impl<P: Platform> Backend<P> {
     }
 
     async fn prune(&self, plan: &Plan) -> Result<Body, Status> {
-        let mut stages = Vec::new();
+        let mut deleted = 0;
         for _ in 0..PRUNE_ROUNDS {
-            stages = self.step(plan, &shards(0, plan.from), Step::Prune).await?;
+            let stages = self.step(plan, &shards(0, plan.from), Step::Prune).await?;
+            let counts = stages.iter().map(|stage| match stage {
+                Some(Stage::Pruning { deleted, .. } | Stage::Pruned { deleted }) => *deleted,
+                _ => 0,
+            });
+            deleted = counts.sum();
+            if stages
+                .iter()
+                .all(|stage| matches!(stage, Some(Stage::Pruned { .. }) | None))
+            {
+                self.end(plan).await?;
+                break;
+            }
         }
-        let deleted = stages.iter().map(|stage| match stage {
-            Some(Stage::Pruning { deleted, .. } | Stage::Pruned { deleted }) => *deleted,
-            _ => 0,
-        });
-        if stages
-            .iter()
-            .all(|stage| matches!(stage, Some(Stage::Pruned { .. }) | None))
-        {
-            self.end(plan).await?;
-        }
-        Ok(pruning(deleted.sum()))
+        Ok(pruning(deleted))
     }
 
     async fn end(&self, plan: &Plan) -> Result<(), Status> {
