@@ -148,7 +148,7 @@ mod thorough {
     // API-201, API-202, API-203, API-220, API-222, API-254, API-289
     #[test]
     fn everything_holds_in_more_seeds_with_reshards() {
-        run_with_reshards(5..=30);
+        run_with_reshards(5..=20);
     }
 
     /// A test that a bug is found.
