@@ -41,6 +41,8 @@ describe("conclave bundle", () => {
     await finished(user.unpack(GATEWAY_PACKAGE).start(words, [OLDEST_NODE]));
     assert.ok(!user.read("self-hosted/config.capnp").includes(token));
     assert.deepEqual(fs.readdirSync(user.file("self-hosted/site/app")), ["index.html"]);
+    for (const name of ["worker", "hyper", "workerd"])
+      assert.match(user.read("self-hosted/THIRD_PARTY_NOTICES.txt"), new RegExp(`^==> ${name}( |$)`, "m"));
     const units = fs
       .readdirSync(user.file("self-hosted/systemd"))
       .map((name) => user.read(`self-hosted/systemd/${name}`))

@@ -5,14 +5,21 @@ import path from "node:path";
 import { assignments, defineCommand } from "../shared/command_line.mjs";
 import { Failure, UsageFailure } from "../shared/failure.mjs";
 import { copy } from "../shared/files.mjs";
-import { GATEWAY_PROGRAM, built, copySite, workerConfig } from "../shared/package.mjs";
+import { GATEWAY_PROGRAM, NOTICES, PACKAGE, built, copySite, workerConfig } from "../shared/package.mjs";
 import { GATEWAY_PACKAGE, findGateway, findWorkerd } from "../shared/programs.mjs";
 import { writeRuntime } from "../shared/runtime_config.mjs";
 import { checkVariables } from "../shared/variable_check.mjs";
 import { SECRET_NAME, servesPublicAddress } from "../shared/variables.mjs";
 
 /** The names in a bundle. A folder with any other name may hold the user's files or data. */
-const PART = /^(bin|site|systemd|config\.capnp|assets\.js|worker)$/;
+const PART = /^(bin|site|systemd|config\.capnp|assets\.js|worker|LICENSE|THIRD_PARTY_NOTICES\.txt)$/;
+
+/** workerd's npm package has no licence file that we could copy. */
+const WORKERD_NOTICE = `==> workerd
+
+bin/workerd is Cloudflare's program, under the Apache License 2.0, whose text is in LICENSE. It contains V8 and other
+software under their own licences. Its source names them: https://github.com/cloudflare/workerd
+`;
 
 export const main = defineCommand(
   {
@@ -84,6 +91,7 @@ export const main = defineCommand(
     copySite(path.join(folder, "site"));
     copy(fs.realpathSync(workerd), path.join(folder, "bin/workerd"));
     copy(gateway, path.join(folder, GATEWAY_PROGRAM));
+    writeLicences(folder, gateway);
     console.log(
       `${folder} is ready. Copy it to ${prefix} on the server, and follow the page "Host it yourself" of the documentation.`,
     );
@@ -120,6 +128,13 @@ function empty(/** @type {string} */ folder) {
   if (names.length > 0 && !isBundle)
     throw new Failure(`${folder} has files that are not from an earlier bundle; choose another folder`);
   for (const name of names) fs.rmSync(path.join(folder, name), { recursive: true });
+}
+
+function writeLicences(/** @type {string} */ folder, /** @type {string} */ gateway) {
+  const packages = [PACKAGE, path.join(gateway, "../..")];
+  const notices = packages.map((source) => fs.readFileSync(path.join(source, NOTICES), "utf8"));
+  fs.writeFileSync(path.join(folder, NOTICES), [...notices, WORKERD_NOTICE].join("\n"));
+  copy(path.join(PACKAGE, "LICENSE"), path.join(folder, "LICENSE"));
 }
 
 function writeUnits(/** @type {string} */ folder, /** @type {string} */ prefix, /** @type {string} */ state) {

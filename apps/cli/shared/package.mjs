@@ -16,6 +16,9 @@ export const manifest = readJson(path.join(PACKAGE, "package.json"));
 export const GATEWAY_PREFIX = "@conclave/gateway-";
 export const GATEWAY_PROGRAM = "bin/conclave-gateway";
 
+/** The licences of other people's code in a package. See docs/releases.md. */
+export const NOTICES = "THIRD_PARTY_NOTICES.txt";
+
 /** The user's folder of static files, and its path on the site. */
 export const APP = "app";
 

@@ -9,7 +9,7 @@ import path from "node:path";
 import { parseArgs } from "node:util";
 import { archiveName, writeChecksums } from "../init/release_folder.mjs";
 import { copy, readJson, scratchFolder, writeJson } from "../shared/files.mjs";
-import { GATEWAY_PREFIX, GATEWAY_PROGRAM, manifest } from "../shared/package.mjs";
+import { GATEWAY_PREFIX, GATEWAY_PROGRAM, NOTICES, manifest } from "../shared/package.mjs";
 import { copyWorker } from "../shared/runtime_config.mjs";
 import { addRepository, addRepositoryToPython, repositoryIn } from "./repository.mjs";
 import { writeVerifyPage } from "./verify_module.mjs";
@@ -17,9 +17,6 @@ import { readWranglerFile } from "./wrangler_file.mjs";
 
 /** Names in `apps/cli` that only the repository needs. */
 const NOT_SHIPPED = ["tools", "tsconfig.json", "node_modules"];
-
-/** The licences of other people's code in a package. See docs/releases.md. */
-const NOTICES = "THIRD_PARTY_NOTICES.txt";
 
 const { version, license } = manifest;
 const {
