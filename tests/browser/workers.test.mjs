@@ -300,7 +300,14 @@ describe("workers and frames", () => {
     const strict = await launchOrdinary();
     t.after(() => strict.close());
     const denied = await framed(strict);
+    await denied.evaluate(() => {
+      const { open } = IDBFactory.prototype;
+      window.opened = [];
+      IDBFactory.prototype.open = (name) => window.opened.push(name) && open.call(indexedDB, name);
+    });
     assert.equal(await open(denied, "third-party"), "ConclaveError store-unavailable");
+    const attempts = await denied.evaluate(() => window.opened);
+    assert.ok(attempts.length > 0 && attempts.length < 10, `a denial is not retried: ${attempts}`);
     const lenient = await launch("--disable-features=TrackingProtection3pcd");
     try {
       const granted = await framed(lenient);

@@ -34,6 +34,14 @@ const belongsTo = (store: string, name: string): boolean => `${name} `.startsWit
 /** Safari fails every request in this way once it has lost its storage process, as it can during a sleep. */
 const isUnknown = (thrown: unknown): boolean => isError(thrown) && thrown.name === "UnknownError";
 
+/** Chromium also gives an `UnknownError` to a frame that may not store. Such a frame gets no locks either. */
+const isDenied = (): Promise<boolean> =>
+  navigator.locks.query().then(
+    () => false,
+    // Expected: a SecurityError, which is the answer.
+    () => true,
+  );
+
 /** See `Peers.onFault`. The caller has the store's lock. */
 export function onFault(store: string, signal: AbortSignal, callback: (reason: string) => boolean): void {
   if (signal.aborted) return;
@@ -53,7 +61,7 @@ export async function withRetries<T>(work: () => Promise<T>): Promise<T> {
       return await work();
     } catch (thrown) {
       const delayMs = thrown instanceof ConclaveError && isUnknown(thrown.cause) ? limit.failed(Date.now()) : undefined;
-      if (delayMs === undefined) throw thrown;
+      if (delayMs === undefined || (await isDenied())) throw thrown;
       await sleep(delayMs);
     }
   }
