@@ -174,6 +174,5 @@ function requestIn(list, matches, signal) {
       if (request) resolve(request);
     };
     signal.addEventListener("abort", list.subscribe(look));
-    look();
   });
 }

@@ -28,7 +28,7 @@ export interface Values {
   putIfAbsent<T>(key: string, value: T): Promise<T>;
   /**
    * Replaces a value with the result of `change`, in one step, and resolves with that result. `undefined` stands for no value.
-   * `change` runs again if another writer came first. If the store's owner dies during the write, it may also run on its own result.
+   * `change` runs again if another writer came first. If the store's owner dies or reopens it during the write, it may also run on its own result.
    */
   update<T>(key: string, change: (current: T | undefined) => T | undefined): Promise<T | undefined>;
   /** Returns the values whose keys begin with `prefix`, in the order of the keys. */
