@@ -25,7 +25,7 @@ const RETENTION = {
   CONCLAVE_FILES_RETENTION_SECONDS: CENTURY_SECONDS,
 };
 
-/** Not the default. The upgrade test sets no number, so the deployment must remember it. */
+/** The count after a reshard. The upgrade test sets no number, so the deployment must remember it. */
 const SHARDS = 2;
 /** Enough that every shard is likely to get some. */
 const GROUPS = 8;
@@ -34,8 +34,9 @@ const folder = temporaryFolder();
 const machine = new Machine();
 const user = new UserMachine();
 try {
-  await machine.start({ ...OPERATOR, ...RETENTION }, { shards: SHARDS, state: path.join(folder.path, "state") });
+  await machine.start({ ...OPERATOR, ...RETENTION }, { shards: 1, state: path.join(folder.path, "state") });
   const topics = await publish();
+  await operate(machine.url, "reshard", String(SHARDS));
   const conversations = await talk();
   const { version, shards, routerInstance } = await operate(machine.url, "status");
   const expected = { shards, routerInstance, topics, observed: await observe(machine.url, topics), ...conversations };

@@ -12,7 +12,7 @@ import { Member, send, take, texts } from "../support/machine.mjs";
 import { UserMachine, ready } from "../support/release.mjs";
 import { until } from "../support/until.mjs";
 import { FIXTURES, NAMES, exported, hashes, observe } from "./fixture.mjs";
-import { Starter, USER, decide, statusesOn } from "./starter_fixture.mjs";
+import { DEAL, Starter, USER, decide, statusesOn, textsIn } from "./starter_fixture.mjs";
 
 const fixtures = fs.globSync("*.tar.br", { cwd: FIXTURES });
 assert.notDeepEqual(fixtures, []);
@@ -140,6 +140,15 @@ for (const fixture of fixtures) {
       const isCertified = ({ text, status }) => text === "after the upgrade" && status === "certified";
       await until("the signed message", async () => (await device.run(shown)).some(isCertified));
     });
+
+    // The first fixture is older than threads of people.
+    if (release !== "0.3.0-pre")
+      test("the device keeps a thread's messages, and the thread's old export is still valid", async () => {
+        assert.deepEqual(await device.run(textsIn, DEAL), ["Will you sell?", "Yes."]);
+        user.write("deal.jsonl", expected.thread);
+        user.write("key.json", JSON.stringify(await device.run((endpoint) => endpoint.registryKey())));
+        await user.run(0, "verify", "deal.jsonl", "--key", "key.json");
+      });
 
     test("the open requests are approved, and so is a new one", async () => {
       await starter.order("new-chairs");
