@@ -1,9 +1,10 @@
-// Runs the command `reshard` against a scripted deployment, for the moments that a real one passes too quickly.
+// Runs the commands `reshard` and `status` against a scripted deployment, for the moments that a real one passes too quickly.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Refusal } from "../../apps/cli/operate/deployment.mjs";
 import { reshard } from "../../apps/cli/operate/reshard.mjs";
+import { status } from "../../apps/cli/operate/storage.mjs";
 
 /** Runs `reshard 2` on one shard, which is paused from the first step until `abort-reshard`. */
 function run(step) {
@@ -32,4 +33,19 @@ test("Ctrl-C gives up, although npx sends the signal a second time", async () =>
 test("a first step that is refused after it has paused shard 0 says so", async () => {
   const refused = run(() => Promise.reject(new Refusal("shard-1: a backup or a restore has not finished")));
   await assert.rejects(refused, /Publishes may still be paused/);
+});
+
+test("a run that only finishes the deletion reports no pause", async () => {
+  const found = { shards: 2, objects: [{ name: "shard-0", bytes: 1_000, reshardTo: 2 }] };
+  const call = async (command) => (command === "status" ? found : { stage: "done" });
+  const { json, text } = await reshard({ deployment: { call }, argument: "2" });
+  assert.equal(json.pausedMs, 0);
+  assert.doesNotMatch(text, /paused/);
+});
+
+test("status says that a full shard refuses envelopes", async () => {
+  const objects = [{ name: "shard-0", state: "serving", bytes: 1 << 20, error: null }];
+  const found = { shards: 1, shardCapacityBytes: 1 << 20, error: null, objects };
+  const { json } = await status({ deployment: { call: async () => found } });
+  assert.deepEqual(json.warnings, ["shard-0 has used all of its 1.0 MiB, and refuses new envelopes"]);
 });

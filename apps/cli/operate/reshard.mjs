@@ -34,9 +34,12 @@ export async function reshard(/** @type {Context} */ { deployment, argument, con
       before.identifier,
     );
   }
-  const pausedMs = await runToEnd(deployment, shards, bytes);
+  const measuredMs = await runToEnd(deployment, shards, bytes);
+  // With the new count already in force, an earlier run has ended the pause.
+  const pausedMs = before.shards === shards ? 0 : measuredMs;
+  const pause = pausedMs === 0 ? "" : ` This command paused publishes for ${duration(pausedMs)}.`;
   const text = [
-    `The deployment has ${shards} shards now. This command paused publishes for ${duration(pausedMs)}.`,
+    `The deployment has ${shards} shards now.${pause}`,
     "Take a new backup once `status` has no warning. An older one can only be restored into a new deployment.",
     `Set CONCLAVE_SHARDS to ${shards} when you next deploy. That saves each new Worker one call.`,
   ];

@@ -17,8 +17,9 @@ export async function status(/** @type {Context} */ { deployment }) {
     if (state === "restoring") warnings.add("a restore has not finished; if it was interrupted, run it again");
     else if (error !== null) warnings.add(error.startsWith(name) ? error : `${name}: ${error}`);
     const used = bytes !== null && name.startsWith("shard-") ? bytes / found.shardCapacityBytes : undefined;
-    if (used !== undefined && used >= 0.5)
-      warnings.add(`${name} has used half or more of its ${size(found.shardCapacityBytes)}`);
+    const room = size(found.shardCapacityBytes);
+    if (used !== undefined && used >= 1) warnings.add(`${name} has used all of its ${room}, and refuses new envelopes`);
+    else if (used !== undefined && used >= 0.5) warnings.add(`${name} has used half or more of its ${room}`);
     for (const advice of archive?.advice ?? []) warnings.add(`${name} ${advice}`);
     return [
       name,
