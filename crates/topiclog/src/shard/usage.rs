@@ -53,8 +53,8 @@ const WRITE: &str = "INSERT INTO usage VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7) ON CO
 const STEPS: u64 = 256;
 /// The shard measures its size again after it has stored this many bytes.
 const MEASURE_AFTER_BYTES: u64 = 64 << 10;
-/// How long a caller is told to wait for a full shard, in milliseconds.
-const FULL_DELAY_MS: u64 = 10 * 60 * 1_000;
+/// How long a caller is told to wait for a full shard, in milliseconds. Clients wait that long even if a reshard makes room.
+const FULL_DELAY_MS: u64 = 60 * 1_000;
 
 /// What a shard remembers to avoid reads. Losing it resets no budget.
 #[derive(Debug, Default)]
