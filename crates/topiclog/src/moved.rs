@@ -32,7 +32,7 @@ pub(crate) fn count_bytes(request: &[u8]) -> usize {
     ShardCount::decode(request).map_or(0, |count| count.encoded_len())
 }
 
-/// The count that an encoded request names. A shard's own requests name none.
+/// The count that an encoded request names. A request that no topic has routed may name none.
 pub(crate) fn named_count(request: &[u8]) -> Option<u32> {
     let ShardCount { count } = ShardCount::decode(request).ok()?;
     (1..=SHARD_COUNT_MAX).contains(&count).then_some(count)

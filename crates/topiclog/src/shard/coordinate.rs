@@ -40,7 +40,7 @@ use super::{
     queue::{Content, Item},
 };
 use crate::{
-    answer,
+    answer, moved,
     platform::{ObjectName, ObjectPlatform},
 };
 
@@ -417,7 +417,10 @@ impl<P: ObjectPlatform> Shard<P> {
             wait,
             callers: content.callers.iter().map(CallerId::to_string).collect(),
         };
-        let response = self.call_shard(shard, "prepare", request.encode_to_vec()).await?;
+        // A run that was replaced before a reshard can still be sending.
+        let mut request = request.encode_to_vec();
+        moved::name_count(&mut request, &self.deployment_record.routing()?);
+        let response = self.call_shard(shard, "prepare", request).await?;
         answer::decode_message(response)
     }
 
