@@ -37,11 +37,8 @@ const DELETE: &str = "DELETE FROM envelope WHERE seq IN (SELECT seq FROM envelop
 impl<P: ObjectPlatform> Shard<P> {
     /// Runs a command of the operator.
     pub(crate) fn operate(&self, command: &Command) -> Result<Body, Status> {
-        if !matches!(
-            command,
-            Command::LargestTopics { .. } | Command::LargestCallers { .. }
-        ) {
-            self.access.check("operate")?;
+        if matches!(command, Command::DeleteTopic { .. }) {
+            self.access.check("delete-topic")?;
         }
         run(self.platform.sql(), command).inspect(|_| self.arm_archiving())
     }
