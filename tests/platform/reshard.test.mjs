@@ -176,6 +176,8 @@ describe("a reshard", () => {
     assert.match(await errorOf("reshard", "128", "--yes"), /64/);
     assert.match(await errorOf("reshard", "4"), /needs confirmation/);
     await reshardOnce(deployment.url, 4);
+    const metrics = await fetch(`${deployment.url}/metrics`, AS_OPERATOR);
+    assert.match(await metrics.text(), /^conclave_shard_paused{shard="1"} 1$/m);
     assert.match(await errorOf("reshard", "8", "--yes"), /a reshard to 4 shards has not finished/);
     assert.deepEqual(await operate(deployment.url, "abort-reshard"), { aborted: true });
     await (await fill(deployment.url, 100))();

@@ -17,6 +17,11 @@ groups:
         for: 10m
         labels: { severity: critical }
         annotations: { summary: "Shard {{ $labels.shard }} does not answer." }
+      - alert: ConclavePublishesPaused
+        expr: conclave_shard_paused == 1
+        for: 10m
+        labels: { severity: critical }
+        annotations: { summary: "A reshard has paused the publishes of shard {{ $labels.shard }}." }
       - alert: ConclaveShardHalfFull
         expr: conclave_shard_storage_bytes / on (job, instance) group_left conclave_shard_capacity_bytes >= 0.5
         for: 15m

@@ -176,7 +176,7 @@ fn shards(text: &mut Text, gauges: &Gauges) {
 /// A gauge with one sample per shard: name, help text and value getter.
 type ShardFamily = (&'static str, &'static str, fn(&ShardStorage) -> u64);
 
-const SHARD_FAMILIES: [ShardFamily; 4] = [
+const SHARD_FAMILIES: [ShardFamily; 5] = [
     (
         "conclave_shard_storage_bytes",
         "The size of the shard's database.",
@@ -196,6 +196,11 @@ const SHARD_FAMILIES: [ShardFamily; 4] = [
         "conclave_more_shards_advised",
         "1 if the shard is 40 % full although its archive keeps up.",
         |shard| shard.needs_more_shards.into(),
+    ),
+    (
+        "conclave_shard_paused",
+        "1 while a reshard pauses the shard's publishes.",
+        |shard| shard.is_paused.into(),
     ),
 ];
 

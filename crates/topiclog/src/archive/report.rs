@@ -23,6 +23,8 @@ pub struct ShardStorage {
     pub archive_lag_seconds: u64,
     /// Whether it is so full that it lowers its budgets, although its archive keeps up. Archiving will then not make room.
     pub needs_more_shards: bool,
+    /// Whether a reshard has paused its publishes.
+    pub is_paused: bool,
 }
 
 impl ShardStorage {
@@ -34,6 +36,7 @@ impl ShardStorage {
             archive_bytes: archive["bytes"].as_u64().unwrap_or(0),
             archive_lag_seconds: archive["lagSeconds"].as_u64().unwrap_or(0),
             needs_more_shards: archive["needsMoreShards"] == true,
+            is_paused: report["state"] == "paused",
         })
     }
 }

@@ -258,7 +258,7 @@ impl<P: ObjectPlatform> Host<P> {
         let state = match error {
             _ if job.is_restore() => "restoring",
             Some(_) => "failing",
-            None if job.is_frozen() => "paused",
+            None if job.is_frozen() || self.is_switching(&job) => "paused",
             None if job.reshard().is_some_and(|reshard| reshard.stage.is_switched()) => "pruning",
             None if job.is_backup() => "backing-up",
             None => "serving",

@@ -266,6 +266,14 @@ impl<P: ObjectPlatform> Host<P> {
         }
     }
 
+    /// Whether publishes still wait for other objects to switch. Shard 0 begins to prune only when all have.
+    pub(super) fn is_switching(&self, job: &Job) -> bool {
+        self.name == ObjectName::Shard(0)
+            && job
+                .reshard()
+                .is_some_and(|reshard| reshard.stage == Stage::Switched)
+    }
+
     /// Lets the next event open the program again. The alarm resumes the work that has rested.
     fn restart(&self) {
         self.halt();
