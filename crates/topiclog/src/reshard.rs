@@ -13,7 +13,7 @@ use serde::{Deserialize, Serialize, de::DeserializeOwned};
 
 use crate::{
     answer,
-    command::Body,
+    command::{self, Body},
     platform::{ObjectName, Platform},
     shard::prune,
 };
@@ -60,7 +60,7 @@ impl Plan {
         (parent + self.from..self.to).step_by(self.from as usize)
     }
 
-    /// Runs `step` on `object`. An error names the object.
+    /// Runs `step` on `object`.
     pub(crate) async fn run(
         &self,
         platform: &impl Platform,
@@ -70,12 +70,7 @@ impl Plan {
     ) -> Result<(Response, Bytes), Status> {
         let plan = self.clone();
         let request = encode(&Request { plan, step }, data).encode();
-        let answer = platform.call(object, METHOD, request, STEP_DEADLINE_MS).await;
-        answer
-            .map_err(Status::from)
-            .and_then(|answer| answer::decode(answer).result)
-            .and_then(decode)
-            .map_err(|failure| Status::new(failure.code, format!("{object}: {}", failure.message)))
+        decode(command::call(platform, object, METHOD, request, STEP_DEADLINE_MS).await?)
     }
 }
 
@@ -172,11 +167,10 @@ pub(crate) fn encode(fields: &impl Serialize, data: Bytes) -> Body {
 }
 
 /// The inverse of [`encode`].
-pub(crate) fn decode<T: DeserializeOwned>(bytes: Bytes) -> Result<(T, Bytes), Status> {
-    let line = bytes.split(|byte| *byte == b'\n').next().unwrap_or_default();
+pub(crate) fn decode<T: DeserializeOwned>(Body { fields, data }: Body) -> Result<(T, Bytes), Status> {
     let fields =
-        serde_json::from_slice(line).map_err(|_| answer::versions_differ("a reshard's step is unknown"))?;
-    Ok((fields, bytes.slice((line.len() + 1).min(bytes.len())..)))
+        serde_json::from_value(fields).map_err(|_| answer::versions_differ("a reshard's step is unknown"))?;
+    Ok((fields, data))
 }
 
 /// The refusal of a command that must wait for a reshard.

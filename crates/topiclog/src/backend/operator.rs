@@ -14,7 +14,7 @@ use crate::{
     SERVER_VERSION,
     activity::Count,
     archive::report::ShardStorage,
-    command::{Body, Command, RestorePlan, Step, no_such_object},
+    command::{self, Body, Command, RestorePlan, Step, no_such_object},
     deployment_record,
     host::{self, Layout},
     platform::{ObjectName, Platform},
@@ -380,12 +380,6 @@ impl<P: Platform> Backend<P> {
     /// Sends a command to one object. An error names the object.
     async fn command(&self, object: ObjectName, command: &Command, deadline_ms: u32) -> Result<Body, Status> {
         let (method, request) = command.to_call();
-        let answer = self.platform.call(object, &method, request, deadline_ms).await;
-        let response = answer
-            .map_err(Status::from)
-            .and_then(|answer| crate::answer::decode(answer).result);
-        response
-            .and_then(Body::decode)
-            .map_err(|failure| Status::new(failure.code, format!("{object}: {}", failure.message)))
+        command::call(&self.platform, object, &method, request, deadline_ms).await
     }
 }

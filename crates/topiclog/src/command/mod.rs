@@ -8,9 +8,14 @@ mod wire;
 use bytes::Bytes;
 use conclave_crypto::{AgentName, UserId};
 use conclave_envelope::Topic;
+use conclave_grpc_web::Status;
 use conclave_limits::CallerId;
 
-use crate::{files::Digest, platform::ObjectName};
+use crate::{
+    answer,
+    files::Digest,
+    platform::{ObjectName, Platform},
+};
 pub(crate) use body::invalid;
 pub use body::{Body, REQUEST_BYTES_MAX};
 pub(crate) use wire::no_such_object;
@@ -223,4 +228,20 @@ impl Command {
                 | Self::Reshard { id: Some(_), .. }
         )
     }
+}
+
+/// Calls a method of `object` that answers with a [`Body`]. An error names the object.
+pub(crate) async fn call(
+    platform: &impl Platform,
+    object: ObjectName,
+    method: &str,
+    request: Vec<u8>,
+    deadline_ms: u32,
+) -> Result<Body, Status> {
+    let answer = platform.call(object, method, request, deadline_ms).await;
+    answer
+        .map_err(Status::from)
+        .and_then(|answer| answer::decode(answer).result)
+        .and_then(Body::decode)
+        .map_err(|failure| Status::new(failure.code, format!("{object}: {}", failure.message)))
 }

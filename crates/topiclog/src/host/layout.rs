@@ -6,7 +6,9 @@ use conclave_sql::Sql as _;
 
 use super::Host;
 use crate::{
-    answer, deployment_record,
+    answer,
+    command::Body,
+    deployment_record,
     platform::{ObjectName, ObjectPlatform, Platform},
     reshard::{self, Reshard},
 };
@@ -37,7 +39,7 @@ impl Layout {
     }
 
     pub(crate) fn reshard(&self) -> Result<Option<Reshard>, Status> {
-        let decode = || reshard::decode(self.reshard.clone()).map(|(reshard, _)| reshard);
+        let decode = || reshard::decode(Body::decode(self.reshard.clone())?).map(|(reshard, _)| reshard);
         (!self.reshard.is_empty()).then(decode).transpose()
     }
 

@@ -36,7 +36,7 @@ const STEP_PAGES: usize = 8;
 impl<P: ObjectPlatform> Host<P> {
     /// Runs a step. A step that the object has passed changes nothing.
     pub(super) async fn reshard(&self, request: Bytes) -> Result<Body, Status> {
-        let (Request { plan, step }, data) = reshard::decode(request)?;
+        let (Request { plan, step }, data) = reshard::decode(Body::decode(request)?)?;
         let (plan, sql) = (&plan, self.platform.sql());
         match (step, self.stage(plan)?) {
             (Step::Join, None) => self.join(plan).await?,
@@ -153,16 +153,16 @@ impl<P: ObjectPlatform> Host<P> {
     /// The cursor moves only when all children have a page. After a failure, the snapshot gives the same page again.
     async fn send(&self, plan: &Plan) -> Result<(), Status> {
         let sql = self.platform.sql();
+        if self.page_format()? != self.job()?.source {
+            return Err(Status::aborted(
+                "the deployment was upgraded during the reshard; run `abort-reshard`, and begin again",
+            ));
+        }
         for _ in 0..STEP_PAGES {
             let before = self.stage(plan)?;
             let Some(Stage::Sending { cursor, bytes }) = &before else {
                 break;
             };
-            if self.page_format()? != self.job()?.source {
-                return Err(Status::aborted(
-                    "the deployment was upgraded during the reshard; run `abort-reshard`, and begin again",
-                ));
-            }
             let mut cursor: BackupCursor = decode_message(&cursor[..])?;
             let page = pages::read(sql, &mut cursor).map_err(from_sql_error)?;
             let bytes = bytes + split::stored_bytes(&page);
