@@ -75,7 +75,7 @@ fn shard_bytes(world: &World) -> u64 {
     report(world)["bytes"].as_u64().expect("a size")
 }
 
-fn on_method(world: &World, wanted: &'static str, fate: CallFate) {
+pub(crate) fn on_method(world: &World, wanted: &'static str, fate: CallFate) {
     world.on_call(move |_, method| if method == wanted { fate } else { CallFate::Answer });
 }
 

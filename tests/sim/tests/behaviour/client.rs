@@ -3,7 +3,7 @@
 use std::{future::Future, rc::Rc};
 
 use bytes::Bytes;
-use conclave_grpc_web::Status;
+use conclave_grpc_web::{Code, Status};
 use conclave_proto::{
     Rpc,
     conclave::operator::v1::{GetStatusRequest, GetStatusResponse, operator_service::GetStatus},
@@ -82,6 +82,10 @@ pub(crate) fn welcome(installation_key: [u8; 32], text: &str) -> ClientEnvelope 
 
 pub(crate) fn commit_log_entry(group: &GroupId, sequence_id: u64) -> ClientEnvelope {
     Edition::of_this_run().commit_log_entry(group, sequence_id)
+}
+
+pub(crate) fn code<T>(result: Result<T, Status>) -> Code {
+    result.map_or_else(|status| status.code, |_| Code::Ok)
 }
 
 pub(crate) fn id_of(meta: &EnvelopeMeta) -> u64 {

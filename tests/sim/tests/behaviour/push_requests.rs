@@ -1,7 +1,7 @@
 //! Tests what the notification RPCs accept and refuse, and the limits of one caller.
 
 use conclave_crypto::{AgentId, invitation_topic};
-use conclave_grpc_web::{Code, Status};
+use conclave_grpc_web::Code;
 use conclave_proto::{
     conclave::push::v1::{GetKeyRequest, RegisterRequest, web_push_service::GetKey},
     xmtp::backend::v1::{
@@ -15,10 +15,6 @@ use conclave_push::{
 use conclave_topiclog::platform::ObjectName;
 
 use super::{client::*, recipients::*, world::World};
-
-fn code<T>(result: Result<T, Status>) -> Code {
-    result.map_or_else(|status| status.code, |_| Code::Ok)
-}
 
 // PUSH-207, PUSH-255
 #[test]

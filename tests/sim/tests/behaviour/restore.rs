@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use conclave_grpc_web::{Code, Status};
+use conclave_grpc_web::Code;
 use conclave_topiclog::platform::ObjectName;
 use serde_json::json;
 
@@ -24,10 +24,6 @@ fn counts(world: &World) -> Vec<usize> {
         .flat_map(read)
         .map(|page| page.envelopes.len())
         .collect()
-}
-
-fn code<T>(result: Result<T, Status>) -> Code {
-    result.map_or_else(|status| status.code, |_| Code::Ok)
 }
 
 #[test]
