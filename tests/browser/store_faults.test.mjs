@@ -39,8 +39,12 @@ function faultyDisk() {
   };
   const { open } = IDBFactory.prototype;
   IDBFactory.prototype.open = function (name, version) {
-    if (!disk.failsOnce?.delete(name)) return open.call(this, name, version);
+    if (name !== disk.failsAlways && !disk.failsOnce?.delete(name)) return open.call(this, name, version);
     throw unknown();
+  };
+  const { databases } = IDBFactory.prototype;
+  IDBFactory.prototype.databases = function () {
+    return (disk.failingLists -= 1) >= 0 ? Promise.reject(unknown()) : databases.call(this);
   };
   // Completions are held back while `held` is a list.
   const { set } = Object.getOwnPropertyDescriptor(IDBTransaction.prototype, "oncomplete");
@@ -159,7 +163,7 @@ describe("the store of an open endpoint", () => {
     assert.ok(stores.size >= 2 && recorded >= 1, [...stores].join());
   });
 
-  test("a connection that is lost at any write of a post is opened again, and the post is certified once", async () => {
+  test("a connection that is lost at one of the first writes of a post is opened again, and the post is certified once", async () => {
     const { pages, author, other } = await pair();
     const expected = ["begin"];
     for (const isStored of [false, true]) {
@@ -203,10 +207,37 @@ describe("the store of an open endpoint", () => {
       const options = { url: location.origin, name: "sleeper", worker: false };
       await (await Endpoint.open(options)).close();
       window.disk.failsOnce = new Set((await indexedDB.databases()).map(({ name }) => name));
+      window.disk.failingLists = 1;
       await (await Endpoint.open(options)).close();
       return [...window.disk.failsOnce];
     });
     assert.deepEqual(left, []);
+  });
+
+  test("an opening that cannot look up its store fails, and makes no second agent", async () => {
+    const opened = await page();
+    const seen = await opened.evaluate(async () => {
+      const { Endpoint } = await import("/client/index.js");
+      const options = { url: location.origin, name: "moved", worker: false };
+      const names = async () =>
+        (await indexedDB.databases())
+          .map(({ name }) => name)
+          .filter((name) => name.includes("moved"))
+          .sort();
+      const first = await Endpoint.open(options);
+      await first.settled({ quietMs: 0 }).finally(() => first.close());
+      const before = await names();
+      // At another address of the same deployment, only the list of databases and their addresses lead to the store.
+      const url = location.origin.replace("127.0.0.1", "localhost");
+      const codes = [];
+      for (const fault of [{ failingLists: Infinity }, { failingLists: 0, failsAlways: "conclave addresses" }]) {
+        Object.assign(window.disk, fault);
+        codes.push(await Endpoint.open({ ...options, url }).catch((error) => error.code));
+      }
+      return { codes, before, after: await names() };
+    });
+    assert.deepEqual(seen.codes, ["persistence-failed", "persistence-failed"]);
+    assert.deepEqual(seen.after, seen.before);
   });
 
   test("a store that stays lost ends the endpoint with the browser's error", async () => {

@@ -301,13 +301,14 @@ describe("workers and frames", () => {
     t.after(() => strict.close());
     const denied = await framed(strict);
     await denied.evaluate(() => {
-      const { open } = IDBFactory.prototype;
+      const { open, databases } = IDBFactory.prototype;
       window.opened = [];
+      IDBFactory.prototype.databases = () => window.opened.push("the list") && databases.call(indexedDB);
       IDBFactory.prototype.open = (name) => window.opened.push(name) && open.call(indexedDB, name);
     });
     assert.equal(await open(denied, "third-party"), "ConclaveError store-unavailable");
     const attempts = await denied.evaluate(() => window.opened);
-    assert.ok(attempts.length > 0 && attempts.length < 10, `a denial is not retried: ${attempts}`);
+    assert.ok(attempts.length > 0 && attempts.length < 6, `a denial is not retried: ${attempts}`);
     const lenient = await launch("--disable-features=TrackingProtection3pcd");
     try {
       const granted = await framed(lenient);

@@ -72,8 +72,10 @@ export async function chooseStore(
 ): Promise<StoreChoice> {
   const { url, log } = connection;
   const remember = async (key: string, identifier: string) => {
-    if ((await host.recallIdentifier(key)) !== identifier)
-      await host.rememberIdentifier(key, identifier).catch(log.onFailure("preparing for an offline opening"));
+    await host
+      .recallIdentifier(key)
+      .then((known) => (known === identifier ? undefined : host.rememberIdentifier(key, identifier)))
+      .catch(log.onFailure("preparing for an offline opening"));
     return identifier;
   };
   const first = await host.firstStore?.(url, name);

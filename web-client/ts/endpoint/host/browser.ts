@@ -1,36 +1,25 @@
 /** The host in a page or a worker: IndexedDB, Web Locks and broadcast channels. */
-import type { ConclaveError } from "../../rules/errors.js";
 import { acquireLock, onReleased, storeLockName, withStoreLock } from "./lock.js";
 import { onSuspend } from "./page_lifecycle.js";
 import { requireStorage } from "./environment.js";
 import type { PlatformHost } from "./host.js";
-import { abandon, onFault, open, remove, withRetries } from "./indexed_db.js";
+import { abandon, list, onFault, open, remove, withRetries } from "./indexed_db.js";
 import { seedVault } from "./keys/seed_vault.js";
 import { singleRow, withDatabase } from "./rows.js";
 
 /** In IndexedDB, because workers have no `localStorage`. */
 const identifierAt = (url: string) => singleRow(browser, "conclave addresses", "identifiers", [url]);
 
-/** A frame that may not store can get an unspecific error. Taking the lock then reports the real problem. */
-function ignoreUnspecific(error: ConclaveError): undefined {
-  if (error.code === "store-unavailable") throw error;
-}
-
-/** A read that failed only once must not pass for "absent": the agent would get a second store. */
-const lookUp = <T>(read: () => Promise<T>) => withRetries(read).catch(ignoreUnspecific);
-
-const exists = (name: string) => lookUp(() => withDatabase(open(name), async () => true));
+/** Throws if it cannot tell. A failure must not pass for "absent": the agent would get a second store. */
+const exists = (name: string) => withRetries(() => withDatabase(open(name), async () => true));
 
 /** `deployment` is an identifier or an address. Neither has a space. */
 const storeName = (deployment: string, agent: string) => `conclave ${deployment} ${agent}`;
 
 /** The default stores of an agent name, with their keys and backups. `undefined` if the browser does not list databases. */
 async function databasesOf(agent: string): Promise<string[] | undefined> {
-  // Expected: a SecurityError, in a frame that may not store. Taking the lock then reports that.
-  const all = await indexedDB.databases?.().catch(() => undefined);
-  return all
-    ?.map(({ name = "" }) => name)
-    .filter((name) => name.startsWith("conclave ") && name.split(" ")[2] === agent);
+  const names = await withRetries(list);
+  return names?.filter((name) => name.startsWith("conclave ") && name.split(" ")[2] === agent);
 }
 
 export const browser: PlatformHost = {
@@ -65,7 +54,7 @@ export const browser: PlatformHost = {
   },
 
   async recallIdentifier(url) {
-    const identifier = await lookUp(identifierAt(url).read);
+    const identifier = await withRetries(identifierAt(url).read);
     return typeof identifier === "string" ? identifier : undefined;
   },
 

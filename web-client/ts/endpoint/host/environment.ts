@@ -1,13 +1,17 @@
 /** Checks that an agent can be stored here, before a missing API shows as a `TypeError` somewhere deeper. */
 import { ConclaveError } from "../../rules/errors.js";
 
+/** Creates the error for a page that may not store. */
+export const denied = (cause: unknown): ConclaveError =>
+  new ConclaveError("store-unavailable", "the browser does not let this page use IndexedDB", { cause });
+
 /** @throws {@link ConclaveError} `store-unavailable`, which is final. */
 export function requireStorage(): void {
   let hasIndexedDb: boolean;
   try {
     hasIndexedDb = Boolean(globalThis.indexedDB);
   } catch (cause) {
-    throw new ConclaveError("store-unavailable", "the browser does not let this page use IndexedDB", { cause });
+    throw denied(cause);
   }
   if (!hasIndexedDb) {
     throw new ConclaveError(

@@ -8,6 +8,7 @@ import { describeError } from "../../rules/util/foreign_error.js";
 import { isError } from "../../rules/util/kinds.js";
 import { RestartLimit } from "../../rules/util/restart_limit.js";
 import { sleep } from "../time/timer.js";
+import { denied } from "./environment.js";
 import type { Change, Database, Decide, Key, Lookup, Row } from "./host.js";
 
 /** How long an upgrade waits for other pages to close the database. This package closes it immediately. */
@@ -60,8 +61,10 @@ export async function withRetries<T>(work: () => Promise<T>): Promise<T> {
     try {
       return await work();
     } catch (thrown) {
-      const delayMs = thrown instanceof ConclaveError && isUnknown(thrown.cause) ? limit.failed(Date.now()) : undefined;
-      if (delayMs === undefined || (await isDenied())) throw thrown;
+      if (!(thrown instanceof ConclaveError && isUnknown(thrown.cause))) throw thrown;
+      if (await isDenied()) throw denied(thrown.cause);
+      const delayMs = limit.failed(Date.now());
+      if (delayMs === undefined) throw thrown;
       await sleep(delayMs);
     }
   }
@@ -146,6 +149,12 @@ export function open(
     if (isUnknown(thrown)) reportFault(name, describeError(thrown));
     return throwTyped(thrown);
   });
+}
+
+/** The names of all databases. `undefined` if the browser does not list them. */
+export async function list(): Promise<string[] | undefined> {
+  const all = await indexedDB.databases?.().catch(throwTyped);
+  return all?.map(({ name = "" }) => name);
 }
 
 /** See `Host.remove`. */
