@@ -46,20 +46,25 @@ pub(crate) fn admit(
 }
 
 /// Answers a command. Every answer has the header `conclave-operator`, which tells it from a proxy's.
-pub(crate) async fn answer(name: &str, request: &Request, platform: &WorkerPlatform) -> Response {
-    let response = respond(name, request, platform).await;
+pub(crate) async fn answer(
+    name: &str,
+    request: &Request,
+    platform: &WorkerPlatform,
+    has_app_login: bool,
+) -> Response {
+    let response = respond(name, request, platform, has_app_login).await;
     // Only the headers of a fetched response can refuse a change.
     let _ = response.headers().set("conclave-operator", "1");
     response
 }
 
 /// HTTP status 503 means that a retry may succeed, and 400 that it cannot.
-async fn respond(name: &str, request: &Request, platform: &WorkerPlatform) -> Response {
+async fn respond(name: &str, request: &Request, platform: &WorkerPlatform, has_app_login: bool) -> Response {
     let settings = match admit(request, Privilege::Operator, "POST", platform) {
         Ok(settings) => settings,
         Err(refusal) => return refusal,
     };
-    let (status, body) = match run(name, request, platform, &settings).await {
+    let (status, body) = match run(name, request, platform, &settings, has_app_login).await {
         Ok(body) => (200, body),
         Err(failure) if matches!(failure.code, Code::Unavailable | Code::DeadlineExceeded) => {
             (503, failure.into())
@@ -78,6 +83,7 @@ async fn run(
     request: &Request,
     platform: &WorkerPlatform,
     settings: &Settings,
+    has_app_login: bool,
 ) -> Result<Body, Status> {
     let upload = RequestBody::Upload(Upload::new(request.inner()));
     let bytes = upload
@@ -96,7 +102,7 @@ async fn run(
     }
     let mut response = platform.backend(&settings.backend).operate(&command).await?;
     if matches!(command, Command::Status) {
-        response.fields["settings"] = settings.summary();
+        response.fields["settings"] = settings.summary(has_app_login);
     }
     // Only known commands succeed, so the name is safe to log. Their arguments are not (OPS-014).
     if !command.is_one_of_many() {

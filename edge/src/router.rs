@@ -53,7 +53,7 @@ pub async fn handle_fetch(
         }
         _ if path == metrics::PATH => metrics::answer(&request, &platform).await,
         _ if let Some(command) = path.strip_prefix(operator::PATH_PREFIX) => {
-            operator::answer(command, &request, &platform).await
+            operator::answer(command, &request, &platform, login.is_some()).await
         }
         "GET" | "HEAD" if !is_rpc_path(&path) => serve_file(request, &platform.env).await,
         _ => answer_call(&method, Head::of(request, login), path, platform).await,

@@ -201,7 +201,9 @@ describe("the backend in an app's own Worker", () => {
   test("the operator's commands find the backend with or without its path, and refuse a user", async () => {
     user.env.CONCLAVE_OPERATOR_TOKEN = OPERATOR_TOKEN;
     assert.equal(JSON.parse(await user.run(0, "operate", "status", "--json", "--url", `${app.url}/`)).serving, true);
-    assert.ok((await user.run(0, "operate", "status", "--url", app.origin)).includes(` at ${app.url},`));
+    const status = await user.run(0, "operate", "status", "--url", app.origin);
+    assert.ok(status.includes(` at ${app.url},`));
+    assert.match(status, /^Credentials +the app's login/m);
     assert.match(
       await user.run(1, "operate", "status", "--url", `${app.origin}/api`),
       /check the address and its path/,

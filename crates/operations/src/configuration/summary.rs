@@ -8,12 +8,10 @@ use crate::configuration::Settings;
 
 impl Settings {
     /// A list of `[label, text]`, for a person to read. No text contains a secret, or more of a URL than its host.
+    /// `has_app_login` says whether the app's own `authenticate` judges calls.
     #[must_use]
-    pub fn summary(&self) -> Value {
-        let credentials = match &self.credentials {
-            Some(credentials) => accepted(credentials),
-            None => "none are asked for".to_owned(),
-        };
+    pub fn summary(&self, has_app_login: bool) -> Value {
+        let (credentials, registration) = self.access(has_app_login);
         let seed = match self.registry.signing_seed {
             Some(_) => "set by a secret",
             None => "made by the Registry, and kept in its storage",
@@ -25,7 +23,7 @@ impl Settings {
         };
         let mut rows = vec![
             ("Credentials", credentials),
-            ("Registration", registration(&self.registry)),
+            ("Registration", registration),
             ("Registry seed", seed.to_owned()),
             (
                 "Wallet chains",
@@ -35,6 +33,26 @@ impl Settings {
         ];
         rows.extend(self.warnings().map(|warning| ("Unsafe", warning.to_string())));
         json!(rows)
+    }
+
+    /// Describes who is served, and what they may register.
+    fn access(&self, has_app_login: bool) -> (String, String) {
+        const BY_LOGIN: &str = "the devices or the name that the login gives";
+        let credentials = match &self.credentials {
+            Some(credentials) => accepted(credentials),
+            None => "none are asked for".to_owned(),
+        };
+        let names = registration(&self.registry);
+        if !has_app_login {
+            return (credentials, names);
+        }
+        if self.credentials.is_none() && self.check_stranger().is_err() {
+            return ("the app's login".to_owned(), BY_LOGIN.to_owned());
+        }
+        (
+            format!("the app's login; without it, {credentials}"),
+            format!("{BY_LOGIN}; without it, {names}"),
+        )
     }
 }
 

@@ -410,3 +410,23 @@ fn a_public_address_gets_a_warning_only_while_credentials_are_off() {
         assert_eq!(warning_at(&closed, &url), None, "{host}");
     }
 }
+
+#[test]
+fn the_summary_says_who_is_served_beside_the_apps_login() {
+    let rows = |variables: &[(&str, &str)], has_app_login| {
+        let summary = read(variables).expect("usable").summary(has_app_login);
+        [0, 1].map(|row| summary[row][1].as_str().expect("a text").to_owned())
+    };
+    assert_eq!(rows(&[], false), ["none are asked for", "any free name"]);
+    assert_eq!(
+        rows(&[], true),
+        ["the app's login", "the devices or the name that the login gives"]
+    );
+    assert_eq!(
+        rows(&[("CONCLAVE_OPEN", "true")], true),
+        [
+            "the app's login; without it, none are asked for",
+            "the devices or the name that the login gives; without it, any free name"
+        ]
+    );
+}
