@@ -1,7 +1,7 @@
 // Sends commands to a running deployment. A request or response is one line of JSON, followed by raw bytes.
 
 import { Failure, TemporaryFailure, exchange, httpFailure, secureUrl, withRetries } from "../shared/failure.mjs";
-import { requireOperatorToken } from "../shared/secrets.mjs";
+import { REJECTS_TOKEN, requireOperatorToken } from "../shared/secrets.mjs";
 
 /** How many objects or files are worked on at once. */
 const PARALLEL_ITEMS = 4;
@@ -110,7 +110,7 @@ export class Deployment {
             : "check the address and its path, the proxy and the deployment's log"),
       );
     }
-    if (status === 401) throw new Failure(`${this.url} rejects the token in CONCLAVE_OPERATOR_TOKEN`);
+    if (status === 401) throw new Failure(`${this.url} ${REJECTS_TOKEN}`);
     if (status === 404)
       throw new Failure(`${this.url} has no operator commands; set its secret CONCLAVE_OPERATOR_TOKEN to enable them`);
     const lineEnd = body.indexOf("\n") + 1;

@@ -1,7 +1,7 @@
 // Calls an app's `routeApprovals` as its operator. `docs/approvals.openapi.yaml` describes the calls.
 
 import { exchange, Failure, httpFailure, secureUrl, TemporaryFailure, withRetries } from "./failure.mjs";
-import { operatorTokenFor, requireOperatorToken } from "./secrets.mjs";
+import { REJECTS_TOKEN, operatorTokenFor, requireOperatorToken } from "./secrets.mjs";
 import { quoted } from "./terminal.mjs";
 
 /** @typedef {Record<string, string | undefined>} Query */
@@ -86,7 +86,7 @@ export class AgentRoute {
     }
     const text =
       status === 401
-        ? `${this.origin} rejects the token in CONCLAVE_OPERATOR_TOKEN; check it, and that \`routeApprovals\` has an \`authenticateOperator\``
+        ? `${this.origin} ${REJECTS_TOKEN}, and check that \`routeApprovals\` has an \`authenticateOperator\``
         : `${this.origin} answered ${quoted(`${code}: ${message}`)}`;
     throw retryable || status === 429 ? new TemporaryFailure(text) : new AgentRefusal(text, code);
   }
