@@ -1,4 +1,4 @@
-//! The channel for browsers: Web Push (RFC 8030), its encryption (RFC 8291) and the sender's proof (RFC 8292).
+//! The channel for browsers: Web Push (RFC 8030), its encryption (RFC 8291) and its VAPID tokens (RFC 8292).
 //!
 //! Every push to a recipient has the same plaintext, a declarative notification. It names no topic.
 
@@ -32,10 +32,10 @@ const RECORD_BYTES: u32 = 4_096;
 const PLAINTEXT_BYTES_MAX: usize = 3_993;
 /// How long the service keeps a push for a browser that is not running, in seconds. Google allows no more.
 const TTL_SECONDS: u32 = 28 * 86_400;
-/// How long the sender's proof is valid, in seconds. RFC 8292 allows a day.
-const PROOF_SECONDS: u64 = 12 * 3_600;
-/// How long one proof is reused, in seconds.
-const PROOF_REUSE_SECONDS: u64 = 3_600;
+/// How long a VAPID token is valid, in seconds. RFC 8292 allows a day.
+const TOKEN_SECONDS: u64 = 12 * 3_600;
+/// How long one token is reused, in seconds.
+const TOKEN_REUSE_SECONDS: u64 = 3_600;
 
 /// A browser's subscription, and the notification that it gets.
 #[derive(Clone, PartialEq, prost::Message)]
@@ -91,22 +91,22 @@ impl WebPush {
         &self.endpoint
     }
 
-    /// What the sender's proof says. It is the same for all browsers of one service and app, for an hour.
-    pub(crate) fn proof_claims(&self, route: &Route, contact: Option<&str>, now_ms: u64) -> String {
+    /// What the VAPID token says. It is the same for all browsers of one service and app, for an hour.
+    pub(crate) fn vapid_claims(&self, route: &Route, contact: Option<&str>, now_ms: u64) -> String {
         let claims = json!({
             "aud": route.origin.to_string(),
-            "exp": now_ms / 1_000 / PROOF_REUSE_SECONDS * PROOF_REUSE_SECONDS + PROOF_SECONDS,
+            "exp": now_ms / 1_000 / TOKEN_REUSE_SECONDS * TOKEN_REUSE_SECONDS + TOKEN_SECONDS,
             "sub": contact.unwrap_or(&self.site),
         });
         claims.to_string()
     }
 
     /// The request of one attempt. `None` if the stored key is damaged.
-    pub(crate) fn post(&self, route: &Route, proof: String, randomness: &mut dyn Randomness) -> Option<Post> {
+    pub(crate) fn post(&self, route: &Route, token: String, randomness: &mut dyn Randomness) -> Option<Post> {
         Some(Post {
             url: self.endpoint.clone(),
             headers: vec![
-                ("authorization", proof),
+                ("authorization", token),
                 ("content-encoding", "aes128gcm".to_owned()),
                 ("content-type", "application/octet-stream".to_owned()),
                 ("ttl", TTL_SECONDS.to_string()),

@@ -44,7 +44,7 @@ pub struct Dispatcher {
     scale: Scale,
     capacity_bytes: u64,
     /// The signed VAPID tokens, by their claims.
-    proofs: RefCell<BTreeMap<String, String>>,
+    vapid_tokens: RefCell<BTreeMap<String, String>>,
     queues: [RefCell<queue::Queue>; slots::Lane::ALL.len()],
     slots: RefCell<slots::Slots>,
     updates: subscriptions::RunningUpdates,
@@ -58,7 +58,7 @@ impl Dispatcher {
             settings,
             scale,
             capacity_bytes,
-            proofs: RefCell::default(),
+            vapid_tokens: RefCell::default(),
             queues: Default::default(),
             slots: RefCell::default(),
             updates: subscriptions::RunningUpdates::default(),

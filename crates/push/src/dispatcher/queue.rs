@@ -38,7 +38,7 @@ impl Queue {
             self.clear();
         }
         let parameters = [
-            (lane as u32).into(),
+            lane.into(),
             Value::integer(self.cursor.0)?,
             Value::Blob(self.cursor.1.clone()),
             Value::integer(now_ms)?,

@@ -23,13 +23,11 @@ pub const ACCOUNT_RECIPIENTS_MAX: u64 = 1_000;
 
 /// A stored recipient.
 pub(super) struct Recipient {
-    pub(super) id: Bytes,
+    pub(super) candidate: Candidate,
     pub(super) secret_hash: Bytes,
-    pub(super) account: String,
     pub(super) channel: Channel,
     pub(super) target: Bytes,
     pub(super) topic_count: u64,
-    pub(super) candidate: Candidate,
     /// `None` if nothing waits.
     pub(super) due_ms: Option<u64>,
 }
@@ -51,13 +49,11 @@ impl Recipient {
         let rows = sql.query(statement, &[Value::Blob(id.clone())])?;
         let Some(row) = rows.first() else { return Ok(None) };
         Ok(Some(Self {
-            id: id.clone(),
+            candidate: candidate_of(id, row)?,
             secret_hash: row.blob(5)?,
-            account: row.text(1)?.to_owned(),
             channel: Channel::of(row.unsigned(0)? != 0),
             target: row.blob(3)?,
             topic_count: row.unsigned(4)?,
-            candidate: candidate_of(id, row)?,
             due_ms: row.optional_unsigned(6)?,
         }))
     }
@@ -77,8 +73,16 @@ impl Recipient {
             .ok_or_else(|| Failure::Refused(Status::not_found("there is no such recipient")))
     }
 
+    pub(super) fn id(&self) -> &Bytes {
+        &self.candidate.recipient
+    }
+
+    pub(super) fn account(&self) -> &str {
+        &self.candidate.account
+    }
+
     pub(super) fn key(&self) -> Value {
-        Value::Blob(self.id.clone())
+        Value::Blob(self.id().clone())
     }
 
     /// Deletes the recipient with all that it has. `action` is the reason, for the metrics.
@@ -93,11 +97,11 @@ impl Recipient {
         }
         sql.execute(
             "UPDATE account SET recipients = recipients - 1, subscriptions = subscriptions - ? WHERE id = ?",
-            &[Value::integer(self.topic_count)?, self.account.as_str().into()],
+            &[Value::integer(self.topic_count)?, self.account().into()],
         )?;
         sql.execute(
             "DELETE FROM account WHERE id = ? AND recipients = 0",
-            &[self.account.as_str().into()],
+            &[self.account().into()],
         )?;
         maintenance::schedule_after(sql, now_ms)?;
         Counted::Recipients(action).add(sql, 1)
@@ -135,7 +139,7 @@ impl Dispatcher {
         sql.transaction(|| {
             let known = Recipient::find(sql, &call.owner)?;
             let account = match &known {
-                Some(known) => known.account.clone(),
+                Some(known) => known.account().to_owned(),
                 None => self.count_recipient(sql, &call.payer, randomness)?,
             };
             sql.execute(
@@ -149,7 +153,7 @@ impl Dispatcher {
                     (channel == Channel::WebPush).into(),
                     host.as_str().into(),
                     target[..].into(),
-                    (Lane::of(channel, &host) as u32).into(),
+                    Lane::of(channel, &host).into(),
                 ],
             )?;
             if let Some(known) = known.as_ref().filter(|known| known.target != target) {
@@ -161,7 +165,7 @@ impl Dispatcher {
                     false => "DELETE FROM delivery WHERE recipient = ?",
                 };
                 sql.execute(statement, &[known.key()])?;
-                self.reschedule(sql, &known.id)?;
+                self.reschedule(sql, known.id())?;
             }
             Counted::Recipients("registered").add(sql, 1)?;
             let topic_count = known.map_or(0, |known| known.topic_count);

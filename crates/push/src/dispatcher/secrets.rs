@@ -9,8 +9,8 @@ use p256::ecdsa::SigningKey;
 use super::{Dispatcher, SALT_TABLE};
 use crate::{web_push, webhook::hmac};
 
-/// The most proofs that are cached.
-const PROOFS_MAX: usize = 64;
+/// The most VAPID tokens that are cached.
+const TOKENS_MAX: usize = 64;
 
 impl Dispatcher {
     /// Answers GetKey.
@@ -22,23 +22,23 @@ impl Dispatcher {
         Ok(GetKeyResponse { public_key })
     }
 
-    /// The sender's proof for a push service. It is cached, because signing takes as long as encrypting the push.
-    pub(super) fn proof(
+    /// The VAPID token for a push service. It is cached, because signing takes as long as encrypting the push.
+    pub(super) fn vapid_token(
         &self,
         sql: &impl Sql,
         claims: String,
         randomness: &mut dyn Randomness,
     ) -> Result<String, SqlError> {
-        let mut proofs = self.proofs.borrow_mut();
-        if let Some(proof) = proofs.get(&claims) {
-            return Ok(proof.clone());
+        let mut tokens = self.vapid_tokens.borrow_mut();
+        if let Some(token) = tokens.get(&claims) {
+            return Ok(token.clone());
         }
-        if proofs.len() >= PROOFS_MAX {
-            proofs.clear();
+        if tokens.len() >= TOKENS_MAX {
+            tokens.clear();
         }
-        let proof = web_push::authorization(&vapid_key(sql, randomness)?, &claims);
-        proofs.insert(claims, proof.clone());
-        Ok(proof)
+        let token = web_push::authorization(&vapid_key(sql, randomness)?, &claims);
+        tokens.insert(claims, token.clone());
+        Ok(token)
     }
 }
 

@@ -28,9 +28,9 @@ const WATCHDOG_MS: u64 = ATTEMPT_DEADLINE_MS as u64 + 5_000;
 
 /// When maintenance is due, and the next recipient of each lane.
 const NEXT_TIMES: &str = "SELECT chores_ms FROM state \
-     UNION ALL SELECT min(due_ms) FROM recipient WHERE lane = 0 AND due_ms > ?1 \
-     UNION ALL SELECT min(due_ms) FROM recipient WHERE lane = 1 AND due_ms > ?1 \
-     UNION ALL SELECT min(due_ms) FROM recipient WHERE lane = 2 AND due_ms > ?1";
+     UNION ALL SELECT min(due_ms) FROM recipient WHERE lane = ?2 AND due_ms > ?1 \
+     UNION ALL SELECT min(due_ms) FROM recipient WHERE lane = ?3 AND due_ms > ?1 \
+     UNION ALL SELECT min(due_ms) FROM recipient WHERE lane = ?4 AND due_ms > ?1";
 
 const NEXT_DELIVERY: &str = "SELECT topic, seq, attempts, misses, \
        (SELECT newest FROM topic WHERE topic.topic = delivery.topic) \
@@ -77,7 +77,7 @@ impl Delivery {
             delivery.delete(sql, recipient)?;
             // A browser's delivery has no topic. Its number only must not be that of an open one.
             delivery.seq = row.optional_unsigned(4)?.unwrap_or(OPEN + 1);
-            fan_out::insert(sql, &recipient.id, &delivery.topic, delivery.seq, now_ms)?;
+            fan_out::insert(sql, recipient.id(), &delivery.topic, delivery.seq, now_ms)?;
         }
         Ok(Some(delivery))
     }
@@ -194,15 +194,15 @@ impl Dispatcher {
         self.slots
             .borrow_mut()
             .free(&then.candidate, answer != Answer::Transient, now_ms);
-        self.queue(then.candidate.lane).end_turn(&then.account);
+        self.queue(then.candidate.lane).end_turn(then.account());
         sql.transaction(|| {
-            let Some(recipient) = Recipient::load(sql, &then.id)? else {
+            let Some(recipient) = Recipient::load(sql, then.id())? else {
                 return Ok(());
             };
             // An old target's failure says nothing about the new one, which gets the delivery next (PUSH-234).
             let is_same = recipient.target == then.target && recipient.secret_hash == then.secret_hash;
             if !is_same && answer != Answer::Delivered {
-                return self.reschedule(sql, &recipient.id);
+                return self.reschedule(sql, recipient.id());
             }
             match delivery.count(answer, self.settings.max_attempts) {
                 None => delivery.retry(sql, &recipient, now_ms + RETRY_MS)?,
@@ -231,7 +231,8 @@ impl Dispatcher {
             return Ok(Some(now_ms));
         }
         let mut times = vec![(!self.slots.borrow().is_idle()).then_some(now_ms + WATCHDOG_MS)];
-        for row in sql.query(NEXT_TIMES, &[Value::integer(now_ms)?])? {
+        let [first, second, third] = Lane::ALL.map(Value::from);
+        for row in sql.query(NEXT_TIMES, &[Value::integer(now_ms)?, first, second, third])? {
             times.push(row.optional_unsigned(0)?);
         }
         Ok(times.into_iter().flatten().min())
@@ -249,7 +250,7 @@ impl Dispatcher {
 
     /// After a failed transaction, a recipient that has left its queue is still due, and a new VAPID key is not stored.
     fn clear_caches(&self) {
-        self.proofs.borrow_mut().clear();
+        self.vapid_tokens.borrow_mut().clear();
         for lane in Lane::ALL {
             self.queue(lane).clear();
         }
@@ -270,7 +271,7 @@ impl Dispatcher {
             return Ok(None);
         };
         let Some(delivery) = Delivery::next(sql, &recipient, now_ms)? else {
-            return self.reschedule(sql, &recipient.id).map(|()| None);
+            return self.reschedule(sql, recipient.id()).map(|()| None);
         };
         let Some(post) = self.post(sql, &recipient, &delivery, now_ms, randomness)? else {
             let dropped = sql.query(
@@ -278,7 +279,7 @@ impl Dispatcher {
                 &[recipient.key()],
             )?;
             Ending::Rejected.add(sql, recipient.channel, dropped.len())?;
-            return self.reschedule(sql, &recipient.id).map(|()| None);
+            return self.reschedule(sql, recipient.id()).map(|()| None);
         };
         if recipient.channel == Channel::WebPush {
             // Stored before the push leaves, so that a crash does not shorten the pauses.
@@ -306,7 +307,7 @@ impl Dispatcher {
             None => None,
             Some((route, Target::Webhook(webhook))) => {
                 let notification = Notification {
-                    recipient_id: &recipient.id,
+                    recipient_id: recipient.id(),
                     topic: &delivery.topic,
                     sequence_id: delivery.seq,
                 };
@@ -314,8 +315,8 @@ impl Dispatcher {
                 Some(webhook.post(&notification, id, now_ms, route.is_local))
             }
             Some((route, Target::WebPush(browser))) => {
-                let claims = browser.proof_claims(&route, self.settings.contact.as_deref(), now_ms);
-                browser.post(&route, self.proof(sql, claims, randomness)?, randomness)
+                let claims = browser.vapid_claims(&route, self.settings.contact.as_deref(), now_ms);
+                browser.post(&route, self.vapid_token(sql, claims, randomness)?, randomness)
             }
         })
     }
@@ -327,6 +328,6 @@ impl Dispatcher {
             recipient.key(),
         ];
         sql.execute("UPDATE recipient SET rest_ms = ? WHERE id = ?", &values)?;
-        self.reschedule(sql, &recipient.id)
+        self.reschedule(sql, recipient.id())
     }
 }

@@ -6,6 +6,7 @@
 use std::collections::VecDeque;
 
 use bytes::Bytes;
+use conclave_sql::Value;
 
 use crate::target::Channel;
 
@@ -38,6 +39,12 @@ impl Lane {
             Channel::Webhook if host == OWN_AGENTS_HOST => Self::OwnAgents,
             Channel::Webhook => Self::Webhooks,
         }
+    }
+}
+
+impl From<Lane> for Value {
+    fn from(lane: Lane) -> Self {
+        (lane as u32).into()
     }
 }
 

@@ -130,12 +130,12 @@ impl Dispatcher {
             }
             if !plan.removed.is_empty() {
                 maintenance::schedule_after(sql, now_ms)?;
-                self.reschedule(sql, &recipient.id)?;
+                self.reschedule(sql, recipient.id())?;
             }
-            let of_account = plan.after(subscriptions_of(sql, &recipient.account)?);
+            let of_account = plan.after(subscriptions_of(sql, recipient.account())?);
             sql.execute(
                 "UPDATE account SET subscriptions = ? WHERE id = ?",
-                &[Value::integer(of_account)?, recipient.account.as_str().into()],
+                &[Value::integer(of_account)?, recipient.account().into()],
             )?;
             Counted::Subscriptions("added").add(sql, plan.added)?;
             Counted::Subscriptions("removed").add(sql, plan.removed.len())?;
@@ -155,7 +155,7 @@ impl Dispatcher {
             if !is_stored(&add.topic)? {
                 added += 1;
                 let max = self.limit(ACCOUNT_SUBSCRIBERS_MAX, &update.payer);
-                if has_subscribers(sql, &add.topic, &recipient.account, max)? {
+                if has_subscribers(sql, &add.topic, recipient.account(), max)? {
                     return Err(exhausted(format!(
                         "adds[{index}]: a caller may have {max} recipients on one topic"
                     )));
@@ -185,7 +185,7 @@ impl Dispatcher {
             return Err(exhausted(format!("a recipient may have {max} topics")));
         }
         let max = self.limit(ACCOUNT_SUBSCRIPTIONS_MAX.max(max).into(), &update.payer);
-        if plan.after(subscriptions_of(sql, &plan.recipient.account)?) > max {
+        if plan.after(subscriptions_of(sql, plan.recipient.account())?) > max {
             return Err(exhausted(format!("a caller may have {max} subscriptions")));
         }
         self.check_capacity(sql)

@@ -69,7 +69,7 @@ fn a_service_that_answers_in_100_ms_gets_five_requests_at_once_for_one_caller_or
 }
 
 #[test]
-fn a_proof_serves_one_push_service_for_an_hour() {
+fn a_vapid_token_serves_one_push_service_for_an_hour() {
     let world = world();
     let [google, mozilla] = [1, 2].map(|number| world.browser(number, &PLAIN_TOPIC));
     let mozilla = mozilla.at(MOZILLA);
@@ -79,13 +79,13 @@ fn a_proof_serves_one_push_service_for_an_hour() {
         world.publish(vec![notice(text)]).expect("published");
         world.advance_ms(HOUR_MS / 2);
     }
-    let proof = |browser: &Recipient, index: usize| {
+    let token = |browser: &Recipient, index: usize| {
         let mut headers = browser.arrivals().remove(index).post.headers.into_iter();
         headers.find(|(name, _)| *name == "authorization")
     };
-    assert_eq!(proof(&google, 0), proof(&google, 1));
-    assert_ne!(proof(&google, 0), proof(&google, 2));
-    assert_ne!(proof(&google, 0), proof(&mozilla, 0));
+    assert_eq!(token(&google, 0), token(&google, 1));
+    assert_ne!(token(&google, 0), token(&google, 2));
+    assert_ne!(token(&google, 0), token(&mozilla, 0));
 }
 
 #[test]
@@ -169,6 +169,20 @@ fn no_webhook_waits_behind_browsers_not_even_behind_its_own_callers() {
     assert_eq!(requests(&world, GOOGLE), 1 + 5);
     let id = world.say(&GROUP, "one");
     assert!(agents.iter().all(|agent| agent.pushed() == [id]));
+}
+
+#[test]
+fn another_callers_browser_gets_the_next_slot_at_a_service_with_a_long_queue() {
+    let world = world();
+    world.browser(1, &PLAIN_TOPIC).answer(201, 100);
+    multiply(&world, 1_600, "account");
+    let other = world.browser(2, &WELCOMES);
+    publish_notice(&world);
+    world.advance_ms(150);
+    world.publish(vec![welcome([1; 32], "one")]).expect("published");
+    assert_eq!(other.arrivals().len(), 0);
+    world.advance_ms(100);
+    assert_eq!(other.arrivals().len(), 1);
 }
 
 #[test]
