@@ -3,7 +3,6 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
 import { Code, connect, failure, publishError } from "../support/clients.mjs";
-import { Deployment } from "../support/deployment.mjs";
 import * as envelopes from "../support/envelopes.mjs";
 import {
   ETHEREUM,
@@ -24,6 +23,7 @@ import {
   revoke,
   wallet,
 } from "../support/identities.mjs";
+import { startGrown } from "../support/reshard.mjs";
 
 const MALFORMED_PAYLOAD = 1;
 const INVALID_KEY_PACKAGE = 2;
@@ -39,14 +39,10 @@ for (const shards of [1, 16]) {
     let client;
 
     before(async () => {
-      deployment = await Deployment.start({
-        shards,
-        isResharded: shards > 1,
-        variables: {
-          CONCLAVE_HANDLES_MIN_NAME_LENGTH: "4",
-          CONCLAVE_HANDLES_RESERVED_NAMES: "operator",
-          CONCLAVE_RATE_IDENTITY_UPDATE: "600/60",
-        },
+      deployment = await startGrown(shards, {
+        CONCLAVE_HANDLES_MIN_NAME_LENGTH: "4",
+        CONCLAVE_HANDLES_RESERVED_NAMES: "operator",
+        CONCLAVE_RATE_IDENTITY_UPDATE: "600/60",
       });
       client = connect(deployment.url);
     });

@@ -3,8 +3,8 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
 import { Code, connect, failure } from "../support/clients.mjs";
-import { Deployment } from "../support/deployment.mjs";
 import * as envelopes from "../support/envelopes.mjs";
+import { startGrown } from "../support/reshard.mjs";
 
 for (const shards of [1, 16]) {
   describe(`a static stream over ${shards} topic shard(s)`, () => {
@@ -12,7 +12,7 @@ for (const shards of [1, 16]) {
     let client;
 
     before(async () => {
-      deployment = await Deployment.start({ shards, isResharded: shards > 1 });
+      deployment = await startGrown(shards);
       client = connect(deployment.url);
     });
     after(() => deployment?.stop());

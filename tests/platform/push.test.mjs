@@ -3,7 +3,7 @@
 
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
-import { createHmac, randomBytes } from "node:crypto";
+import { randomBytes } from "node:crypto";
 import fs from "node:fs";
 import path from "node:path";
 import { after, before, describe, test } from "node:test";
@@ -17,11 +17,10 @@ import { Deployment, temporaryFolder } from "../support/deployment.mjs";
 import * as envelopes from "../support/envelopes.mjs";
 import { AS_OPERATOR, OPERATOR } from "../support/operator.mjs";
 import { root } from "../support/project.mjs";
-import { PushReceiver } from "../support/push.mjs";
+import { NOTIFICATION, PushReceiver, newOwner, pushedMessage, subscribeTo, toWebhook } from "../support/push.mjs";
 import { SOON_MS, until } from "../support/until.mjs";
 
 const EPOCH_MS = 30 * 24 * 60 * 60 * 1_000;
-const NOTIFICATION = { title: 'A "new" post ✉', navigate: "https://app.example/inbox" };
 
 describe("push", () => {
   let receiver;
@@ -35,27 +34,15 @@ describe("push", () => {
   });
   after(() => Promise.all([deployment?.stop(), receiver?.stop()]));
 
-  const newOwner = () => ({ recipientId: randomBytes(32), recipientSecret: randomBytes(32) });
-  const toWebhook = ({ url, signingKey }) => ({ delivery: { case: "http", value: { url, signingKey } } });
-
-  /** Registers a webhook or a browser's subscription, and subscribes it to a new group. */
-  async function subscribe(target, subscription = {}) {
-    const [owner, group] = [newOwner(), envelopes.groupId()];
-    const { endpoint, p256dh, auth } = target;
-    if (endpoint) await client.webPush.register({ ...owner, endpoint, p256dh, auth, ...NOTIFICATION });
-    else await client.notification.register({ ...owner, ...toWebhook(target) });
-    const adds = [{ topic: envelopes.groupTopic(group).topic, ...subscription }];
-    await client.notification.updateSubscriptions({ ...owner, adds });
-    return { owner, group };
+  /** Subscribes a webhook or a browser to a new group. */
+  async function subscribe(target, subscription) {
+    const group = envelopes.groupId();
+    return { owner: await subscribeTo(client, target, [group], subscription), group };
   }
 
   /** Publishes a message that asks for a push, and returns its id. */
-  async function say(group, senderKey = randomBytes(42)) {
-    const envelope = envelopes.groupMessage(group, randomBytes(8).toString("hex"));
-    const message = envelope.payload.value;
-    message.shouldPush = true;
-    message.senderHmac = createHmac("sha256", senderKey).update(message.data).digest();
-    const { envelopeMetas } = await client.publish.publish({ envelopes: [envelope] });
+  async function say(group, senderKey) {
+    const { envelopeMetas } = await client.publish.publish({ envelopes: [pushedMessage(group, senderKey)] });
     return String(envelopeMetas[0].cursor.sequenceId);
   }
 
@@ -78,7 +65,7 @@ describe("push", () => {
     });
   });
 
-  test("a browser decrypts the declarative notification, and the push service accepts the sender's proof", async () => {
+  test("a browser decrypts the declarative notification, and the push service accepts its VAPID token", async () => {
     const browser = receiver.subscription();
     await say((await subscribe(browser)).group);
     await requests(browser, 1);

@@ -7,25 +7,12 @@ import { connect } from "../support/clients.mjs";
 import { Deployment, temporaryFolder } from "../support/deployment.mjs";
 import { addressOf, startEmulator } from "../support/emulator.mjs";
 import { groupId, groupMessage, groupTopic, textOf } from "../support/envelopes.mjs";
-import { History, check } from "../support/history/history.mjs";
-import { Workload } from "../support/history/workload.mjs";
 import { HANDLE, account, claim, create, identityTopic, identityUpdate, inboxId } from "../support/identities.mjs";
 import { AS_OPERATOR, OPERATOR, operate, runOperator, shardReport } from "../support/operator.mjs";
 import { programsOf } from "../support/programs.mjs";
-import { PushReceiver } from "../support/push.mjs";
-import { chooseSeed } from "../support/random.mjs";
+import { PushReceiver, pushedMessage, subscribeTo } from "../support/push.mjs";
+import { reshardOnce, underLoad } from "../support/reshard.mjs";
 import { SOON_MS, until } from "../support/until.mjs";
-
-/** Does one part of a reshard, as a command that then dies. */
-async function reshardOnce(url, shards) {
-  const response = await fetch(`${url}/operator/reshard`, {
-    ...AS_OPERATOR,
-    method: "POST",
-    body: JSON.stringify({ shards }),
-  });
-  assert.equal(response.status, 200);
-  return response.json();
-}
 
 /** Publishes one message of `bytes` to each of twelve new groups. Returns a function that asserts that all are still there. */
 async function fill(url, bytes) {
@@ -60,17 +47,10 @@ async function claimHandles(client) {
 
 /** Subscribes a webhook to six new groups. Returns a function that asserts that a message to each is pushed. */
 async function watchGroups(client, webhook) {
-  const [owner, groups] = [
-    { recipientId: randomBytes(32), recipientSecret: randomBytes(32) },
-    Array.from({ length: 6 }, groupId),
-  ];
-  const { url, signingKey } = webhook;
-  await client.notification.register({ ...owner, delivery: { case: "http", value: { url, signingKey } } });
-  await client.notification.updateSubscriptions({ ...owner, adds: groups.map((group) => groupTopic(group)) });
+  const groups = Array.from({ length: 6 }, groupId);
+  await subscribeTo(client, webhook, groups);
   return async () => {
-    const envelopes = groups.map((group) => groupMessage(group, "wake up"));
-    for (const { payload } of envelopes) payload.value.shouldPush = true;
-    await client.publish.publish({ envelopes });
+    await client.publish.publish({ envelopes: groups.map((group) => pushedMessage(group)) });
     await until("a push for each group", () => webhook.received.length >= groups.length);
   };
 }
@@ -106,8 +86,7 @@ describe("a reshard", () => {
     const assertions = [await fill(url, 900_000), await fill(url, 900_000), await claimHandles(client)];
     assertions.push(await watchGroups(client, receiver.webhook()), await upload(client));
 
-    const history = new History();
-    const grow = async () => {
+    await underLoad(url, async (history) => {
       await history.after(40);
       await reshardOnce(url, 4);
       assert.equal((await reshardOnce(url, 4)).stage, "copying");
@@ -128,10 +107,8 @@ describe("a reshard", () => {
       assert.equal(code, 0, stderr);
       assert.match(stderr, /^Publishes will pause for about \d+ s/);
       await history.after(40);
-    };
-    await new Workload(url, history, chooseSeed(1)).run(grow());
+    });
 
-    assert.deepEqual(check(history), []);
     for (const assertion of assertions) await assertion();
     await ann.send("agent:ben", "on sixteen shards");
     const after = await operate(url, "status");
@@ -164,6 +141,10 @@ describe("a reshard", () => {
       await until("a new shard to have its own segment", async () =>
         (await archived()).some(({ archive }) => archive.bytes > 0),
       );
+      if (bindings) {
+        const { objects } = await (await emulator.getR2Bucket("ConclaveArchive")).list();
+        assert.ok(new Set(objects.map(({ key }) => key.split("/")[1])).size > 1, "a new shard has its own folder");
+      }
       await assertFilled();
     });
   }

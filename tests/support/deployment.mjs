@@ -6,14 +6,12 @@ import os from "node:os";
 import path from "node:path";
 import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
-import { OPERATOR, operate } from "./operator.mjs";
 import { Relay } from "./relay.mjs";
 import { SOON_MS, until } from "./until.mjs";
 
 /**
  * @typedef {object} Options
  * @property {number} [shards] The number of topic shards. Tests default to several, which runs more of the code.
- * @property {boolean} [isResharded] Begins with one shard, and gets the others from two reshards. `shards` must be a multiple of 4.
  * @property {string} [state] A folder that outlives the deployment. By default the state is fresh.
  * @property {number} [port] 0 picks a free port.
  * @property {Record<string, string | number | boolean>} [variables] The Worker's variables.
@@ -69,7 +67,6 @@ export class Deployment {
    */
   static async start({
     shards = 16,
-    isResharded = false,
     state,
     port = 0,
     variables = {},
@@ -82,16 +79,14 @@ export class Deployment {
     // The local server turns files on, and a deployment does not.
     for (const [name, value] of Object.entries({
       CONCLAVE_FILES_ENABLED: false,
-      ...(isResharded && OPERATOR),
       ...variables,
-      CONCLAVE_SHARDS: isResharded ? 1 : shards,
+      CONCLAVE_SHARDS: shards,
     }))
       flags.push("--var", `${name}=${value}`);
     if (state) flags.push("--state", state);
     if (!direct) flags.push("--gateway", GATEWAY);
     const deployment = new Deployment(flags, { CONCLAVE_GATEWAY_TRUSTED_PROXIES: trustedProxies });
     await deployment.#waitUntilReady();
-    for (const count of isResharded ? [4, shards] : []) await operate(deployment.url, "reshard", String(count));
     if (tripMs) {
       deployment.#link = Object.assign(await Relay.start(deployment.url), { tripMs });
       deployment.url = deployment.#link.url;

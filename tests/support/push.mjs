@@ -8,6 +8,12 @@ import http from "node:http";
 import { createRequire } from "node:module";
 import { buffer } from "node:stream/consumers";
 import { Webhook } from "standardwebhooks";
+import { groupMessage, groupTopic } from "./envelopes.mjs";
+
+/** @typedef {ReturnType<typeof import("./clients.mjs").connect>} Client */
+
+/** What `subscribeTo` asks a browser to show. */
+export const NOTIFICATION = { title: 'A "new" post ✉', navigate: "https://app.example/inbox" };
 
 /**
  * @typedef {object} Received
@@ -115,4 +121,33 @@ export class PushReceiver {
     // Without keep-alive, no request can meet a connection that the server is just closing.
     response.writeHead(status, { connection: "close", ...target?.answerHeaders }).end();
   }
+}
+
+/** The id and the secret of a new recipient. */
+export const newOwner = () => ({ recipientId: crypto.randomBytes(32), recipientSecret: crypto.randomBytes(32) });
+
+/** The `delivery` of a request that registers a webhook. @param {{ url: string, signingKey: Uint8Array }} webhook */
+export const toWebhook = ({ url, signingKey }) => ({ delivery: { case: "http", value: { url, signingKey } } });
+
+/**
+ * Registers a webhook or a browser's subscription, and subscribes it to groups. Returns its id and its secret.
+ * @param {Client} client @param {WebhookTarget | SubscriptionTarget} target @param {Uint8Array[]} groups
+ * @param {object} [subscription] More fields for each subscription.
+ */
+export async function subscribeTo(client, target, groups, subscription = {}) {
+  const owner = newOwner();
+  if (target instanceof SubscriptionTarget) {
+    const { endpoint, p256dh, auth } = target;
+    await client.webPush.register({ ...owner, endpoint, p256dh, auth, ...NOTIFICATION });
+  } else await client.notification.register({ ...owner, ...toWebhook(target) });
+  const adds = groups.map((group) => ({ ...groupTopic(group), ...subscription }));
+  await client.notification.updateSubscriptions({ ...owner, adds });
+  return owner;
+}
+
+/** A new group message that asks for a push. @param {Uint8Array} group @param {Uint8Array} senderKey */
+export function pushedMessage(group, senderKey = crypto.randomBytes(42)) {
+  const { data } = groupMessage(group, crypto.randomUUID()).payload.value;
+  const senderHmac = crypto.createHmac("sha256", senderKey).update(data).digest();
+  return { payload: { case: "groupMessage", value: { data, senderHmac, shouldPush: true } } };
 }
