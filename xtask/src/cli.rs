@@ -279,6 +279,8 @@ pub(crate) enum Family {
     Query,
     /// Delivering envelopes to streams.
     Streams,
+    /// Sending a long queue of pushes, and who waits behind it.
+    Push,
     /// The pause of a reshard, and the clean-up after it. Needs 4 GB of disk.
     Growth,
 }

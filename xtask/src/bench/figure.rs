@@ -29,8 +29,8 @@ pub(super) struct Figure {
     pub(super) conclave: String,
     /// `conclave` divided by `baseline`.
     pub(super) ratio: String,
-    /// Conclave's CPU time per request divided by the baseline's, if measured.
-    pub(super) cpu_ratio: Option<String>,
+    /// Conclave's CPU time per request divided by the baseline's, or empty if it was not measured.
+    pub(super) cpu_ratio: String,
     /// The target ratio in words, such as "at most 1.5", if there is one.
     pub(super) goal: Option<String>,
     /// Whether the goal is met.
@@ -69,15 +69,12 @@ impl fmt::Display for Figure {
 mod tests {
     use super::*;
 
-    const LINE: &str = r#"{"what":"w","unit":"u","baseline":"1","conclave":"2","ratio":"2.00","cpu_ratio":null,"goal":"at least 3","verdict":"missed"}"#;
+    const LINE: &str = r#"{"what":"w","unit":"u","baseline":"1","conclave":"2","ratio":"2.00","cpu_ratio":"","goal":"at least 3","verdict":"missed"}"#;
 
     #[test]
     fn a_line_is_read_and_a_missed_goal_is_seen() -> anyhow::Result<()> {
         let figure = Figure::read(LINE)?;
-        assert_eq!(
-            (figure.ratio.as_str(), figure.cpu_ratio.as_deref()),
-            ("2.00", None)
-        );
+        assert_eq!(figure.ratio, "2.00");
         assert!(!figure.is_good_enough());
         assert!(Figure::read(&LINE.replace("missed", "straddled"))?.is_good_enough());
         let informative = LINE

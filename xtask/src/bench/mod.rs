@@ -45,6 +45,7 @@ impl Family {
             Self::Publish => "publish",
             Self::Query => "query",
             Self::Streams => "streams",
+            Self::Push => "push",
             Self::Growth => "growth",
         }
     }
@@ -57,7 +58,7 @@ impl Family {
     /// Returns the parts that must be built first.
     fn parts(self) -> &'static [Part] {
         match self {
-            Self::Publish | Self::Query | Self::Streams | Self::Growth => &[Part::Worker],
+            Self::Publish | Self::Query | Self::Streams | Self::Push | Self::Growth => &[Part::Worker],
             Self::Approvals | Self::Threads | Self::Objects | Self::Sockets => &[Part::Worker, Part::Client],
             Self::Node | Self::Trips => &[Part::Worker, Part::Client, Part::Site],
         }

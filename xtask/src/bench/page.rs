@@ -27,7 +27,7 @@ pub(super) fn table(figures: &[Figure]) -> String {
             figure.unit,
             figure.ratio,
             figure.goal.as_deref().unwrap_or_default(),
-            figure.cpu_ratio.as_deref().unwrap_or_default(),
+            figure.cpu_ratio,
         );
     }
     text
