@@ -6,8 +6,8 @@ import { Refusal } from "../../apps/cli/operate/deployment.mjs";
 import { reshard } from "../../apps/cli/operate/reshard.mjs";
 import { status } from "../../apps/cli/operate/storage.mjs";
 
-/** Runs `reshard 2` on one shard, which is paused from the first step until `abort-reshard`. */
-function run(step) {
+/** Runs `reshard 2` on one shard, which is paused from the first step until `abort-reshard`. `onAbort` hears that command. */
+function run(step, onAbort = () => {}) {
   let reshardTo;
   const commands = {
     status: () => ({ shards: 1, objects: [{ name: "shard-0", bytes: 1_000, reshardTo }] }),
@@ -15,19 +15,38 @@ function run(step) {
       reshardTo = 2;
       return step();
     },
-    "abort-reshard": () => (reshardTo = undefined),
+    "abort-reshard": () => {
+      reshardTo = undefined;
+      onAbort();
+    },
   };
   return reshard({ deployment: { call: async (command) => commands[command]() }, argument: "2", confirm() {} });
 }
 
-test("Ctrl-C gives up, although npx sends the signal a second time", async () => {
+test("Ctrl-C gives up, although npx sends the signal a second time", async (context) => {
+  const onAbort = context.mock.fn();
   const others = process.listenerCount("SIGINT");
   const interrupted = run(() => {
     process.rawListeners("SIGINT").at(-1)();
     assert.equal(process.listenerCount("SIGINT"), others + 1, "the second signal would end the process");
     return { stage: "copying", bytes: 0, id: "a" };
-  });
+  }, onAbort);
   await assert.rejects(interrupted, /interrupted. Nothing was changed/);
+  assert.equal(onAbort.mock.callCount(), 1);
+});
+
+test("it shows how much is copied, how long the rest will take, and how much is deleted", async (context) => {
+  const printed = context.mock.method(console, "error", () => {}).mock;
+  let nowMs = Date.now();
+  context.mock.method(Date, "now", () => nowMs);
+  const steps = [250, 500].map((bytes) => ({ stage: "copying", bytes }));
+  steps.push({ stage: "pruning", deleted: 1_200 }, { stage: "done" });
+  await run(() => {
+    nowMs += 10_000;
+    return steps.shift();
+  });
+  const lines = printed.calls.map((call) => call.arguments[0]).join("\n");
+  assert.match(lines, /Copied 25 %\n.*Copied 50 %; about 20 s left\n.*served again.*\nDeleted 1,200 /);
 });
 
 test("a first step that is refused after it has paused shard 0 says so", async () => {

@@ -88,6 +88,7 @@ test("the shop asks with a file from the bucket, and answers an approval; Sentry
   const { load } = thread(dana, "agent:shop");
   await until("the answer", async () => (await load()).rows.some((row) => row.text.includes("I have ordered")));
   await until("traces of the Worker and of an object", () => /api\/orders/.test(reports) && /SELECT /.test(reports));
+  await until("a trace with a hidden proof", () => reports.includes('conclave-agent":{"value":["[Filtered'));
   assert.doesNotMatch(reports, /chairs|Oak & Iron/);
   assert.doesNotMatch(reports, /conclave-(agent|upload)":\{"value":\["(?!\[Filtered)/);
 });

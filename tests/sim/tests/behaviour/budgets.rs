@@ -185,7 +185,13 @@ fn budgets_shrink_as_a_shard_fills_and_a_full_shard_still_serves_reads_and_dupli
     let make = |topic| move |n| vec![sized(&group(topic), APPLICATION, n, 100_000)];
     let stored = [0, 1, 2].map(|caller| fill(&world, &caller.to_string(), make(caller)).0);
     assert!(stored[0] > stored[1] && stored[1] > stored[2], "{stored:?}");
-    assert_eq!(category(&fill(&world, "app", make(3)).1), "shard_capacity");
+    let (_, refusal) = fill(&world, "app", make(3));
+    assert_eq!(category(&refusal), "shard_capacity");
+    assert_eq!(
+        retry_delay_ms(&refusal),
+        Some(60_000),
+        "clients return soon after a reshard"
+    );
     assert!(store(&world, "app", make(3)(0)).is_ok());
     assert_eq!(world.read_all(&group_topic(&group(0))).len(), stored[0] as usize);
     world.run_sql(ObjectName::Shard(0), "DELETE FROM envelope WHERE topic_id = 1");

@@ -3,7 +3,7 @@
 use conclave_grpc_web::{Code, Status};
 use conclave_identity::building::{Account, Signer as _, Step};
 use conclave_proto::xmtp::backend::v1::{ClientEnvelope, ServerEnvelope, publish_error::Reason};
-use conclave_topiclog::platform::ObjectName;
+use conclave_topiclog::{platform::ObjectName, routing::Routing};
 use serde_json::{Value, json};
 
 use super::{
@@ -110,27 +110,33 @@ fn identity_logs_identifiers_and_handles_are_found_on_their_new_shards() {
 // PUSH-257
 #[test]
 fn a_push_that_was_listed_before_is_sent_once_and_old_and_new_subscriptions_work() {
-    let world = World::with(with_webhooks(1));
-    let subscribe = |first: u16| {
-        Vec::from_iter((0..GROUPS).map(|n| world.webhook(first + n as u16, &group_topic(&group(n)))))
-    };
-    let early = subscribe(1);
-    on_method(&world, "hand_over", CallFate::LoseRequest);
-    let listed = ids(&world.publish(to_every_group("listed")).expect("published"));
-    world.reshard(4);
-    // The parent never hands over again, so each child must have its own list.
-    let own = |n: usize| {
-        conclave_topiclog::routing::Routing::initial(4).shard_of(&group_topic(&group(n as u32))) == 0
-    };
-    world.run_sql(SHARD, "DELETE FROM push_event");
-    world.without_faults();
-    world.advance_ms(60_000);
-    let late = subscribe(101);
-    let later = ids(&world.publish(to_every_group("later")).expect("published"));
-    world.advance_ms(60_000);
-    for n in 0..GROUPS as usize {
-        assert_eq!(early[n].pushed(), [listed[n], later[n]][usize::from(own(n))..]);
-        assert_eq!(late[n].pushed(), [later[n]]);
+    for parent_forgets in [false, true] {
+        let world = World::with(with_webhooks(1));
+        let subscribe = |first: u16| {
+            Vec::from_iter((0..GROUPS).map(|n| world.webhook(first + n as u16, &group_topic(&group(n)))))
+        };
+        let early = subscribe(1);
+        on_method(&world, "hand_over", CallFate::LoseRequest);
+        let listed = ids(&world.publish(to_every_group("listed")).expect("published"));
+        world.reshard(4);
+        // Parent and child both list a moved push. Without the parent's list, each child's must be enough.
+        let is_forgotten =
+            |n: usize| parent_forgets && Routing::initial(4).shard_of(&group_topic(&group(n as u32))) == 0;
+        if parent_forgets {
+            world.run_sql(SHARD, "DELETE FROM push_event");
+        }
+        world.without_faults();
+        world.advance_ms(60_000);
+        let late = subscribe(101);
+        let later = ids(&world.publish(to_every_group("later")).expect("published"));
+        world.advance_ms(60_000);
+        for n in 0..GROUPS as usize {
+            assert_eq!(
+                early[n].pushed(),
+                [listed[n], later[n]][usize::from(is_forgotten(n))..]
+            );
+            assert_eq!(late[n].pushed(), [later[n]]);
+        }
     }
 }
 
@@ -194,7 +200,11 @@ fn a_reshard_that_breaks_off_at_any_call_loses_nothing_and_can_be_finished_or_gi
             world.without_faults();
             world.redeploy((*world.configuration()).clone());
             let mut count = 1 + usize::from(world.publish(to_every_group("meanwhile")).is_ok());
-            if gives_up && world.abort_reshard().is_ok() {
+            let has_switched = world.operate("status", &Value::Null).expect("a status")["shards"] == to;
+            if gives_up && has_switched {
+                assert_eq!(code(world.abort_reshard()), Code::FailedPrecondition);
+            } else if gives_up {
+                world.abort_reshard().expect("given up");
                 assert_eq!(world.status().shard_count, from);
                 world.publish(to_every_group("given up")).expect("published");
                 count += 1;
