@@ -54,6 +54,8 @@ export type Clients = {
     subscribeStatic(request: { topics: Position[] }, options?: CallOptions): AsyncIterable<{ response: StreamFrame }>;
   };
   configuration: { getConfiguration: Unary<Fields, { identifier: string }> };
+  notification: { register: Unary<Fields, unknown>; updateSubscriptions: Unary<Fields, unknown> };
+  webPush: { register: Unary<Fields, unknown> };
   registry: {
     register: Unary<Fields, { result: Case<"agentCard", Uint8Array> | Case<"refusal", number> }>;
     timestamp: Unary<{ sha256: Uint8Array }, { time: string; signature: Uint8Array; rotations: Uint8Array }>;
