@@ -72,10 +72,9 @@ export async function chooseStore(
 ): Promise<StoreChoice> {
   const { url, log } = connection;
   const remember = async (key: string, identifier: string) => {
-    await host
-      .recallIdentifier(key)
-      .then((known) => (known === identifier ? undefined : host.rememberIdentifier(key, identifier)))
-      .catch(log.onFailure("preparing for an offline opening"));
+    const onFailure = log.onFailure("preparing for an offline opening");
+    if ((await host.recallIdentifier(key).catch(onFailure)) !== identifier)
+      await host.rememberIdentifier(key, identifier).catch(onFailure);
     return identifier;
   };
   const first = await host.firstStore?.(url, name);
