@@ -37,7 +37,7 @@ impl Settings {
 
     /// Describes who is served, and what they may register.
     fn access(&self, has_app_login: bool) -> (String, String) {
-        const BY_LOGIN: &str = "the devices or the name that the login gives";
+        const BY_LOGIN: &str = "a user's own devices, or the name that `authenticate` returns";
         let credentials = match &self.credentials {
             Some(credentials) => accepted(credentials),
             None => "none are asked for".to_owned(),
@@ -50,8 +50,8 @@ impl Settings {
             return ("the app's login".to_owned(), BY_LOGIN.to_owned());
         }
         (
-            format!("the app's login; without it, {credentials}"),
-            format!("{BY_LOGIN}; without it, {names}"),
+            format!("the app's login; callers who are not logged in: {credentials}"),
+            format!("{BY_LOGIN}; callers who are not logged in: {names}"),
         )
     }
 }

@@ -420,13 +420,24 @@ fn the_summary_says_who_is_served_beside_the_apps_login() {
     assert_eq!(rows(&[], false), ["none are asked for", "any free name"]);
     assert_eq!(
         rows(&[], true),
-        ["the app's login", "the devices or the name that the login gives"]
+        [
+            "the app's login",
+            "a user's own devices, or the name that `authenticate` returns"
+        ]
     );
     assert_eq!(
         rows(&[("CONCLAVE_OPEN", "true")], true),
         [
-            "the app's login; without it, none are asked for",
-            "the devices or the name that the login gives; without it, any free name"
+            "the app's login; callers who are not logged in: none are asked for",
+            "a user's own devices, or the name that `authenticate` returns; callers who are not logged in: any free name"
         ]
+    );
+    let with_key = [
+        ("CONCLAVE_AUTH_ENABLED", "true"),
+        ("CONCLAVE_AUTH_API_KEY_app", API_KEY),
+    ];
+    assert_eq!(
+        rows(&with_key, true)[0],
+        "the app's login; callers who are not logged in: API keys: app; tokens: none"
     );
 }
