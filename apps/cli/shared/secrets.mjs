@@ -13,7 +13,7 @@ import { variablesOfFile } from "./variables.mjs";
 const FOLDER = path.join(PRIVATE_FOLDER, "secrets");
 const OPERATOR_TOKEN = "CONCLAVE_OPERATOR_TOKEN";
 
-/** What follows the address of a deployment that has refused the operator's token. That token may have come from a file. */
+/** The error text for a rejected operator's token, which may have come from a file. Put the address before it. */
 export const REJECTS_TOKEN = `rejects the token; set the environment variable ${OPERATOR_TOKEN} to the deployment's secret of that name`;
 
 /** A new secret of 256 bits. */
