@@ -12,8 +12,8 @@ import { DeafSocket, TRANSPORTS } from "../support/subscriber.mjs";
 import { until } from "../support/until.mjs";
 
 const RESOURCE_EXHAUSTED = 8;
-/** Enough data to fill a stream's output queue and all network buffers. */
-const BIG_ENVELOPES = 40;
+/** Linux can grow the buffers of each of the two connections on a stream's way to 36 MB. Most runs need far less than this. */
+const BIG_ENVELOPES_MAX = 120;
 const BIG_BYTES = 1_000_000;
 const SUBSCRIBE_STATIC = "/xmtp.backend.v1.SubscriptionService/SubscribeStatic";
 const TOPICS = 1_000;
@@ -28,7 +28,7 @@ describe("readers", () => {
     deployment = await Deployment.start({
       shards: 1,
       testBuild: true,
-      variables: { CONCLAVE_RATE_TRANSFER: "unlimited" },
+      variables: { CONCLAVE_RATE_TRANSFER: "unlimited", CONCLAVE_BUDGET_MIB: 4_096 },
     });
     client = connect(deployment.url);
   });
@@ -54,18 +54,24 @@ describe("readers", () => {
     slow.response.pause();
     await until("four streams", async () => (await sockets()) === 4);
     const seen = fast.map(async (stream) => {
-      let count = 0;
-      while (count < BIG_ENVELOPES) {
+      const received = [];
+      while (received.at(-1) !== "last") {
         const frame = await stream.next();
         assert.equal(frame?.case, "messages", JSON.stringify(stream.ended));
-        count += frame.value.envelopes.length;
+        received.push(...frame.value.envelopes.map((envelope) => envelopes.textOf(envelope).split(" ")[0]));
       }
-      return count;
+      return received;
     });
     const text = "x".repeat(BIG_BYTES);
-    for (let number = 0; number < BIG_ENVELOPES; number += 1) await publish(group, `${number} ${text}`);
-    assert.deepEqual(await Promise.all(seen), [BIG_ENVELOPES, BIG_ENVELOPES]);
-    await until("the slow streams to lose their shard", async () => (await sockets()) === 2);
+    const sent = [];
+    while ((await sockets()) > 2) {
+      assert.ok(sent.length < BIG_ENVELOPES_MAX, "the slow streams keep their shard");
+      sent.push(String(sent.length));
+      await publish(group, `${sent.at(-1)} ${text}`);
+    }
+    sent.push("last");
+    await publish(group, "last");
+    assert.deepEqual(await Promise.all(seen), [sent, sent]);
     slow.response.resume();
     while (await slow.next()) continue;
     assert.equal(slow.ended.status, RESOURCE_EXHAUSTED);
@@ -89,7 +95,8 @@ describe("readers", () => {
       );
     // The streams grow in small steps. So, whatever the network buffers, they come to hold the room of a large call.
     const elsewhere = envelopes.groupId();
-    for (let number = 0; number < BIG_ENVELOPES && (await sockets()) > 0; number += 2) {
+    for (let number = 0; (await sockets()) > 0; number += 2) {
+      assert.ok(number < BIG_ENVELOPES_MAX, "the streams keep their shard");
       assert.deepEqual([await publishMany(2, group), await publishMany(4, elsewhere)], ["ok", "ok"]);
     }
     const endingOf = (response) =>
