@@ -164,6 +164,11 @@ impl Deployment {
         self.world.script.call_fault.replace(Some(Box::new(fault)));
     }
 
+    /// Like [`Self::on_call`]: each call of `wanted` gets `fate`, and all others are answered.
+    pub fn on_method(&self, wanted: &'static str, fate: CallFate) {
+        self.on_call(move |_, method| if method == wanted { fate } else { CallFate::Answer });
+    }
+
     /// Cancels [`Self::on_message`], [`Self::on_call`] and [`Self::fail_next_sync`].
     pub fn without_faults(&self) {
         self.world.script.message_fault.take();

@@ -75,10 +75,6 @@ fn shard_bytes(world: &World) -> u64 {
     report(world)["bytes"].as_u64().expect("a size")
 }
 
-pub(crate) fn on_method(world: &World, wanted: &'static str, fate: CallFate) {
-    world.on_call(move |_, method| if method == wanted { fate } else { CallFate::Answer });
-}
-
 /// Publishes 3 MB as a caller with limits.
 fn publish_large(world: &World, number: u32) -> Result<(), Code> {
     let envelopes = (0..3)
@@ -193,7 +189,7 @@ fn a_topic_that_is_deleted_during_a_move_or_a_rewrite_leaves_the_archive() {
     let world = world_with(false, |_| {});
     fill(&world, 0..9);
     let [_, _, kept] = logs(&world);
-    on_method(&world, "put", CallFate::HoldAnswer);
+    world.on_method("put", CallFate::HoldAnswer);
     for topic in [0, 1] {
         world.advance_ms(2 * DAY_MS);
         assert_eq!(world.calls(VOLUME, "put"), topic + 1);
@@ -276,7 +272,7 @@ fn reads_that_wait_for_a_slow_archive_use_only_their_callers_quota_of_the_shards
     let world = world_with(false, |_| {});
     fill(&world, 0..60);
     assert_at_rest(&world, 2);
-    on_method(&world, "get", CallFate::HoldAnswer);
+    world.on_method("get", CallFate::HoldAnswer);
     let request = QueryRequest {
         queries: topics().map(|topic| query_of(&topic, 0)).into(),
         limit: 100,
@@ -339,7 +335,7 @@ fn a_shard_that_is_short_of_room_moves_sooner_until_its_archive_is_full() {
 fn the_operator_sees_why_bodies_do_not_move() {
     let world = world_with(false, |_| {});
     fill(&world, 0..3);
-    on_method(&world, "put", CallFate::LoseAnswer);
+    world.on_method("put", CallFate::LoseAnswer);
     world.advance_ms(27 * HOUR_MS + 150_000);
     assert_eq!(world.calls(VOLUME, "put"), 3, "one attempt a minute");
     assert!(

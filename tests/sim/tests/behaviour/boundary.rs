@@ -75,13 +75,7 @@ fn a_restarted_sequencer_computes_no_boundary_before_every_shard_has_spoken() {
 #[test]
 fn ids_whose_answer_was_lost_do_not_hold_the_boundary() {
     let world = World::new(4);
-    world.on_call(|_, method| {
-        if method == "allocate" {
-            CallFate::LoseAnswer
-        } else {
-            CallFate::Answer
-        }
-    });
+    world.on_method("allocate", CallFate::LoseAnswer);
     assert!(world.publish(vec![message(&group(1), "x")]).is_err());
     world.without_faults();
     let status = world.status();

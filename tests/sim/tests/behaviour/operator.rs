@@ -124,13 +124,7 @@ fn a_deleted_topic_reads_as_empty_and_takes_the_publish_that_was_under_way() {
     let world = World::new(4);
     let topic = group_topic(&group(1));
     world.say(&group(1), "old");
-    world.on_call(|_, method| {
-        if method == "allocate" {
-            CallFate::HoldAnswer
-        } else {
-            CallFate::Answer
-        }
-    });
+    world.on_method("allocate", CallFate::HoldAnswer);
     let running = world.start(publish(&world.client(), vec![message(&group(1), "new")]));
     world.settle();
     world.operate("delete-topic", &named(&group(1))).expect("deleted");

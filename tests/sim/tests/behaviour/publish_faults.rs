@@ -43,13 +43,7 @@ fn a_publish_whose_answer_was_lost_is_found_by_a_retry() {
     for shards in SHARD_COUNTS {
         let world = World::new(shards);
         let group = group_on(&world, 0, 1);
-        world.on_call(|_, method| {
-            if method == "store" {
-                CallFate::LoseAnswer
-            } else {
-                CallFate::Answer
-            }
-        });
+        world.on_method("store", CallFate::LoseAnswer);
         let status = world.publish(vec![message(&group, "once")]).expect_err("lost");
         assert_eq!(status.code, Code::Unavailable);
         world.without_faults();
@@ -164,13 +158,7 @@ fn a_lost_allocation_is_asked_for_again() {
         CallFate::Answer
     });
     assert!(world.publish(vec![message(&group, "x")]).is_ok());
-    world.on_call(|_, method| {
-        if method == "allocate" {
-            CallFate::LoseAnswer
-        } else {
-            CallFate::Answer
-        }
-    });
+    world.on_method("allocate", CallFate::LoseAnswer);
     assert_eq!(
         world
             .publish(vec![message(&group, "y")])

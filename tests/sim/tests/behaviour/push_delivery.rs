@@ -222,13 +222,7 @@ fn a_push_survives_a_lost_hand_over_and_crashes_of_both_objects() {
         let world = World::with(with_webhooks(1));
         let webhook = world.webhook(1, &group_topic(&GROUP));
         webhook.answer(200, 8_000);
-        world.on_call(move |_, method| {
-            if method == "hand_over" {
-                fate
-            } else {
-                CallFate::Answer
-            }
-        });
+        world.on_method("hand_over", fate);
         let id = world.say(&GROUP, "one");
         world.without_faults();
         world.crash(SHARD);
@@ -337,13 +331,7 @@ fn a_publish_to_a_topic_without_subscribers_writes_no_more_and_calls_nobody() {
 fn maintenance_leaves_a_topic_watched_while_an_update_waits_for_its_shard() {
     let world = World::with(with_webhooks(1));
     let webhook = world.webhook(1, &[1; 33]);
-    world.on_call(|_, method| {
-        if method == "watch" {
-            CallFate::HoldAnswer
-        } else {
-            CallFate::Answer
-        }
-    });
+    world.on_method("watch", CallFate::HoldAnswer);
     let request = webhook.update_request(vec![to(&group_topic(&GROUP))], &[]);
     let updated = world.start(call::<UpdateSubscriptions>(
         &world.client(),

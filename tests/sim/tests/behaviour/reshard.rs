@@ -7,7 +7,7 @@ use conclave_topiclog::{platform::ObjectName, routing::Routing};
 use serde_json::{Value, json};
 
 use super::{
-    archive::{DAY_MS, SHARD, assert_at_rest, delete_topic, fill, logs, on_method, world_with},
+    archive::{DAY_MS, SHARD, assert_at_rest, delete_topic, fill, logs, world_with},
     client::*,
     identities::{ETHEREUM, HANDLE, refused},
     recipients::with_webhooks,
@@ -116,7 +116,7 @@ fn a_push_that_was_listed_before_is_sent_once_and_old_and_new_subscriptions_work
             Vec::from_iter((0..GROUPS).map(|n| world.webhook(first + n as u16, &group_topic(&group(n)))))
         };
         let early = subscribe(1);
-        on_method(&world, "hand_over", CallFate::LoseRequest);
+        world.on_method("hand_over", CallFate::LoseRequest);
         let listed = ids(&world.publish(to_every_group("listed")).expect("published"));
         world.reshard(4);
         // Parent and child both list a moved push. Without the parent's list, each child's must be enough.
@@ -178,7 +178,7 @@ fn the_pause_refuses_writes_serves_reads_and_ends_the_streams_of_the_old_count()
 #[test]
 fn a_publish_across_shards_that_was_decided_before_the_pause_arrives_whole() {
     let world = World::new(2);
-    on_method(&world, "apply", CallFate::LoseRequest);
+    world.on_method("apply", CallFate::LoseRequest);
     assert_eq!(code(world.publish(to_every_group("decided"))), Code::Unavailable);
     assert_eq!(code(world.reshard_until(4, "done")), Code::Unavailable);
     world.without_faults();
@@ -257,7 +257,7 @@ fn a_shard_of_many_pages_shrinks_with_its_share_although_every_step_arrives_twic
             .expect("a count")
     };
     let (before, pages_before) = (every_log(&world), pages(0));
-    on_method(&world, "reshard", CallFate::Repeat);
+    world.on_method("reshard", CallFate::Repeat);
     while world.reshard_until(2, "done").is_err() {}
     assert_eq!(every_log(&world), before);
     assert!(

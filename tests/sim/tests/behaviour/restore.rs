@@ -117,13 +117,7 @@ fn a_restore_ends_the_publishes_and_streams_that_began_before_it() {
     let (backup, group) = (world.back_up(), group_on(&world, 0, 0));
     let topics = vec![query_of(&group_topic(&group), 0)];
     let (mut stream, mut idle) = (world.subscribe(topics.clone()).expect("a stream"), world.duplex());
-    world.on_call(|_, method| {
-        if method == "allocate" {
-            CallFate::HoldAnswer
-        } else {
-            CallFate::Answer
-        }
-    });
+    world.on_method("allocate", CallFate::HoldAnswer);
     let running = world.start(publish(&world.client(), vec![message(&group, "late")]));
     world.settle();
     world.restore(&backup).expect("restored");

@@ -94,13 +94,7 @@ fn a_shard_remembers_a_late_time_that_is_not_on_its_newest_envelope() {
     let now_ns = world.now_ns();
     // A publish is decided by a fast clock, and shard 1 does not hear of it yet.
     world.set_clock_ns(now_ns + HOUR_NS);
-    world.on_call(|_, method| {
-        if method == "apply" {
-            CallFate::LoseRequest
-        } else {
-            CallFate::Answer
-        }
-    });
+    world.on_method("apply", CallFate::LoseRequest);
     let both = || {
         [0, 1]
             .map(|shard| message(&group_on(&world, shard, 0), "early"))
