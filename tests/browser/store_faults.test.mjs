@@ -206,7 +206,7 @@ describe("the store of an open endpoint", () => {
       const { Endpoint } = await import("/client/index.js");
       const options = { url: location.origin, name: "sleeper", worker: false };
       await (await Endpoint.open(options)).close();
-      window.disk.failsOnce = new Set((await indexedDB.databases()).map(({ name }) => name));
+      window.disk.failsOnce = new Set(await window.stores.names());
       window.disk.failingLists = 1;
       await (await Endpoint.open(options)).close();
       return [...window.disk.failsOnce];
@@ -219,11 +219,7 @@ describe("the store of an open endpoint", () => {
     const seen = await opened.evaluate(async () => {
       const { Endpoint } = await import("/client/index.js");
       const options = { url: location.origin, name: "moved", worker: false };
-      const names = async () =>
-        (await indexedDB.databases())
-          .map(({ name }) => name)
-          .filter((name) => name.includes("moved"))
-          .sort();
+      const names = async () => (await window.stores.names()).filter((name) => name.includes("moved"));
       const first = await Endpoint.open(options);
       await first.settled({ quietMs: 0 }).finally(() => first.close());
       const before = await names();
