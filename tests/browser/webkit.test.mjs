@@ -25,6 +25,41 @@ describe("in WebKit", () => {
     for (const name of ["old-hand", "newcomer"]) await open(tab, name);
   });
 
+  // With overlapping transactions, about one such end in eight blocks the database (WebKit's bug 324094).
+  test("a database still answers after its worker has ended in the middle of two writes", async () => {
+    const tab = await newTab();
+    await tab.evaluate(async (rounds) => {
+      const host = `${location.origin}/node_modules/@conclave/client/dist/endpoint/host/indexed_db.js`;
+      const work = async ({ open }, name) => {
+        const database = await open(name, 1, ["rows"], () => []);
+        const repeat = async () => {
+          for (;;) await database.transact(true, ["rows"], [["rows", "at", [0], 1]], () => [["rows", [0], 0]]);
+        };
+        void Promise.all([repeat(), repeat()]);
+        postMessage("working");
+      };
+      const source = `import * as host from "${host}"; (${work})(host, name);`;
+      const script = URL.createObjectURL(new Blob([source], { type: "text/javascript" }));
+      const { open } = await import(host);
+      const { port1, port2 } = new MessageChannel();
+      const nextTask = () => new Promise((resolve) => ((port1.onmessage = resolve), port2.postMessage(0)));
+      window.unanswered = rounds;
+      for (let round = 0; round < rounds; round++) {
+        const worker = new Worker(script, { type: "module", name: `rows ${round}` });
+        await new Promise((onmessage, onerror) => Object.assign(worker, { onmessage, onerror }));
+        // Each round ends at another step of the writes.
+        for (let task = 0; task < 2 * round; task++) await nextTask();
+        worker.terminate();
+        const database = await open(`rows ${round}`);
+        void database.transact(true, ["rows"], [], () => [["rows", [0], 1]]).then(() => window.unanswered--);
+      }
+    }, 100);
+    await eventually("every database to answer", async () => {
+      assert.equal(await tab.evaluate(() => window.unanswered), 0);
+      return true;
+    });
+  });
+
   test("the demo's playground opens again behind a link, and after going back", async () => {
     const tab = await newTab(`${deployment().url}/demo/`);
     const enter = async () => {

@@ -184,7 +184,7 @@ impl Connection {
             .await
     }
 
-    /// Closes the connection after its running transactions finish.
+    /// Closes the connection after its running transaction finishes. Those that wait fail with `closed`.
     pub(super) fn close(&self) {
         self.database.set_on_lost(&JsValue::UNDEFINED);
         self.database.close();

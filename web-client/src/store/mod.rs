@@ -159,7 +159,7 @@ impl HostStore {
         Ok(MirroredRows::new(found(&reads, answers))?.into_rows())
     }
 
-    /// Closes the connection after its running transactions finish. Later calls fail with `closed`.
+    /// Closes the connection after its running transaction finishes. Waiting and later calls fail with `closed`.
     pub(crate) fn close(&self) {
         self.connection.close();
     }

@@ -281,7 +281,7 @@ fn tables_of(connection: &Connection) -> Vec<Table> {
     Table::ALL.into_iter().filter(exists).collect()
 }
 
-/// Reads whole tables concurrently.
+/// Reads whole tables.
 pub(super) async fn read_tables(
     connection: &Connection,
     stores: Vec<&'static str>,

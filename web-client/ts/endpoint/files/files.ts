@@ -19,7 +19,7 @@ import { isBlob } from "../../rules/util/kinds.js";
 import { type Bytes, decrypt, encrypt, newKey, sha256, TAG_BYTES } from "../../rules/content/cipher.js";
 import { FileHttp, type Transfer } from "./http.js";
 import { FileCache } from "./cache.js";
-import { Semaphore } from "./semaphore.js";
+import { Semaphore } from "../../rules/util/semaphore.js";
 
 /**
  * How far an upload or a download has come. After a retry, `bytes` begins again at 0.

@@ -40,6 +40,7 @@ export interface Database {
   transact(isWrite: boolean, tables: readonly string[], lookups: readonly Lookup[], decide: Decide): Promise<void>;
   /** Reads without waiting. An endpoint on a database that can do so loads its conversations on demand. */
   readNow?(lookups: readonly Lookup[]): readonly (readonly Row[])[];
+  /** A running transaction finishes. One that still waits for its turn fails with `closed`. */
   close(): void;
 }
 

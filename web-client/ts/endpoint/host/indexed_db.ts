@@ -2,11 +2,15 @@
  * Databases in IndexedDB.
  *
  * No promise wrapper is used. One callback reads the results, decides and writes, so a transaction cannot end in between.
+ *
+ * A connection runs one transaction at a time. If a worker ends with two, WebKit can keep one of them open, and every later page
+ * then waits for it (https://bugs.webkit.org/show_bug.cgi?id=324094).
  */
 import { ConclaveError, type ErrorCode } from "../../rules/errors.js";
 import { describeError } from "../../rules/util/foreign_error.js";
 import { isError } from "../../rules/util/kinds.js";
 import { RestartLimit } from "../../rules/util/restart_limit.js";
+import { Semaphore } from "../../rules/util/semaphore.js";
 import { sleep } from "../time/timer.js";
 import { denied } from "./environment.js";
 import type { Change, Database, Decide, Key, Lookup, Row } from "./host.js";
@@ -167,8 +171,10 @@ export function remove(name: string): Promise<void> {
 }
 
 function wrap(database: IDBDatabase): Database {
+  const [turn, closing] = [new Semaphore(1), new AbortController()];
   const running = new Map<IDBTransaction, (reason: unknown) => void>();
   const close = (): void => {
+    closing.abort(new ConclaveError("closed", "the database is closed"));
     connections.delete(database);
     database.close();
   };
@@ -226,7 +232,7 @@ function wrap(database: IDBDatabase): Database {
   const wrapped: Database = {
     version: database.version,
     tables: [...database.objectStoreNames],
-    transact,
+    transact: (...request) => turn.run(closing.signal, () => transact(...request)),
     close,
   };
   return wrapped;
