@@ -1,4 +1,4 @@
-//! Runs the files of the layers in `tests/` with Node's test runner, one file for each core at a time.
+//! Runs the files of the layers in `tests/` with Node's test runner, one file for each core at a time, and the background files beside them.
 
 use std::{
     num::NonZero,
@@ -12,11 +12,14 @@ use fs_err as fs;
 use super::{needs::Ready, outcome::Outcome, plan::TestFile, summary::Summary};
 use crate::{children, workspace::Workspace};
 
-/// How long one test may take before it counts as hung, in milliseconds.
-const TEST_TIMEOUT_MS: u32 = 300_000;
+/// How long one test may take before it counts as hung.
+const TEST_TIMEOUT: Duration = Duration::from_secs(300);
 
 /// How long a file may take. A failed test can leave a timer or a process behind, and its file then never ends.
 const FILE_TIMEOUT: Duration = Duration::from_secs(600);
+
+/// Both limits for a background file, which may have to wait until all others have ended.
+const BACKGROUND_TIMEOUT: Duration = Duration::from_secs(3600);
 
 /// Each file may run a browser and a deployment, so memory limits their number on a machine with many cores.
 const FILES_AT_ONCE_MAX: usize = 6;
@@ -33,11 +36,19 @@ pub(super) fn run(
     filter: Option<&str>,
     summary: &Summary,
 ) {
+    let test = |file: &TestFile| {
+        let step = if file.is_background() {
+            format!("{}, in the background", file.path())
+        } else {
+            format!("tests/{}", file.layer())
+        };
+        summary.test_part(&step, &file.path(), || run_file(workspace, ready, file, filter));
+    };
+    let (background, files): (Vec<_>, Vec<_>) = files.iter().partition(|file| file.is_background());
     let next = AtomicUsize::new(0);
     let take_files = || {
         while let Some(file) = files.get(next.fetch_add(1, Ordering::Relaxed)) {
-            let layer = format!("tests/{}", file.layer());
-            summary.test_part(&layer, &file.path(), || run_file(workspace, ready, file, filter));
+            test(file);
         }
     };
     let cores = thread::available_parallelism().map_or(1, NonZero::get);
@@ -45,6 +56,7 @@ pub(super) fn run(
         for _ in 0..cores.min(FILES_AT_ONCE_MAX) {
             scope.spawn(take_files);
         }
+        background.into_iter().for_each(test);
     });
 }
 
@@ -62,6 +74,11 @@ fn run_file(
     fs::write(&report, "")?;
     let output = fs::File::create(&log)?.into_file();
 
+    let (test_timeout, file_timeout) = if file.is_background() {
+        (BACKGROUND_TIMEOUT, BACKGROUND_TIMEOUT)
+    } else {
+        (TEST_TIMEOUT, FILE_TIMEOUT)
+    };
     let mut node = ready.node();
     // The tests start hundreds of Node processes. With this cache, wrangler and Playwright load a third faster.
     node.env(
@@ -70,7 +87,7 @@ fn run_file(
     );
     node.env("MINIFLARE_WORKERD_V8_FLAGS", WORKERD_V8_FLAGS);
     // Without `--test`, which would only start a second process for the one file.
-    node.arg(format!("--test-timeout={TEST_TIMEOUT_MS}"))
+    node.arg(format!("--test-timeout={}", test_timeout.as_millis()))
         .args(["--test-reporter=spec", "--test-reporter-destination=stdout"])
         .arg("--test-reporter=tap")
         .arg(format!("--test-reporter-destination={}", report.display()));
@@ -82,10 +99,14 @@ fn run_file(
     }
     node.arg(file.path());
     node.stdout(output.try_clone()?).stderr(output);
-    let status = children::finish_within(&file.path(), &mut node, FILE_TIMEOUT);
+    let status = children::finish_within(&file.path(), &mut node, file_timeout);
     let log = String::from_utf8_lossy(&fs::read(log)?).into_owned();
     eprint!("{log}");
-    let outcome = Outcome::of_tap(file.name(), &fs::read_to_string(report)?);
+    let mut outcome = Outcome::of_tap(file.name(), &fs::read_to_string(report)?);
+    if file.is_background() {
+        // Its times are mostly waiting, and would fill the list of the slowest tests.
+        outcome.tests.clear();
+    }
     Ok(outcome.explained_by(&log).ended(status?.success()))
 }
 

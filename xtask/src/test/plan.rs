@@ -27,6 +27,9 @@ const MAIN_PATHS: &[&str] = &[
 /// The long files of the last layer start first, so that none of them runs alone at the end.
 const LONGEST: &[&str] = &["release/deploy", "release/quick_start"];
 
+/// The files that only compute, and wait for nothing with a deadline. Each must lower its own priority.
+const BACKGROUND: &[&str] = &["agents/simulated_year"];
+
 /// The files that mean nothing on quick builds: one has the size budgets, and in the other wrangler makes release builds.
 const RELEASE_ONLY: &[&str] = &["platform/size", "platform/wrangler"];
 
@@ -61,6 +64,11 @@ impl TestFile {
 
     pub(super) fn name(&self) -> &str {
         &self.name
+    }
+
+    /// Whether the file runs beside all others, in the time that they leave the cores idle.
+    pub(super) fn is_background(&self) -> bool {
+        BACKGROUND.contains(&self.name())
     }
 
     fn is_quick(&self) -> bool {
@@ -221,7 +229,7 @@ mod tests {
     #[test]
     fn every_listed_file_exists() {
         let all = names("--all");
-        for name in [MAIN_PATHS, LONGEST, RELEASE_ONLY].concat() {
+        for name in [MAIN_PATHS, LONGEST, BACKGROUND, RELEASE_ONLY].concat() {
             assert!(all.iter().any(|file| file == name), "{name}");
         }
     }
