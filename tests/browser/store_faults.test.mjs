@@ -225,14 +225,15 @@ describe("the store of an open endpoint", () => {
       const before = await names();
       // At another address of the same deployment, only the list of databases and their addresses lead to the store.
       const url = location.origin.replace("127.0.0.1", "localhost");
-      const codes = [];
+      const failures = [];
       for (const fault of [{ failingLists: Infinity }, { failingLists: 0, failsAlways: "conclave addresses" }]) {
         Object.assign(window.disk, fault);
-        codes.push(await Endpoint.open({ ...options, url }).catch((error) => error.code));
+        failures.push(await Endpoint.open({ ...options, url }).catch(({ code, message }) => `${code}: ${message}`));
       }
-      return { codes, before, after: await names() };
+      return { failures, before, after: await names() };
     });
-    assert.deepEqual(seen.codes, ["persistence-failed", "persistence-failed"]);
+    assert.match(seen.failures[0], /^persistence-failed: /);
+    assert.match(seen.failures[1], /^persistence-failed: .*"conclave addresses"/);
     assert.deepEqual(seen.after, seen.before);
   });
 

@@ -151,7 +151,7 @@ export function open(
     };
   }).catch((thrown: unknown) => {
     if (isUnknown(thrown)) reportFault(name, describeError(thrown));
-    return throwTyped(thrown);
+    return throwTyped(thrown, name);
   });
 }
 
@@ -167,7 +167,7 @@ export function remove(name: string): Promise<void> {
     const request = indexedDB.deleteDatabase(name);
     request.onsuccess = () => resolve();
     request.onerror = () => reject(request.error);
-  }).catch(throwTyped);
+  }).catch((thrown: unknown) => throwTyped(thrown, name));
 }
 
 function wrap(database: IDBDatabase): Database {
@@ -227,7 +227,7 @@ function wrap(database: IDBDatabase): Database {
       // A browser may refuse a transaction before it says that it has closed the connection.
       const isLost = isUnknown(thrown) || (isError(thrown) && thrown.name === "InvalidStateError");
       if (isLost && connections.has(database)) reportFault(database.name, describeError(thrown));
-      return throwTyped(thrown);
+      return throwTyped(thrown, database.name);
     });
   const wrapped: Database = {
     version: database.version,
@@ -274,9 +274,8 @@ function abort(transaction: IDBTransaction): void {
   }
 }
 
-function throwTyped(cause: unknown): never {
+function throwTyped(cause: unknown, database?: string): never {
   if (cause instanceof ConclaveError) throw cause;
-  throw new ConclaveError((isError(cause) && CODES[cause.name]) || "persistence-failed", describeError(cause), {
-    cause,
-  });
+  const message = describeError(cause) + (database === undefined ? "" : ` (in the database "${database}")`);
+  throw new ConclaveError((isError(cause) && CODES[cause.name]) || "persistence-failed", message, { cause });
 }
