@@ -36,12 +36,25 @@ export async function operate(url, ...words) {
 }
 
 /**
- * Returns the entry of shard 0 in `status`. Starts no process, so it suits polling.
+ * Posts one request of a command, which must succeed, and returns the answer. Starts no process, so it suits polling.
+ * @param {string} url @param {string} command @param {object} [body]
+ */
+export async function postCommand(url, command, body) {
+  const response = await fetch(`${url}/operator/${command}`, {
+    ...AS_OPERATOR,
+    method: "POST",
+    body: JSON.stringify(body),
+  });
+  assert.equal(response.status, 200);
+  return response.json();
+}
+
+/**
+ * Returns the entry of shard 0 in `status`.
  * @param {string} url
  */
 export async function shardReport(url) {
-  const { headers } = AS_OPERATOR;
   /** @type {{ objects: { name: string }[] }} */
-  const { objects } = await (await fetch(`${url}/operator/status`, { method: "POST", headers })).json();
+  const { objects } = await postCommand(url, "status");
   return objects.find(({ name }) => name === "shard-0");
 }

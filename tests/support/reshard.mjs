@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { Deployment } from "./deployment.mjs";
 import { History, check } from "./history/history.mjs";
 import { Workload } from "./history/workload.mjs";
-import { AS_OPERATOR, OPERATOR, operate, shardReport } from "./operator.mjs";
+import { OPERATOR, operate, postCommand, shardReport } from "./operator.mjs";
 import { chooseSeed } from "./random.mjs";
 import { until } from "./until.mjs";
 
@@ -12,12 +12,7 @@ import { until } from "./until.mjs";
  * Does one part of a reshard, as a command that then dies.
  * @param {string} url @param {number} shards
  */
-export async function reshardOnce(url, shards) {
-  const body = JSON.stringify({ shards });
-  const response = await fetch(`${url}/operator/reshard`, { ...AS_OPERATOR, method: "POST", body });
-  assert.equal(response.status, 200);
-  return response.json();
-}
+export const reshardOnce = (url, shards) => postCommand(url, "reshard", { shards });
 
 /**
  * Runs `grow` under load, and asserts that the load has seen no promise of the contract broken.
