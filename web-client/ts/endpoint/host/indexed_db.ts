@@ -28,7 +28,7 @@ const CODES: Readonly<Record<string, ErrorCode>> = {
   VersionError: "closed",
 };
 
-/** The open connections, each with a function that aborts its transactions and closes it. */
+/** The open connections, each with a function that aborts its transaction and closes it. */
 const connections = new Map<IDBDatabase, () => void>();
 
 /** For each store that this context owns, what to call after a fault. */
@@ -172,7 +172,7 @@ export function remove(name: string): Promise<void> {
 
 function wrap(database: IDBDatabase): Database {
   const [turn, closing] = [new Semaphore(1), new AbortController()];
-  const running = new Map<IDBTransaction, (reason: unknown) => void>();
+  let running: { transaction: IDBTransaction; reject: (reason: unknown) => void } | undefined;
   const close = (): void => {
     closing.abort(new ConclaveError("closed", "the database is closed"));
     connections.delete(database);
@@ -180,11 +180,10 @@ function wrap(database: IDBDatabase): Database {
   };
   connections.set(database, () => {
     close();
-    for (const [transaction, reject] of running) {
-      // Too late for a transaction that is committing. As after a crash, its writes then stay and nothing follows them.
-      abort(transaction);
-      reject(new ConclaveError("closed", "the page was suspended"));
-    }
+    if (running === undefined) return;
+    // Too late for a transaction that is committing. As after a crash, its writes then stay and nothing follows them.
+    abort(running.transaction);
+    running.reject(new ConclaveError("closed", "the page was suspended"));
   });
   database.onclose = () => {
     const reason = "the browser closed the database";
@@ -203,8 +202,7 @@ function wrap(database: IDBDatabase): Database {
         isWrite ? "readwrite" : "readonly",
         isWrite ? { durability: "strict" } : {},
       );
-      running.set(transaction, reject);
-      for (const end of ["complete", "abort"]) transaction.addEventListener(end, () => running.delete(transaction));
+      running = { transaction, reject };
       transaction.oncomplete = () => resolve();
       transaction.onabort = () =>
         reject(
@@ -232,7 +230,7 @@ function wrap(database: IDBDatabase): Database {
   const wrapped: Database = {
     version: database.version,
     tables: [...database.objectStoreNames],
-    transact: (...request) => turn.run(closing.signal, () => transact(...request)),
+    transact: (...request) => turn.run(closing.signal, () => transact(...request).finally(() => (running = undefined))),
     close,
   };
   return wrapped;
