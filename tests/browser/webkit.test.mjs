@@ -41,8 +41,7 @@ describe("in WebKit", () => {
       const source = `import * as host from "${host}"; (${work})(host, name);`;
       const script = URL.createObjectURL(new Blob([source], { type: "text/javascript" }));
       const { open } = await import(host);
-      const { port1, port2 } = new MessageChannel();
-      const nextTask = () => new Promise((resolve) => ((port1.onmessage = resolve), port2.postMessage(0)));
+      const { nextTask } = await import("/client/endpoint/time/yield.js");
       window.unanswered = rounds;
       for (let round = 0; round < rounds; round++) {
         const worker = new Worker(script, { type: "module", name: `rows ${round}` });

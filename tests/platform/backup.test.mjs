@@ -11,7 +11,7 @@ import { registerAgent } from "../support/agents.mjs";
 import { Code, connect, failure } from "../support/clients.mjs";
 import { Deployment, temporaryFolder } from "../support/deployment.mjs";
 import { groupId, groupMessage, groupTopic } from "../support/envelopes.mjs";
-import { OPERATOR, operate, runOperator } from "../support/operator.mjs";
+import { OPERATOR, operate, postCommand, runOperator } from "../support/operator.mjs";
 
 /** Serves GET and PUT of the S3 API from memory. `fault` may return an HTTP status to answer with. */
 async function startBucket(context, fault) {
@@ -157,8 +157,7 @@ describe("backup and restore", () => {
   });
 
   test("an abandoned backup can be aborted", async () => {
-    const headers = { authorization: `Bearer ${OPERATOR.CONCLAVE_OPERATOR_TOKEN}` };
-    await fetch(`${deployment.url}/operator/backup-begin`, { method: "POST", headers });
+    await postCommand(deployment.url, "backup-begin");
     assert.match((await runOperator(deployment.url, ["status"])).stdout, /backing-up/);
     await operate(deployment.url, "abort-backup");
     assert.doesNotMatch((await runOperator(deployment.url, ["status"])).stdout, /backing-up/);
