@@ -3,7 +3,7 @@
 //! All members run in one thread. So a signature made here needs no verification, the recipient of a sealed body can reuse
 //! the sender's key agreement, and a message is decoded once for everyone. The cache changes no result, only the time.
 
-use std::{any::Any, cell::RefCell, collections::HashMap, rc::Rc};
+use std::{any::Any, cell::RefCell, collections::HashMap, hash::Hash, rc::Rc};
 
 use conclave_crypto::{
     Signature,
@@ -11,7 +11,7 @@ use conclave_crypto::{
     key::SignatureVerificationError,
 };
 use curve25519_dalek::{MontgomeryPoint, edwards::EdwardsBasepointTable, traits::BasepointTable};
-use sha2::{Digest, Sha256};
+use xxhash_rust::xxh3::Xxh3Default;
 use zeroize::Zeroizing;
 
 /// Most entries of the cache. A decoded value may take thousands of bytes. A full cache is emptied.
@@ -23,8 +23,8 @@ type Key = [u8; 32];
 type Value = Rc<dyn Any>;
 
 thread_local! {
-    /// Results, by the digest of the operation.
-    static RESULTS: RefCell<HashMap<Key, Value>> = RefCell::default();
+    /// Results, by the hash of the operation. No simulated liar looks for collisions, and SHA-256 would take a fifth of a run.
+    static RESULTS: RefCell<HashMap<u128, Value>> = RefCell::default();
     /// The secret of each ephemeral X25519 public key.
     static SECRETS: RefCell<HashMap<Key, Key>> = RefCell::default();
     /// Multiples of the recipients' keys. They outlive a seed, because all seeds use the same agents.
@@ -69,12 +69,12 @@ fn answer(operation: Operation<'_>, compute: Box<dyn FnOnce() -> Value + '_>) ->
 }
 
 fn cached(name: &str, input: &[&[u8]], compute: impl FnOnce() -> Value) -> Value {
-    let mut digest = Sha256::new();
+    let mut hash = Xxh3Default::new();
     for part in [name.as_bytes()].iter().chain(input) {
-        digest.update(part.len().to_le_bytes());
-        digest.update(part);
+        hash.update(&part.len().to_le_bytes());
+        hash.update(part);
     }
-    let key: Key = digest.finalize().into();
+    let key = hash.digest128();
     let known = RESULTS.with_borrow(|results| results.get(&key).cloned());
     known.unwrap_or_else(|| {
         let result = compute();
@@ -83,7 +83,7 @@ fn cached(name: &str, input: &[&[u8]], compute: impl FnOnce() -> Value) -> Value
     })
 }
 
-fn insert<V>(map: &mut HashMap<Key, V>, entries_max: usize, key: Key, value: V) {
+fn insert<K: Eq + Hash, V>(map: &mut HashMap<K, V>, entries_max: usize, key: K, value: V) {
     if map.len() >= entries_max {
         map.clear();
     }
