@@ -1,7 +1,6 @@
 // The thorough run of the simulated year (decision 0005). It needs no deployment, and is here because the quick run has all of `rules/`.
 
 import assert from "node:assert/strict";
-import os from "node:os";
 import { test } from "node:test";
 import { MISTAKES } from "../support/year/mistakes.mjs";
 import { liveYears } from "../support/year/run.mjs";
@@ -9,12 +8,11 @@ import { liveYears } from "../support/year/run.mjs";
 const SEEDS = 200;
 const THREAD_SEEDS = 500;
 
-// This is a background file (`xtask/src/test/plan.rs`). The processes that it starts inherit the priority.
-os.setPriority(os.constants.priority.PRIORITY_LOW);
+/** This is a background file (`xtask/src/test/plan.rs`). */
+const live = (first, last, options) => liveYears(first, last, { ...options, background: true });
 
 /** Lives the seeds from 1 to `last`, in two processes. */
-const liveAll = (last, options) =>
-  Promise.all([liveYears(1, last / 2, options), liveYears(last / 2 + 1, last, options)]);
+const liveAll = (last, options) => Promise.all([live(1, last / 2, options), live(last / 2 + 1, last, options)]);
 
 test(`an app keeps its promises through ${SEEDS} simulated years`, ({ signal }) => liveAll(SEEDS, { signal }));
 
@@ -23,7 +21,7 @@ test(`threads keep their promises through ${THREAD_SEEDS} simulated lives`, ({ s
 
 for (const [mistake, { foundBy, seed }] of Object.entries(MISTAKES))
   test(`the year finds the planted mistake ${mistake}`, async ({ signal }) => {
-    await assert.rejects(liveYears(seed, seed + SEEDS, { mistake, signal }), {
-      stderr: new RegExp(`^Error: ${foundBy}: `, "m"),
+    await assert.rejects(live(seed, seed + SEEDS, { mistake, signal }), {
+      message: new RegExp(`^Error: ${foundBy}: `, "m"),
     });
   });

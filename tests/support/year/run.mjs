@@ -1,20 +1,52 @@
 // Runs `main.mjs` for a test.
 
-import { execFile } from "node:child_process";
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import fs from "node:fs";
+import os from "node:os";
+import { text } from "node:stream/consumers";
 import { fileURLToPath } from "node:url";
-import { promisify } from "node:util";
+import { until } from "../until.mjs";
 
 const MAIN = fileURLToPath(new URL("main.mjs", import.meta.url));
 
 /**
- * Lives the years of these seeds, and returns how many requests had each outcome. The first year that fails makes it throw. With
- * `threads`, it lives the lives of threads, and returns the counts of `threads/colours.mjs`.
- * @param {number} first @param {number} last @param {{ mistake?: string, threads?: boolean, signal?: AbortSignal }} options
+ * Lives the years of these seeds, and returns how many requests had each outcome. The first year that fails makes it throw, with the
+ * program's report as the message. With `threads`, it lives the lives of threads, and returns the counts of `threads/colours.mjs`.
+ * In the `background`, it gets a core only while no other test wants it.
+ * @param {number} first @param {number} last
+ * @param {{ mistake?: string, threads?: boolean, background?: boolean, signal?: AbortSignal }} options
  * @returns {Promise<Record<string, number>>}
  */
-export async function liveYears(first, last, { mistake, threads, signal }) {
+export async function liveYears(first, last, { mistake, threads, background, signal }) {
   const args = [MAIN, String(first), String(last), ...(mistake ? ["--mistake", mistake] : [])];
   if (threads) args.push("--threads");
-  const { stdout } = await promisify(execFile)(process.execPath, args, { signal });
-  return JSON.parse(stdout);
+  const child = spawn(process.execPath, args, { signal, detached: background });
+  const [[code], counts, report] = await Promise.all([
+    once(child, "exit"),
+    text(child.stdout),
+    text(child.stderr),
+    background && child.pid && lowerPriority(child.pid),
+  ]);
+  if (code !== 0) throw new Error(report || "the year was killed");
+  return JSON.parse(counts);
+}
+
+/**
+ * Gives the lowest priority to a process that leads a session. Linux may share the cores between sessions before it looks at their
+ * processes (autogroups, in `man 7 sched`), and each browser has a session of its own. So the session gets that priority too.
+ * @param {number} pid
+ */
+async function lowerPriority(pid) {
+  const lowest = os.constants.priority.PRIORITY_LOW;
+  os.setPriority(pid, lowest);
+  await until("the session's priority to change", () => {
+    try {
+      fs.writeFileSync(`/proc/${pid}/autogroup`, String(lowest));
+      return true;
+    } catch (error) {
+      // Only root may make more than ten such changes a second. Any other error says that this system offers none.
+      return /** @type {NodeJS.ErrnoException} */ (error).code !== "EAGAIN";
+    }
+  });
 }
