@@ -1,6 +1,6 @@
 //! Builds and installs what the chosen layers need, and nothing else.
 
-use std::{collections::BTreeSet, process::Command};
+use std::{collections::BTreeSet, panic::resume_unwind, process::Command, thread};
 
 use super::{
     plan::{Plan, TestFile},
@@ -76,6 +76,14 @@ impl Need {
         }
     }
 
+    /// Whether it comes from a registry, and so can be met beside the builds.
+    fn is_download(self) -> bool {
+        matches!(
+            self,
+            Self::Browser(_) | Self::Python | Self::XmtpSdk | Self::ModelSdks | Self::Logins
+        )
+    }
+
     /// Builds or installs it.
     fn meet(self, workspace: &Workspace, tools: &Tools, options: Options) -> anyhow::Result<()> {
         let build = |part, options| build::parts(workspace, tools, &[part], options);
@@ -138,16 +146,6 @@ pub(super) fn prepare(workspace: &Workspace, plan: &Plan, summary: &Summary) -> 
         test_build: false,
         debug: plan.is_debug(),
     };
-    if !layers.is_empty() {
-        summary.prepare("building the Worker, the client and the site", || {
-            build::parts(workspace, &tools, &[], options)
-        })?;
-    } else if plan.has_quick_checks() {
-        summary.prepare("building the client", || {
-            build::parts(workspace, &tools, &[Part::Client], options)
-        })?;
-    }
-
     let needs_here = |layer| match needs_of(layer) {
         (main, further) if plan.has_thorough_tests() => [main, further].concat(),
         (main, _) => main.to_vec(),
@@ -156,13 +154,41 @@ pub(super) fn prepare(workspace: &Workspace, plan: &Plan, summary: &Summary) -> 
     if plan.has_thorough_tests() && layers.contains(&Layer::Browser) {
         needs.extend(BROWSER_OF_FILE.map(|(_, browser)| Need::Browser(browser)));
     }
-    for need in needs {
-        if summary
-            .prepare(need.name(), || need.meet(workspace, &tools, options))
-            .is_none()
-        {
-            layers.retain(|layer| !needs_here(*layer).contains(&need));
-        }
-    }
+    let (downloads, builds): (Vec<_>, _) = needs.into_iter().partition(|need| need.is_download());
+    // Meets each need, and returns those that failed.
+    let meet = |mut needs: Vec<Need>| {
+        needs.retain(|need| {
+            let met = summary.prepare(need.name(), || need.meet(workspace, &tools, options));
+            met.is_none()
+        });
+        needs
+    };
+
+    let mut unmet = thread::scope(|scope| {
+        let downloading = scope.spawn(|| meet(downloads));
+        build_for_all(workspace, &tools, plan, options, summary)?;
+        Some(downloading.join().unwrap_or_else(|panic| resume_unwind(panic)))
+    })?;
+    // These come after the downloads, because packing the release may install Python too.
+    unmet.extend(meet(builds));
+    layers.retain(|layer| !needs_here(*layer).iter().any(|need| unmet.contains(need)));
     Some(Ready { tools, layers })
+}
+
+/// Builds what all chosen layers need. Returns nothing if that failed.
+fn build_for_all(
+    workspace: &Workspace,
+    tools: &Tools,
+    plan: &Plan,
+    options: Options,
+    summary: &Summary,
+) -> Option<()> {
+    let build = |name, parts| summary.prepare(name, || build::parts(workspace, tools, parts, options));
+    if plan.node_layers().next().is_some() {
+        build("building the Worker, the client and the site", &[])
+    } else if plan.has_quick_checks() {
+        build("building the client", &[Part::Client])
+    } else {
+        Some(())
+    }
 }
