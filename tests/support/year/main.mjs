@@ -28,10 +28,7 @@ const { THREAD_CHECKERS } = await import("./threads/checkers.mjs");
 const only = MISTAKES[values.mistake]?.foundBy;
 const isOfThreads = values.threads || only in THREAD_CHECKERS;
 const totals = {};
-const parent = process.ppid;
 for (let seed = first; seed <= last && !process.exitCode; seed++) {
-  // In the background, this has a session of its own. The signal that ends the tests does not reach it.
-  if (process.ppid !== parent) throw new Error("the process that started the year has ended");
   const { error, trace, counts } = await liveSeed(
     seed,
     (isOfThreads ? threadsFor : yearFor)(seed, only),

@@ -10,6 +10,9 @@ import { until } from "../until.mjs";
 
 const MAIN = fileURLToPath(new URL("main.mjs", import.meta.url));
 
+/** Runs its arguments, and kills them when its input ends. The signal that ends the tests does not reach a detached process. */
+const WITH_WATCHDOG = `exec 3<&0; (read -r _ <&3; kill -KILL 0) >/dev/null 2>&1 & exec "$@"`;
+
 /**
  * Lives the years of these seeds, and returns how many requests had each outcome. The first year that fails makes it throw, with the
  * program's report as the message. With `threads`, it lives the lives of threads, and returns the counts of `threads/colours.mjs`.
@@ -21,7 +24,7 @@ const MAIN = fileURLToPath(new URL("main.mjs", import.meta.url));
 export async function liveYears(first, last, { mistake, threads, background, signal }) {
   const args = [MAIN, String(first), String(last), ...(mistake ? ["--mistake", mistake] : [])];
   if (threads) args.push("--threads");
-  const child = spawn(process.execPath, args, { signal, detached: background });
+  const child = spawn("sh", ["-c", WITH_WATCHDOG, "sh", process.execPath, ...args], { signal, detached: true });
   const [[code], counts, report] = await Promise.all([
     once(child, "exit"),
     text(child.stdout),
