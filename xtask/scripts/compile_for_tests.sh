@@ -12,6 +12,8 @@ done
 
 # A build without the incremental cache is for a whole run, in which the simulations have enough seeds to pay for optimisation.
 case $CARGO_PKG_NAME in
+  # At level 1, rustc calls the dependencies' unoptimised copies of generic functions. Less inlining keeps level 2 quick to compile.
+  conclave-conversation) set -- "$@" -C opt-level=2 -C llvm-args=-inline-threshold=30 ;;
   conclave-sim) set -- "$@" -C opt-level=1 ;;
   # Its profile asks for assertions. Cargo leaves them to rustc's default, which is "off" in optimised code.
   conclave-topiclog) set -- "$@" -C opt-level=1 -C debug-assertions=on ;;

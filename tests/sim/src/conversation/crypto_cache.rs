@@ -23,7 +23,7 @@ type Key = [u8; 32];
 type Value = Rc<dyn Any>;
 
 thread_local! {
-    /// Results, by the hash of the operation. No simulated liar looks for collisions, and SHA-256 would take a fifth of a run.
+    /// Results, by the hash of the operation. The simulation never constructs a collision, and SHA-256 would take a fifth of a run.
     static RESULTS: RefCell<HashMap<u128, Value>> = RefCell::default();
     /// The secret of each ephemeral X25519 public key.
     static SECRETS: RefCell<HashMap<Key, Key>> = RefCell::default();
