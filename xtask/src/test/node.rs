@@ -1,4 +1,4 @@
-//! Runs the files of the layers in `tests/` with Node's test runner, one file for each core at a time, and the background files beside them.
+//! Runs the files of the layers in `tests/` with Node's test runner. [`Queue`] says how many run at a time.
 
 use std::{
     num::NonZero,
@@ -9,7 +9,12 @@ use std::{
 
 use fs_err as fs;
 
-use super::{needs::Ready, outcome::Outcome, plan::TestFile, summary::Summary};
+use super::{
+    needs::Ready,
+    outcome::Outcome,
+    plan::{Queue, TestFile},
+    summary::Summary,
+};
 use crate::{children, workspace::Workspace};
 
 /// How long one test may take before it counts as hung.
@@ -21,14 +26,14 @@ const FILE_TIMEOUT: Duration = Duration::from_secs(600);
 /// Both limits for a background file, which may have to wait until all others have ended.
 const BACKGROUND_TIMEOUT: Duration = Duration::from_secs(3600);
 
-/// Each file may run a browser and a deployment, so memory limits their number on a machine with many cores.
-const FILES_AT_ONCE_MAX: usize = 6;
+/// Each file may run a browser and a deployment, so memory limits how many cores the files use.
+const CORES_MAX: usize = 6;
 
 /// Most runtimes of a test live for seconds, and would spend a third of their time on optimising WebAssembly that they hardly
 /// run again. With these flags V8 optimises only the hottest functions. The benchmarks do not use them.
 const WORKERD_V8_FLAGS: &str = "--wasm-tiering-budget=2000000000 --no-wasm-inlining";
 
-/// Runs `files`, starting them in order. Only tests whose name contains `filter` run.
+/// Runs `files`, starting those of each queue in order. Only tests whose name contains `filter` run.
 pub(super) fn run(
     workspace: &Workspace,
     ready: &Ready,
@@ -37,26 +42,41 @@ pub(super) fn run(
     summary: &Summary,
 ) {
     let test = |file: &TestFile| {
-        let step = if file.is_background() {
+        let step = if file.queue() == Queue::Background {
             format!("{}, in the background", file.path())
         } else {
             format!("tests/{}", file.layer())
         };
         summary.test_part(&step, &file.path(), || run_file(workspace, ready, file, filter));
     };
-    let (background, files): (Vec<_>, Vec<_>) = files.iter().partition(|file| file.is_background());
+    let cores = thread::available_parallelism()
+        .map_or(1, NonZero::get)
+        .min(CORES_MAX);
+    let queues = [
+        (Queue::Busy, cores),
+        (Queue::Waiting, cores.div_ceil(2)),
+        (Queue::Background, 1),
+    ];
+    thread::scope(|scope| {
+        for (queue, at_once) in queues {
+            let files: Vec<_> = files.iter().filter(|file| file.queue() == queue).collect();
+            scope.spawn(move || test_each(&files, at_once, test));
+        }
+    });
+}
+
+/// Tests `at_once` files at a time, starting them in order.
+fn test_each(files: &[&TestFile], at_once: usize, test: impl Fn(&TestFile) + Sync) {
     let next = AtomicUsize::new(0);
     let take_files = || {
         while let Some(file) = files.get(next.fetch_add(1, Ordering::Relaxed)) {
             test(file);
         }
     };
-    let cores = thread::available_parallelism().map_or(1, NonZero::get);
     thread::scope(|scope| {
-        for _ in 0..cores.min(FILES_AT_ONCE_MAX) {
+        for _ in 0..at_once {
             scope.spawn(take_files);
         }
-        background.into_iter().for_each(test);
     });
 }
 
@@ -74,7 +94,7 @@ fn run_file(
     fs::write(&report, "")?;
     let output = fs::File::create(&log)?.into_file();
 
-    let (test_timeout, file_timeout) = if file.is_background() {
+    let (test_timeout, file_timeout) = if file.queue() == Queue::Background {
         (BACKGROUND_TIMEOUT, BACKGROUND_TIMEOUT)
     } else {
         (TEST_TIMEOUT, FILE_TIMEOUT)
@@ -103,7 +123,7 @@ fn run_file(
     let log = String::from_utf8_lossy(&fs::read(log)?).into_owned();
     eprint!("{log}");
     let mut outcome = Outcome::of_tap(file.name(), &fs::read_to_string(report)?);
-    if file.is_background() {
+    if file.queue() == Queue::Background {
         // Its times are mostly waiting, and would fill the list of the slowest tests.
         outcome.tests.clear();
     }

@@ -27,7 +27,17 @@ const MAIN_PATHS: &[&str] = &[
 /// The long files of the last layer start first, so that none of them runs alone at the end.
 const LONGEST: &[&str] = &["release/deploy", "release/quick_start"];
 
-/// The files that only compute, and wait for nothing with a deadline. Each must lower its own priority.
+/// The files of [`Queue::Waiting`].
+const WAITING: &[&str] = &[
+    "agents/object_wakes",
+    "agents/stored",
+    "agents/threads",
+    "agents/users",
+    "release/check",
+    "release/dev",
+];
+
+/// The files of [`Queue::Background`].
 const BACKGROUND: &[&str] = &["agents/simulated_year"];
 
 /// The files that mean nothing on quick builds: one has the size budgets, and in the other wrangler makes release builds.
@@ -49,6 +59,17 @@ pub(super) enum Scope {
     All,
 }
 
+/// Where a file waits for its turn. The queues run side by side.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub(super) enum Queue {
+    /// Files that keep a core busy. One runs for each core.
+    Busy,
+    /// Long files that wait for timers, and use about a third of a core or less. One runs for every two cores.
+    Waiting,
+    /// Files that only compute, and wait for nothing with a deadline. Each must give its work the lowest priority.
+    Background,
+}
+
 /// A file for Node's test runner.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub(super) struct TestFile {
@@ -66,9 +87,14 @@ impl TestFile {
         &self.name
     }
 
-    /// Whether the file runs beside all others, in the time that they leave the cores idle.
-    pub(super) fn is_background(&self) -> bool {
-        BACKGROUND.contains(&self.name())
+    pub(super) fn queue(&self) -> Queue {
+        if WAITING.contains(&self.name()) {
+            Queue::Waiting
+        } else if BACKGROUND.contains(&self.name()) {
+            Queue::Background
+        } else {
+            Queue::Busy
+        }
     }
 
     fn is_quick(&self) -> bool {
@@ -229,7 +255,7 @@ mod tests {
     #[test]
     fn every_listed_file_exists() {
         let all = names("--all");
-        for name in [MAIN_PATHS, LONGEST, BACKGROUND, RELEASE_ONLY].concat() {
+        for name in [MAIN_PATHS, LONGEST, WAITING, BACKGROUND, RELEASE_ONLY].concat() {
             assert!(all.iter().any(|file| file == name), "{name}");
         }
     }
