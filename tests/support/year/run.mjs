@@ -1,11 +1,9 @@
 // Runs `main.mjs` for a test.
 
-import { spawn } from "node:child_process";
-import { once } from "node:events";
 import fs from "node:fs";
 import os from "node:os";
-import { text } from "node:stream/consumers";
 import { fileURLToPath } from "node:url";
+import { Child } from "../machine.mjs";
 import { until } from "../until.mjs";
 
 const MAIN = fileURLToPath(new URL("main.mjs", import.meta.url));
@@ -16,7 +14,7 @@ const WITH_WATCHDOG = `exec 3<&0; (read -r _ <&3; kill -KILL 0) >/dev/null 2>&1 
 /**
  * Lives the years of these seeds, and returns how many requests had each outcome. The first year that fails makes it throw, with the
  * program's report as the message. With `threads`, it lives the lives of threads, and returns the counts of `threads/colours.mjs`.
- * In the `background`, it gets a core only while no other test wants it.
+ * In the `background`, it runs at the lowest priority.
  * @param {number} first @param {number} last
  * @param {{ mistake?: string, threads?: boolean, background?: boolean, signal?: AbortSignal }} options
  * @returns {Promise<Record<string, number>>}
@@ -24,15 +22,11 @@ const WITH_WATCHDOG = `exec 3<&0; (read -r _ <&3; kill -KILL 0) >/dev/null 2>&1 
 export async function liveYears(first, last, { mistake, threads, background, signal }) {
   const args = [MAIN, String(first), String(last), ...(mistake ? ["--mistake", mistake] : [])];
   if (threads) args.push("--threads");
-  const child = spawn("sh", ["-c", WITH_WATCHDOG, "sh", process.execPath, ...args], { signal, detached: true });
-  const [[code], counts, report] = await Promise.all([
-    once(child, "exit"),
-    text(child.stdout),
-    text(child.stderr),
-    background && child.pid && lowerPriority(child.pid),
-  ]);
-  if (code !== 0) throw new Error(report || "the year was killed");
-  return JSON.parse(counts);
+  const child = new Child(["sh", "-c", WITH_WATCHDOG, "sh", process.execPath, ...args], { signal, detached: true });
+  const { pid } = child.process;
+  const [status] = await Promise.all([child.ended, background && pid && lowerPriority(pid)]);
+  if (status !== 0) throw new Error(child.stderr || "the year was killed");
+  return JSON.parse(child.lines.join("\n"));
 }
 
 /**
