@@ -19,6 +19,7 @@ mod release;
 mod sim;
 mod stamp;
 mod test;
+mod threads;
 mod tools;
 mod workspace;
 

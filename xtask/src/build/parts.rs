@@ -1,9 +1,7 @@
 //! Builds the parts in dependency order. The site includes the client, and its API reference if that was built.
 
-use std::{panic::resume_unwind, thread};
-
 use super::{Options, agent, client, descriptors, reference, site, store_suite, wasm, worker};
-use crate::{cli::Part, lock, progress, tools::Tools, workspace::Workspace};
+use crate::{cli::Part, lock, progress, threads::side_by_side, tools::Tools, workspace::Workspace};
 
 /// Two builds at once would write the same files.
 const LOCK: &str = "build";
@@ -17,19 +15,18 @@ pub(crate) fn parts(
 ) -> anyhow::Result<()> {
     let _turn = lock::wait_for(workspace, LOCK)?;
     // Linking and `wasm-opt` take minutes on one core each, so the Worker is built beside the other parts.
-    thread::scope(|scope| {
-        let worker = move || {
-            keeping_release(workspace, options.worker_folder(), options, |options| {
-                worker::build(workspace, tools, options)
-            })
-        };
-        let worker = is_wanted(parts, Part::Worker).then(|| scope.spawn(worker));
-        let others = build_client_parts(workspace, tools, parts, options);
-        if let Some(worker) = worker {
-            worker.join().unwrap_or_else(|panic| resume_unwind(panic))?;
+    let build_worker = || {
+        if !is_wanted(parts, Part::Worker) {
+            return Ok(());
         }
-        others
-    })?;
+        keeping_release(workspace, options.worker_folder(), options, |options| {
+            worker::build(workspace, tools, options)
+        })
+    };
+    let (worker, others) = side_by_side(build_worker, || {
+        build_client_parts(workspace, tools, parts, options)
+    });
+    worker.and(others)?;
     descriptors::copy(workspace)?;
     progress::step("built");
     Ok(())

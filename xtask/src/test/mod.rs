@@ -15,12 +15,11 @@ mod outcome;
 mod plan;
 mod summary;
 
-use std::{panic::resume_unwind, thread};
-
 use self::{needs::Ready, plan::Plan, summary::Summary};
 use crate::{
     cli::{Layer, TestArguments},
     sim::mutants,
+    threads::side_by_side,
     workspace::Workspace,
 };
 
@@ -30,12 +29,10 @@ pub(crate) fn run(workspace: &Workspace, arguments: &TestArguments) -> anyhow::R
     let mut files = plan.files(workspace)?;
     let summary = Summary::default();
     // Downloads, linking and `wasm-opt` leave cores idle, so the native crates are compiled and tested meanwhile.
-    let ready = thread::scope(|scope| {
-        let crates = scope.spawn(|| test_crates(workspace, &plan, &summary));
-        let ready = build_and_check(workspace, &plan, &summary);
-        crates.join().unwrap_or_else(|panic| resume_unwind(panic));
-        ready
-    });
+    let ((), ready) = side_by_side(
+        || test_crates(workspace, &plan, &summary),
+        || build_and_check(workspace, &plan, &summary),
+    );
     if let Some(ready) = ready {
         files.retain(|file| ready.serves(file));
         node::run(workspace, &ready, &files, plan.filter(), &summary);

@@ -1,6 +1,6 @@
 //! Builds and installs what the chosen layers need, and nothing else.
 
-use std::{collections::BTreeSet, panic::resume_unwind, process::Command, thread};
+use std::{collections::BTreeSet, process::Command};
 
 use super::{
     plan::{Plan, TestFile},
@@ -10,6 +10,7 @@ use crate::{
     build::{self, Options, gateway, test_program},
     cli::{Layer, Part},
     release,
+    threads::side_by_side,
     tools::{Tools, browsers::Browser, python},
     workspace::Workspace,
 };
@@ -164,11 +165,11 @@ pub(super) fn prepare(workspace: &Workspace, plan: &Plan, summary: &Summary) -> 
         needs
     };
 
-    let mut unmet = thread::scope(|scope| {
-        let downloading = scope.spawn(|| meet(downloads));
-        build_for_all(workspace, &tools, plan, options, summary)?;
-        Some(downloading.join().unwrap_or_else(|panic| resume_unwind(panic)))
-    })?;
+    let (mut unmet, built) = side_by_side(
+        || meet(downloads),
+        || build_for_all(workspace, &tools, plan, options, summary),
+    );
+    built?;
     // These come after the downloads, because packing the release may install Python too.
     unmet.extend(meet(builds));
     layers.retain(|layer| !needs_here(*layer).iter().any(|need| unmet.contains(need)));
