@@ -152,14 +152,14 @@ export const MISTAKES = {
     right: "directory.stopStoring(user, devices);",
     wrong: "",
     foundBy: "an erased user stays erased",
-    seed: 37,
+    seed: 13,
   },
   "an-erased-user-still-pays": {
     file: "app/approvals/erasure.ts",
     right: "await outbox.takeOverPayments(user);",
     wrong: "",
     foundBy: "an erased user stays erased",
-    seed: 85,
+    seed: 4,
   },
   "a-former-agents-request-stays-open": {
     file: "rules/approvals/received.ts",
