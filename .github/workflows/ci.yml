@@ -26,6 +26,11 @@ jobs:
   test:
     runs-on: ubuntu-24.04
     timeout-minutes: 120
+    strategy:
+      fail-fast: false
+      matrix:
+        # `.ci/run` tests release builds. Only the quick run makes the builds that a newcomer gets first.
+        command: [.ci/run, cargo xtask test]
     # As root on Debian, xtask installs the three browsers and Python. Ubuntu has Chromium and Firefox only as snaps.
     container:
       image: rust:1.95.0-bookworm@sha256:6258907abe69656e41cd992e0b705cdcfabcbbe3db374f92ed2d47121282d4a1
@@ -49,4 +54,4 @@ jobs:
       - name: Install nextest
         run: curl -fsSL --retry 3 https://get.nexte.st/0.9.143/linux | tar -xz -C /usr/local/bin
       # The runner's user owns the checkout and the home folder. Git and Firefox refuse another user's folders.
-      - run: chown -R root:root . && HOME=/root .ci/run
+      - run: chown -R root:root . && HOME=/root ${{ matrix.command }}

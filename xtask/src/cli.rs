@@ -162,9 +162,6 @@ pub(crate) struct TestArguments {
     /// Run every test, on release builds, with lints and a sample of the mutants.
     #[arg(long)]
     pub(crate) all: bool,
-    /// Run the part of --all that the quick run leaves out.
-    #[arg(long, conflicts_with_all = ["all", "filter"])]
-    pub(crate) rest: bool,
     /// Run only the tests whose name contains this text.
     #[arg(long, value_name = "TEXT")]
     pub(crate) filter: Option<String>,

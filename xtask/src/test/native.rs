@@ -10,7 +10,7 @@ use anyhow::Context as _;
 use super::{
     counts::Counts,
     outcome::{Outcome, Timed},
-    plan::{Plan, Scope},
+    plan::Plan,
 };
 use crate::{build::test_program, children, workspace::Workspace};
 
@@ -42,13 +42,12 @@ pub(super) fn run(workspace: &Workspace, plan: &Plan) -> anyhow::Result<Outcome>
     if std::env::var_os(PUBLIC_RECORDS).is_some() {
         cargo.arg("--include-ignored");
     }
-    match plan.scope() {
-        Scope::Quick => cargo.args(["--skip", THOROUGH]),
-        Scope::Rest => cargo.arg(THOROUGH),
-        Scope::All => cargo.args(plan.filter()),
-    };
+    if !plan.has_thorough_tests() {
+        cargo.args(["--skip", THOROUGH]);
+    }
+    cargo.args(plan.filter());
     let mut outcome = counted(cargo)?;
-    if plan.scope() != Scope::All || plan.filter().is_some() {
+    if !plan.has_thorough_tests() || plan.filter().is_some() {
         // Nextest also calls a test skipped that was not chosen.
         outcome.counts.skipped = 0;
     }

@@ -1,4 +1,4 @@
-//! Decides which tests a command line chooses. The quick run and `--rest` together are `--all`, and share no test.
+//! Decides which tests a command line chooses.
 
 use clap::ValueEnum as _;
 use fs_err as fs;
@@ -50,12 +50,10 @@ const FILE_SUFFIX: &str = ".test.mjs";
 
 /// How much of each layer runs.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub(super) enum Scope {
+enum Scope {
     /// The tests that show soonest whether the product works.
     Quick,
-    /// The tests that the quick run leaves out.
-    Rest,
-    /// Both.
+    /// Every test.
     All,
 }
 
@@ -119,9 +117,7 @@ pub(super) struct Plan {
 impl Plan {
     pub(super) fn new(arguments: &TestArguments) -> Self {
         let is_narrowed = !arguments.layers.is_empty() || arguments.filter.is_some();
-        let scope = if arguments.rest {
-            Scope::Rest
-        } else if arguments.all || is_narrowed {
+        let scope = if arguments.all || is_narrowed {
             Scope::All
         } else {
             Scope::Quick
@@ -142,10 +138,6 @@ impl Plan {
             layers,
             filter: arguments.filter.clone(),
         }
-    }
-
-    pub(super) fn scope(&self) -> Scope {
-        self.scope
     }
 
     pub(super) fn has(&self, layer: Layer) -> bool {
@@ -169,21 +161,17 @@ impl Plan {
 
     /// Whether tests run that the quick run leaves out.
     pub(super) fn has_thorough_tests(&self) -> bool {
-        self.scope != Scope::Quick
+        self.scope == Scope::All
     }
 
     /// Whether formatting, types, the TypeScript and requirements are checked.
     pub(super) fn has_quick_checks(&self) -> bool {
-        self.has_checks() && self.scope != Scope::Rest
+        self.has(Layer::Unit) && self.filter.is_none()
     }
 
     /// Whether clippy and mutants run.
     pub(super) fn has_thorough_checks(&self) -> bool {
-        self.has_checks() && self.has_thorough_tests()
-    }
-
-    fn has_checks(&self) -> bool {
-        self.has(Layer::Unit) && self.filter.is_none()
+        self.has_quick_checks() && self.has_thorough_tests()
     }
 
     /// Tells the reader of a quick run what did not run.
@@ -202,11 +190,7 @@ impl Plan {
                 }
             }
         }
-        files.retain(|file| match self.scope {
-            Scope::Quick => file.is_quick(),
-            Scope::Rest => !file.is_quick(),
-            Scope::All => true,
-        });
+        files.retain(|file| self.has_thorough_tests() || file.is_quick());
         files.retain(|file| !(self.debug && RELEASE_ONLY.contains(&file.name())));
         files.sort_by_key(|file| (!LONGEST.contains(&file.name()), file.layer, file.name.clone()));
         Ok(files)
@@ -235,15 +219,11 @@ mod tests {
     }
 
     #[test]
-    fn the_quick_run_and_the_rest_run_every_file_and_check_exactly_once() {
-        let mut both = [names(""), names("--rest")].concat();
-        both.sort();
-        assert_eq!(both, names("--all"));
+    fn the_whole_run_has_the_files_and_checks_of_the_quick_run_and_more() {
+        let (quick, all) = (names(""), names("--all"));
+        assert!(quick.len() < all.len() && quick.iter().all(|name| all.contains(name)));
         let checks = |words| (plan(words).has_quick_checks(), plan(words).has_thorough_checks());
-        assert_eq!(
-            ["", "--rest", "--all"].map(checks),
-            [(true, false), (false, true), (true, true)]
-        );
+        assert_eq!(["", "--all"].map(checks), [(true, false), (true, true)]);
     }
 
     #[test]
