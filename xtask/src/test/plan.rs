@@ -33,6 +33,8 @@ const WAITING: &[&str] = &[
     "agents/stored",
     "agents/threads",
     "agents/users",
+    "platform/history",
+    "platform/streams_killed",
     "release/check",
     "release/dev",
 ];
