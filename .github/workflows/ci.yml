@@ -4,6 +4,8 @@ on:
   push:
     branches: [main]
   pull_request:
+  schedule:
+    - cron: "17 2 * * *"
   workflow_call:
 
 permissions:
@@ -31,6 +33,9 @@ jobs:
       matrix:
         # `.ci/run` tests release builds. Only the quick run makes the builds that a newcomer gets first.
         command: [.ci/run, cargo xtask test]
+    env:
+      # At night and before a release, nobody waits for the result (decision 0044).
+      CONCLAVE_TEST_SCALE: ${{ (github.event_name == 'schedule' || github.ref_type == 'tag') && 5 || 1 }}
     # As root on Debian, xtask installs the three browsers and Python. Ubuntu has Chromium and Firefox only as snaps.
     container:
       image: rust:1.95.0-bookworm@sha256:6258907abe69656e41cd992e0b705cdcfabcbbe3db374f92ed2d47121282d4a1

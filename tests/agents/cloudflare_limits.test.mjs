@@ -4,9 +4,14 @@ import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
 import { Endpoint, contentText, readFiles } from "../../target/client-package/dist/node.js";
 import { AgentObjects } from "../support/agent_objects.mjs";
+import { scaled } from "../support/scale.mjs";
 import { SOON_MS, until } from "../support/until.mjs";
 
 const MIB = 1 << 20;
+
+/** More messages than Cloudflare allows invocations in one chain, which is 16. */
+const LONG_TALK = scaled(40);
+
 const VARIABLES = {
   CONCLAVE_IDENTIFIER: "limits",
   CONCLAVE_OPEN: "true",
@@ -86,10 +91,10 @@ describe("agents in the Worker of their backend", () => {
   });
   const eventually = (what, probe) => until(what, probe, 10 * SOON_MS, 250);
 
-  test("a talk of two agents is no deeper after 200 messages than after 10", async (t) => {
+  test(`a talk of two agents is no deeper after ${LONG_TALK} messages than after 10`, async (t) => {
     for (const name of ["ping", "pong"]) await objects.call(name, "start");
     const depths = [];
-    for (const [round, messages] of [10, 200].entries()) {
+    for (const [round, messages] of [10, LONG_TALK].entries()) {
       await objects.limits.take();
       await objects.call("ping", "say", "agent:pong", String(messages));
       // Both numbers are even, so `ping` gets the last message.

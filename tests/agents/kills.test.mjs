@@ -1,4 +1,4 @@
-// Kills two talking agents with SIGKILL at random moments. CONCLAVE_KILLS sets how often; 1,000 take about 15 minutes.
+// Kills two talking agents with SIGKILL at random moments. With CONCLAVE_TEST_SCALE=40, 1,000 kills take about 15 minutes.
 
 import assert from "node:assert/strict";
 import fs from "node:fs";
@@ -6,9 +6,10 @@ import { after, afterEach, before, test } from "node:test";
 import { setTimeout } from "node:timers/promises";
 import { Machine, texts } from "../support/machine.mjs";
 import { chooseSeed, seededRandom } from "../support/random.mjs";
+import { scaled } from "../support/scale.mjs";
 import { until } from "../support/until.mjs";
 
-const KILLS = Number(process.env.CONCLAVE_KILLS ?? 25);
+const ROUNDS = scaled(1);
 
 /** Each round has two new agents, so that kills also hit the creation of a store, the registration and the first post. */
 const KILLS_PER_ROUND = 25;
@@ -41,7 +42,7 @@ const talk = async (endpoint, other) => {
 const isQuiet = async (endpoint) =>
   (await endpoint.inbox().next()).done && (await endpoint.conversations())[0].unfinished === 0;
 
-for (let round = 0; round * KILLS_PER_ROUND < KILLS; round += 1) {
+for (let round = 0; round < ROUNDS; round += 1) {
   // CONV-N03
   test(`${KILLS_PER_ROUND} kills lose and repeat nothing (round ${round + 1})`, async (t) => {
     const names = [`left-${round}`, `right-${round}`];

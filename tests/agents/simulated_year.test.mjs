@@ -2,11 +2,15 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { scaled } from "../support/scale.mjs";
 import { MISTAKES } from "../support/year/mistakes.mjs";
 import { liveYears } from "../support/year/run.mjs";
 
-const SEEDS = 200;
-const THREAD_SEEDS = 500;
+const SEEDS = scaled(40);
+const THREAD_SEEDS = scaled(100);
+
+/** How many seeds may search for a planted mistake. A change of the events changes which seeds find it. */
+const SEARCH_SEEDS = 200;
 
 /** This is a background file (`xtask/src/test/plan.rs`). */
 const live = (first, last, options) => liveYears(first, last, { ...options, background: true });
@@ -21,7 +25,7 @@ test(`threads keep their promises through ${THREAD_SEEDS} simulated lives`, ({ s
 
 for (const [mistake, { foundBy, seed }] of Object.entries(MISTAKES))
   test(`the year finds the planted mistake ${mistake}`, async ({ signal }) => {
-    await assert.rejects(live(seed, seed + SEEDS, { mistake, signal }), {
+    await assert.rejects(live(seed, seed + SEARCH_SEEDS, { mistake, signal }), {
       message: new RegExp(`^Error: ${foundBy}: `, "m"),
     });
   });

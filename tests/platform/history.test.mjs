@@ -8,8 +8,9 @@ import { History, check, keyOf } from "../support/history/history.mjs";
 import { Workload } from "../support/history/workload.mjs";
 import { OPERATOR } from "../support/operator.mjs";
 import { chooseSeed, seededRandom } from "../support/random.mjs";
+import { scaled } from "../support/scale.mjs";
 
-const KILLS = Number(process.env.CONCLAVE_HISTORY_KILLS ?? 20);
+const KILLS = scaled(20);
 const SHARDS = 16;
 
 /** The maximum number of client events between two kills. */
@@ -20,7 +21,9 @@ const ENOUGH = { publishes: 4, queries: 1, statuses: 0.3, frames: 1 };
 
 describe("a history", () => {
   // API-201, API-202, API-203, API-220, API-222, API-224, API-254, API-284, API-287, API-288, API-289, API-291
-  test(`of clients whose runtime is killed ${KILLS} times loses, renumbers, reorders and tears nothing`, async () => {
+  test(`of clients whose runtime is killed ${KILLS} times loses, renumbers, reorders and tears nothing`, {
+    timeout: scaled(300_000),
+  }, async () => {
     const state = temporaryFolder();
     const deployment = await Deployment.start({ state: state.path, shards: SHARDS, variables: OPERATOR });
     const history = new History();
