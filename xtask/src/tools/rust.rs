@@ -3,7 +3,7 @@
 use std::{fs, process::Command};
 
 use super::{Found, WASM_TARGET};
-use crate::{children, progress, workspace::Workspace};
+use crate::{children, lock, progress, workspace::Workspace};
 
 /// The required rustup components, each with the cargo command it provides.
 const COMPONENTS: &[(&str, &str)] = &[("rustfmt", "fmt"), ("clippy", "clippy")];
@@ -48,6 +48,8 @@ pub(super) fn survey(workspace: &Workspace) -> Vec<Found> {
 }
 
 fn add(workspace: &Workspace, kind: &str, name: &str) -> anyhow::Result<()> {
+    // Steps of one run add components side by side, and rustup has no lock of its own.
+    let _turn = lock::wait_for(workspace, "rustup")?;
     progress::step(format_args!("adding the Rust {kind} {name}"));
     children::run(
         &format!("rustup {kind} add {name}"),
