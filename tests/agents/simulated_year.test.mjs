@@ -9,7 +9,7 @@ import { liveYears } from "../support/year/run.mjs";
 const SEEDS = scaled(40);
 const THREAD_SEEDS = scaled(100);
 
-/** How many seeds may search for a planted mistake. A change of the events changes which seeds find it. */
+/** How many seeds are tried for each planted mistake. A change of the events changes which seeds find it. */
 const SEARCH_SEEDS = 200;
 
 /** This is a background file (`xtask/src/test/plan.rs`). */
