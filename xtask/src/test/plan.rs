@@ -29,10 +29,20 @@ const LONGEST: &[&str] = &["release/deploy", "release/quick_start"];
 
 /// The files of [`Queue::Waiting`].
 const WAITING: &[&str] = &[
+    "agents/approval_tools",
+    "agents/approvals_apart",
+    "agents/commands",
+    "agents/examples",
     "agents/object_wakes",
+    "agents/serve",
     "agents/stored",
     "agents/threads",
     "agents/users",
+    "browser/service_worker",
+    "browser/tabs",
+    "browser/transport",
+    "platform/backup",
+    "platform/durability",
     "platform/history",
     "platform/streams_killed",
     "release/check",
@@ -64,7 +74,7 @@ enum Scope {
 pub(super) enum Queue {
     /// Files that keep a core busy. One runs for each core.
     Busy,
-    /// Long files that wait for timers, and use about a third of a core or less. One runs for every two cores.
+    /// Long files that wait for timers, and use half a core or less. One runs for every two cores.
     Waiting,
     /// Files that only compute, and wait for nothing with a deadline. Each must give its work the lowest priority.
     Background,
