@@ -122,7 +122,7 @@ pub(crate) struct DevArguments {
 /// A layer of tests.
 #[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd, ValueEnum)]
 pub(crate) enum Layer {
-    /// Formatting, types, lints, the tests of every crate, and a few mutants.
+    /// Formatting, types, lints, and the tests of every crate.
     Unit,
     /// The client's rules, which need no network and no store: tests/rules.
     Rules,
@@ -159,7 +159,7 @@ pub(crate) struct TestArguments {
     /// Run all tests of these layers, and no others.
     #[arg(value_enum)]
     pub(crate) layers: Vec<Layer>,
-    /// Run every test, on release builds, with lints and a sample of the mutants.
+    /// Run every test, on release builds, with lints. CONCLAVE_TEST_SCALE=5 adds more seeds and a sample of the mutants.
     #[arg(long)]
     pub(crate) all: bool,
     /// Run only the tests whose name contains this text.

@@ -164,9 +164,9 @@ fn a_report_names_the_command_that_replays_it() {
     assert!(report.to_string().contains(&command), "{report}");
 }
 
-/// The remaining seeds, in several tests so that they run in parallel.
 mod thorough {
     use super::*;
+    use crate::scale;
 
     #[test]
     fn seeds_that_once_failed_hold() {
@@ -176,23 +176,8 @@ mod thorough {
     }
 
     #[test]
-    fn everything_holds_in_seeds_5_to_13() {
-        run(5..=13);
-    }
-
-    #[test]
-    fn everything_holds_in_seeds_14_to_22() {
-        run(14..=22);
-    }
-
-    #[test]
-    fn everything_holds_in_seeds_23_to_31() {
-        run(23..=31);
-    }
-
-    #[test]
-    fn everything_holds_in_seeds_32_to_40() {
-        run(32..=40);
+    fn everything_holds_in_more_seeds() {
+        run(5..=16 * scale());
     }
 
     #[test]
@@ -201,7 +186,7 @@ mod thorough {
             scenario: Some(Scenario::Crowd),
             ..Options::default()
         };
-        for seed in 1..=8 {
+        for seed in 1..=3 * scale() {
             assert_holds(&simulate(seed, &options));
         }
     }

@@ -3,6 +3,7 @@
 //! docs/decisions/0005-simulation.md describes the format of the patch files.
 
 use std::{
+    env,
     fs::{self, File},
     path::{Path, PathBuf},
     process::Command,
@@ -15,7 +16,7 @@ use crate::{children, progress, workspace::Workspace};
 
 /// Has one folder of patches for each simulation.
 const FOLDER: &str = "tests/sim/mutants";
-/// How many mutants of each simulation `cargo xtask test --all` runs.
+/// How many mutants of each simulation a scaled `cargo xtask test --all` runs.
 const SAMPLE: usize = 2;
 
 /// The exit code of the simulation when a seed fails.
@@ -93,9 +94,14 @@ pub(super) fn run(workspace: &Workspace, names: &[String]) -> anyhow::Result<boo
     find_each(workspace, &all, all.iter().filter(is_named).collect())
 }
 
-/// Checks that all patches apply, and runs the first few of each simulation. Returns whether those were found.
-pub(crate) fn run_sample(workspace: &Workspace) -> anyhow::Result<bool> {
+/// Checks that all patches apply. If `CONCLAVE_TEST_SCALE` is above 1, also runs the first few of each simulation, and
+/// returns whether those were found. They need a build of their own, which is too slow for every commit (decision 0044).
+pub(crate) fn check(workspace: &Workspace) -> anyhow::Result<bool> {
     let all = load(workspace)?;
+    if !env::var("CONCLAVE_TEST_SCALE").is_ok_and(|scale| scale != "1") {
+        progress::step(format_args!("{} patches apply; none was run", all.len()));
+        return Ok(true);
+    }
     let is_simulated = |mutant: &&Mutant| matches!(mutant.finder, Finder::Simulation(_));
     let sample = all
         .chunk_by(|one, next| one.patch.parent() == next.patch.parent())

@@ -59,9 +59,7 @@ fn test_crates(workspace: &Workspace, plan: &Plan, summary: &Summary) {
     }
     if plan.has_thorough_checks() {
         summary.test("lints", || checks::lints(workspace));
-        summary.test("a sample of the mutants", || {
-            Ok(mutants::run_sample(workspace)?.into())
-        });
+        summary.test("the mutants", || Ok(mutants::check(workspace)?.into()));
     }
 }
 

@@ -56,7 +56,7 @@ const BACKGROUND: &[&str] = &["agents/simulated_year"];
 const RELEASE_ONLY: &[&str] = &["platform/size", "platform/wrangler"];
 
 const LEFT_OUT: &str = "That was the quick run. `cargo xtask test --all` tests release builds, and adds clippy, doc examples, more seeds,\n\
-    mutants, the other tests in workerd, Chromium and Node, Firefox, WebKit, third-party clients, XMTP's SDK, Bun, Deno and the packed release.";
+    the other tests in workerd, Chromium and Node, Firefox, WebKit, third-party clients, XMTP's SDK, Bun, Deno and the packed release.";
 
 const FILE_SUFFIX: &str = ".test.mjs";
 
@@ -181,7 +181,7 @@ impl Plan {
         self.has(Layer::Unit) && self.filter.is_none()
     }
 
-    /// Whether clippy and mutants run.
+    /// Whether clippy runs, and the mutants are checked.
     pub(super) fn has_thorough_checks(&self) -> bool {
         self.has_quick_checks() && self.has_thorough_tests()
     }

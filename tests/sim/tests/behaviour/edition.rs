@@ -79,6 +79,7 @@ mod thorough {
     use std::process::Command;
 
     use super::*;
+    use crate::scale;
 
     /// The tests that do not run again, by a part of their names.
     const LEFT_OUT: &[&str] = &[
@@ -97,11 +98,15 @@ mod thorough {
         "fifty_thousand_posts_a_day",
     ];
 
+    /// The tests that repeat their work with a fault at each step. Only a scaled run has time to run them again.
+    const SWEEPS: &str = "_at_any_";
+
     #[test]
     fn the_behaviour_tests_pass_in_the_newest_edition_too() {
+        let left_out = LEFT_OUT.iter().copied().chain((scale() == 1).then_some(SWEEPS));
         let output = Command::new(env::current_exe().expect("this program"))
             .args(["behaviour::", "--test-threads", "1", "--quiet"])
-            .args(LEFT_OUT.iter().flat_map(|name| ["--skip", name]))
+            .args(left_out.flat_map(|name| ["--skip", name]))
             .env(NEWEST_VARIABLE, "1")
             .output()
             .expect("it starts");
