@@ -10,8 +10,9 @@ pub(crate) struct Counts {
 
 impl Counts {
     /// Reads one line of cargo's own runner: `test result: ok. 3 passed; 0 failed; 0 ignored; …`.
+    /// An indented one does not count: that is nextest, quoting a failed test that it counts itself.
     pub(crate) fn of_cargo_line(line: &str) -> Option<Self> {
-        let rest = line.trim().strip_prefix("test result: ")?;
+        let rest = line.strip_prefix("test result: ")?;
         Some(Self {
             passed: number_before(rest, "passed")?,
             failed: number_before(rest, "failed")?,
@@ -101,6 +102,7 @@ mod tests {
             })
         );
         assert_eq!(Counts::of_cargo_line("running 3 tests"), None);
+        assert_eq!(Counts::of_cargo_line(&format!("    {line}")), None);
     }
 
     #[test]
