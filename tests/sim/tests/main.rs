@@ -6,9 +6,13 @@ mod behaviour;
 mod command_line;
 mod conversation;
 
+use std::{env, num::NonZeroU64};
+
 /// How many times the usual number of seeds to run: `CONCLAVE_TEST_SCALE`, or 1 (decision 0044).
 fn scale() -> u64 {
-    std::env::var("CONCLAVE_TEST_SCALE").map_or(1, |text| text.parse().expect("the scale is a whole number"))
+    let text = env::var("CONCLAVE_TEST_SCALE").unwrap_or_else(|_| "1".to_owned());
+    let scale: NonZeroU64 = text.parse().expect("the scale is a whole number, at least 1");
+    scale.get()
 }
 
 #[global_allocator]
