@@ -36,11 +36,12 @@ describe("the harness", () => {
     skip: process.platform !== "linux" && "only Linux shows a thread's CPU time",
   }, async () => {
     const own = await start();
-    own.limits.lower("cpuMs", 150);
-    await own.call("patient", "wait", 500);
-    await own.call("busy", "compute", 5e7);
+    // The count is coarse: a slow machine has charged the wait 186 ms. The computation takes seconds there.
+    own.limits.lower("cpuMs", 600);
+    await own.call("patient", "wait", 1_000);
+    await own.call("busy", "compute", 2e8);
     // Only the first event over a limit is named.
-    await assert.rejects(own.stop(), /cpuMs is \d+ in compute of Agent busy, and may be 150/);
+    await assert.rejects(own.stop(), /cpuMs is \d+ in compute of Agent busy, and may be 600/);
   });
 
   test("fails a chain of 17 invocations", async () => {
