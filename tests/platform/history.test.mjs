@@ -21,9 +21,7 @@ const ENOUGH = { publishes: 4, queries: 1, statuses: 0.3, frames: 1 };
 
 describe("a history", () => {
   // API-201, API-202, API-203, API-220, API-222, API-224, API-254, API-284, API-287, API-288, API-289, API-291
-  test(`of clients whose runtime is killed ${KILLS} times loses, renumbers, reorders and tears nothing`, {
-    timeout: scaled(300_000),
-  }, async () => {
+  test(`of clients whose runtime is killed ${KILLS} times loses, renumbers, reorders and tears nothing`, async () => {
     const state = temporaryFolder();
     const deployment = await Deployment.start({ state: state.path, shards: SHARDS, variables: OPERATOR });
     const history = new History();

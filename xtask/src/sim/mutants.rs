@@ -3,7 +3,6 @@
 //! docs/decisions/0005-simulation.md describes the format of the patch files.
 
 use std::{
-    env,
     fs::{self, File},
     path::{Path, PathBuf},
     process::Command,
@@ -94,14 +93,16 @@ pub(super) fn run(workspace: &Workspace, names: &[String]) -> anyhow::Result<boo
     find_each(workspace, &all, all.iter().filter(is_named).collect())
 }
 
-/// Checks that all patches apply. If `CONCLAVE_TEST_SCALE` is above 1, also runs the first few of each simulation, and
-/// returns whether those were found. They need a build of their own, which is too slow for every commit (decision 0044).
-pub(crate) fn check(workspace: &Workspace) -> anyhow::Result<bool> {
+/// Runs no mutant. Returns true if all patches apply, and fails otherwise.
+pub(crate) fn check_patches(workspace: &Workspace) -> anyhow::Result<bool> {
+    let count = load(workspace)?.len();
+    progress::step(format_args!("{count} patches apply; none was run"));
+    Ok(true)
+}
+
+/// Runs the first few mutants of each simulation, and returns whether they were found. Fails if any patch does not apply.
+pub(crate) fn run_sample(workspace: &Workspace) -> anyhow::Result<bool> {
     let all = load(workspace)?;
-    if !env::var("CONCLAVE_TEST_SCALE").is_ok_and(|scale| scale != "1") {
-        progress::step(format_args!("{} patches apply; none was run", all.len()));
-        return Ok(true);
-    }
     let is_simulated = |mutant: &&Mutant| matches!(mutant.finder, Finder::Simulation(_));
     let sample = all
         .chunk_by(|one, next| one.patch.parent() == next.patch.parent())

@@ -1,6 +1,6 @@
 //! `cargo xtask test`: builds what the chosen tests need, runs them, and prints a summary. Start at `run`.
 //!
-//! - [`plan`]: which tests a command line chooses;
+//! - [`plan`]: which tests a command line chooses; [`scale`]: how often they repeat their work;
 //! - [`checks`]: formatting, types, requirements and lints;
 //! - [`native`]: the tests of the crates;
 //! - [`needs`]: the builds and tools of the tests that run in Node; [`node`] runs their files;
@@ -13,9 +13,10 @@ mod needs;
 mod node;
 mod outcome;
 mod plan;
+mod scale;
 mod summary;
 
-use self::{needs::Ready, plan::Plan, summary::Summary};
+use self::{needs::Ready, plan::Plan, scale::Scale, summary::Summary};
 use crate::{
     cli::{Layer, TestArguments},
     sim::mutants,
@@ -23,26 +24,28 @@ use crate::{
     workspace::Workspace,
 };
 
-/// Runs every chosen test, even after a failure, and returns whether all passed. Fails if a test folder cannot be read.
+/// Runs every chosen test, even after a failure, and returns whether all passed.
+/// Fails before any test if the scale is invalid, or a test folder cannot be read.
 pub(crate) fn run(workspace: &Workspace, arguments: &TestArguments) -> anyhow::Result<bool> {
     let plan = Plan::new(arguments);
+    let scale = Scale::from_environment()?;
     let mut files = plan.files(workspace)?;
     let summary = Summary::default();
     // Downloads, linking and `wasm-opt` leave cores idle, so the native crates are compiled and tested meanwhile.
     let ((), ready) = side_by_side(
-        || test_crates(workspace, &plan, &summary),
+        || test_crates(workspace, &plan, scale, &summary),
         || build_and_check(workspace, &plan, &summary),
     );
     if let Some(ready) = ready {
         files.retain(|file| ready.serves(file));
-        node::run(workspace, &ready, &files, plan.filter(), &summary);
+        node::run(workspace, &ready, &files, plan.filter(), scale, &summary);
     }
     print!("{}", summary.text(plan.left_out()));
     Ok(summary.is_success())
 }
 
 /// The steps that need only Rust.
-fn test_crates(workspace: &Workspace, plan: &Plan, summary: &Summary) {
+fn test_crates(workspace: &Workspace, plan: &Plan, scale: Scale, summary: &Summary) {
     if !plan.has(Layer::Unit) {
         return;
     }
@@ -59,7 +62,13 @@ fn test_crates(workspace: &Workspace, plan: &Plan, summary: &Summary) {
     }
     if plan.has_thorough_checks() {
         summary.test("lints", || checks::lints(workspace));
-        summary.test("the mutants", || Ok(mutants::check(workspace)?.into()));
+        // A mutant needs a build of its own, which is too slow for every commit (decision 0044).
+        let check = if scale.is_usual() {
+            mutants::check_patches
+        } else {
+            mutants::run_sample
+        };
+        summary.test("the mutants", || Ok(check(workspace)?.into()));
     }
 }
 

@@ -13,11 +13,12 @@ use super::{
     needs::Ready,
     outcome::Outcome,
     plan::{Queue, TestFile},
+    scale::Scale,
     summary::Summary,
 };
 use crate::{children, workspace::Workspace};
 
-/// How long one test may take before it counts as hung.
+/// How long one test may take before it counts as hung. The [`Scale`] multiplies this limit and the next two.
 const TEST_TIMEOUT: Duration = Duration::from_secs(300);
 
 /// How long a file may take. A failed test can leave a timer or a process behind, and its file then never ends.
@@ -39,6 +40,7 @@ pub(super) fn run(
     ready: &Ready,
     files: &[TestFile],
     filter: Option<&str>,
+    scale: Scale,
     summary: &Summary,
 ) {
     let test = |file: &TestFile| {
@@ -47,7 +49,9 @@ pub(super) fn run(
         } else {
             format!("tests/{}", file.layer())
         };
-        summary.test_part(&step, &file.path(), || run_file(workspace, ready, file, filter));
+        summary.test_part(&step, &file.path(), || {
+            run_file(workspace, ready, file, filter, scale)
+        });
     };
     let cores = thread::available_parallelism()
         .map_or(1, NonZero::get)
@@ -86,6 +90,7 @@ fn run_file(
     ready: &Ready,
     file: &TestFile,
     filter: Option<&str>,
+    scale: Scale,
 ) -> anyhow::Result<Outcome> {
     let reports = workspace.target().join("test-reports");
     fs::create_dir_all(reports.join(file.layer().to_string()))?;
@@ -94,11 +99,12 @@ fn run_file(
     fs::write(&report, "")?;
     let output = fs::File::create(&log)?.into_file();
 
-    let (test_timeout, file_timeout) = if file.queue() == Queue::Background {
-        (BACKGROUND_TIMEOUT, BACKGROUND_TIMEOUT)
+    let limits = if file.queue() == Queue::Background {
+        [BACKGROUND_TIMEOUT; 2]
     } else {
-        (TEST_TIMEOUT, FILE_TIMEOUT)
+        [TEST_TIMEOUT, FILE_TIMEOUT]
     };
+    let [test_timeout, file_timeout] = limits.map(|limit| scale.of(limit));
     let mut node = ready.node();
     // The tests start hundreds of Node processes. With this cache, wrangler and Playwright load a third faster.
     node.env(
