@@ -12,8 +12,13 @@ use conclave_sim::{
     simulate,
 };
 
-/// A planted bug must be found within this many seeds, the total that the tests below run.
-const SEEDS: u64 = 100;
+/// How many seeds of a workload every commit gets. A planted bug must be found within them.
+const fn seeds(workload: Workload) -> u64 {
+    match workload {
+        Workload::Mixed => 100,
+        Workload::Streams | Workload::Push => 20,
+    }
+}
 
 fn assert_holds(report: &Report) {
     assert!(report.passed(), "{report}");
@@ -36,7 +41,7 @@ fn find(bug: Bug, workload: Workload) -> Report {
         bug: Some(bug),
         ..Options::default()
     };
-    let found = (1..=SEEDS)
+    let found = (1..=seeds(workload))
         .map(|seed| simulate(seed, &options))
         .find(|report| !report.passed());
     found.unwrap_or_else(|| panic!("{bug:?} is not found"))
@@ -114,6 +119,7 @@ fn finds_cached_pages_and_names_the_command_that_replays_the_seed() {
 /// The remaining seeds, in several tests so that they run in parallel.
 mod thorough {
     use super::*;
+    use crate::scale;
 
     // API-201, API-202, API-203, API-220, API-221, API-222, API-224, API-254, API-286, API-287, API-288, API-289, API-290, API-291
     #[test]
@@ -136,19 +142,19 @@ mod thorough {
     // API-250, API-252, API-253, API-254, API-256, API-257, API-258, API-259, API-261
     #[test]
     fn everything_holds_in_more_seeds_with_streams() {
-        run(Workload::Streams, 7..=40);
+        run(Workload::Streams, 7..=seeds(Workload::Streams) * scale());
     }
 
     // PUSH-216, PUSH-234, PUSH-257
     #[test]
     fn every_push_is_attempted_in_more_seeds() {
-        run(Workload::Push, 7..=40);
+        run(Workload::Push, 7..=seeds(Workload::Push) * scale());
     }
 
     // API-201, API-202, API-203, API-220, API-222, API-254, API-289
     #[test]
     fn everything_holds_in_more_seeds_with_reshards() {
-        run_with_reshards(5..=20);
+        run_with_reshards(5..=10 * scale());
     }
 
     /// A test that a bug is found.
