@@ -58,6 +58,8 @@ pub(super) struct WasmCrate {
     profile_changes: Option<&'static str>,
     /// The cargo feature that its test build adds.
     test_feature: &'static str,
+    /// The packages that its test build does not optimise, even in the profile `release`.
+    unoptimised_in_tests: &'static [&'static str],
 }
 
 impl WasmCrate {
@@ -66,6 +68,8 @@ impl WasmCrate {
         package: "conclave-edge",
         profile_changes: None,
         test_feature: "test-panics",
+        // The benchmarks use this build too.
+        unoptimised_in_tests: &[],
     };
 
     /// The client library. Its test build has the cases of the store suite.
@@ -73,6 +77,8 @@ impl WasmCrate {
         package: "conclave-web-client",
         profile_changes: Some("web-client/profile.toml"),
         test_feature: "store-suite",
+        // The feature makes cargo compile both again, and optimising them takes longer than the cases run.
+        unoptimised_in_tests: &["conclave-web-client", "conclave-conversation"],
     };
 
     /// Compiles the crate and returns the module's path. Fails if cargo cannot start or reports errors.
@@ -116,6 +122,10 @@ impl WasmCrate {
         } else {
             cargo.arg("--release");
             cargo.args(self.profile_changes.map(|file| format!("--config={file}")));
+            if options.test_build {
+                let setting = |package| format!("--config=profile.release.package.{package}.opt-level=0");
+                cargo.args(self.unoptimised_in_tests.iter().map(setting));
+            }
             ("release", &[self][..])
         };
         for Self {
