@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { scaled } from "../support/scale.mjs";
 import { MISTAKES } from "../support/year/mistakes.mjs";
-import { liveYears } from "../support/year/run.mjs";
+import { liveYears, QUICK } from "../support/year/run.mjs";
 
 const SEEDS = scaled(40);
 const THREAD_SEEDS = scaled(100);
@@ -15,13 +15,17 @@ const SEARCH_SEEDS = 200;
 /** This is a background file (`xtask/src/test/plan.rs`). */
 const live = (first, last, options) => liveYears(first, last, { ...options, background: true });
 
-/** Lives the seeds from 1 to `last`, in two processes. */
-const liveAll = (last, options) => Promise.all([live(1, last / 2, options), live(last / 2 + 1, last, options)]);
+/** Lives the seeds from `first` to `last`, in two processes. */
+function liveAll(first, last, options) {
+  const middle = Math.floor((first + last) / 2);
+  return Promise.all([live(first, middle, options), live(middle + 1, last, options)]);
+}
 
-test(`an app keeps its promises through ${SEEDS} simulated years`, ({ signal }) => liveAll(SEEDS, { signal }));
+test(`an app keeps its promises through the rest of ${SEEDS} simulated years`, ({ signal }) =>
+  liveAll(QUICK.years + 1, SEEDS, { signal }));
 
-test(`threads keep their promises through ${THREAD_SEEDS} simulated lives`, ({ signal }) =>
-  liveAll(THREAD_SEEDS, { threads: true, signal }));
+test(`threads keep their promises through the rest of ${THREAD_SEEDS} simulated lives`, ({ signal }) =>
+  liveAll(QUICK.lives + 1, THREAD_SEEDS, { threads: true, signal }));
 
 for (const [mistake, { foundBy, seed }] of Object.entries(MISTAKES))
   test(`the year finds the planted mistake ${mistake}`, async ({ signal }) => {

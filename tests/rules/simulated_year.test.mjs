@@ -2,19 +2,19 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { liveYears } from "../support/year/run.mjs";
+import { liveYears, QUICK } from "../support/year/run.mjs";
 
-test("an app keeps its promises through five simulated years, in which requests end in every way", async ({
+test("an app keeps its promises through a few simulated years, in which requests end in every way", async ({
   signal,
 }) => {
-  const outcomes = await liveYears(1, 5, { signal });
+  const outcomes = await liveYears(1, QUICK.years, { signal });
   assert.deepEqual(Object.keys(outcomes).sort(), ["approved", "expired", "rejected", "withdrawn"]);
 });
 
-test("threads keep their promises through twelve simulated lives, whose exports have both colours", async ({
+test("threads keep their promises through a few simulated lives, whose exports have both colours", async ({
   signal,
 }) => {
-  const counts = await liveYears(1, 12, { threads: true, signal });
+  const counts = await liveYears(1, QUICK.lives, { threads: true, signal });
   for (const name of ["same devices/green", "with a liar/green", "with a liar/yellow"])
     assert.ok(counts[name] > 0, name);
 });

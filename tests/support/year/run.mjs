@@ -8,6 +8,9 @@ import { until } from "../until.mjs";
 
 const MAIN = fileURLToPath(new URL("main.mjs", import.meta.url));
 
+/** The last seeds of the quick run. The whole run has those too, so its own begin after them. */
+export const QUICK = { years: 5, lives: 12 };
+
 /** Runs its arguments, and kills them when its input ends. The signal that ends the tests does not reach a detached process. */
 const WITH_WATCHDOG = `exec 3<&0; (read -r _ <&3; kill -KILL 0) >/dev/null 2>&1 & exec "$@"`;
 
