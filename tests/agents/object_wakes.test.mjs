@@ -12,7 +12,7 @@ import { OPERATOR, operate } from "../support/operator.mjs";
 import { SOON_MS, until } from "../support/until.mjs";
 import { loginOf, PROGRAM_KEY, WITH_USERS } from "../support/users.mjs";
 
-const eventually = (what, probe) => until(what, probe, 6 * SOON_MS, 250);
+const eventually = (what, probe, pollMs = 250) => until(what, probe, 6 * SOON_MS, pollMs);
 
 /** Of one agent: its invitations, and four conversations. */
 const SUBSCRIPTIONS_MAX = 5;
@@ -55,11 +55,13 @@ function replied(endpoint, name, text) {
 
 /** Waits until the agent has been opened more than `openings` times, and has closed with nothing due soon. Returns its log. */
 function asleep(name, openings = 0) {
-  return eventually(`${name} to sleep`, async () => {
+  const logIfAsleep = async () => {
     const [log, { unclosed, alarm }] = [await objects.call(name, "log"), await objects.call(name, "stored")];
     const isLater = alarm > Date.now() + 60_000 || alarm % 3_600_000 === 0;
     return log.openings > openings && unclosed === 0 && isLater && objects.call(name, "log");
-  });
+  };
+  // It takes ten seconds, so frequent looks would gain nothing.
+  return eventually(`${name} to sleep`, logIfAsleep, 1_000);
 }
 
 /** Leaves a post of the object unfinished, for a device that stays away. */

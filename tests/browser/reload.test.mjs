@@ -25,7 +25,7 @@ const AGENTS_A_PAGE = 14;
 const ALL_SOON_MS = 90_000;
 
 /** The pause between two looks at all pairs. Each look reads every agent's store, and so slows the agents down. */
-const ALL_POLL_MS = 500;
+const ALL_POLL_MS = 2_000;
 
 describe("a page that ends after a commit", () => {
   const state = temporaryFolder();

@@ -3,17 +3,18 @@
 /** Milliseconds a test waits for something that should happen soon, on a slow and busy machine. */
 export const SOON_MS = 30_000;
 
-const POLL_MS = 20;
+/** A tenth of the time waited, from 20 to 100 ms. Probes take CPU time from the work that they wait for. */
+const usualPauseMs = (/** @type {number} */ waitedMs) => Math.min(Math.max(waitedMs / 10, 20), 100);
 
 /**
  * Calls `probe` until it returns something other than `undefined`, `null` or `false`, and returns that.
  * A probe that throws counts as "not yet"; its last error is the cause of the failure.
- * Raise `pollMs`, the pause between two calls, if the probe is costly.
- * @template T @param {string} what @param {() => T | Promise<T>} probe
+ * `pollMs` fixes the pause between two calls. Set it if the probe is costly, or must catch a short moment.
+ * @template T @param {string} what @param {() => T | Promise<T>} probe @param {number} [deadlineMs] @param {number} [pollMs]
  * @returns {Promise<Exclude<T, undefined | null | false>>}
  */
-export async function until(what, probe, deadlineMs = SOON_MS, pollMs = POLL_MS) {
-  const deadline = Date.now() + deadlineMs;
+export async function until(what, probe, deadlineMs = SOON_MS, pollMs = undefined) {
+  const start = Date.now();
   let cause;
   for (;;) {
     try {
@@ -24,7 +25,8 @@ export async function until(what, probe, deadlineMs = SOON_MS, pollMs = POLL_MS)
     } catch (error) {
       cause = error;
     }
-    if (Date.now() > deadline) throw new Error(`waited ${deadlineMs} ms for ${what}`, { cause });
-    await new Promise((resolve) => setTimeout(resolve, pollMs));
+    const waitedMs = Date.now() - start;
+    if (waitedMs > deadlineMs) throw new Error(`waited ${deadlineMs} ms for ${what}`, { cause });
+    await new Promise((resolve) => setTimeout(resolve, pollMs ?? usualPauseMs(waitedMs)));
   }
 }
