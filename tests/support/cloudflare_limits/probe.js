@@ -9,6 +9,8 @@ import { Buffer } from "node:buffer";
 const DEPTH = "limits-depth";
 const REPORT_MS = 100;
 const BEAT_MS = 10;
+/** While nothing runs. At the full rate, an idle Worker would take a twentieth of a core. */
+const IDLE_BEAT_MS = 50;
 const MIB = 1 << 20;
 /** Memory may grow by this much before garbage is collected, to see what is really used. */
 const SLACK_BYTES = 8 * MIB;
@@ -35,14 +37,21 @@ class Cpu {
   #closed = new Map();
   #threadMs;
   #spareMs = 0;
+  #beatMs = BEAT_MS;
+
+  /** The pause before the next beat. */
+  get beatMs() {
+    return this.#beatMs;
+  }
 
   /** Called with the event that runs, or without one for a beat. Returns whether anything has run. */
   sign(event) {
     const time = now();
     // A late beat shows that something ran which gave no sign.
-    const hasRun = this.#event !== undefined && (this.#isRunning || time - this.#since > 2 * BEAT_MS);
+    const hasRun = this.#event !== undefined && (this.#isRunning || time - this.#since > this.#beatMs + BEAT_MS);
     if (hasRun) this.#open.set(this.#event, (this.#open.get(this.#event) ?? 0) + time - this.#since);
     [this.#event, this.#isRunning, this.#since] = [event ?? this.#event, event !== undefined, time];
+    if (event === undefined) this.#beatMs = hasRun ? BEAT_MS : IDLE_BEAT_MS;
     return hasRun;
   }
 
@@ -232,7 +241,7 @@ export class LimitsProbe extends WorkerEntrypoint {
     cpu.divide(Number(searchParams.get("cpuMs")));
     let hasRun = false;
     for (const end = now() + REPORT_MS; now() < end; ) {
-      await scheduler.wait(BEAT_MS);
+      await scheduler.wait(cpu.beatMs);
       if ((hasRun = cpu.sign() || hasRun)) memory.sample();
     }
     if (searchParams.has("collect")) memory.measure(true);
