@@ -36,7 +36,8 @@ const HOUR_MS = 3_600_000;
 /** Longer than a device waits for a missing parent before it asks. */
 const QUIET = { quietMs: 1_500 };
 
-describe("a thread under attack", { concurrency: true, timeout: 3 * LONG_MS }, () => {
+// Each event of an endpoint makes it read all its open threads again. So few cases run at once, and `room` closes its threads.
+describe("a thread under attack", { concurrency: 4, timeout: 3 * LONG_MS }, () => {
   const objects = new AgentObjects();
   const { url, device, people, program } = stage(async () => ({
     CONCLAVE_PUSH_LOCAL_ORIGINS: (await objects.listen()).url,
@@ -50,13 +51,15 @@ describe("a thread under attack", { concurrency: true, timeout: 3 * LONG_MS }, (
   });
   after(() => objects.stop());
 
-  function room(subject) {
+  function room(t, subject) {
     const name = nameOf(subject, ann, ben, cem);
-    return [name, ...[ann, cem, ben].map((one) => watch(one, name))];
+    const lives = [ann, cem, ben].map((one) => watch(one, name));
+    for (const { stop } of lives) t.after(stop);
+    return [name, ...lives];
   }
 
-  test("a member tells two others different things, and their replies spread both", async () => {
-    const [name, anns, cems] = room("equivocation");
+  test("a member tells two others different things, and their replies spread both", async (t) => {
+    const [name, anns, cems] = room(t, "equivocation");
     await tell(ben, [ann], name, "10");
     await tell(ben, [cem], name, "20");
     await Promise.all([anns.has("10"), cems.has("20")]);
@@ -66,8 +69,8 @@ describe("a thread under attack", { concurrency: true, timeout: 3 * LONG_MS }, (
     assert.deepEqual(await warningsOf(anns, ann), ["crossed"]);
   });
 
-  test("a reply does not count an ancestor that was withheld until after it", async () => {
-    const [name, anns] = room("withheld");
+  test("a reply does not count an ancestor that was withheld until after it", async (t) => {
+    const [name, anns] = room(t, "withheld");
     const fee = await forge(ben, name, "A fee applies");
     await tell(ben, [ann, cem], name, "Agreed?", { parents: [fee.hash], had: 1 });
     await anns.has("Agreed?");
@@ -80,15 +83,18 @@ describe("a thread under attack", { concurrency: true, timeout: 3 * LONG_MS }, (
   });
 
   test("a message that arrives before its ancestors does not hide on an older page", async () => {
-    const [name, chain] = [nameOf("buried", ann, ben), []];
+    // Not Ann, who would read this long thread again for each event of the other cases.
+    const [abe, bea] = await people("abe", "bea");
+    await acquaint(abe, bea);
+    const [name, chain] = [nameOf("buried", abe, bea), []];
     for (const text of [...Array(49).keys(), "Sell for 5?", "Sell for 1?"]) {
       const parents = chain.slice(-1).map(({ hash }) => hash);
-      chain.push(await forge(ben, name, `${text}`, { parents, had: chain.length }));
+      chain.push(await forge(bea, name, `${text}`, { parents, had: chain.length }));
     }
-    const early = watch(ann, name);
-    await passOn(ben, ann, name, chain.splice(-1));
+    const early = watch(abe, name);
+    await passOn(bea, abe, name, chain.splice(-1));
     await early.has("Sell for 1?");
-    while (chain.length > 0) await passOn(ben, ann, name, chain.splice(0, 13).reverse());
+    while (chain.length > 0) await passOn(bea, abe, name, chain.splice(0, 13).reverse());
     await early.when("all", () => early.texts().length === 51);
     await early.openAt();
     const { rows } = early.get();
@@ -97,8 +103,8 @@ describe("a thread under attack", { concurrency: true, timeout: 3 * LONG_MS }, (
     assert.equal(payloadOf(await early.has("Yes")).mixed, true);
   });
 
-  test("an export gets a parent from another member, if its author does not answer", async () => {
-    const [name, anns, cems] = room("unanswered");
+  test("an export gets a parent from another member, if its author does not answer", async (t) => {
+    const [name, anns, cems] = room(t, "unanswered");
     const first = await tell(ben, [cem], name, "first");
     await tell(ben, [ann, cem], name, "second", { parents: [first.hash], had: 1 });
     await Promise.all([anns.has("second"), cems.has("second")]);
@@ -108,8 +114,8 @@ describe("a thread under attack", { concurrency: true, timeout: 3 * LONG_MS }, (
     await anns.has("first");
   });
 
-  test("a false hash stops nobody", async () => {
-    const [name, anns, cems] = room("false hash");
+  test("a false hash stops nobody", async (t) => {
+    const [name, anns, cems] = room(t, "false hash");
     await tell(ben, [ann, cem], name, "Hi", { parents: [NO_MESSAGE], had: 1 });
     await anns.has("Hi");
     await anns.send("Hello");
@@ -117,8 +123,8 @@ describe("a thread under attack", { concurrency: true, timeout: 3 * LONG_MS }, (
     assert.deepEqual(await warningsOf(anns, ann), ["lacking"]);
   });
 
-  test("a backdated message is new, and the message that it jumps over does not count it", async () => {
-    const [name, anns] = room("backdated");
+  test("a backdated message is new, and the message that it jumps over does not count it", async (t) => {
+    const [name, anns] = room(t, "backdated");
     await anns.send("Yes");
     await tell(ben, [ann, cem], name, "Sell for 1?", { at: new Date(Date.now() - HOUR_MS).toISOString() });
     assert.ok((await anns.has("Sell for 1?")).isUnread);
@@ -126,8 +132,8 @@ describe("a thread under attack", { concurrency: true, timeout: 3 * LONG_MS }, (
     assert.deepEqual(await warningsOf(anns, ann), ["crossed"]);
   });
 
-  test("a false or foreign post has no row, causes no lookup of its members, and has one log line", async () => {
-    const [[name, anns], mal] = [room("forgeries"), await device("mal")];
+  test("a false or foreign post has no row, causes no lookup of its members, and has one log line", async (t) => {
+    const [[name, anns], mal] = [room(t, "forgeries"), await device("mal")];
     const elsewhere = (subject, ...members) => ({ members: [...members, "user:unheard-of"].sort(), subject });
     const ours = elsewhere("ours", ann.user, ben.user, cem.user);
     const changed = async (change) => JSON.parse(change(JSON.stringify((await forge(ben, ours, "lie")).content)));

@@ -68,15 +68,15 @@ export const nameOf = (subject, ...endpoints) => ({
   subject,
 });
 
-/** Opens a thread and subscribes, as a page does. `has` waits for a text, and returns its row. */
+/** Opens a thread and subscribes, as a page does. `has` waits for a text, and returns its row. `stop` unsubscribes. */
 export function watch(endpoint, { members, subject }) {
   const live = thread(endpoint, { with: members, subject });
-  live.subscribe(() => live.get());
+  const stop = live.subscribe(() => live.get());
   const when = (what, holds) => until(`${what} in ${subject}`, () => holds(live.get()), LONG_MS);
   const isIt = (row, text, status = row.status) => row.text === text && row.status === status;
   const has = (text, status) => when(`"${text}"`, ({ rows }) => rows.find((row) => isIt(row, text, status)));
   const texts = () => live.get().rows.flatMap(({ kind, text }) => (kind === "post" ? [text] : []));
-  return Object.assign(Object.create(live), { when, has, texts });
+  return Object.assign(Object.create(live), { when, has, texts, stop });
 }
 
 /** Signs a message with any fields. It is neither stored nor sent. */
