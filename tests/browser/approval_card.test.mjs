@@ -8,7 +8,7 @@ import { build } from "esbuild";
 import { createElement } from "react";
 import { renderToString } from "react-dom/server";
 import { ApprovalCard } from "../../target/client-package/dist/react.js";
-import { assertAccessible } from "../support/accessibility.mjs";
+import { assertAccessibleInBothThemes } from "../support/accessibility.mjs";
 import { launch, watch } from "../support/browser.mjs";
 import { temporaryFolder } from "../support/deployment.mjs";
 import { serve } from "../support/project.mjs";
@@ -179,10 +179,7 @@ test("by keyboard, a person changes values, sees old and new, and signs exactly 
   await keys("Tab", "Enter", "Control+End", "Space", "Enter", "Tab", "Tab", "Space", "ArrowDown");
   await assertVisible(".conclave-old", ["a\r\nb", true]);
   await assertVisible(".conclave-new", ["a\nb \n", false]);
-  for (const colorScheme of ["dark", "light"]) {
-    await page.emulateMedia({ colorScheme });
-    await assertAccessible(page);
-  }
+  await assertAccessibleInBothThemes(page);
   await keys("Tab", "Tab", "Enter");
   assert.deepEqual(await choices(), [{ verdict: "approve", edit: { command: "a\nb \n", dry: false }, note: null }]);
 });

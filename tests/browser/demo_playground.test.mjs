@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import fs from "node:fs";
 import { after, before, describe, test } from "node:test";
-import { assertAccessible } from "../support/accessibility.mjs";
+import { assertAccessibleInBothThemes } from "../support/accessibility.mjs";
 import { AgentWindow } from "../support/browser.mjs";
 import { Deployment, temporaryFolder } from "../support/deployment.mjs";
 import { inBrowser } from "../support/suite.mjs";
@@ -39,12 +39,6 @@ describe("the demo's playground", () => {
   const everybodyHasAll = async () => {
     const { length } = await guest.posts();
     for (const role of ["guest", "ada", "ben", "tally"]) await shows(`member-${role}`, `online · has ${length} posts`);
-  };
-  const assertAccessibleInBothThemes = async (target) => {
-    for (const colorScheme of ["dark", "light"]) {
-      await target.emulateMedia({ colorScheme });
-      await assertAccessible(target);
-    }
   };
 
   test("one click opens a room with labelled members, and the agent verifies its own history", async () => {

@@ -7,7 +7,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { after, before, describe, test } from "node:test";
 import { chromium } from "playwright-core";
-import { assertAccessible } from "../support/accessibility.mjs";
+import { assertAccessible, assertAccessibleInBothThemes } from "../support/accessibility.mjs";
 import { ApprovalApp, USER, approveAfterLosingData } from "../support/approval_app.mjs";
 import { LAUNCH, launch } from "../support/browser.mjs";
 import { root } from "../support/project.mjs";
@@ -33,13 +33,6 @@ const press = (page, name) => page.getByRole("button", { name }).click();
 const reject = (page) => press(page, "Reject").then(() => press(page, "Send rejection"));
 const shows = (page, status) => page.getByRole("status").filter({ hasText: status }).first().waitFor();
 const newest = (page) => page.getByRole("region", { name: "History" }).getByRole("article").first();
-
-async function assertAccessibleInBothSchemes(page) {
-  for (const colorScheme of ["dark", "light"]) {
-    await page.emulateMedia({ colorScheme });
-    await assertAccessible(page);
-  }
-}
 
 describe("the quick start", () => {
   const user = new UserMachine();
@@ -106,13 +99,13 @@ describe("the quick start", () => {
     await finished(user.shell("! command -v cargo && ! command -v rustc"));
     const page = await app.open(await app.newDevice(), APP);
     await page.getByLabel("Email").fill("reader@example.org");
-    await assertAccessibleInBothSchemes(page);
+    await assertAccessibleInBothThemes(page);
     const downloads = [];
     for (const label of PRESSES) {
       if (label === "Approve") {
         // The buttons change their colours when they become ready, which must not happen during the check.
         await page.getByRole("button", { name: label }).click({ trial: true });
-        await assertAccessibleInBothSchemes(page);
+        await assertAccessibleInBothThemes(page);
       }
       const download = /pdf|receipt/.test(label) && page.waitForEvent("download");
       await press(page, label);
@@ -134,7 +127,7 @@ describe("the quick start", () => {
   test("with plain wrangler dev, a person who has cleared the site's data approves, a second device shows it, and an outsider checks it", async () => {
     await restart(`${WRANGLER_DEV} --var CONCLAVE_PUSH_LOCAL_ORIGINS:${pushService.origin}`);
     story = await approveAfterLosingData(app, user.folder);
-    for (const page of [story.laptop, story.phone]) await assertAccessibleInBothSchemes(page);
+    for (const page of [story.laptop, story.phone]) await assertAccessibleInBothThemes(page);
     assert.deepEqual(app.errors, []);
   });
 
@@ -261,7 +254,7 @@ describe("the quick start", () => {
     const second = await app.signIn(await app.newDevice(), "mover@example.org");
     const asking = first.getByRole("group", { name: "Request for the old messages" });
     await second.getByText(await asking.getByText(/Safety number: \d/).innerText()).waitFor();
-    await assertAccessibleInBothSchemes(first);
+    await assertAccessibleInBothThemes(first);
     assert.equal(await second.getByText("Remember this").count(), 0);
     await press(asking, "Share");
     await second.getByRole("log").getByText("Remember this").waitFor();

@@ -11,14 +11,16 @@ const RULES = ["wcag2a", "wcag2aa", "wcag21a", "wcag21aa", "wcag22aa"];
 
 /**
  * Fails if the page, as it is now, breaks a rule of WCAG 2.2 AA or is wider than its window. `except` names axe rules to ignore.
- * @param {Page} page @param {{ except?: string[] }} [options]
+ * `only` names the rules or tags to run.
+ * @param {Page} page @param {{ except?: string[], only?: string[] }} [options]
  */
-export async function assertAccessible(page, { except = [] } = {}) {
+export async function assertAccessible(page, { except = [], only = RULES } = {}) {
   // The page's content security policy would refuse a script element.
   await page.evaluate(`if (!globalThis.axe) { ${AXE}\n}`);
-  const { violations } = await page.evaluate(
-    (runOnly) => window.axe.run({ runOnly, resultTypes: ["violations"] }),
-    RULES,
+  // The rest of axe's report is large, and costly to copy out of the page.
+  const violations = await page.evaluate(
+    async (runOnly) => (await window.axe.run({ runOnly, resultTypes: ["violations"] })).violations,
+    only,
   );
   const broken = violations.filter(({ id }) => !except.includes(id));
   assert.deepEqual(
@@ -27,4 +29,15 @@ export async function assertAccessible(page, { except = [] } = {}) {
   );
   const excess = await page.evaluate(() => document.documentElement.scrollWidth - document.documentElement.clientWidth);
   assert.equal(excess, 0, `${page.url()} scrolls sideways`);
+}
+
+/**
+ * Checks the page in the dark theme and then in the light one. They differ only in colours, so the other rules run once.
+ * @param {Page} page
+ */
+export async function assertAccessibleInBothThemes(page) {
+  await page.emulateMedia({ colorScheme: "dark" });
+  await assertAccessible(page, { only: ["color-contrast", "link-in-text-block"] });
+  await page.emulateMedia({ colorScheme: "light" });
+  await assertAccessible(page);
 }
