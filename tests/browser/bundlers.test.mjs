@@ -76,8 +76,10 @@ const BUNDLERS = {
   },
   webpack: {
     files: { "dist/index.html": page("app.js", "defer") },
-    async build(webpack, folder) {
-      const stats = await promisify(webpack)(webpackOptions(folder, "production"));
+    async build(webpack, folder, age) {
+      // Both versions minify with the same Terser, which takes most of a build's time.
+      const optimization = { minimize: age === "current" };
+      const stats = await promisify(webpack)({ ...webpackOptions(folder, "production"), optimization });
       assert.ok(!stats.hasErrors(), stats.toString("errors-only"));
     },
     async develop(webpack, folder) {
@@ -118,7 +120,6 @@ describe("the packed package in an app", () => {
     const context = await suite.browser.newContext();
     try {
       const opened = await context.newPage();
-      await opened.route("**/favicon.ico", (route) => route.fulfill({ status: 204 }));
       const said = watch(opened, app);
       await opened.goto(`${url}/?${new URLSearchParams({ backend: suite.deployment.url, app })}`);
       const output = opened.locator("output").filter({ hasText: /./ });
@@ -158,7 +159,7 @@ describe("the packed package in an app", () => {
       test(`built by the ${age} ${name}, under the README's Content Security Policy`, async () => {
         if (age === "oldest") assert.equal((await bundler()).version, `${oldest(name)}.0`);
         const { path: folder } = project({ "app.js": APP, ...files });
-        await build(await bundler(), folder);
+        await build(await bundler(), folder, age);
         const headers = { "content-security-policy": policy(suite.deployment.url) };
         await served(path.join(folder, "dist"), `${age}-${id}-build`, headers);
       });

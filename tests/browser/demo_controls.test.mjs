@@ -55,11 +55,9 @@ describe("the demo's controls", () => {
 
   test("who reads further up is left there, who is at the end stays there, and a failure is in view", async () => {
     const [alice, bob] = await pair();
-    const texts = ["first"];
-    for (let number = 0; number < 8; number += 1) {
-      await alice.say(`post ${number}`);
-      texts.push(`post ${number}`);
-    }
+    // Together, the posts are taller than the window.
+    const texts = ["first", ...["second", "third"].map((text) => text + "\nand a line".repeat(15))];
+    for (const text of texts.slice(1)) await alice.say(text);
     await bob.holds(texts);
     await alice.holds(texts);
     const log = alice.page.getByRole("log");

@@ -93,7 +93,6 @@ describe("the code that we show", () => {
   async function visit(context, file) {
     const page = await context.newPage();
     page.setDefaultTimeout(2 * SOON_MS);
-    await page.route("**/favicon.ico", (route) => route.fulfill({ status: 204 }));
     await page.addInitScript(() => {
       window.handled = [];
       console.log = (version, ...rest) =>

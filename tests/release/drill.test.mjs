@@ -77,7 +77,7 @@ test("a receipt and its file outlast the server, the browser and 400 days, and t
     await pressCtrlC(server);
   }
   async function start(main = "") {
-    server = machine.shell(`npx wrangler dev ${main} --ip 127.0.0.1 --port 0 --inspector-port 0`);
+    server = machine.shell(`node_modules/.bin/wrangler dev ${main} --ip 127.0.0.1 --port 0 --inspector-port 0`);
     machine.env.CONCLAVE_URL = await serving(server);
     app = new ApprovalApp(browser, machine.env.CONCLAVE_URL);
   }

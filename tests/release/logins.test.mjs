@@ -87,7 +87,7 @@ class Starter {
 
   async serve() {
     const flags = `--ip 127.0.0.1 --port ${new URL(this.direct).port} --inspector-port 0`;
-    await serving(this.user.shell(`npx wrangler dev ${flags}`));
+    await serving(this.user.shell(`node_modules/.bin/wrangler dev ${flags}`));
     this.device = await this.app.newDevice();
   }
 

@@ -61,6 +61,8 @@ export function watch(page, name) {
   const said = [];
   page.on("pageerror", (error) => said.push(`${name}: uncaught ${error.stack ?? error}`));
   page.on("console", (line) => {
+    // The ordinary browser asks for an icon by itself. A route for it would slow down every request, and turn off the cache.
+    if (line.location().url.endsWith("/favicon.ico")) return;
     if (line.type() === "error") said.push(`${name}: ${line.text()}`);
   });
   return said;
