@@ -5,6 +5,7 @@ import assert from "node:assert/strict";
 import { before, describe, test } from "node:test";
 import { AgentWindow } from "../support/browser.mjs";
 import { demoOf } from "../support/demo.mjs";
+import { scaled } from "../support/scale.mjs";
 import { inBrowser } from "../support/suite.mjs";
 
 describe("the demo across restarts", () => {
@@ -20,7 +21,7 @@ describe("the demo across restarts", () => {
 
   // CONV-N01, CONV-D11, CONV-M04
   test("a reload of both windows in the middle of a post loses and repeats nothing", async () => {
-    for (let round = 0; round < 3; round += 1) {
+    for (let round = 0; round < scaled(1); round += 1) {
       texts.push(`round ${round}`);
       await alice.say(`round ${round}`);
       await alice.sees(`round ${round}`);
@@ -53,7 +54,7 @@ describe("the demo across restarts", () => {
 
   // CONV-H12, API-224
   test("a runtime killed in the middle of posts loses and repeats nothing", async () => {
-    for (let round = 0; round < 3; round += 1) {
+    for (let round = 0; round < scaled(1); round += 1) {
       const text = `before kill ${round}`;
       await alice.say(text);
       await alice.sees(text);

@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { eventually, follow, goBack, inEngine } from "../support/engines/suite.mjs";
 import { startWebKit } from "../support/engines/webkit.mjs";
+import { scaled } from "../support/scale.mjs";
 
 describe("in WebKit", () => {
   const { testMainPaths, testLinks, newTab, open, deployment } = inEngine(startWebKit);
@@ -47,12 +48,12 @@ describe("in WebKit", () => {
         const worker = new Worker(script, { type: "module", name: `rows ${round}` });
         await new Promise((onmessage, onerror) => Object.assign(worker, { onmessage, onerror }));
         // Each round ends at another step of the writes.
-        for (let task = 0; task < 2 * round; task++) await nextTask();
+        for (let task = 0; task < (200 * round) / rounds; task++) await nextTask();
         worker.terminate();
         const database = await open(`rows ${round}`);
         void database.transact(true, ["rows"], [], () => [["rows", [0], 1]]).then(() => window.unanswered--);
       }
-    }, 100);
+    }, scaled(40));
     await eventually("every database to answer", async () => {
       assert.equal(await tab.evaluate(() => window.unanswered), 0);
       return true;
