@@ -60,7 +60,7 @@ function asleep(name, openings = 0) {
     const isLater = alarm > Date.now() + 60_000 || alarm % 3_600_000 === 0;
     return log.openings > openings && unclosed === 0 && isLater && objects.call(name, "log");
   };
-  // It takes ten seconds, so frequent looks would gain nothing.
+  // Falling asleep takes ten seconds, so frequent looks would gain nothing.
   return eventually(`${name} to sleep`, logIfAsleep, 1_000);
 }
 

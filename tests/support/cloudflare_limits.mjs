@@ -6,9 +6,9 @@
 // This is a model of Cloudflare, from its documentation. An *event* is a request, an RPC call, a WebSocket message or an alarm. All that an
 // object does counts for its newest event, as on Cloudflare.
 //
-// - `cpuMs`: the CPU time of workerd's main thread, never the time on the clock. Ten times a second it is divided among the events, by how
+// - `cpuMs`: the CPU time of workerd's main thread, never the time on the clock. About ten times a second it is divided among the events, by how
 //   long each seemed to run. So it is good for seconds, not for milliseconds. It includes SQLite and a little of the probe's own work,
-//   and is always 0 outside Linux.
+//   and is always 0 outside Linux. After a wait, it misses up to 60 ms of computation that calls nothing of the runtime.
 // - `memoryBytes`: the JavaScript heap, buffers, blobs and WebAssembly memories, after a garbage collection. That is what V8 reports: the
 //   runtime's own buffers are missing, and quick builds take more. It is sampled, so a short peak, or the last 8 MiB of a peak, can be
 //   missed. Here the Worker and all its objects share one isolate, which is the worst case on Cloudflare.
@@ -17,7 +17,7 @@
 // - `rowBytes`: the values that one SQL statement binds, or the largest of them if it inserts several rows. `storage.kv` is missing, also
 //   from `rowsRead` and `rowsWritten`.
 //
-// The last tenth of a second of a runtime that is killed is not counted.
+// The last 150 ms of a runtime that is killed are not counted.
 
 import fs from "node:fs";
 import http from "node:http";

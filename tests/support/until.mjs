@@ -3,7 +3,7 @@
 /** Milliseconds a test waits for something that should happen soon, on a slow and busy machine. */
 export const SOON_MS = 30_000;
 
-/** A tenth of the time waited, from 20 to 100 ms. Probes take CPU time from the work that they wait for. */
+/** A tenth of the time waited, from 20 to 100 ms. Each look takes CPU time from the work that it waits for. */
 const usualPauseMs = (/** @type {number} */ waitedMs) => Math.min(Math.max(waitedMs / 10, 20), 100);
 
 /**

@@ -135,8 +135,8 @@ mod thorough {
 
     // API-201, API-202, API-203, API-220, API-221, API-222, API-224, API-254, API-286, API-287, API-288, API-289, API-290, API-291
     #[test]
-    fn everything_holds_in_seeds_73_to_100() {
-        run(Workload::Mixed, 73..=100);
+    fn everything_holds_in_the_seeds_from_73() {
+        run(Workload::Mixed, 73..=seeds(Workload::Mixed));
     }
 
     // API-250, API-252, API-253, API-254, API-256, API-257, API-258, API-259, API-261

@@ -234,7 +234,7 @@ export function watchEntrypoints(exports) {
   }
 }
 
-/** Answers after `REPORT_MS` with the counts since its last answer. */
+/** Answers at the first beat after `REPORT_MS`, with the counts since its last answer. */
 export class LimitsProbe extends WorkerEntrypoint {
   async fetch(request) {
     const { searchParams } = new URL(request.url);

@@ -8,7 +8,7 @@ import { until } from "../until.mjs";
 
 const MAIN = fileURLToPath(new URL("main.mjs", import.meta.url));
 
-/** The last seeds of the quick run. The whole run has those too, so its own begin after them. */
+/** The last seeds of the quick run. `agents/simulated_year` begins after them, because a whole run includes the quick one. */
 export const QUICK = { years: 5, lives: 12 };
 
 /** Runs its arguments, and kills them when its input ends. The signal that ends the tests does not reach a detached process. */
