@@ -7,7 +7,6 @@ import fs from "node:fs";
 import http from "node:http";
 import path from "node:path";
 import { createInterface } from "node:readline";
-import { text } from "node:stream/consumers";
 import { build } from "esbuild";
 import { v8FlagsOfEnvironment, writeRuntime } from "../../apps/cli/shared/runtime_config.mjs";
 import { ENTRYPOINT, probedModules, V8_FLAGS } from "./cloudflare_limits/probed.mjs";
@@ -120,16 +119,9 @@ export class AgentObjects {
    * @param {string} name @param {string} method @param {unknown[]} args
    */
   async call(name, method, ...args) {
-    // Tests poll with this. Through `fetch` and the front, a call would cost twice as much.
-    const { host, pathname } = new URL(`${this.url}/${name}/${method}`);
-    const request = this.#request("POST", pathname, { host });
-    /** @type {http.IncomingMessage} */
-    const response = await new Promise((resolve, reject) =>
-      request.on("response", resolve).on("error", reject).end(JSON.stringify(args)),
-    );
-    const body = await text(response);
-    if (response.statusCode !== 200) throw new Error(`${name}.${method}: ${response.statusCode} ${body}`);
-    return JSON.parse(body).result;
+    const response = await fetch(`${this.url}/${name}/${method}`, { method: "POST", body: JSON.stringify(args) });
+    if (!response.ok) throw new Error(`${name}.${method}: ${response.status} ${await response.text()}`);
+    return (await response.json()).result;
   }
 
   async stop() {
@@ -145,16 +137,11 @@ export class AgentObjects {
     if (this.#runtime?.kill("SIGKILL")) await once(this.#runtime, "exit");
   }
 
-  /** @param {string | undefined} method @param {string} path @param {http.OutgoingHttpHeaders} headers */
-  #request(method, path, headers) {
-    return http.request({ host: "127.0.0.1", port: this.#port, method, path, headers, agent: false });
-  }
-
   /** @param {http.IncomingMessage} request @param {http.ServerResponse} response */
   #forward(request, response) {
     const { method, url = "", headers } = request;
     if (this.lost.has(url)) return void response.writeHead(204).end();
-    const onward = this.#request(method, url, headers);
+    const onward = http.request({ host: "127.0.0.1", port: this.#port, method, path: url, headers, agent: false });
     onward.on("response", (answer) =>
       answer.on("error", () => response.destroy()).pipe(response.writeHead(answer.statusCode ?? 502, answer.headers)),
     );
