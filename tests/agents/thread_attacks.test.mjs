@@ -36,7 +36,7 @@ const HOUR_MS = 3_600_000;
 /** Longer than a device waits for a missing parent before it asks. */
 const QUIET = { quietMs: 1_500 };
 
-// Each event of an endpoint makes it read all its open threads again. So only four cases run at once, and each closes its threads.
+// Each event of an endpoint makes it read all its open threads again. So only four cases run at once, and `room` closes its threads.
 describe("a thread under attack", { concurrency: 4, timeout: 3 * LONG_MS }, () => {
   const objects = new AgentObjects();
   const { url, device, people, program } = stage(async () => ({
