@@ -34,7 +34,7 @@ jobs:
         # `.ci/run` tests release builds. Only the quick run makes the builds that a newcomer gets first.
         command: [.ci/run, cargo xtask test]
     env:
-      # At night and before a release, the tests may take longer (decision 0044).
+      # At night and before a release, `.ci/run` runs more files and more seeds (decision 0044).
       CONCLAVE_TEST_SCALE: ${{ (github.event_name == 'schedule' || github.ref_type == 'tag') && 5 || 1 }}
     # As root on Debian, xtask installs the three browsers and Python. Ubuntu has Chromium and Firefox only as snaps.
     container:

@@ -1,16 +1,11 @@
 // The thorough run of the simulated year (decision 0005). It needs no deployment, and is here because the quick run has all of `rules/`.
 
-import assert from "node:assert/strict";
 import { test } from "node:test";
 import { scaled } from "../support/scale.mjs";
-import { MISTAKES } from "../support/year/mistakes.mjs";
 import { liveYears, QUICK } from "../support/year/run.mjs";
 
 const SEEDS = scaled(40);
 const THREAD_SEEDS = scaled(100);
-
-/** How many seeds are tried for each planted mistake. A change of the events changes which seeds find it. */
-const SEARCH_SEEDS = 200;
 
 /** This is a background file (`xtask/src/test/plan.rs`). */
 const live = (first, last, options) => liveYears(first, last, { ...options, background: true });
@@ -26,10 +21,3 @@ test(`an app keeps its promises through the rest of ${SEEDS} simulated years`, (
 
 test(`threads keep their promises through the rest of ${THREAD_SEEDS} simulated lives`, ({ signal }) =>
   liveAll(QUICK.lives + 1, THREAD_SEEDS, { threads: true, signal }));
-
-for (const [mistake, { foundBy, seed }] of Object.entries(MISTAKES))
-  test(`the year finds the planted mistake ${mistake}`, async ({ signal }) => {
-    await assert.rejects(live(seed, seed + SEARCH_SEEDS, { mistake, signal }), {
-      message: new RegExp(`^Error: ${foundBy}: `, "m"),
-    });
-  });

@@ -162,6 +162,9 @@ pub(crate) struct TestArguments {
     /// Run every test, on release builds, with lints. CONCLAVE_TEST_SCALE=5 adds more seeds and a sample of the mutants.
     #[arg(long)]
     pub(crate) all: bool,
+    /// Run what CI runs for each commit: as --all, but without the files that are left to the nightly run. It names them at the end.
+    #[arg(long, conflicts_with_all = ["all", "layers", "filter"])]
+    pub(crate) commit: bool,
     /// Run only the tests whose name contains this text.
     #[arg(long, value_name = "TEXT")]
     pub(crate) filter: Option<String>,

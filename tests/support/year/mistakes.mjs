@@ -240,14 +240,19 @@ export const MISTAKES = {
   },
 };
 
-/** Call it before the module is loaded. */
-export function plant(name) {
+/** The source of the mistake's file, with the mistake in it. Throws if the right text is not there exactly once. */
+export function sourceWith(name) {
   assert.ok(name in MISTAKES, `the mistakes are: ${Object.keys(MISTAKES).join(", ")}`);
   const { file, right, wrong } = MISTAKES[name];
-  const url = new URL(file.replace(/ts$/, "js"), DIST);
   const parts = readFileSync(new URL(file, SOURCES), "utf8").split(right);
   assert.equal(parts.length, 2, `the mistake ${name} no longer applies to ${file}`);
-  const source = stripTypeScriptTypes(parts.join(wrong));
+  return parts.join(wrong);
+}
+
+/** Call it before the module is loaded. */
+export function plant(name) {
+  const source = stripTypeScriptTypes(sourceWith(name));
+  const url = new URL(MISTAKES[name].file.replace(/ts$/, "js"), DIST);
   registerHooks({
     load: (loaded, context, next) => ({ ...next(loaded, context), ...(loaded === url.href && { source }) }),
   });

@@ -16,7 +16,12 @@ mod plan;
 mod scale;
 mod summary;
 
-use self::{needs::Ready, plan::Plan, scale::Scale, summary::Summary};
+use self::{
+    needs::Ready,
+    plan::{Plan, TestFile},
+    scale::Scale,
+    summary::Summary,
+};
 use crate::{
     cli::{Layer, TestArguments},
     sim::mutants,
@@ -34,13 +39,13 @@ pub(crate) fn run(workspace: &Workspace, arguments: &TestArguments) -> anyhow::R
     // Downloads, linking and `wasm-opt` leave cores idle, so the native crates are compiled and tested meanwhile.
     let ((), ready) = side_by_side(
         || test_crates(workspace, &plan, scale, &summary),
-        || build_and_check(workspace, &plan, &summary),
+        || build_and_check(workspace, &plan, &files, &summary),
     );
     if let Some(ready) = ready {
         files.retain(|file| ready.serves(file));
         node::run(workspace, &ready, &files, plan.filter(), scale, &summary);
     }
-    print!("{}", summary.text(plan.left_out()));
+    print!("{}", summary.text(plan.left_out().as_deref()));
     Ok(summary.is_success())
 }
 
@@ -73,8 +78,13 @@ fn test_crates(workspace: &Workspace, plan: &Plan, scale: Scale, summary: &Summa
 }
 
 /// The steps that need Node. Returns nothing if the tools or the builds failed.
-fn build_and_check(workspace: &Workspace, plan: &Plan, summary: &Summary) -> Option<Ready> {
-    let ready = needs::prepare(workspace, plan, summary)?;
+fn build_and_check(
+    workspace: &Workspace,
+    plan: &Plan,
+    files: &[TestFile],
+    summary: &Summary,
+) -> Option<Ready> {
+    let ready = needs::prepare(workspace, plan, files, summary)?;
     if plan.has_quick_checks() {
         let tools = ready.tools();
         summary.test("formatting", || checks::formatting(workspace, tools));

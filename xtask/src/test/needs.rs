@@ -51,11 +51,14 @@ fn needs_of(layer: Layer) -> (&'static [Need], &'static [Need]) {
     }
 }
 
-/// The browsers that only one file of the browser layer needs. Where one cannot be installed, the other files still run.
-const BROWSER_OF_FILE: [(&str, Browser); 2] = [
-    ("browser/firefox", Browser::Firefox),
-    ("browser/webkit", Browser::WebKit),
-];
+/// The browser that only this file needs. Where it cannot be installed, the other files still run.
+fn own_browser(file: &TestFile) -> Option<Browser> {
+    match file.name() {
+        "browser/firefox" => Some(Browser::Firefox),
+        "browser/webkit" => Some(Browser::WebKit),
+        _ => None,
+    }
+}
 
 impl Need {
     fn name(self) -> &'static str {
@@ -118,8 +121,8 @@ impl Ready {
 
     /// Whether all needs of `file` are met.
     pub(super) fn serves(&self, file: &TestFile) -> bool {
-        let lacks = |(name, browser): &(&str, Browser)| *name == file.name() && browser.find().is_none();
-        self.layers.contains(&file.layer()) && !BROWSER_OF_FILE.iter().any(lacks)
+        self.layers.contains(&file.layer())
+            && own_browser(file).is_none_or(|browser| browser.find().is_some())
     }
 
     /// A command that runs Node, and tells the tests where the browsers are.
@@ -132,9 +135,14 @@ impl Ready {
     }
 }
 
-/// Meets the needs of `plan`, each as a step of `summary`. A failure stops only the layers that have that need.
+/// Meets the needs of `plan` and its `files`, each as a step of `summary`. A failure stops only the layers that have that need.
 /// Returns nothing if a step failed that all layers need.
-pub(super) fn prepare(workspace: &Workspace, plan: &Plan, summary: &Summary) -> Option<Ready> {
+pub(super) fn prepare(
+    workspace: &Workspace,
+    plan: &Plan,
+    files: &[TestFile],
+    summary: &Summary,
+) -> Option<Ready> {
     let mut layers: Vec<_> = plan.node_layers().collect();
     let tools = summary.prepare("installing npm packages", || {
         if layers.is_empty() || !plan.has_thorough_tests() {
@@ -152,9 +160,7 @@ pub(super) fn prepare(workspace: &Workspace, plan: &Plan, summary: &Summary) -> 
         (main, _) => main.to_vec(),
     };
     let mut needs: BTreeSet<_> = layers.iter().copied().flat_map(needs_here).collect();
-    if plan.has_thorough_tests() && layers.contains(&Layer::Browser) {
-        needs.extend(BROWSER_OF_FILE.map(|(_, browser)| Need::Browser(browser)));
-    }
+    needs.extend(files.iter().filter_map(own_browser).map(Need::Browser));
     let (downloads, builds): (Vec<_>, _) = needs.into_iter().partition(|need| need.is_download());
     // Meets each need, and returns those that failed.
     let meet = |mut needs: Vec<Need>| {

@@ -50,12 +50,29 @@ const WAITING: &[&str] = &[
 ];
 
 /// The files of [`Queue::Background`].
-const BACKGROUND: &[&str] = &["agents/simulated_year"];
+const BACKGROUND: &[&str] = &["agents/planted_mistakes", "agents/simulated_year"];
+
+/// The files that the run for a commit leaves to the nightly run, so that it takes less than an hour. Decision 0044 says which
+/// files may stand here, and what a commit can therefore break unnoticed.
+const NIGHTLY: &[&str] = &[
+    "agents/planted_mistakes",
+    "browser/demo_controls",
+    "browser/demo_members",
+    "browser/demo_playground",
+    "browser/demo_restarts",
+    "browser/firefox",
+    "release/check",
+    "release/deal_room",
+    "release/drill",
+    "release/logins",
+    "release/python",
+    "release/refund_desk",
+];
 
 /// The files that mean nothing on quick builds: one has the size budgets, and in the other wrangler makes release builds.
 const RELEASE_ONLY: &[&str] = &["platform/size", "platform/wrangler"];
 
-const LEFT_OUT: &str = "That was the quick run. `cargo xtask test --all` tests release builds, and adds clippy, doc examples, more seeds,\n\
+const QUICK_LEAVES_OUT: &str = "That was the quick run. `cargo xtask test --all` tests release builds, and adds clippy, doc examples, more seeds,\n\
     the other tests in workerd, Chromium and Node, Firefox, WebKit, third-party clients, XMTP's SDK, Bun, Deno and the packed release.";
 
 const FILE_SUFFIX: &str = ".test.mjs";
@@ -65,6 +82,8 @@ const FILE_SUFFIX: &str = ".test.mjs";
 enum Scope {
     /// The tests that show soonest whether the product works.
     Quick,
+    /// Every test but those of [`NIGHTLY`].
+    Commit,
     /// Every test.
     All,
 }
@@ -107,8 +126,12 @@ impl TestFile {
         }
     }
 
-    fn is_quick(&self) -> bool {
-        self.layer == Layer::Rules || MAIN_PATHS.contains(&self.name())
+    fn is_in(&self, scope: Scope) -> bool {
+        match scope {
+            Scope::Quick => self.layer == Layer::Rules || MAIN_PATHS.contains(&self.name()),
+            Scope::Commit => !NIGHTLY.contains(&self.name()),
+            Scope::All => true,
+        }
     }
 
     /// The path below the root of the checkout.
@@ -131,6 +154,8 @@ impl Plan {
         let is_narrowed = !arguments.layers.is_empty() || arguments.filter.is_some();
         let scope = if arguments.all || is_narrowed {
             Scope::All
+        } else if arguments.commit {
+            Scope::Commit
         } else {
             Scope::Quick
         };
@@ -173,7 +198,7 @@ impl Plan {
 
     /// Whether tests run that the quick run leaves out.
     pub(super) fn has_thorough_tests(&self) -> bool {
-        self.scope == Scope::All
+        self.scope != Scope::Quick
     }
 
     /// Whether formatting, types, the TypeScript and requirements are checked.
@@ -186,9 +211,16 @@ impl Plan {
         self.has_quick_checks() && self.has_thorough_tests()
     }
 
-    /// Tells the reader of a quick run what did not run.
-    pub(super) fn left_out(&self) -> Option<&'static str> {
-        (self.scope == Scope::Quick).then_some(LEFT_OUT)
+    /// Tells the reader what did not run.
+    pub(super) fn left_out(&self) -> Option<String> {
+        match self.scope {
+            Scope::Quick => Some(QUICK_LEAVES_OUT.to_owned()),
+            Scope::Commit => Some(format!(
+                "These files did not run. `cargo xtask test --all` runs them, and so does naming their layer:\n  {}",
+                NIGHTLY.join("\n  ")
+            )),
+            Scope::All => None,
+        }
     }
 
     /// The chosen files, in the order in which they start. Fails if a layer's folder cannot be read.
@@ -202,7 +234,7 @@ impl Plan {
                 }
             }
         }
-        files.retain(|file| self.has_thorough_tests() || file.is_quick());
+        files.retain(|file| file.is_in(self.scope));
         files.retain(|file| !(self.debug && RELEASE_ONLY.contains(&file.name())));
         files.sort_by_key(|file| (!LONGEST.contains(&file.name()), file.layer, file.name.clone()));
         Ok(files)
@@ -239,6 +271,19 @@ mod tests {
     }
 
     #[test]
+    fn the_run_for_a_commit_has_the_quick_run_and_all_checks_and_names_each_file_that_it_lacks() {
+        let (plan, chosen) = (plan("--commit"), names("--commit"));
+        assert!(plan.has_thorough_checks() && !plan.is_debug());
+        assert!(names("").iter().all(|name| chosen.contains(name)));
+        let mut lacking = names("--all");
+        lacking.retain(|name| !chosen.contains(name));
+        let remark = plan.left_out().expect("a remark");
+        let mut named: Vec<_> = remark.lines().skip(1).map(str::trim).collect();
+        named.sort_unstable();
+        assert_eq!(named, lacking);
+    }
+
+    #[test]
     fn the_quick_run_has_every_test_of_the_rules() {
         let (quick, rules) = (names(""), names("rules"));
         assert!(!rules.is_empty() && rules.iter().all(|name| quick.contains(name)));
@@ -247,7 +292,7 @@ mod tests {
     #[test]
     fn every_listed_file_exists() {
         let all = names("--all");
-        for name in [MAIN_PATHS, LONGEST, WAITING, BACKGROUND, RELEASE_ONLY].concat() {
+        for name in [MAIN_PATHS, LONGEST, WAITING, BACKGROUND, NIGHTLY, RELEASE_ONLY].concat() {
             assert!(all.iter().any(|file| file == name), "{name}");
         }
     }
