@@ -62,6 +62,23 @@ test("a run that only finishes the deletion reports no pause", async () => {
   assert.doesNotMatch(text, /paused/);
 });
 
+test("the shortest pause is that of the largest shard, and the longest that of all together", async (context) => {
+  const printed = context.mock.method(console, "error", () => {}).mock;
+  const objects = [150e6, 300e6].map((bytes, index) => ({ name: `shard-${index}`, bytes }));
+  const call = async (command) => (command === "status" ? { shards: 2, objects } : { stage: "done" });
+  await reshard({ deployment: { call }, argument: "4", confirm() {} });
+  assert.match(printed.calls[0].arguments[0], /about 20 s to 5 min,/);
+});
+
+test("after an abort that broke off, status advises the abort, and a new reshard asks first", async () => {
+  const objects = [{ name: "shard-0", state: "serving", bytes: 1_000, error: null, isAbortingReshard: true }];
+  const found = { shards: 1, shardCapacityBytes: 1 << 20, error: null, objects };
+  const deployment = { call: async (command) => (command === "status" ? found : assert.fail(command)) };
+  assert.match((await status({ deployment })).json.warnings.join(), /run `abort-reshard` again$/);
+  const confirm = () => Promise.reject(new Error("not confirmed"));
+  await assert.rejects(reshard({ deployment, argument: "64", confirm }), /not confirmed/);
+});
+
 test("status says that a full shard refuses envelopes", async () => {
   const objects = [{ name: "shard-0", state: "serving", bytes: 1 << 20, error: null }];
   const found = { shards: 1, shardCapacityBytes: 1 << 20, error: null, objects };

@@ -14,7 +14,8 @@ const OWN_ANSWER = "conclave-operator";
 
 /**
  * @typedef {{ name: string, state: string, bytes: number | null, error: string | null,
- *   reshardTo?: number, archive?: { bytes: number, advice: string[], needsMoreShards?: boolean } }} ObjectStatus
+ *   reshardTo?: number, isAbortingReshard?: true,
+ *   archive?: { bytes: number, advice: string[], needsMoreShards?: boolean } }} ObjectStatus
  * @typedef {{ identifier: string, version: string, shards: number, shardCapacityBytes: number, routerInstance: string | null,
  *   lastSequenceId: number | null, closedBoundary: number | null, sequencerEpoch: number | null, serving: boolean,
  *   error: string | null, objects: ObjectStatus[], settings?: [label: string, text: string][] }} Status

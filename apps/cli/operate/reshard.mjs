@@ -17,18 +17,21 @@ const [SLOW_RATE, FAST_RATE] = [1.5e6, 15e6];
 export async function reshard(/** @type {Context} */ { deployment, argument, confirm }) {
   const shards = wholeNumber("N", argument, SHARDS_MAX);
   const before = await deployment.call("status");
-  const bytes = before.objects.reduce(
-    (sum, { name, bytes }) => sum + (name.startsWith("shard-") ? (bytes ?? 0) : 0),
-    0,
-  );
+  const sizes = before.objects.filter(({ name }) => name.startsWith("shard-")).map(({ bytes }) => bytes ?? 0);
+  const bytes = sizes.reduce((sum, one) => sum + one, 0);
   if (unfinishedReshard(before) === undefined) {
     if (shards === before.shards)
       return { json: { shards, pausedMs: 0 }, text: `The deployment has ${shards} shard(s) already.` };
     if (shards % before.shards !== 0)
       throw new Failure(`the deployment has ${before.shards} shards, and can only go to a multiple of that`);
-    const [shortest, longest] = [FAST_RATE, SLOW_RATE].map((rate) => duration((1_000 * bytes) / rate));
+    // On Cloudflare the shards send side by side. A self-hosted runtime has one thread for all of them.
+    const shortest = duration((1_000 * Math.max(...sizes)) / FAST_RATE);
+    const longest = duration((1_000 * bytes) / SLOW_RATE);
     const estimate = shortest === longest ? shortest : `${shortest} to ${longest}`;
     console.error(`Publishes will pause for about ${estimate}, while ${size(bytes)} are split. Reads go on.`);
+    console.error(
+      "On Cloudflare, the new shards will stay near you, unless the deployment has CONCLAVE_LOCATION_HINT.",
+    );
     await confirm(
       `This takes ${deployment.url} from ${before.shards} to ${shards} shards, for ever.`,
       before.identifier,
@@ -94,7 +97,7 @@ async function runToEnd(deployment, shards, totalBytes) {
 
 const mayBeUnfinished = (/** @type {Context["deployment"]} */ deployment) =>
   deployment.call("status").then(
-    (status) => unfinishedReshard(status) !== undefined,
+    (status) => unfinishedReshard(status) !== undefined || isAborting(status),
     // Expected: the deployment does not answer. The caller reports the first failure.
     () => true,
   );
@@ -114,6 +117,8 @@ export async function abortReshard(/** @type {Context} */ { deployment }) {
 
 /** The warnings of `status` about the number of shards. */
 export function growthWarnings(/** @type {Status} */ found) {
+  if (isAborting(found))
+    return ["giving up a reshard has not finished, so publishes may still be paused; run `abort-reshard` again"];
   const target = unfinishedReshard(found);
   if (target !== undefined) {
     const effect = found.shards === target ? "has not finished" : "has paused publishes";
@@ -126,6 +131,11 @@ export function growthWarnings(/** @type {Status} */ found) {
   return full.length > 0 ? [`callers' budgets are lowered on ${full.join(", ")}, for lack of room; ${remedy}`] : [];
 }
 
-/** The count that an unfinished reshard leads to. */
-const unfinishedReshard = (/** @type {Status} */ { objects }) =>
-  objects.find(({ name }) => name === "shard-0")?.reshardTo;
+/** Shard 0 knows how far a reshard is. */
+const firstShard = (/** @type {Status} */ { objects }) => objects.find(({ name }) => name === "shard-0");
+
+/** The count that a reshard leads to, if there is one that can be continued. */
+const unfinishedReshard = (/** @type {Status} */ status) => firstShard(status)?.reshardTo;
+
+/** Whether the operator has given up a reshard, and some objects may not know it yet. */
+const isAborting = (/** @type {Status} */ status) => firstShard(status)?.isAbortingReshard === true;

@@ -173,12 +173,17 @@ pub(crate) fn decode<T: DeserializeOwned>(Body { fields, data }: Body) -> Result
     Ok((fields, data))
 }
 
-/// The refusal of a command that must wait for a reshard.
-pub(crate) fn unfinished(plan: &Plan) -> Status {
-    Status::failed_precondition(format!(
-        "a reshard to {0} shards has not finished; if it was interrupted, run `reshard {0}` again",
-        plan.to
-    ))
+/// The refusal of a command that must wait for a reshard. It names the command that ends the wait.
+pub(crate) fn unfinished(plan: &Plan, stage: &Stage) -> Status {
+    let to = plan.to;
+    Status::failed_precondition(match stage {
+        Stage::Revoked => {
+            format!("giving up a reshard to {to} shards has not finished; run `abort-reshard` again")
+        }
+        _ => format!(
+            "a reshard to {to} shards has not finished; if it was interrupted, run `reshard {to}` again"
+        ),
+    })
 }
 
 #[cfg(test)]

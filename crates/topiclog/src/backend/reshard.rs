@@ -42,7 +42,7 @@ impl<P: Platform> Backend<P> {
                 self.end(&plan).await?;
                 (self.begin(plan.from, count).await?, Stage::Frozen)
             }
-            Some(Reshard { plan, .. }) if plan.to != count => return Err(unfinished(&plan)),
+            Some(Reshard { plan, stage }) if plan.to != count => return Err(unfinished(&plan, &stage)),
             Some(Reshard { plan, stage }) => (plan, stage),
         };
         let mut progress = match stage {

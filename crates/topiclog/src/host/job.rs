@@ -107,8 +107,9 @@ impl Job {
 
     /// No other job may replace a reshard, because its objects could then never finish it.
     pub(super) fn check_no_reshard(&self) -> Result<(), Status> {
-        self.reshard()
-            .map_or(Ok(()), |reshard| Err(reshard::unfinished(&reshard.plan)))
+        self.reshard().map_or(Ok(()), |reshard| {
+            Err(reshard::unfinished(&reshard.plan, &reshard.stage))
+        })
     }
 }
 

@@ -45,8 +45,9 @@ impl Layout {
 
     /// Refuses a command that must wait for the end of a reshard.
     pub(crate) fn without_reshard(self) -> Result<Self, Status> {
-        self.reshard()?
-            .map_or(Ok(self), |reshard| Err(reshard::unfinished(&reshard.plan)))
+        self.reshard()?.map_or(Ok(self), |reshard| {
+            Err(reshard::unfinished(&reshard.plan, &reshard.stage))
+        })
     }
 }
 

@@ -34,6 +34,7 @@ use crate::{
     dispatcher::DispatcherObject,
     files::{self, program::Files},
     platform::{ObjectName, ObjectPlatform, SocketId},
+    reshard::Stage,
     shard::Access,
     status::from_sql_error,
     storage,
@@ -266,8 +267,11 @@ impl<P: ObjectPlatform> Host<P> {
         let bytes = self.platform.sql().size_bytes().map_err(from_sql_error)?;
         let mut fields =
             json!({ "name": self.name.to_string(), "state": state, "bytes": bytes, "error": error });
-        if let Some(reshard) = job.reshard() {
-            fields["reshardTo"] = reshard.plan.to.into();
+        match job.reshard() {
+            // It cannot be continued: `reshard` would begin a new one.
+            Some(reshard) if reshard.stage == Stage::Revoked => fields["isAbortingReshard"] = true.into(),
+            Some(reshard) => fields["reshardTo"] = reshard.plan.to.into(),
+            None => {}
         }
         if self.archive.is_some() && error.is_none() {
             let sql = self.platform.sql();

@@ -258,7 +258,7 @@ impl<P: ObjectPlatform> Host<P> {
             None if self.job()?.phase == Phase::Over => self.advance(over, &|| Ok(())),
             None => Ok(()),
             Some(Stage::Pruned { .. } | Stage::Revoked) => self.advance(over, &|| Ok(())),
-            Some(stage) if stage.is_switched() => Err(reshard::unfinished(plan)),
+            Some(stage) if stage.is_switched() => Err(reshard::unfinished(plan, &stage)),
             Some(stage) if stage.is_stopped() => self.advance(over, &|| tables::drop_all(sql)),
             Some(_) => self
                 .advance(over, &|| snapshot::discard(sql))

@@ -239,6 +239,19 @@ fn giving_up_ends_the_pause_although_a_new_shard_does_not_answer() {
     assert!(world.abort_reshard().is_err());
     world.publish(to_every_group("served")).expect("published");
     world.without_faults();
+    // Nothing may advise `reshard` now, because that would begin anew what the operator has given up.
+    let status = world
+        .operate("status", &Value::Null)
+        .expect("a status")
+        .to_string();
+    assert!(
+        status.contains(r#""isAbortingReshard":true"#) && !status.contains("reshardTo"),
+        "{status}"
+    );
+    let refusal = world
+        .operate("backup-begin", &Value::Null)
+        .expect_err("a backup must wait");
+    assert!(refusal.message.contains("`abort-reshard`"), "{refusal:?}");
     world.reshard(2);
     assert!(every_log(&world).iter().all(|log| log.len() == 1));
 }
