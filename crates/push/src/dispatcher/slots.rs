@@ -12,7 +12,7 @@ use crate::target::Channel;
 
 /// Cloudflare lets one invocation wait for six answers. A seventh request would spend its deadline in a queue.
 const ATTEMPTS_MAX: usize = 6;
-/// Leaves one slot for the Worker's own agents, and one for browsers.
+/// Other people's webhooks leave two slots to the Worker's own agents and to browsers.
 const WEBHOOK_ATTEMPTS_MAX: usize = ATTEMPTS_MAX - 2;
 const HOST_ATTEMPTS_MAX: usize = 2;
 const ACCOUNT_ATTEMPTS_MAX: usize = 2;
@@ -75,7 +75,7 @@ impl Slots {
         match lane {
             Lane::OwnAgents => free > 0,
             Lane::Webhooks => free > 0 && self.of(lane).count() < WEBHOOK_ATTEMPTS_MAX,
-            // Browsers never take the last slot, so no webhook waits behind them.
+            // Browsers never take the last slot, so they alone cannot make a webhook wait.
             Lane::Browsers => free > 1,
         }
     }
