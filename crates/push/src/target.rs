@@ -105,6 +105,15 @@ impl Channel {
         }
     }
 
+    /// The wait before a delivery is tried again after this HTTP status, in milliseconds. A push service that throttles us gets
+    /// the minute that XMTP gives to FCM. `Retry-After` is not read.
+    pub(crate) const fn retry_ms(self, status: Option<u16>) -> u64 {
+        match (self, status) {
+            (Self::WebPush, Some(429)) => 60_000,
+            _ => 1_000,
+        }
+    }
+
     /// Reads an HTTP status. `None` is a timeout or a failed connection.
     pub(crate) const fn answer(self, status: Option<u16>) -> Answer {
         match (self, status) {

@@ -19,8 +19,6 @@ use crate::{
     webhook::Notification,
 };
 
-/// The wait before a delivery is tried again, in milliseconds.
-const RETRY_MS: u64 = 1_000;
 /// The least time between two pushes to a browser for Welcomes, in milliseconds. Any stranger can publish one.
 const WELCOME_REST_MS: u64 = 10 * 60 * 1_000;
 /// When the alarm looks for attempts that a crash has cut short, in milliseconds after they began.
@@ -205,7 +203,7 @@ impl Dispatcher {
                 return self.reschedule(sql, recipient.id());
             }
             match delivery.count(answer, self.settings.max_attempts) {
-                None => delivery.retry(sql, &recipient, now_ms + RETRY_MS)?,
+                None => delivery.retry(sql, &recipient, now_ms + then.channel.retry_ms(status))?,
                 Some(ending) => {
                     ending.add(sql, then.channel, 1)?;
                     if ending == Ending::Dead {

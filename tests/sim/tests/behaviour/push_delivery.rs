@@ -201,16 +201,19 @@ fn a_browser_gets_one_push_in_ten_seconds_and_always_the_last_and_none_for_progr
 
 #[test]
 fn a_push_services_answer_decides_the_attempts_and_whether_the_browser_stays() {
-    for (status, attempts, outcome) in [(410, 1, "dead"), (403, 1, "mismatch"), (429, 3, "failed")] {
+    for (status, times, outcome) in [
+        (410, &[0][..], "dead"),
+        (403, &[0], "mismatch"),
+        (503, &[0, 10_000, 20_000], "failed"),
+        (429, &[0, 60_000, 120_000], "failed"),
+    ] {
         let world = World::with(with_webhooks(1));
         let browser = world.browser(1, &PLAIN_TOPIC);
         browser.answer(status, 0);
         world.publish(vec![notice("one")]).expect("published");
-        world.advance_ms(60_000);
-        assert_eq!(
-            (browser.arrivals().len(), browser.exists()),
-            (attempts, outcome != "dead")
-        );
+        world.advance_ms(600_000);
+        let arrivals = Vec::from_iter(browser.arrivals().iter().map(|arrival| arrival.at_ms));
+        assert_eq!((&arrivals[..], browser.exists()), (times, outcome != "dead"));
         assert_eq!(count(&world, &format!("deliveries web_push {outcome}")), 1);
     }
 }
