@@ -35,6 +35,22 @@ test("Ctrl-C gives up, although npx sends the signal a second time", async (cont
   assert.equal(onAbort.mock.callCount(), 1);
 });
 
+for (const [what, happen] of Object.entries({
+  SIGTERM: () => process.emit("SIGTERM"),
+  SIGHUP: () => process.emit("SIGHUP"),
+  "a failed write to the terminal": () => process.stderr.emit("error", new Error("write EIO")),
+}))
+  test(`${what} gives up too`, async (context) => {
+    const onAbort = context.mock.fn();
+    const stages = ["copying", "done"];
+    const interrupted = run(() => {
+      happen();
+      return { stage: stages.shift(), bytes: 0, id: "a" };
+    }, onAbort);
+    await assert.rejects(interrupted, /interrupted. Nothing was changed/);
+    assert.equal(onAbort.mock.callCount(), 1);
+  });
+
 test("it shows how much is copied, how long the rest will take, and how much is deleted", async (context) => {
   const printed = context.mock.method(console, "error", () => {}).mock;
   let nowMs = Date.now();

@@ -13,6 +13,9 @@ export const SHARDS_MAX = 64;
 /** The bytes of a shard that are copied in a second: of small or archived envelopes, and of large ones (docs/decisions/0083-reshard.md). */
 const [SLOW_RATE, FAST_RATE] = [1.5e6, 15e6];
 
+/** Ctrl-C, a supervisor's stop, and a closed terminal. None of them may leave the deployment paused. */
+const SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"];
+
 /** The command `reshard`. */
 export async function reshard(/** @type {Context} */ { deployment, argument, confirm }) {
   const shards = wholeNumber("N", argument, SHARDS_MAX);
@@ -60,7 +63,9 @@ async function runToEnd(deployment, shards, totalBytes) {
   let isInterrupted = false;
   const interrupt = () => (isInterrupted = true);
   // One Ctrl-C can arrive twice: from the terminal, and from npx.
-  process.on("SIGINT", interrupt);
+  for (const signal of SIGNALS) process.on(signal, interrupt);
+  // A write to a closed terminal would otherwise end the process before it has given up.
+  process.stderr.on("error", interrupt);
   try {
     while (!isInterrupted) {
       const step = await deployment.call("reshard", { shards, id });
@@ -81,14 +86,14 @@ async function runToEnd(deployment, shards, totalBytes) {
       if (step.stage === "done") return pausedMs;
       progress(`Deleted ${step.deleted.toLocaleString("en")} copied envelopes`);
     }
-    // Ctrl-C must not leave the deployment paused.
     if (pausedMs === undefined) await deployment.call("abort-reshard");
   } catch (error) {
     // Even the first call can be refused after it has paused shard 0.
     if (error instanceof Refusal && !(await mayBeUnfinished(deployment))) throw error;
     throw new Failure(`${messageOf(error)}\n${pausedMs === undefined ? WHILE_PAUSED : AFTER_PAUSE}`);
   } finally {
-    process.off("SIGINT", interrupt);
+    for (const signal of SIGNALS) process.off(signal, interrupt);
+    process.stderr.off("error", interrupt);
   }
   throw new Failure(
     `the reshard was interrupted. ${pausedMs === undefined ? "Nothing was changed, and publishes are served." : AFTER_PAUSE}`,
@@ -102,8 +107,7 @@ const mayBeUnfinished = (/** @type {Context["deployment"]} */ deployment) =>
     () => true,
   );
 
-const WHILE_PAUSED =
-  "Publishes may still be paused. Run this command again to continue, or `abort-reshard` to give up.";
+const WHILE_PAUSED = "Publishes may still be paused. Run the reshard again to continue, or `abort-reshard` to give up.";
 const AFTER_PAUSE = "The deployment serves. Run this command again to finish, because no backup can begin before that.";
 
 /** The command `abort-reshard`. */
