@@ -20,8 +20,9 @@ function faultyDisk() {
     return put.apply(this, row);
   };
   // As in Safari, a connection that was lost stays useless. `lostAt` counts writes; with `isStored` the last one commits all the same.
+  // That write fails with the error `lostAs`.
   const lost = new WeakSet();
-  const unknown = () => new DOMException("Connection to Indexed Database server lost", "UnknownError");
+  const unknown = (name = "UnknownError") => new DOMException("Connection to Indexed Database server lost", name);
   const { transaction } = IDBDatabase.prototype;
   IDBDatabase.prototype.transaction = function (tables, mode, options) {
     if (disk.isLost) lost.add(this);
@@ -29,7 +30,7 @@ function faultyDisk() {
     const begun = transaction.call(this, tables, mode, options);
     if (mode !== "readwrite" || (disk.lostAt -= 1) !== 0) return begun;
     lost.add(this);
-    Object.defineProperty(begun, "error", { value: unknown() });
+    Object.defineProperty(begun, "error", { value: unknown(disk.lostAs) });
     if (!disk.isStored) queueMicrotask(() => begun.abort());
     begun.addEventListener("complete", (event) => {
       event.stopImmediatePropagation();
@@ -183,6 +184,18 @@ describe("the store of an open endpoint", () => {
     assert.deepEqual(await texts(pages[0], `agent:${other}`), expected);
     await until("the last post", async () => (await texts(pages[1], `agent:${author}`)).includes(expected.at(-1)));
     assert.deepEqual(await texts(pages[1], `agent:${author}`), expected);
+  });
+
+  // IndexedDB, "closing a database connection": a forced close first aborts the transactions with this error.
+  test("a write that the browser aborts is made again on a new connection", async () => {
+    const opened = await page();
+    await open(opened, "aborted");
+    const seen = await opened.evaluate(async () => {
+      Object.assign(window.disk, { lostAt: 1, lostAs: "AbortError" });
+      await window.endpoint.values.put("kept", 8);
+      return [await window.endpoint.values.get("kept"), window.disk.lostAt < 0];
+    });
+    assert.deepEqual(seen, [8, true]);
   });
 
   test("a worker opens its lost connection again, and its page's call is answered", async () => {
