@@ -36,7 +36,7 @@ const HOUR_MS = 3_600_000;
 /** Longer than a device waits for a missing parent before it asks. */
 const QUIET = { quietMs: 1_500 };
 
-// Each event of an endpoint makes it read all its open threads again. So only four cases run at once, and `room` closes its threads.
+// Each event of an endpoint makes it read all its open threads again. So only four cases run at once.
 describe("a thread under attack", { concurrency: 4, timeout: 3 * LONG_MS }, () => {
   const objects = new AgentObjects();
   const { url, device, people, program } = stage(async () => ({
@@ -51,15 +51,13 @@ describe("a thread under attack", { concurrency: 4, timeout: 3 * LONG_MS }, () =
   });
   after(() => objects.stop());
 
-  function room(t, subject) {
+  function room(subject) {
     const name = nameOf(subject, ann, ben, cem);
-    const lives = [ann, cem, ben].map((one) => watch(one, name));
-    for (const { stop } of lives) t.after(stop);
-    return [name, ...lives];
+    return [name, ...[ann, cem, ben].map((one) => watch(one, name))];
   }
 
-  test("a member tells two others different things, and their replies spread both", async (t) => {
-    const [name, anns, cems] = room(t, "equivocation");
+  test("a member tells two others different things, and their replies spread both", async () => {
+    const [name, anns, cems] = room("equivocation");
     await tell(ben, [ann], name, "10");
     await tell(ben, [cem], name, "20");
     await Promise.all([anns.has("10"), cems.has("20")]);
@@ -69,8 +67,8 @@ describe("a thread under attack", { concurrency: 4, timeout: 3 * LONG_MS }, () =
     assert.deepEqual(await warningsOf(anns, ann), ["crossed"]);
   });
 
-  test("a reply does not count an ancestor that was withheld until after it", async (t) => {
-    const [name, anns] = room(t, "withheld");
+  test("a reply does not count an ancestor that was withheld until after it", async () => {
+    const [name, anns] = room("withheld");
     const fee = await forge(ben, name, "A fee applies");
     await tell(ben, [ann, cem], name, "Agreed?", { parents: [fee.hash], had: 1 });
     await anns.has("Agreed?");
@@ -103,8 +101,8 @@ describe("a thread under attack", { concurrency: 4, timeout: 3 * LONG_MS }, () =
     assert.equal(payloadOf(await early.has("Yes")).mixed, true);
   });
 
-  test("an export gets a parent from another member, if its author does not answer", async (t) => {
-    const [name, anns, cems] = room(t, "unanswered");
+  test("an export gets a parent from another member, if its author does not answer", async () => {
+    const [name, anns, cems] = room("unanswered");
     const first = await tell(ben, [cem], name, "first");
     await tell(ben, [ann, cem], name, "second", { parents: [first.hash], had: 1 });
     await Promise.all([anns.has("second"), cems.has("second")]);
@@ -114,8 +112,8 @@ describe("a thread under attack", { concurrency: 4, timeout: 3 * LONG_MS }, () =
     await anns.has("first");
   });
 
-  test("a false hash stops nobody", async (t) => {
-    const [name, anns, cems] = room(t, "false hash");
+  test("a false hash stops nobody", async () => {
+    const [name, anns, cems] = room("false hash");
     await tell(ben, [ann, cem], name, "Hi", { parents: [NO_MESSAGE], had: 1 });
     await anns.has("Hi");
     await anns.send("Hello");
@@ -123,8 +121,8 @@ describe("a thread under attack", { concurrency: 4, timeout: 3 * LONG_MS }, () =
     assert.deepEqual(await warningsOf(anns, ann), ["lacking"]);
   });
 
-  test("a backdated message is new, and the message that it jumps over does not count it", async (t) => {
-    const [name, anns] = room(t, "backdated");
+  test("a backdated message is new, and the message that it jumps over does not count it", async () => {
+    const [name, anns] = room("backdated");
     await anns.send("Yes");
     await tell(ben, [ann, cem], name, "Sell for 1?", { at: new Date(Date.now() - HOUR_MS).toISOString() });
     assert.ok((await anns.has("Sell for 1?")).isUnread);
@@ -132,8 +130,8 @@ describe("a thread under attack", { concurrency: 4, timeout: 3 * LONG_MS }, () =
     assert.deepEqual(await warningsOf(anns, ann), ["crossed"]);
   });
 
-  test("a false or foreign post has no row, causes no lookup of its members, and has one log line", async (t) => {
-    const [[name, anns], mal] = [room(t, "forgeries"), await device("mal")];
+  test("a false or foreign post has no row, causes no lookup of its members, and has one log line", async () => {
+    const [[name, anns], mal] = [room("forgeries"), await device("mal")];
     const elsewhere = (subject, ...members) => ({ members: [...members, "user:unheard-of"].sort(), subject });
     const ours = elsewhere("ours", ann.user, ben.user, cem.user);
     const changed = async (change) => JSON.parse(change(JSON.stringify((await forge(ben, ours, "lie")).content)));

@@ -2,7 +2,7 @@
 // A deployment with people who talk in threads, and the tools of a member who lies.
 
 import assert from "node:assert/strict";
-import { after, before } from "node:test";
+import { after, before, getTestContext } from "node:test";
 import { listDevices, thread } from "../../target/client-package/dist/app.js";
 import { contentText, Endpoint } from "../../target/client-package/dist/node.js";
 import { hashOf } from "../../target/client-package/dist/rules/approvals/check.js";
@@ -68,15 +68,19 @@ export const nameOf = (subject, ...endpoints) => ({
   subject,
 });
 
-/** Opens a thread and subscribes, as a page does. `has` waits for a text, and returns its row. `stop` unsubscribes. */
+/**
+ * Opens a thread and subscribes, as a page does. `has` waits for a text, and returns its row.
+ * It unsubscribes when the calling test ends, because each event of an endpoint makes it read all its open threads again.
+ * To share a thread between tests, call it in their suite's `before`.
+ */
 export function watch(endpoint, { members, subject }) {
   const live = thread(endpoint, { with: members, subject });
-  const stop = live.subscribe(() => live.get());
+  getTestContext().after(live.subscribe(() => live.get()));
   const when = (what, holds) => until(`${what} in ${subject}`, () => holds(live.get()), LONG_MS);
   const isIt = (row, text, status = row.status) => row.text === text && row.status === status;
   const has = (text, status) => when(`"${text}"`, ({ rows }) => rows.find((row) => isIt(row, text, status)));
   const texts = () => live.get().rows.flatMap(({ kind, text }) => (kind === "post" ? [text] : []));
-  return Object.assign(Object.create(live), { when, has, texts, stop });
+  return Object.assign(Object.create(live), { when, has, texts });
 }
 
 /** Signs a message with any fields. It is neither stored nor sent. */
