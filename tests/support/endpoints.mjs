@@ -156,6 +156,15 @@ export class EndpointPage {
     }, stores);
   }
 
+  /** Calls off the stops that have not been reached. Returns the names of the stores that have stopped. */
+  callOffStops() {
+    return this.page.evaluate(() => {
+      const reached = Object.entries(window.stops).filter(([name, stop]) => (window.commits[name] ?? 0) >= stop);
+      window.stops = Object.fromEntries(reached);
+      return Object.keys(window.stops);
+    });
+  }
+
   /** Returns each agent's state: whether its store has stopped, its sends, its deliveries and its post count. */
   pictures() {
     return this.page.evaluate(async () => {
