@@ -1,7 +1,7 @@
 //! The due recipients of one lane, served round robin by account. Start at `Queue::refill`.
 //!
-//! The column `recipient.due_ms` is the durable queue. This is a cache of its front, so that each row is read once, and not
-//! once for every push. An entry may be stale, so the caller checks it against its row.
+//! The column `recipient.due_ms` is the durable queue. This is a cache of its front, so that a row is not read again
+//! for every push. An entry may be stale, so the caller checks it against its row.
 
 use std::{
     collections::{BTreeMap, BTreeSet, VecDeque},
@@ -15,6 +15,8 @@ use super::slots::{Candidate, Lane};
 
 /// The most recipients that one lane reads ahead. The others wait in the order in which they became due.
 pub const READ_AHEAD_MAX: usize = 10_000;
+/// A full queue is read anew once this many candidates were added to it, which costs ten rows for each of them.
+const ADDED_MAX: usize = READ_AHEAD_MAX / 10;
 
 const DUE_AFTER_CURSOR: &str = "SELECT due_ms, id, account, host FROM recipient \
      WHERE lane = ?1 AND (due_ms, id) > (?2, ?3) AND due_ms <= ?4 ORDER BY due_ms, id LIMIT ?5";
@@ -28,6 +30,8 @@ pub(super) struct Queue {
     rotation: BTreeMap<u64, VecDeque<Rc<Candidate>>>,
     turns: BTreeMap<String, u64>,
     last_turn: u64,
+    /// How many candidates were added since `refill` last began with none.
+    added: usize,
 }
 
 impl Queue {
@@ -37,6 +41,8 @@ impl Queue {
             // The clock went back, so some entries are not due.
             self.clear();
         }
+        self.clear_if_clogged();
+        let was_empty = self.candidates.is_empty();
         let parameters = [
             lane.into(),
             Value::integer(self.cursor.0)?,
@@ -54,6 +60,9 @@ impl Queue {
             self.cursor = (row.unsigned(0)?, candidate.recipient.clone());
             self.push(candidate);
         }
+        if was_empty {
+            self.added = 0;
+        }
         Ok(())
     }
 
@@ -62,7 +71,13 @@ impl Queue {
         if (due_ms, &candidate.recipient) <= (self.cursor.0, &self.cursor.1) {
             self.push(candidate);
         }
-        if self.candidates.len() > 2 * READ_AHEAD_MAX {
+        self.clear_if_clogged();
+    }
+
+    /// A stale entry stays until it gets a slot. So a caller whose slots are taken could fill the queue with such entries, by
+    /// moving or deleting its recipients again and again, and nobody else would be read.
+    fn clear_if_clogged(&mut self) {
+        if self.candidates.len() >= READ_AHEAD_MAX && self.added >= ADDED_MAX {
             self.clear();
         }
     }
@@ -104,6 +119,7 @@ impl Queue {
     fn push(&mut self, candidate: Candidate) {
         let candidate = Rc::new(candidate);
         if self.candidates.insert(Rc::clone(&candidate)) {
+            self.added += 1;
             self.waiting_of(&candidate.account)
                 .push_back(Rc::clone(&candidate));
         }
@@ -114,5 +130,30 @@ impl Queue {
         self.last_turn += 1;
         let turn = self.turns.entry(account.to_owned()).or_insert(self.last_turn);
         self.rotation.entry(*turn).or_default()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn one_waiting_recipient_that_keeps_moving_never_fills_the_queue() {
+        let (mut queue, mut most) = (Queue::default(), 0);
+        for host in 0..2 * READ_AHEAD_MAX {
+            let moved = Candidate {
+                recipient: Bytes::new(),
+                lane: Lane::Webhooks,
+                account: "mover".to_owned(),
+                host: host.to_string(),
+            };
+            queue.rescheduled(moved, 0);
+            most = most.max(queue.candidates.len());
+        }
+        assert_eq!(
+            most,
+            READ_AHEAD_MAX - 1,
+            "`refill` always has room for another recipient"
+        );
     }
 }
