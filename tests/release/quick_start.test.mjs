@@ -14,7 +14,16 @@ import { root } from "../support/project.mjs";
 import { PushReceiver } from "../support/push.mjs";
 import { request } from "../support/raw.mjs";
 import { Relay } from "../support/relay.mjs";
-import { RELEASE, UserMachine, finished, limits, pressCtrlC, ready, serving } from "../support/release.mjs";
+import {
+  RELEASE,
+  UserMachine,
+  assertServesNoSecret,
+  finished,
+  limits,
+  pressCtrlC,
+  ready,
+  serving,
+} from "../support/release.mjs";
 import { SOON_MS, until } from "../support/until.mjs";
 
 const guide = fs.readFileSync(path.join(root, "docs/quick-start.md"), "utf8");
@@ -27,6 +36,7 @@ const [APP, VERIFY] = guide.match(/(?<=<http:\/\/127\.0\.0\.1:8787)[^>]+/g);
 const PRESSES = [...guide.matchAll(/[Pp]ress \*\*(.+?)\*\*/g)].map(([, label]) => label);
 
 const WRANGLER_DEV = "npx wrangler dev --ip 127.0.0.1 --port 0 --inspector-port 0";
+const PRIVATE_FILES = ["agent.db", "agent.db-wal", "history.jsonl", "receipt.json"];
 const COOKIE = { cookie: `stand-in-user=${USER}` };
 
 const press = (page, name) => page.getByRole("button", { name }).click();
@@ -89,6 +99,8 @@ describe("the quick start", () => {
   test("the first start prints no warning", () => {
     assert.doesNotMatch([...server.lines, server.stderr].join("\n"), /WARNING/);
   });
+
+  test("Vite serves none of the app's secrets", () => assertServesNoSecret(user, origin, ...PRIVATE_FILES));
 
   test("Cloudflare's limits are counted under Vite", async () => {
     await fetch(`${app.backend}/verify/`);
@@ -381,6 +393,7 @@ describe("the quick start", () => {
     await finished(user.shell("npx wrangler deploy --dry-run"));
     await restart("npm run dev -- --port 0");
     assert.doesNotMatch(server.stderr, /WARNING/);
+    await assertServesNoSecret(user, origin, ...PRIVATE_FILES);
 
     const alice = await app.open(await app.newDevice(), "/?name=lured&to=bob");
     await alice.getByRole("button", { name: /Start|Send/ }).waitFor();

@@ -9,12 +9,12 @@ import { archiveName } from "../../apps/cli/init/release_folder.mjs";
 import { launch } from "../support/browser.mjs";
 import { KeySetServer, keyPair, now, sign } from "../support/issuer.mjs";
 import { root, serve, tool } from "../support/project.mjs";
-import { UserMachine, finished, pressCtrlC, ready, serving } from "../support/release.mjs";
+import { UserMachine, assertServesNoSecret, finished, pressCtrlC, ready, serving } from "../support/release.mjs";
 import { LOCAL, read, samplesOf } from "../support/samples.mjs";
 import { SOON_MS } from "../support/until.mjs";
 
 const GUIDE = "docs/vite.md";
-const [commands, environment, html, script, variables, diff] = samplesOf(GUIDE, "\\w+").map(({ code }) => code);
+const [commands, environment, config, html, script, variables, diff] = samplesOf(GUIDE, "\\w+").map(({ code }) => code);
 const [BOB, ALICE] = read(GUIDE).match(/(?<=<http:\/\/localhost:5173)[^>]+/g);
 const [, SHOWN] = /Both tabs show `(.+?)`/.exec(read(GUIDE));
 
@@ -38,6 +38,7 @@ describe("the guide for an existing Vite app", () => {
     user.write("package.json", JSON.stringify({ type: "module" }));
     user.write("index.html", `<!doctype html><meta charset="utf-8"><body>${html}</body>`);
     user.write("src/chat.ts", script);
+    user.write("vite.config.js", `export default { ${config} };`);
     browser = await launch();
   });
   after(async () => {
@@ -75,12 +76,13 @@ describe("the guide for an existing Vite app", () => {
     );
   });
 
-  test("two tabs certify a post under the dev server, which prints no warning", async () => {
+  test("two tabs certify a post under the dev server, which prints no warning and serves no secret", async () => {
     await startBackendFor(".env.development");
     const vite = user.spawn([...VITE, "--host", "127.0.0.1"]);
     const origin = await serving(vite);
     await certifies([origin + BOB, origin + ALICE], SHOWN);
     assert.equal(vite.stderr, "");
+    await assertServesNoSecret(user, origin);
     await Promise.all([vite, backend].map(pressCtrlC));
   });
 

@@ -202,6 +202,19 @@ export const ready = (child) => printedAddress(child, /^ready (.+)/m);
 export const serving = (child) => printedAddress(child, /(?:Local:|Ready on) +(http:[^\s]+:\d+)/);
 
 /**
+ * Puts a file into each place of the user's project that has secrets, and checks that Vite's dev server refuses to serve it.
+ * @param {UserMachine} user @param {string} origin @param {...string} others further files that it must refuse
+ */
+export async function assertServesNoSecret(user, origin, ...others) {
+  for (const name of [".conclave/secrets/probe.json", "backups/probe/registry/000000.page", ".env.probe", ...others]) {
+    user.write(name, "{}");
+    const { status } = await fetch(`${origin}/${name}`);
+    fs.rmSync(user.file(name));
+    assert.equal(status, 403, name);
+  }
+}
+
+/**
  * Resolves with the exit code, when every process that shares the command's output has ended.
  * @param {Child} child
  */

@@ -12,5 +12,11 @@ async function cloudflare() {
 // Cloudflare's plugin takes longer to load than the page takes to build, so only `vite` loads it.
 export default defineConfig(async ({ command }) => ({
   plugins: command === "serve" ? [await cloudflare()] : [],
-  server: { host: "127.0.0.1", port: 8787, strictPort: true },
+  server: {
+    host: "127.0.0.1",
+    port: 8787,
+    strictPort: true,
+    // Vite serves every file of the project, and these have keys or messages. Cloudflare's plugin adds .dev.vars and .env.
+    fs: { deny: ["**/.conclave/**", "**/backups/**", "*.db", "*.db-*", "history.jsonl", "receipt.json"] },
+  },
 }));

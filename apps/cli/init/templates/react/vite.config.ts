@@ -26,7 +26,14 @@ async function cloudflare() {
 // Cloudflare's plugin takes longer to load than the page takes to build, so only `vite` loads it.
 export default defineConfig(async ({ command }) => ({
   plugins: [react(), command === "serve" ? await cloudflare() : headers],
-  server: { host: "127.0.0.1", port: 8787, strictPort: true, headers: { "Service-Worker-Allowed": "/" } },
+  server: {
+    host: "127.0.0.1",
+    port: 8787,
+    strictPort: true,
+    headers: { "Service-Worker-Allowed": "/" },
+    // Vite serves every file of the project, and these have keys or messages. Cloudflare's plugin adds .dev.vars and .env.
+    fs: { deny: ["**/.conclave/**", "**/backups/**", "*.db", "*.db-*", "history.jsonl", "receipt.json"] },
+  },
   // Vite would find the service worker's import only when it first runs, and then reload the page.
   optimizeDeps: { include: ["@conclave/client/service-worker"] },
 }));
