@@ -51,6 +51,12 @@ for (const [what, happen] of Object.entries({
     assert.equal(onAbort.mock.callCount(), 1);
   });
 
+test("if giving up fails, the advice is to give up again", async () => {
+  const step = () => process.emit("SIGTERM") && { stage: "copying", bytes: 0, id: "a" };
+  const failed = run(step, () => assert.fail("shard-1 does not answer"));
+  await assert.rejects(failed, /does not answer\n.*Run `abort-reshard` to give up.$/);
+});
+
 test("it shows how much is copied, how long the rest will take, and how much is deleted", async (context) => {
   const printed = context.mock.method(console, "error", () => {}).mock;
   let nowMs = Date.now();
@@ -76,6 +82,12 @@ test("a run that only finishes the deletion reports no pause", async () => {
   const { json, text } = await reshard({ deployment: { call }, argument: "2" });
   assert.equal(json.pausedMs, 0);
   assert.doesNotMatch(text, /paused/);
+});
+
+test("another count than that of the unfinished reshard gets one piece of advice", async () => {
+  const found = { shards: 4, objects: [{ name: "shard-0", bytes: 1_000, reshardTo: 4 }] };
+  const call = async (command) => (command === "status" ? found : assert.fail(command));
+  await assert.rejects(reshard({ deployment: { call }, argument: "16" }), /run `reshard 4` first$/);
 });
 
 test("the shortest pause is that of the largest shard, and the longest that of all together", async (context) => {

@@ -188,7 +188,8 @@ then prints the steps.`,
     details: `N is a multiple of the present count, up to ${SHARDS_MAX}. Publishes pause while the shards are copied, and clients
 retry them. Reads go on. The command first says how long it expects the pause to last.
 
-Ctrl-C during the pause gives up. After any other interruption, run the command again.`,
+Ctrl-C gives up, unless the last step of the copy has begun. A small deployment has only that step.
+After a crash or a lost connection, run the command again.`,
     run: reshard,
   },
   "abort-reshard": {

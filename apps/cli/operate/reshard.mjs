@@ -22,7 +22,10 @@ export async function reshard(/** @type {Context} */ { deployment, argument, con
   const before = await deployment.call("status");
   const sizes = before.objects.filter(({ name }) => name.startsWith("shard-")).map(({ bytes }) => bytes ?? 0);
   const bytes = sizes.reduce((sum, one) => sum + one, 0);
-  if (unfinishedReshard(before) === undefined) {
+  const unfinished = unfinishedReshard(before);
+  if (unfinished !== undefined && unfinished !== shards)
+    throw new Failure(`a reshard to ${unfinished} shards has not finished; run \`reshard ${unfinished}\` first`);
+  if (unfinished === undefined) {
     if (shards === before.shards)
       return { json: { shards, pausedMs: 0 }, text: `The deployment has ${shards} shard(s) already.` };
     if (shards % before.shards !== 0)
@@ -88,6 +91,7 @@ async function runToEnd(deployment, shards, totalBytes) {
     }
     if (pausedMs === undefined) await deployment.call("abort-reshard");
   } catch (error) {
+    if (isInterrupted && pausedMs === undefined) throw new Failure(`${messageOf(error)}\n${WHILE_GIVING_UP}`);
     // Even the first call can be refused after it has paused shard 0.
     if (error instanceof Refusal && !(await mayBeUnfinished(deployment))) throw error;
     throw new Failure(`${messageOf(error)}\n${pausedMs === undefined ? WHILE_PAUSED : AFTER_PAUSE}`);
@@ -107,8 +111,11 @@ const mayBeUnfinished = (/** @type {Context["deployment"]} */ deployment) =>
     () => true,
   );
 
-const WHILE_PAUSED = "Publishes may still be paused. Run the reshard again to continue, or `abort-reshard` to give up.";
-const AFTER_PAUSE = "The deployment serves. Run this command again to finish, because no backup can begin before that.";
+const WHILE_PAUSED =
+  "Publishes may still be paused. Run this command again to continue, or `abort-reshard` to give up.";
+const WHILE_GIVING_UP = "Publishes may still be paused. Run `abort-reshard` to give up.";
+const AFTER_PAUSE =
+  "It is too late to give up: the new shards serve already. Run this command again to finish, because no backup can begin before that.";
 
 /** The command `abort-reshard`. */
 export async function abortReshard(/** @type {Context} */ { deployment }) {
