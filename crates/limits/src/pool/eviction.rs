@@ -1,7 +1,7 @@
 //! Evicts the output of clients that have stopped reading, to make room for a call (docs/decisions/0047-who-pays.md).
 //!
 //! Network buffers hide a reader's progress, so for some seconds a slow reader looks like a stalled one. A caller's own
-//! readers get little patience. Those of other callers get much more, so that a stranger cannot close a slow reader.
+//! readers get little patience. Those of other callers get much more, unless they fill half of their caller's quota.
 
 use std::{
     collections::BTreeMap,
