@@ -341,7 +341,7 @@ pub(crate) fn run(command: Command) -> anyhow::Result<ExitCode> {
             }
             true
         }
-        Command::Test(arguments) if arguments.all => {
+        Command::Test(arguments) if arguments.all || arguments.commit => {
             test::run(&workspace.without_incremental_cache(), &arguments)?
         }
         Command::Test(arguments) => test::run(&workspace, &arguments)?,
