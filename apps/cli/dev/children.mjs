@@ -4,6 +4,7 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { types } from "node:util";
+import { STOP_SIGNALS } from "../shared/terminal.mjs";
 
 /**
  * Node cannot ask the system to kill a child with its parent. So a shell reads the children's ids, one line after each
@@ -26,7 +27,7 @@ export class Children {
   static async supervise(/** @type {(children: Children) => Promise<void>} */ start) {
     const children = new Children();
     const stopped = once(children.signal, "abort");
-    for (const name of ["SIGINT", "SIGTERM", "SIGHUP"]) process.on(name, () => children.stop(name));
+    for (const name of STOP_SIGNALS) process.on(name, () => children.stop(name));
     // The server works without the watchdog, which Ctrl-C also ends.
     for (const part of [children.#watchdog, children.#watchdog?.stdin]) part?.on("error", () => {});
     start(children).catch((error) => children.stop(error));

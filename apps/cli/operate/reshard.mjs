@@ -5,16 +5,13 @@
 /** @import { Status } from "./deployment.mjs" */
 import { wholeNumber } from "../shared/command_line.mjs";
 import { Failure, messageOf } from "../shared/failure.mjs";
-import { duration, endProgress, progress, size } from "../shared/terminal.mjs";
+import { duration, endProgress, progress, STOP_SIGNALS, size } from "../shared/terminal.mjs";
 import { Refusal } from "./deployment.mjs";
 
 export const SHARDS_MAX = 64;
 
 /** The bytes of a shard that are copied in a second: of small or archived envelopes, and of large ones (docs/decisions/0083-reshard.md). */
 const [SLOW_RATE, FAST_RATE] = [1.5e6, 15e6];
-
-/** Ctrl-C, a supervisor's stop, and a closed terminal. None of them may leave the deployment paused. */
-const SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"];
 
 /** The command `reshard`. */
 export async function reshard(/** @type {Context} */ { deployment, argument, confirm }) {
@@ -66,7 +63,7 @@ async function runToEnd(deployment, shards, totalBytes) {
   let isInterrupted = false;
   const interrupt = () => (isInterrupted = true);
   // One Ctrl-C can arrive twice: from the terminal, and from npx.
-  for (const signal of SIGNALS) process.on(signal, interrupt);
+  for (const signal of STOP_SIGNALS) process.on(signal, interrupt);
   // A write to a closed terminal would otherwise end the process before it has given up.
   process.stderr.on("error", interrupt);
   try {
@@ -89,6 +86,7 @@ async function runToEnd(deployment, shards, totalBytes) {
       if (step.stage === "done") return pausedMs;
       progress(`Deleted ${step.deleted.toLocaleString("en")} copied envelopes`);
     }
+    // An interruption must not leave the deployment paused.
     if (pausedMs === undefined) await deployment.call("abort-reshard");
   } catch (error) {
     if (isInterrupted && pausedMs === undefined) throw new Failure(`${messageOf(error)}\n${WHILE_GIVING_UP}`);
@@ -96,7 +94,7 @@ async function runToEnd(deployment, shards, totalBytes) {
     if (error instanceof Refusal && !(await mayBeUnfinished(deployment))) throw error;
     throw new Failure(`${messageOf(error)}\n${pausedMs === undefined ? WHILE_PAUSED : AFTER_PAUSE}`);
   } finally {
-    for (const signal of SIGNALS) process.off(signal, interrupt);
+    for (const signal of STOP_SIGNALS) process.off(signal, interrupt);
     process.stderr.off("error", interrupt);
   }
   throw new Failure(

@@ -4,6 +4,9 @@ import { createInterface } from "node:readline/promises";
 import { Failure } from "./failure.mjs";
 import { CLEAR_LINE } from "./log.mjs";
 
+/** The signals that ask a command to stop: Ctrl-C, a supervisor's stop, and a closed terminal. */
+export const STOP_SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"];
+
 /** The time between progress lines in a log, in milliseconds. A terminal shows one line that changes. */
 const LOG_INTERVAL_MS = 5_000;
 
