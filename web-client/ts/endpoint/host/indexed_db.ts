@@ -223,7 +223,8 @@ function wrap(database: IDBDatabase): Database {
       else last.onsuccess = finish;
     }).catch((thrown: unknown) => {
       // A browser may refuse or abort a transaction before it says that it has closed the connection.
-      const isLost = isError(thrown) && ["UnknownError", "InvalidStateError", "AbortError"].includes(thrown.name);
+      const isLost =
+        isUnknown(thrown) || (isError(thrown) && ["InvalidStateError", "AbortError"].includes(thrown.name));
       if (isLost && connections.has(database)) reportFault(database.name, describeError(thrown));
       return throwTyped(thrown, database.name);
     });
