@@ -16,6 +16,7 @@ function prepare() {
   window.agents = {};
   window.commits = {};
   window.stops = {};
+  window.hasStopped = (name) => (window.commits[name] ?? 0) >= (window.stops[name] ?? Infinity);
   window.waiting = {};
   const begin = IDBDatabase.prototype.transaction;
   IDBDatabase.prototype.transaction = function transaction(stores, mode, options) {
@@ -24,7 +25,7 @@ function prepare() {
     if (mode === "readwrite" && options?.durability === "strict") {
       begun.addEventListener("complete", (event) => {
         window.commits[name] = (window.commits[name] ?? 0) + 1;
-        if (window.commits[name] < (window.stops[name] ?? Infinity)) return;
+        if (!window.hasStopped(name)) return;
         event.stopImmediatePropagation();
         for (const tell of window.waiting[name] ?? []) tell([]);
       });
@@ -159,7 +160,7 @@ export class EndpointPage {
   /** Calls off the stops that have not been reached. Returns the names of the stores that have stopped. */
   callOffStops() {
     return this.page.evaluate(() => {
-      const reached = Object.entries(window.stops).filter(([name, stop]) => (window.commits[name] ?? 0) >= stop);
+      const reached = Object.entries(window.stops).filter(([name]) => window.hasStopped(name));
       window.stops = Object.fromEntries(reached);
       return Object.keys(window.stops);
     });
@@ -170,14 +171,13 @@ export class EndpointPage {
     return this.page.evaluate(async () => {
       const pictures = await Promise.all(
         Object.entries(window.agents).map(async ([name, { endpoint, sent, taken, ended }]) => {
-          const hasStopped = () => (window.commits[name] ?? 0) >= (window.stops[name] ?? Infinity);
           // An endpoint whose store stops now would never answer.
           /** @type {Promise<[]>} */
           const stops = new Promise((resolve) => (window.waiting[name] = [resolve]));
-          const asks = hasStopped() || ended !== undefined ? [] : endpoint.conversations();
+          const asks = window.hasStopped(name) || ended !== undefined ? [] : endpoint.conversations();
           const conversations = await Promise.race([asks, stops]);
           const posts = conversations.reduce((sum, conversation) => sum + conversation.posts, 0);
-          return [name, { hasStopped: hasStopped(), sent, taken, ended, posts }];
+          return [name, { hasStopped: window.hasStopped(name), sent, taken, ended, posts }];
         }),
       );
       return Object.fromEntries(pictures);

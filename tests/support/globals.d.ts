@@ -28,6 +28,7 @@ declare global {
     agents: Record<string, RecordedAgent>;
     commits: Record<string, number>;
     stops: Record<string, number>;
+    hasStopped(store: string): boolean;
     waiting: Record<string, ((conversations: []) => void)[]>;
     isLeft?: boolean;
 
