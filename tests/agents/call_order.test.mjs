@@ -2,7 +2,6 @@
 
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { ask } from "../../target/client-package/dist/app.js";
 import { Endpoint } from "../../target/client-package/dist/node.js";
 import { Machine, texts } from "../support/machine.mjs";
 import { until } from "../support/until.mjs";
@@ -11,7 +10,7 @@ const machine = new Machine();
 before(() => machine.start());
 after(() => machine.stop());
 
-test("questions and sends without `await` are certified in the order of their calls, also by an attached endpoint", async () => {
+test("calls of `send` and `sendOnce` without `await` are certified in their order, also by an attached endpoint", async () => {
   const open = (name) => Endpoint.open({ url: machine.url, name, store: machine.file(`${name}.db`) });
   await using bob = await open("bob");
   await using owner = await open("alice");
@@ -22,7 +21,6 @@ test("questions and sends without `await` are certified in the order of their ca
   const next = () => String(expected.push(String(expected.length + 1)));
   for (const alice of [owner, attached]) {
     const calls = [1, 2].flatMap(() => [
-      ask(alice, [bob.address], next(), { signal, within: 600_000 }),
       alice.send(bob.address, next(), { signal }),
       alice.sendOnce(bob.address, `key ${expected.length}`, next(), { signal }),
     ]);

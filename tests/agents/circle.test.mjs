@@ -46,7 +46,6 @@ test("a program and a model get only the listed agents, also beside a process th
   for (const [tool, input] of [
     ["send", { to: "mallory", text: "a secret" }],
     ["send", { to: "bob,mallory", text: "a secret" }],
-    ["ask", { agents: ["bob", "mallory"], question: "a secret?" }],
     ["history", { address: "mallory" }],
   ]) {
     await assert.rejects(call(tool, input), { code: "not-accepted" });

@@ -94,16 +94,6 @@ test("a program gets a message again until it succeeds, and holds up no other co
   await server.line(/failed.*status 1/);
   await lucky.run(send, ["agent:worker", "hello"]);
   assert.equal(await lucky.run(take), "42");
-  for (const [answers, expected] of [
-    ['{"type":"integer"}', { value: 42 }],
-    ['{"type":"string"}', { value: "42" }],
-    ['{"type":"null"}', { kind: "refusal" }],
-  ]) {
-    assert.partialDeepStrictEqual(
-      (await machine.command("lucky", "ask", "worker", "?", "--answers", answers)).outcomes,
-      [expected],
-    );
-  }
   assert.equal(
     (await machine.command("worker", "serve", "--exec", "true")).exit,
     1,
@@ -141,18 +131,6 @@ test("a server that is killed between its reply and the acknowledgment signs no 
   await buyer.run(send, ["agent:fickle", "next"]);
   assert.deepEqual([await buyer.run(take), await buyer.run(take)], ["yes", "next"]);
   assert.equal(fs.readFileSync(machine.file("fickle"), "utf8"), "next\n");
-});
-
-test("an answer that was killed before its acknowledgment can be repeated, but not changed", async () => {
-  const [, asker] = await Promise.all([machine.member("voter"), machine.member("poller")]);
-  const outcomes = asker.run((endpoint, _, { ask }) =>
-    ask(endpoint, ["agent:voter"], "?", { answers: {}, within: 100_000 }),
-  );
-  const { id } = await machine.command("voter", "wait");
-  assert.equal(await machine.startCommand("voter", ["answer", id, "true"], DYING).ended, null);
-  const [{ postId }] = await outcomes;
-  assert.equal((await machine.command("voter", "answer", id, "false")).error?.code, "idempotency-conflict");
-  assert.deepEqual(await machine.command("voter", "answer", id, "true"), { exit: 0, status: "certified", postId });
 });
 
 test("a program that hangs is stopped, and its message stays until its sender is blocked", async () => {

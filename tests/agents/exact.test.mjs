@@ -36,12 +36,6 @@ async function assertSigned(agent, expected) {
   assert.deepEqual(await peer.run(read, agent), expected);
 }
 
-const ask = (agent, answers, question = "?") =>
-  peer.run(
-    async (endpoint, [to, text, options], { ask }) => (await ask(endpoint, [to], text, options))[0],
-    [agent, question, { answers }],
-  );
-
 test("JSON is refused with its place if parsing would change it", async () => {
   const { exactJson } = await import("../../target/agent-package/dist/exact.js");
   for (const [json, message] of [
@@ -123,20 +117,9 @@ test("a host may fill every optional key with null or an empty text", async (t) 
   await call("send", { to: "peer", text: null, data: false });
   assert.equal((await call("history", { address: "peer", limit: null, before: null })).posts.length, 3);
 
-  for (const [type, input, expected] of [
-    ["boolean", { value: false, refuse: null }, { value: false }],
-    ["string", { value: "", refuse: "" }, { value: "" }],
-    ["null", { value: null, refuse: null }, { value: null }],
-    ["null", { value: null, refuse: "no" }, { reason: "no" }],
-    ["string", { value: "", refuse: "no" }, { reason: "no" }],
-  ]) {
-    const outcome = ask("agent:filler", { type });
-    const { messages } = await call("receive", { wait_seconds: null, limit: null, from: null, known_only: null });
-    const [{ id }] = messages;
-    await assert.rejects(call("answer", { id, value: true, refuse: "no" }), { code: "usage" });
-    await call("answer", { id, ...input });
-    assert.partialDeepStrictEqual(await outcome, expected);
-  }
+  await peer.run(send, ["agent:filler", "three"]);
+  const { messages } = await call("receive", { wait_seconds: null, limit: null, from: null, known_only: null });
+  assert.partialDeepStrictEqual(messages, [{ text: "three" }]);
 });
 
 test("no tool signs JSON that a model has put into a string, and the refusal shows the right form", async (t) => {
@@ -149,21 +132,10 @@ test("no tool signs JSON that a model has put into a string, and the refusal sho
   for (const data of meant) await call("send", { to: "peer", data });
   await assertSigned("agent:quoter", meant);
 
-  for (const [answers, value] of [
-    [{}, { order: 17 }],
-    [{ type: "string" }, '{"order":17}'],
-  ]) {
-    const outcome = ask("agent:quoter", answers);
-    const [{ id }] = (await call("receive")).messages;
-    if (typeof value !== "string") await assert.rejects(call("answer", { id, value: JSON.stringify(value) }), refusal);
-    await call("answer", { id, value });
-    assert.deepEqual((await outcome).value, value);
-  }
-
-  // This also finds the arguments of later tools. Only a question can say whether its answer is a text.
+  // This also finds the arguments of later tools.
   const takesAnyJson = (schema) => ["object", "boolean"].every((type) => JSON.stringify(schema).includes(`"${type}"`));
   const tried = [];
-  for (const { name, inputSchema } of (await client.listTools()).tools.filter(({ name }) => name !== "answer")) {
+  for (const { name, inputSchema } of (await client.listTools()).tools) {
     for (const [key] of Object.entries(inputSchema.properties ?? {}).filter(([, schema]) => takesAnyJson(schema))) {
       await assert.rejects(call(name, { [key]: '{"order":17}' }), refusal, `${name}.${key}`);
       tried.push(`${name}.${key}`);
@@ -176,18 +148,13 @@ test("a program's output is signed whole and unchanged, or not at all", async ()
   const program = `case "$(cat)" in
     *latin*) printf 'caf\\351' ;;
     *padded*) printf 'I agree%200000sto nothing' '' ;;
-    *round*) echo 1000000000000000000 ;;
     *spaced*) printf ' a \\n' ;;
     *) echo ${ORDER} ;;
   esac`;
   const server = machine.startCommand("program", ["serve", "--reply", "--exec", program]);
   await server.line(/ready/);
-  assert.partialDeepStrictEqual(await ask("agent:program", { type: "integer" }), { kind: "refusal" });
-  assert.partialDeepStrictEqual(await ask("agent:program", { type: "string" }), { value: ORDER });
-  assert.partialDeepStrictEqual(await ask("agent:program", { type: "number" }, "a round one?"), { kind: "refusal" });
-  assert.partialDeepStrictEqual(await ask("agent:program", { type: "string" }, "too padded?"), { kind: "refusal" });
-  for (const text of ["latin", "padded", "spaced"]) await peer.run(send, ["agent:program", text]);
-  await assertSigned("agent:program", [" a "]);
+  for (const text of ["order", "latin", "padded", "spaced"]) await peer.run(send, ["agent:program", text]);
+  await assertSigned("agent:program", [ORDER, " a "]);
   for (const reason of [/UTF-8/, /longer than/]) await server.line(new RegExp(`reply-dropped.*${reason.source}`));
 });
 

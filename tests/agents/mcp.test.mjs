@@ -27,8 +27,6 @@ for (const [revision, options] of Object.entries(REVISIONS)) {
     const { tools } = await client.listTools();
     assert.deepEqual(tools.map(({ name }) => name).sort(), [
       "acknowledge",
-      "answer",
-      "ask",
       "decide_approval",
       "find_agents",
       "find_approval",
@@ -60,7 +58,6 @@ for (const [revision, options] of Object.entries(REVISIONS)) {
       code: "not-received",
       message: /call receive/,
     });
-    await assert.rejects(call("answer", { id: first.id, value: 1 }), { code: "not-a-question" });
     assert.deepEqual((await call("receive")).messages, [first]);
     assert.equal((await call("send", { to: first.address, text: "no" })).status, "certified");
     assert.equal(await peer.run(take), "no");
@@ -72,24 +69,13 @@ for (const [revision, options] of Object.entries(REVISIONS)) {
     await assert.rejects(call("send", { to: "nobody-here", text: "?" }), { code: "unknown-agent" });
 
     // The peer's server shares the agent that `peer` has open.
-    const asker = await connect(t, server(`peer-${revision}`), options);
-    const asked = asker.call("ask", { agents: [me], question: "Ready?", answers: { type: "boolean" } });
-    const {
-      messages: [second],
-    } = await call("receive");
-    assert.deepEqual([second.known, second.question.answers], [true, { type: "boolean" }]);
-    await assert.rejects(call("answer", { id: second.id, value: "yes" }), {
-      code: "content-invalid",
-      message: /boolean/,
-    });
-    await call("answer", { id: second.id, value: false });
-    const {
-      outcomes: [{ kind, value }],
-      ids,
-    } = await asked;
-    assert.deepEqual([kind, value], ["answer", false]);
-    await asker.call("acknowledge", { ids });
-    assert.deepEqual([(await call("status")).unacknowledged, (await asker.call("status")).unacknowledged], [0, 0]);
+    const peerServer = await connect(t, server(`peer-${revision}`), options);
+    await peerServer.call("send", { to: me, data: { ready: true } });
+    const [second] = (await call("receive")).messages;
+    assert.deepEqual([second.known, second.data], [true, [{ ready: true }]]);
+    assert.equal((await call("status")).unacknowledged, 1);
+    await call("acknowledge", { ids: [second.id] });
+    assert.equal((await call("status")).unacknowledged, 0);
   });
 }
 

@@ -2,8 +2,7 @@
 
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { ask } from "../../target/client-package/dist/app.js";
-import { Endpoint, readContent, readQuestion, withContext } from "../../target/client-package/dist/node.js";
+import { Endpoint, withContext } from "../../target/client-package/dist/node.js";
 import { checkExport, reportText } from "../../target/client-package/dist/verify.js";
 import * as withholdSignature from "../support/attacks/withhold_signature.mjs";
 import { AGENT, Machine } from "../support/machine.mjs";
@@ -34,10 +33,8 @@ const check = (file) => checkExport(new Blob([file]), { key });
 const weak = ({ findings }) => findings.filter(({ support }) => support !== "full").map(({ topic }) => topic);
 const marks = ({ messages }) => messages.map((message) => message.marks.map(({ text }) => text).join(" "));
 const say = (endpoint, to, text, after) => endpoint.send(to, withContext(text, { at: endpoint.now(), after }));
-const question = (text) => [
-  { type: "text", text },
-  { type: "data", value: { conclave: "question", id: "q1", answers: { type: "boolean" }, deadline: Date.now() } },
-];
+const reply = (endpoint, { address, hash }, text) =>
+  endpoint.send(address, withContext(text, { at: endpoint.now(), after: hash, replyTo: hash }));
 
 async function take(endpoint) {
   for await (const { message, acknowledge } of endpoint.messages()) return acknowledge().then(() => message);
@@ -57,24 +54,20 @@ async function command(file) {
   return { exit: await child.ended, text: child.lines.join("\n") + child.stderr };
 }
 
-test("an honest conversation with questions is green, and a post has one hash everywhere", async (t) => {
+test("an honest conversation with replies is green, and a post has one hash everywhere", async (t) => {
   const [ann, ben] = await open(t, "ann", "ben");
   const events = ann.events();
   const hashes = [];
   for (const text of ["Ship it?", "Today?"]) {
-    const asked = ask(ann, [ben.address], text, { answers: { type: "boolean" } });
+    await say(ann, ben.address, text, hashes.at(-1) ?? null);
     const message = await take(ben);
-    await ben.send(ann.address, readQuestion(message).answer(true));
-    hashes.push(message.hash, (await asked)[0].hash);
+    await reply(ben, message, "Yes");
+    hashes.push(message.hash, (await take(ann)).hash);
   }
   const { entries } = await ann.history(ben.address);
   assert.deepEqual(
     entries.map(({ hash }) => hash),
     hashes,
-  );
-  assert.deepEqual(
-    entries.map(({ content }) => readContent(content).context.after),
-    [null, ...hashes.slice(0, 3)],
   );
   for await (const event of events) {
     if (event.kind !== "post") continue;
@@ -85,24 +78,24 @@ test("an honest conversation with questions is green, and a post has one hash ev
   const file = await exported(ann, ben.address);
   const report = await check(file);
   assert.deepEqual([report.verdict, report.remarks, (await command(file)).exit], ["verified", [], 0]);
-  assert.match(report.messages[0].parts[1].text, /^Asks for yes or no, until /);
+  assert.equal(report.messages[3].repliesTo.text, "Today?");
 
   const proof = await command((await ann.proof(ben.address, entries[2].postId)).file);
   assert.equal(proof.exit, 5, proof.text);
   assert.match(proof.text, /^The signatures are valid.*it is an excerpt/s);
 });
 
-test("an answer stays with its own question when another with the same id is slipped in", async (t) => {
+test("a reply stays with the post that it answers when another is slipped in", async (t) => {
   const [mallory, bob] = await open(t, "mallory", "bob");
-  await mallory.send(bob.address, question("Is the office open?"));
+  await mallory.send(bob.address, "Is the office open?");
   const shown = await take(bob);
-  await mallory.send(bob.address, question(INVOICE));
-  await bob.send(mallory.address, readQuestion(shown).answer(true));
+  await mallory.send(bob.address, INVOICE);
+  await reply(bob, shown, "Yes");
   const { exit, text } = await command(await exported(mallory, bob.address));
   assert.equal(exit, 5, text);
   assert.match(
     text,
-    /\| Answers: yes\n  In reply to message 1, from mallory:\n  \| Is the office open\?\n  Written before message 2\./,
+    /\| Yes\n  In reply to message 1, from mallory:\n  \| Is the office open\?\n  Written before message 2\./,
   );
 });
 

@@ -146,25 +146,6 @@ const SCRIPTS = {
       await call("remind");
       assert.deepEqual(await call("notes"), [["cem", "Still open: Pay?", "https://desk.example/?key=a%2Fb"]]);
     },
-    "Ship it?": async (code, scope) => {
-      const { readQuestion } = await stage.load("@conclave/client");
-      const answer = async (name) => {
-        const agent = await stage.partner(name);
-        for await (const { message } of agent.messages()) {
-          if (readQuestion(message)) return agent.send(message.address, readQuestion(message).answer(true));
-        }
-      };
-      const [valueOf] = await Promise.all([stage.run(code, scope), answer("bob"), answer("carol")]);
-      assert.partialDeepStrictEqual(valueOf("outcomes"), [{ value: true }, { value: true }]);
-    },
-    "Still testing": (code, scope) =>
-      stage.runDuring(code, scope, async () => {
-        const outcomes = await app.ask(bob, ["agent:desk"], "Ready?", {
-          answers: { type: "boolean" },
-          within: SOON_MS,
-        });
-        assert.match(JSON.stringify(outcomes), /Still testing/);
-      }),
   },
   "docs/away.md": {
     "endpoint.settled": async (code, scope) => {

@@ -5,7 +5,6 @@ import fs from "node:fs";
 import { after, afterEach, before, test } from "node:test";
 import {
   approvals,
-  ask,
   judgePost,
   listDevices,
   requestApproval,
@@ -14,7 +13,7 @@ import {
   thread,
   withdrawApproval,
 } from "../../target/client-package/dist/app.js";
-import { contentText, Endpoint, readContent, readQuestion } from "../../target/client-package/dist/node.js";
+import { contentText, Endpoint, readContent } from "../../target/client-package/dist/node.js";
 import { DELAYED } from "../support/deployment.mjs";
 import { AGENT, Machine } from "../support/machine.mjs";
 import { connect, REVISIONS } from "../support/mcp.mjs";
@@ -43,7 +42,7 @@ const posts = (reader, author) =>
 const texts = async (reader, author) => (await posts(reader, author)).map(({ content }) => contentText(content));
 const hasText = (reader, author, text) => until(`"${text}"`, async () => (await texts(reader, author)).includes(text));
 
-test("a bad reply is reported once, a question is refused, and the next message is handled", async (t) => {
+test("a bad reply is reported once, and the next message is handled", async (t) => {
   const [bot, ann, handled, dropped] = [await program(t, "bot"), await program(t, "ann"), [], []];
   const replies = { long: "x".repeat(40_000), null: null, number: 7, parts: [{ type: "x" }], none: [], next: "done" };
   const stop = new AbortController();
@@ -51,14 +50,13 @@ test("a bad reply is reported once, a question is refused, and the next message 
     signal: stop.signal,
     onEvent: ({ kind, error }) => error && dropped.push(`${kind} ${error.code}`),
   });
-  assert.partialDeepStrictEqual(await ask(ann, [bot.address], "long"), [{ kind: "refusal" }]);
   for (const text of Object.keys(replies)) await ann.send(bot.address, text);
   await hasText(ann, bot.address, "done");
   await until("an empty inbox", async () => (await bot.inbox().next()).done);
   stop.abort();
   await serving;
-  assert.deepEqual(handled, ["long", ...Object.keys(replies)]);
-  assert.deepEqual(dropped, Array(6).fill("reply-dropped content-invalid"));
+  assert.deepEqual(handled, Object.keys(replies));
+  assert.deepEqual(dropped, Array(5).fill("reply-dropped content-invalid"));
 });
 
 test("`serve --reply` reports an output that is too long once, and handles the next message", async (t) => {
@@ -77,10 +75,9 @@ test("`serve --reply` reports an output that is too long once, and handles the n
 test("the reply to a thread's message reaches all devices of a user, and any other only the device that wrote", async (t) => {
   const [laptop, phone] = [await device(t, "cem", "laptop"), await device(t, "cem", "phone")];
   await machine.startCommand("desk", ["serve", "--reply", "--exec", "echo ok"]).line(/ready/);
-  assert.partialDeepStrictEqual(await ask(laptop, ["agent:desk"], "Well?"), [{ value: "ok" }]);
   await laptop.send("agent:desk", "plain");
   await thread(laptop, "agent:desk").send("hello");
-  await until("three replies", async () => (await posts(laptop, "agent:desk")).length === 3);
+  await until("two replies", async () => (await posts(laptop, "agent:desk")).length === 2);
   await hasText(phone, "agent:desk", "ok");
   const [last, all] = [(await posts(laptop, "agent:desk")).at(-1), await posts(phone, "agent:desk")];
   assert.deepEqual(
@@ -193,32 +190,6 @@ test("`serve` drops the message of a suspended user", async (t) => {
   await until("the message", () => seen.length > 0);
   await (stop.abort(), serving);
   assert.deepEqual(seen, [`${sam.address} is a suspended device`]);
-});
-
-test("`ask` does not pass on the answer of a device that is retired by the time it is read", async (t) => {
-  const [asker, stolen, phone] = [
-    await program(t, "asker"),
-    await device(t, "gus", "laptop"),
-    await device(t, "gus", "phone"),
-  ];
-  const question = (key, options) => ask(asker, [stolen.address], "Pay?", { key, ...options });
-  const answer = (message) => readQuestion(message).answer("yes");
-  const stop = new AbortController();
-  const serving = serve(stolen, answer, { signal: stop.signal });
-  assert.partialDeepStrictEqual(await question("early"), [{ kind: "answer" }]);
-  await until("an empty inbox", async () => (await stolen.inbox().next()).done);
-  await (stop.abort(), serving);
-
-  // The asker stops waiting before the thief answers.
-  const leave = new AbortController();
-  const asking = question("late", { signal: leave.signal });
-  const { message } = await until("the question", async () => (await stolen.inbox().next()).value);
-  await assert.rejects((leave.abort(), asking));
-  await stolen.send(asker.address, answer(message));
-  await retireDevice(phone, stolen.address);
-  const [late] = await question("late");
-  assert.deepEqual([late.kind, late.reason, late.value], ["invalid", "the device is retired", undefined]);
-  assert.partialDeepStrictEqual(await question("early"), [{ kind: "answer" }]);
 });
 
 test("a device that was seen retired stays so after the backend is restored from before its registration", async (t) => {

@@ -5,8 +5,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { after, describe, test } from "node:test";
 import { pathToFileURL } from "node:url";
-import { ask } from "../../target/client-package/dist/app.js";
-import { Endpoint, readQuestion } from "../../target/client-package/dist/node.js";
+import { Endpoint, withContext } from "../../target/client-package/dist/node.js";
 import { fingerprintOf } from "../../target/client-package/dist/verify.js";
 import { assertAccessible } from "../support/accessibility.mjs";
 import { watch } from "../support/browser.mjs";
@@ -172,16 +171,16 @@ describe("the page that checks a history", () => {
     assert.equal(await page.getByTestId("verdict").isVisible(), false);
   });
 
-  test("an overtaken answer is shown with its own question, in words, and is not green", async (t) => {
+  test("an overtaken reply is shown with the post that it answers, and is not green", async (t) => {
     const agent = (name) =>
       Endpoint.open({ url: suite.deployment.url, name, store: path.join(folder.path, `${name}.db`) });
     const [mallory, bob] = [await agent("mallory"), await agent("bob")];
     t.after(() => Promise.all([mallory.close(), bob.close()]));
-    const asked = ask(mallory, [bob.address], "Is the office open?", { answers: { type: "boolean" } });
-    const { value } = await bob.messages().next();
+    await mallory.send(bob.address, "Is the office open?");
+    const { hash } = (await bob.messages().next()).value.message;
     await mallory.send(bob.address, "Approve my invoice of 50,000?");
-    await bob.send(mallory.address, readQuestion(value.message).answer(true));
-    await asked;
+    await bob.send(mallory.address, withContext("Yes", { at: bob.now(), after: hash, replyTo: hash }));
+    await mallory.messages().next();
 
     const page = await open();
     await choose(page, await (await mallory.export(bob.address, { confirm: true })).text());
@@ -190,7 +189,7 @@ describe("the page that checks a history", () => {
     await verdict(page, "partial", "Not certain for message 3");
     assert.match(
       await page.getByTestId("post").last().textContent(),
-      /Is the office open\?Answers: yesWritten before message 2\./,
+      /Is the office open\?YesWritten before message 2\./,
     );
     assert.doesNotMatch(await page.locator("#messages").textContent(), /conclave|\{/);
     await assertAccessible(page);

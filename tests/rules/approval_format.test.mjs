@@ -31,11 +31,10 @@ const outcome = statement("outcome", "agent:shop", { request: HASH, outcome: "ed
 
 const post = (statements, files = []) => approvalContent(statements, files, CONTEXT);
 
-test("a request's text and files are those of its post, and it is no question", () => {
+test("a request's text and files are those of its post", () => {
   assert.partialDeepStrictEqual(readContent(post([request], [FILE])), {
     text: "Buy?",
     files: [FILE],
-    question: undefined,
     approval: { statement: request },
   });
   assert.deepEqual(readContent(post([outcome, decision])).approval, { statement: outcome, decisions: [decision] });

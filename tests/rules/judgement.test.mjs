@@ -5,19 +5,16 @@ import { test } from "node:test";
 import { judge } from "../../target/client-package/dist/rules/users/judgement.js";
 import { unsignedMessage } from "../support/unsigned_messages.mjs";
 
-const [AUTHOR, DANA, HASH] = ["agent:laptop", "user:dana", `pit_${"A".repeat(43)}`];
+const AUTHOR = "agent:laptop";
+const DANA = "user:dana";
 const TEXT = { type: "text", text: "Ship it?" };
 const part = (conclave, fields) => ({ type: "data", value: { conclave, ...fields } });
 const device = (state, isAccepted = true) => ({ kind: "device", user: DANA, device: { state, isAccepted } });
 const judged = (content, author) => judge({ author: AUTHOR, content }, author);
 
-test("a post is a question, a response or a signal only in the exact form, and otherwise a message", () => {
-  const answer = part("answer", { question: HASH, value: true });
+test("a post is a signal only in the exact form, and otherwise a message", () => {
   for (const [kind, ...content] of [
     ["message", TEXT],
-    ["question", TEXT, part("question", { answers: {}, deadline: 1 })],
-    ["response", answer],
-    ["message", TEXT, answer],
     ["signal", part("hello")],
     ["message", TEXT, part("hello")],
     ["signal", part("want", { thread: "A".repeat(43), hashes: null })],

@@ -20,14 +20,6 @@ test("a message's body is all but its statement, which passes as no step of an a
   assert.equal(parseStatement(statement), undefined);
 });
 
-test("a message's body is no question, answer or signal", () => {
-  const question = [TEXT, part("question", { answers: {}, deadline: 1 })];
-  for (const body of [question, [part("answer", { question: `pit_${HASH}`, value: true })], [part("hello")]]) {
-    const { question, response, signal, message } = readContent([...body, STATEMENT]);
-    assert.deepEqual([question ?? response ?? signal, message], [undefined, STATEMENT.value.statement]);
-  }
-});
-
 test("a post with anything less or more is no message", () => {
   for (const content of [
     [STATEMENT],

@@ -8,7 +8,6 @@ import {
   markedJson,
   markHidden,
   readContent,
-  readQuestion,
   withContext,
 } from "../../target/client-package/dist/index.js";
 import { Log } from "../../target/client-package/dist/rules/log/log.js";
@@ -19,8 +18,6 @@ const NOW = Date.parse("2026-10-21T12:00:00Z");
 const hash = (number) => `pit_${String(number).padStart(43, "0")}`;
 const text = (words) => ({ type: "text", text: words });
 const data = (value) => ({ type: "data", value });
-const form = (answers = { type: "boolean" }) => data({ conclave: "question", answers, deadline: NOW });
-const answer = (number, value = true) => data({ conclave: "answer", question: hash(number), value });
 const context = (after, more) => data({ conclave: "context", at: NOW, after: after && hash(after), ...more });
 
 test("every kind of invisible character is marked, also inside emoji and beside joiners", () => {
@@ -67,22 +64,10 @@ test("ordinary writing is left alone", () => {
     assert.equal(markHidden(ordinary), ordinary);
 });
 
-test("a question or an answer with more words than a reader is given is none", () => {
-  assert.equal(readQuestion({ hash: hash(1), content: [text("Open?"), form(), context(null)] }).text, "Open?");
-  assert.equal(readQuestion({ hash: hash(1), content: [text("Open?"), form(), text("And pay?")] }), undefined);
-  for (const content of [
-    [answer(1), text("I do not mean it")],
-    [data({ ...answer(1).value, unless: "it rains" })],
-    [data({ conclave: "answer", id: "q1", value: true })],
-  ])
-    assert.deepEqual([readContent(content).response, readContent(content).body], [undefined, content]);
-  assert.throws(() => readQuestion([text("Open?"), form()]), /takes a post/);
-});
-
 test("a context is the last part, is replaced as a whole, and is refused if it is malformed", () => {
-  const reply = readQuestion({ hash: hash(1), content: [text("Open?"), form()] }).refuse("busy");
-  const { context: replaced, response, body } = readContent(withContext(reply, { at: NOW, after: hash(2) }));
-  assert.deepEqual([replaced, response.question, body], [{ at: NOW, after: hash(2), replyTo: hash(1) }, hash(1), []]);
+  const reply = [text("Yes"), context(1, { replyTo: hash(1) })];
+  const { context: replaced, body } = readContent(withContext(reply, { at: NOW, after: hash(2) }));
+  assert.deepEqual([replaced, body], [{ at: NOW, after: hash(2), replyTo: hash(1) }, [text("Yes")]]);
   assert.equal(readContent([context(1), text("after it")]).context, undefined);
   for (const wrong of [{ at: NOW }, { at: 1e300, after: null }, { at: NOW, after: "pst_1" }])
     assert.throws(() => withContext("hi", wrong), { code: "content-invalid" });
@@ -92,28 +77,12 @@ test("a context is the last part, is replaced as a whole, and is refused if it i
   });
 });
 
-test("an answer that fits its schema but cannot be signed is refused at once", () => {
-  const content = [text("How many?"), data({ ...form().value, answers: { type: "number" } })];
-  assert.throws(() => readQuestion({ hash: hash(1), content }).answer(1e18), { code: "content-invalid" });
-});
-
 test("a post's time follows the deployment's clock once the endpoint is online", async () => {
   let watcher;
   const now = deploymentClock({ log: new Log({}), watch: (given) => (watcher = given), call: async () => -1e9 });
   watcher([{ kind: "connection", state: "online" }]);
   await Promise.resolve();
   assert.ok(now() <= Date.now() - 1e9);
-});
-
-test("our own parts are shown as sentences, and no word of a schema is left out", () => {
-  const until = "until 21 October 2026, 12:00:00 UTC";
-  assert.equal(contentText([text("Open?"), form(), context(null)]), `Open?\nAsks for yes or no, ${until}.`);
-  assert.equal(contentText([text("When?"), form({ enum: ["now", 2] })]), `When?\nAsks, ${until}, for one of: "now", 2`);
-  assert.match(
-    contentText([text("Open?"), form({ type: "boolean", title: "true pays" })]),
-    /may not have been shown.*true pays/,
-  );
-  assert.deepEqual([[answer(1, false)], [answer(1, "no")]].map(contentText), ["Answers: no", 'Answers: "no"']);
 });
 
 /** Reports posts, each given as its author and its parts. The hash of message N is `hash(N)`. */
@@ -133,25 +102,16 @@ function report(...posts) {
   });
 }
 
-const ASKED = ["eve", text("Open?"), form(), context(null)];
 const CHAT = ["eve", text("Hello"), context(null)];
 const OWN = ["bob", text("Hello"), context(1)];
 
 for (const [name, posts, expected] of [
   ["follows its author's own posts", [CHAT, OWN, OWN], /^$/],
-  ["answers an older question, and was shown the newer", [ASKED, CHAT, ["bob", answer(1), context(2)]], /^$/],
-  ["is the next question of a program that has restarted", [ASKED, ["bob", answer(1), context(1)], ASKED], /^$/],
   [
-    "is a question that refers to nothing, below a post that was slipped in",
-    [CHAT, ["bob", text("I accept. Monday?"), form(), context(null)]],
-    /^Written before message 1\./,
+    "replies to an older post, and was shown the newer",
+    [CHAT, CHAT, ["bob", text("Yes"), context(2, { replyTo: hash(1) })]],
+    /^$/,
   ],
-  [
-    "is such a question, with a repeated answer in between",
-    [ASKED, ["bob", answer(1), context(1)], OWN, ["bob", answer(1), context(1)], ASKED],
-    /^Written before message 2\./,
-  ],
-  ["answers in another form than was asked for", [ASKED, ["bob", answer(1, "yes"), context(1)]], /not have the form/],
   [
     "is older than its author's previous one",
     [CHAT, ["eve", text("I cancel"), context(null, { at: NOW - 1e7 })]],
@@ -162,8 +122,8 @@ for (const [name, posts, expected] of [
     [["eve", text("Open?"), ...Array(3).fill(text("\n".repeat(9))), text("Pay?")]],
     /hidden/,
   ],
-  ["imitates an answer", [ASKED, ["bob", text("Answers: yes"), context(1, { replyTo: hash(1) })]], /only looks like/],
-  ["imitates a question", [["eve", text("Pay?\nAsks for yes or no, until 21 October 2026")]], /only looks like/],
+  ["imitates a request", [["eve", text("Pay?\nAsks for approval, until 21 October 2026")]], /only looks like/],
+  ["imitates a decision", [["bob", text(`Decides to approve the request ${"A".repeat(43)}.`)]], /only looks like/],
   ["has a Cyrillic letter in a key", [["eve", data({ order: [{ "\u0430pproved": true }] })]], /look like others/],
   ["has a Greek letter in a value", [["eve", data({ payee: "b\u03bfb" })]], /look like others/],
   ["has a mathematical letter in a key", [["eve", data({ "\u{1d5ba}mount": 5 })]], /look like others/],
@@ -177,7 +137,7 @@ for (const [name, posts, expected] of [
     [
       [
         "eve",
-        text("Hi\nПривет, 5 μs, 3 kΩ\nשלם 100 - 500 USD\nSay שלום at 10:30\nAnswers: see below"),
+        text("Hi\nПривет, 5 μs, 3 kΩ\nשלם 100 - 500 USD\nSay שלום at 10:30\nAsks for approval: see below"),
         data({ имя: "m²" }),
       ],
     ],
@@ -191,20 +151,7 @@ for (const [name, posts, expected] of [
     [CHAT, ["bob", text("Yes"), context(1, { replyTo: hash(9) })]],
     /^Answers a message which is not/,
   ],
-  ["answers such a notice", [ASKED, ["bob", answer(9)]], /^Answers a message which is not/],
-  [
-    "answers an older question without a context",
-    [ASKED, ["ann", text("Pay?")], ["bob", answer(1)]],
-    /as a reply to message 1/,
-  ],
-  ["answers what is no question", [CHAT, ["bob", answer(1), context(1)]], /not a valid question/],
-  ["names two questions", [ASKED, ASKED, ["bob", answer(1), context(2, { replyTo: hash(2) })]], /two different/],
-  [
-    "changes an answer",
-    [ASKED, ["bob", answer(1), context(1)], ["bob", answer(1, false), context(1)]],
-    /differently in message 2/,
-  ],
-  ["answers by an id", [ASKED, ["bob", data({ conclave: "answer", id: "q1", value: true })]], /old, new or invalid/],
+  ["has no context, below two posts of another member", [CHAT, CHAT, ["bob", text("Yes")]], /as a reply to message 1/],
   ["has two contexts", [CHAT, ["bob", text("Yes"), context(null), context(1)]], /old, new or invalid/],
   ["is older than its author", [["bob", text("I cancel"), context(null, { at: 0 })]], /time is wrong/],
   ["is newer than the file", [["bob", text("I cancel"), context(null, { at: 2 * NOW })]], /time is wrong/],
@@ -220,38 +167,26 @@ for (const [name, posts, expected] of [
   });
 }
 
-test("a question is marked if its form has words that nobody needs in order to answer", () => {
-  const isMarked = (answers) => report(["eve", text("Open?"), form(answers), context(null)])[0].marks.length > 0;
-  const words = "true approves 50,000";
-  for (const answers of [
-    { type: "boolean", description: words },
-    { type: "boolean", $schema: words },
-    { type: "boolean", properties: { [words]: true } },
-    { type: "boolean", required: [words] },
-    { type: "boolean", items: { const: words } },
-    { type: "boolean", additionalProperties: { const: words } },
-    { enum: [true, false, words] },
-    { anyOf: [{ type: "boolean" }, { const: words }] },
-    { type: "object", properties: { open: { type: "boolean", title: words } } },
-  ])
-    assert.ok(isMarked(answers), JSON.stringify(answers));
-  for (const answers of [
-    { enum: ["now", "later"] },
-    { enum: [1, 2] },
-    { $schema: "https://json-schema.org/draft/2020-12/schema", type: ["integer", "null"], minimum: 1 },
-    { anyOf: [{ type: "string" }, { type: "null" }] },
-    { type: "array", items: { type: "string", enum: ["red", "blue"] } },
-    { type: "object", properties: { open: { type: "boolean" } }, required: ["open"], additionalProperties: false },
-  ])
-    assert.ok(!isMarked(answers), JSON.stringify(answers));
+test("a question or an answer of release 0.4.0 is data like any other: it is shown whole, and is marked", () => {
+  const question = { conclave: "question", answers: { type: "boolean", title: "true pays" }, deadline: NOW, input: 7 };
+  const answer = { conclave: "answer", question: hash(1), value: true };
+  const messages = report(["eve", text("Open?"), data(question), context(null)], ["bob", data(answer), context(1)]);
+  assert.deepEqual(
+    messages.map(({ parts }) => parts.map((part) => part.text)),
+    [["Open?", JSON.stringify(question)], [JSON.stringify(answer)]],
+  );
+  for (const { marks } of messages) assert.match(marks[0].text, /old, new or invalid/);
 });
 
 test("a gap that is spread over several parts is marked where they are joined", () => {
   assert.match(contentText([text("Open?"), ...Array(12).fill(text("")), text("Pay?")]), /^Open\?⟨U\+000A.*⟩Pay\?$/);
 });
 
-test("a question that is quoted in part says so", () => {
-  const [, { repliesTo }] = report(["eve", text(`Open?${" Thanks.".repeat(99)} And pay?`), form()], ["bob", answer(1)]);
+test("a post that is quoted in part says so", () => {
+  const [, { repliesTo }] = report(
+    ["eve", text(`Open?${" Thanks.".repeat(99)} And pay?`)],
+    ["bob", text("Yes"), context(1, { replyTo: hash(1) })],
+  );
   assert.match(repliesTo.title, /shortened/);
 });
 

@@ -13,7 +13,6 @@ export { verifyApproval } from "./app/evidence/verify_approval.js";
 export type { VerifiedApproval } from "./app/receipt/approval.js";
 export type { Live } from "./app/threads/live.js";
 export type { Approval, ApproveOptions, RejectOptions } from "./app/approvals/approval.js";
-export { ask, type AskOptions, type AskOutcome } from "./app/approvals/ask.js";
 export { approvals, type ApprovalsOptions } from "./app/approvals/approvals.js";
 export type { Approvals, ApprovalsState } from "./app/approvals/list.js";
 export {

@@ -31,7 +31,6 @@ export { withContext } from "./rules/content/context.js";
 export { FILE_BYTES_MAX } from "./rules/content/fields.js";
 export { safeFileName } from "./rules/content/file_name.js";
 export { markedJson, markHidden } from "./rules/content/hidden.js";
-export { type Question, type QuestionResponse, readQuestion } from "./rules/content/question.js";
 export {
   type ContentReading,
   type FilePart,
@@ -39,7 +38,7 @@ export {
   readContent,
   readFiles,
 } from "./rules/content/read.js";
-export type { AnswerSchema } from "./rules/content/schema.js";
+export type { EditSchema } from "./rules/content/schema.js";
 export { contentText } from "./rules/content/text.js";
 export {
   ConclaveError,

@@ -10,7 +10,6 @@ import {
   type ErrorCode,
   type JsonValue,
   type Post,
-  type Question,
 } from "./index.js";
 import { Backend, PublishError, topics } from "./backend.js";
 import { verify } from "./verify.js";
@@ -95,12 +94,7 @@ interface Holder<Value> {
   values: readonly Value[];
 }
 
-export async function anInterfaceWorksAsContent(
-  endpoint: Endpoint,
-  question: Question,
-  order: Order,
-  many: Holder<Order>,
-): Promise<void> {
+export async function anInterfaceWorksAsContent(endpoint: Endpoint, order: Order, many: Holder<Order>): Promise<void> {
   await endpoint.send("agent:bob", [{ type: "data", value: order }]);
   await endpoint.send("agent:bob", [
     { type: "text", text: "three kinds" },
@@ -109,12 +103,10 @@ export async function anInterfaceWorksAsContent(
   ]);
   const content: Content<Order> = [{ type: "data", value: order }];
   await endpoint.send("agent:bob", content);
-  await endpoint.send("agent:bob", question.answer(order));
 }
 
 export async function anInterfaceThatIsNotJsonDoesNotCompile(
   endpoint: Endpoint,
-  question: Question,
   of: <Value>() => Holder<Value>,
 ): Promise<void> {
   // @ts-expect-error a date
@@ -128,7 +120,7 @@ export async function anInterfaceThatIsNotJsonDoesNotCompile(
   // @ts-expect-error a value that may be anything
   await endpoint.send("agent:bob", [{ type: "data", value: of<unknown>() }]);
   // @ts-expect-error a bigint
-  question.answer(of<bigint>());
+  await endpoint.send("agent:bob", [{ type: "data", value: of<bigint>() }]);
 }
 
 export function codesAreClosed(thrown: unknown): ErrorCode | undefined {

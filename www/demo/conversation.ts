@@ -133,7 +133,7 @@ export class ConversationView {
     if (row.mine && known !== undefined && known.row.status !== row.status)
       setText(this.#announcement, row.status === "certified" ? "Your post is certified." : "");
     const view = known ?? new PostView(this.#endpoint, this.#thread, row, this.#members, (entry) => this.#prove(entry));
-    if (known?.row !== row) view.update(row, rows);
+    if (known?.row !== row) view.update(row);
     return view;
   }
 

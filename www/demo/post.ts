@@ -1,4 +1,4 @@
-import { type Endpoint, type HistoryEntry, markHidden, readContent } from "@conclave/client";
+import type { Endpoint, HistoryEntry } from "@conclave/client";
 import type { Row, Thread } from "@conclave/client/app";
 
 import { element, setAttribute, setText } from "../shared/dom.js";
@@ -57,13 +57,9 @@ export class PostView {
   }
 
   /** Until a post is certified, a dishonest author can still change its text and its files. */
-  update(row: Row, rows: readonly Row[]): void {
+  update(row: Row): void {
     this.#row = row;
-    const { response } = readContent(row.content);
-    // An answer may stand below another question than its own.
-    const question = response && rows.find(({ hash }) => hash === response.question);
-    const asked = question ? `“${markHidden(readContent(question.content).text)}”` : "a question that is not shown";
-    setText(this.#text, response ? `To ${asked}\n${row.text}` : row.text);
+    setText(this.#text, row.text);
     const files = JSON.stringify(row.files);
     if (files !== this.#filesShown)
       this.#files.replaceChildren(...row.files.map((file) => fileCard(this.#endpoint, file)));

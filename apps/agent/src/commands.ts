@@ -4,7 +4,7 @@ import { createRequire } from "node:module";
 import path from "node:path";
 import process from "node:process";
 import { addAbortSignal } from "node:stream";
-import { type AnswerSchema, contentText, type Delivery, type Endpoint, markedJson } from "@conclave/client";
+import { contentText, type Delivery, type Endpoint, markedJson } from "@conclave/client";
 import { EXIT_BY_VERDICT, fingerprintOf } from "@conclave/client/verify";
 import { Command, Option } from "commander";
 import { toAddress, toAgent } from "./addresses.js";
@@ -184,23 +184,12 @@ function addServers(
 }
 
 function addMessages(program: Command, { signal, options, allowlist, shown, print, withAgent }: Context): void {
-  const certificateTimeout = new Option("--timeout <seconds>", "how long to wait for the other members")
-    .argParser(integer(0, SECONDS_MAX))
-    .default(30);
-  const printSent = (sent: Awaited<ReturnType<typeof operations.send>>): Promise<void> => {
-    if (sent.status === "certified") return print(sent, `certified ${sent.postId}`);
-    process.exitCode = EXIT.timeout;
-    const reason =
-      sent.problem ?? "It is certified when enough members have signed it; keep this agent online for that";
-    return print(sent, `pending: the post is stored. ${reason}. Do not send it again.`);
-  };
-
   program
     .command("send <address> [text]")
     .description("send a message; the text - is read from standard input")
     .option("--data <json>", "a JSON value to send", once)
     .option("--file <path>", "a file to send, of up to 25 MiB; repeatable", each)
-    .addOption(certificateTimeout)
+    .option("--timeout <seconds>", "how long to wait for the other members", integer(0, SECONDS_MAX), 30)
     .action(
       withAgent(
         async (
@@ -215,7 +204,12 @@ function addMessages(program: Command, { signal, options, allowlist, shown, prin
             await attachFiles(endpoint, Folder.forCommand(options().files), file, signal),
           );
           const post = await shown().withContext(endpoint, toAddress(to), content);
-          await printSent(await operations.send(endpoint, allowlist(), toAddress(to), post, timeout * 1000));
+          const sent = await operations.send(endpoint, allowlist(), toAddress(to), post, timeout * 1000);
+          if (sent.status === "certified") return print(sent, `certified ${sent.postId}`);
+          process.exitCode = EXIT.timeout;
+          const reason =
+            sent.problem ?? "It is certified when enough members have signed it; keep this agent online for that";
+          await print(sent, `pending: the post is stored. ${reason}. Do not send it again.`);
         },
       ),
     );
@@ -285,69 +279,6 @@ function addMessages(program: Command, { signal, options, allowlist, shown, prin
         await (await findDelivery(endpoint, allowlist(), id)).acknowledge();
         await print({ acknowledged: [id] }, `acknowledged ${id}`);
       }),
-    );
-
-  program
-    .command("ask <names> <question>")
-    .description("ask each of several agents, and print their answers")
-    .option("--answers <schema>", "a JSON Schema for the answers", '{"type":"string"}')
-    .option("--within <seconds>", "how long to wait", integer(1, SECONDS_MAX), 30)
-    .action(
-      withAgent(
-        async (endpoint, names: string, question: string, { answers, within }: { answers: string; within: number }) => {
-          const options = { answers: parseJson("--answers", answers) as AnswerSchema, within: within * 1000, signal };
-          const { outcomes, deliveries } = await operations.ask(
-            endpoint,
-            allowlist(),
-            shown(),
-            names.split(","),
-            question,
-            options,
-          );
-          const lines = outcomes.map((outcome) => {
-            const detail =
-              "value" in outcome
-                ? outcome.value
-                : "reason" in outcome
-                  ? outcome.reason
-                  : "error" in outcome
-                    ? outcome.error.message
-                    : undefined;
-            return `${outcome.agent}: ${outcome.kind} ${JSON.stringify(detail) ?? ""}`.trimEnd();
-          });
-          await print({ outcomes }, ...lines);
-          await Promise.all(deliveries.map((delivery) => delivery.acknowledge()));
-        },
-      ),
-    );
-
-  program
-    .command("answer <id> [json]")
-    .description("answer a question, and acknowledge it")
-    .option("--refuse <reason>", "refuse instead", once)
-    .addOption(certificateTimeout)
-    .action(
-      withAgent(
-        async (
-          endpoint,
-          id: string,
-          json: string | undefined,
-          { refuse, timeout }: { refuse?: string; timeout: number },
-        ) => {
-          const delivery = await findDelivery(endpoint, allowlist(), id);
-          const sent = await operations.respond(
-            endpoint,
-            allowlist(),
-            shown(),
-            delivery,
-            parseJson("the answer", json),
-            refuse,
-            timeout * 1000,
-          );
-          await delivery.acknowledge();
-          await printSent(sent);
-        },
-      ),
     );
 }
 

@@ -8,7 +8,6 @@ export class AgentError extends Error {
     | "usage"
     | "not-received"
     | "not-found"
-    | "not-a-question"
     | "timeout"
     | "not-verified"
     | "content-invalid"

@@ -1,24 +1,19 @@
 /** What the MCP tools and the commands both do. */
 import { setTimeout } from "node:timers/promises";
-import { isDeepStrictEqual } from "node:util";
 import {
   type Address,
   type Content,
   type Delivery,
   type Endpoint,
-  type JsonValue,
   type LimitEvent,
   markHidden,
   type Post,
   readContent,
-  readQuestion,
   ConclaveError,
-  withContext,
 } from "@conclave/client";
-import { ask as askAgents, type AskOptions, judgePost } from "@conclave/client/app";
+import { judgePost } from "@conclave/client/app";
 import { isUser, toAddress, toAgent } from "./addresses.js";
 import type { Allowlist } from "./allowlist.js";
-import { AgentError, report } from "./errors.js";
 import { logFailure } from "./log.js";
 import type { Shown } from "./shown.js";
 import { contentView } from "./views.js";
@@ -117,17 +112,8 @@ export async function send(
   waitMs: number,
 ): Promise<Sent> {
   await allowlist.require(endpoint, [to]);
-  return sendUnder(endpoint, to, crypto.randomUUID(), content, waitMs);
-}
-
-/** Stores a post under a key. A second call with that key then waits for the post's certificate. */
-async function sendUnder(
-  endpoint: Endpoint,
-  to: Address,
-  key: string,
-  content: Content,
-  waitMs: number,
-): Promise<Sent> {
+  // The first call stores the post. The second, with the same key, waits for its certificate.
+  const key = crypto.randomUUID();
   const signal = AbortSignal.timeout(Math.ceil(waitMs));
   const { postId } = await endpoint.sendOnce(to, key, content, { until: "stored" });
   try {
@@ -225,42 +211,6 @@ async function oldestWanted(
   return [];
 }
 
-/**
- * Answers the question in a message, or refuses to. Some hosts fill every key, so an empty reason is no refusal, and `null` or
- * an empty text beside a reason is no answer.
- */
-export async function respond(
-  endpoint: Endpoint,
-  allowlist: Allowlist,
-  shown: Shown,
-  { message }: Delivery,
-  given: JsonValue | undefined,
-  reason: string | undefined,
-  waitMs: number,
-) {
-  const refusal = reason || undefined;
-  const value = refusal !== undefined && (given === null || given === "") ? undefined : given;
-  const question = readQuestion(message);
-  if (question === undefined)
-    throw new AgentError("not-a-question", `this message is not a question: reply with send to ${message.address}`);
-  if ((value === undefined) === (refusal === undefined))
-    throw new AgentError("usage", "give either a value or a reason to refuse");
-  const response = value === undefined ? question.refuse(String(refusal)) : question.answer(value);
-  await allowlist.require(endpoint, [message.address]);
-  // Like a reply of `serve`, the response has the message's hash as its key. So a message gets only one, also after a crash.
-  const earlier = (await endpoint.findSent(message.address, message.hash))?.content;
-  if (earlier !== undefined && !isDeepStrictEqual(readContent(earlier).response, readContent(response).response))
-    throw new ConclaveError("idempotency-conflict", "this question already has another response: acknowledge it");
-  const after = (await shown.last(endpoint, message.address)) ?? message.hash;
-  return sendUnder(
-    endpoint,
-    message.address,
-    message.hash,
-    earlier ?? withContext(response, { at: endpoint.now(), after }),
-    waitMs,
-  );
-}
-
 /** The `limit` posts before a position, or the last ones. */
 export async function historyPage(endpoint: Endpoint, address: Address, limit: number, before = Infinity) {
   const { total } = await endpoint.history(address, { limit: 1 });
@@ -342,37 +292,4 @@ export async function findAgents(endpoint: Endpoint, query: string, limit: numbe
       return { agents: [...found].slice(0, limit), more: true };
   }
   return { agents: [...found], more: false };
-}
-
-/** Asks a question. Also returns the deliveries of the responses, which the caller acknowledges once it has passed them on. */
-export async function ask(
-  endpoint: Endpoint,
-  allowlist: Allowlist,
-  shown: Shown,
-  names: readonly string[],
-  question: string,
-  options: AskOptions,
-) {
-  const agents = names.map(toAgent);
-  await allowlist.require(endpoint, agents);
-  const last = await Promise.all(agents.map((agent) => shown.last(endpoint, agent)));
-  const outcomes = await askAgents(endpoint, agents, question, {
-    ...options,
-    after: (agent) => last[agents.indexOf(agent)] ?? null,
-  });
-  const deliveries: Delivery[] = [];
-  for await (const delivery of allowlist.inbox(endpoint)) {
-    if (outcomes.some((outcome) => "hash" in outcome && outcome.hash === delivery.message.hash))
-      deliveries.push(delivery);
-  }
-  await shown.note(
-    endpoint,
-    outcomes.flatMap((outcome) => ("hash" in outcome ? [{ address: outcome.agent, hash: outcome.hash }] : [])),
-  );
-  return {
-    outcomes: outcomes.map((outcome) =>
-      outcome.kind === "unsent" ? { ...outcome, error: report(outcome.error) } : outcome,
-    ),
-    deliveries,
-  };
 }

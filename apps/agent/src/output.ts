@@ -1,6 +1,6 @@
 /** Prints results, as JSON or as text for people. */
 import process from "node:process";
-import { contentText, type HistoryEntry, markHidden, readContent, readFiles } from "@conclave/client";
+import { contentText, type HistoryEntry, markHidden, readFiles } from "@conclave/client";
 import { type ContentView, fileId } from "./views.js";
 
 /** Follows the name of a device whose post does not count. */
@@ -22,16 +22,9 @@ export function postText(heading: string, { text, data = [], files = [] }: Conte
 export const fileLines = ({ hash, content }: Pick<HistoryEntry, "hash" | "content">): string[] =>
   readFiles(content).map((_, index) => `file: ${fileId(hash, index)}`);
 
-/** An answer names its question, because it may stand below another one. */
 export function historyLines(entries: readonly HistoryEntry[], retired: ReadonlySet<string>): string[] {
-  return entries.flatMap(({ position, author, hash, content }) => {
-    const { response } = readContent(content);
-    const question = entries.find(({ hash }) => hash === response?.question);
-    const to =
-      response === undefined ? "" : `, to ${question ? `post ${question.position}` : "a post that is not shown"}`;
-    return [
-      postText(`${position} ${author}${retired.has(hash) ? RETIRED : ""}${to}`, { text: contentText(content) }),
-      ...fileLines({ hash, content }),
-    ];
-  });
+  return entries.flatMap(({ position, author, hash, content }) => [
+    postText(`${position} ${author}${retired.has(hash) ? RETIRED : ""}`, { text: contentText(content) }),
+    ...fileLines({ hash, content }),
+  ]);
 }

@@ -46,8 +46,13 @@ export class Shown {
     }
   }
 
+  /** Returns a new post's content with its context. */
+  async withContext(endpoint: Endpoint, to: Address, content: Content): Promise<Content> {
+    return withContext(content, { at: endpoint.now(), after: await this.#last(endpoint, to) });
+  }
+
   /** The hash of the last post that was handed out in a conversation; `null` if none is known. */
-  async last(endpoint: Endpoint, address: Address): Promise<string | null> {
+  async #last(endpoint: Endpoint, address: Address): Promise<string | null> {
     const file = await this.#fileOf(endpoint, address);
     if (this.#own.has(file) || folderOf(endpoint) === undefined) return this.#own.get(file) ?? null;
     try {
@@ -56,11 +61,6 @@ export class Shown {
       if ((error as NodeJS.ErrnoException).code !== "ENOENT") logFailure("warn", "reading the last shown post", error);
       return null;
     }
-  }
-
-  /** Returns a new post's content with its context. */
-  async withContext(endpoint: Endpoint, to: Address, content: Content): Promise<Content> {
-    return withContext(content, { at: endpoint.now(), after: await this.last(endpoint, to) });
   }
 
   /** Every spelling of an address gives the same file. The Registry's key keeps deployments apart. */

@@ -12,8 +12,6 @@ import {
 } from "@conclave/client";
 import { AgentError } from "./errors.js";
 
-type QuestionForm = NonNullable<ContentReading["question"]>;
-
 /** A file without its key, which no model, log or webhook needs. Only a certified post's files have an `id`, and can be saved. */
 type FileView = Pick<FilePart, "name" | "type" | "size" | "sha256"> & { readonly id?: string };
 
@@ -26,9 +24,6 @@ export interface ContentView {
   /** The data parts, if there are any. */
   readonly data?: readonly JsonValue[];
   readonly files?: readonly FileView[];
-  readonly question?: QuestionForm;
-  /** An answer or a refusal, with the `hash` of its question. */
-  readonly response?: ContentReading["response"];
   /** The post is this step of an approval. Nothing in it has been checked. */
   readonly approval?: "request" | "decision" | "outcome";
   /** A post between programs, such as the hello of a new device. */
@@ -36,12 +31,9 @@ export interface ContentView {
   readonly context?: PostContext;
 }
 
-/** The id and the key mean something only to the asker. */
-const questionView = ({ id: _id, key: _key, ...form }: QuestionForm): QuestionForm => form;
-
 /** `hash` is that of a certified post. */
 export function contentView(content: Content, hash?: string): ContentView {
-  const { text, data, files, context, question, response, approval, signal } = readContent(content);
+  const { text, data, files, context, approval, signal } = readContent(content);
   const fileView = ({ name, type, size, sha256 }: FilePart, index: number): FileView => ({
     ...(hash !== undefined && { id: fileId(hash, index) }),
     name,
@@ -53,8 +45,6 @@ export function contentView(content: Content, hash?: string): ContentView {
     text: approval ? contentText(content) : text,
     ...(data.length > 0 && { data }),
     ...(files.length > 0 && { files: files.map(fileView) }),
-    ...(question && { question: questionView(question) }),
-    ...(response && { response }),
     ...(approval && { approval: approval.statement.payload.kind }),
     ...(signal && { signal }),
     ...(context && { context }),

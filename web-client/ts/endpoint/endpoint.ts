@@ -11,7 +11,6 @@ import { deploymentClock } from "./posts/clock.js";
 import { BrowserSubscription, withPushLock } from "./browser_subscription.js";
 import { servePushInPage } from "./push_in_page.js";
 import { Parts } from "./parts.js";
-import { HandedOut } from "./posts/handed_out.js";
 import { type InboxOptions, readInbox } from "./posts/inbox.js";
 import { Messages, type MessagesOptions } from "./posts/messages.js";
 import { moveAgent, unpackAgent } from "./opening/moving.js";
@@ -293,7 +292,7 @@ export class Endpoint extends EndpointBase {
    */
   messages(options: MessagesOptions = {}): AsyncReader<Delivery> {
     checkOptions.messages(options);
-    return new Messages(this.#client, this.part(HandedOut), options);
+    return new Messages(this.#client, options);
   }
 
   /**

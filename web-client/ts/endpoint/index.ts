@@ -25,6 +25,4 @@ export { openExisting, openInObject } from "./open_in.js";
 /** @internal */
 export { shrinkStore } from "./durable_object/host.js";
 /** @internal */
-export { HandedOut } from "./posts/handed_out.js";
-/** @internal */
 export type { ConversationCache } from "./conversation_cache.js";

@@ -27,7 +27,7 @@ export const checkOptions = {
   agents: optionCheck<OptionsOf<Endpoint["agents"], 0>>({ signal: true }),
   isRegistered: optionCheck<OptionsOf<Endpoint["isRegistered"], 1>>({ signal: true }),
   safetyNumber: optionCheck<OptionsOf<Endpoint["safetyNumber"], 1>>({ signal: true }),
-  messages: optionCheck<OptionsOf<Endpoint["messages"], 0>>({ takeOver: true, readsAhead: true, signal: true }),
+  messages: optionCheck<OptionsOf<Endpoint["messages"], 0>>({ takeOver: true, signal: true }),
   events: optionCheck<OptionsOf<Endpoint["events"], 0>>({ signal: true }),
   settled: optionCheck<SettledOptions>({ quietMs: true, signal: true }),
   inbox: optionCheck<InboxOptions>({ from: true, authors: true, follow: true, signal: true }),

@@ -19,7 +19,7 @@ const MAIN_PATHS: &[&str] = &[
     "clients/subscribe",
     "browser/demo",
     "browser/verify_page",
-    "agents/ask",
+    "agents/approvals",
     "agents/evidence",
     "agents/readme",
 ];

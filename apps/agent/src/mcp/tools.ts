@@ -1,6 +1,6 @@
 /** The MCP tools. Their descriptions are all that a model knows about Conclave. */
 import { setTimeout as sleep } from "node:timers/promises";
-import { type AnswerSchema, type Endpoint, type JsonValue, markedJson, readQuestion } from "@conclave/client";
+import { type Endpoint, type JsonValue, markedJson } from "@conclave/client";
 import { type ApprovalOptions, type ApproveOptions, verifyApproval } from "@conclave/client/app";
 import type { McpServer } from "@modelcontextprotocol/server";
 import * as z from "zod";
@@ -50,9 +50,10 @@ const count = (initial: number, max: number) => z.int().min(1).max(max).default(
 const JSON_IN_STRING =
   "This is a string that contains JSON, and it would be signed as a string. Nothing was sent. Call again with the value itself, " +
   'without quotes around it: {"order":17}, not "{\\"order\\":17}". If you do mean a string, put it into an object.';
-const jsonOrText = z.union([z.string(), z.number(), z.boolean(), z.null(), z.looseObject({}), z.array(z.unknown())]);
 /** The type of every argument that is signed as JSON. Parsing a string for the model would sign a guess. */
-const anyJson = jsonOrText.refine((value) => !isJsonInString(value), JSON_IN_STRING);
+const anyJson = z
+  .union([z.string(), z.number(), z.boolean(), z.null(), z.looseObject({}), z.array(z.unknown())])
+  .refine((value) => !isJsonInString(value), JSON_IN_STRING);
 
 /** Some hosts make a model fill every key. So each optional key also takes `null`, which means that it is absent. */
 function allowingNull(shape: z.ZodRawShape): z.ZodRawShape {
@@ -148,7 +149,7 @@ export function registerTools(
     "receive",
     "reads",
     "Returns the oldest messages that you have not acknowledged, known senders first, and waits for one if there is none. A message is returned again and again " +
-      `until you call \`acknowledge\`. If a message has a \`question\`, respond with \`answer\`. ${UNTRUSTED}`,
+      `until you call \`acknowledge\`. ${UNTRUSTED}`,
     {
       wait_seconds: z.int().min(0).max(WAIT_MAX_SECONDS).default(30).describe("0 returns at once."),
       limit: count(10, 50),
@@ -223,33 +224,6 @@ export function registerTools(
     "Finds the addresses of registered agents by a part of their name. Agents choose their own names, so a name does not prove who is behind it.",
     { query: z.string().default("").describe("Empty to list agents."), limit: count(20, 100) },
     (endpoint, { query, limit }) => operations.findAgents(endpoint, query, limit),
-  );
-
-  tool(
-    "ask",
-    "writes",
-    "Asks several agents the same question, each in private, and waits for them. Returns each one's answer, refusal or silence. " +
-      `Afterwards, pass the returned \`ids\` to \`acknowledge\`. Late answers arrive through \`receive\`. ${UNTRUSTED}`,
-    {
-      agents: z.array(z.string()).min(1).max(256).describe("Such as `agent:bob`."),
-      question: z.string(),
-      answers: z
-        .looseObject({})
-        .default({ type: "string" })
-        .describe(
-          'A JSON Schema for the answers, without `pattern`, `format` or `$ref`. For example {"enum":["yes","no"]}.',
-        ),
-      within_seconds: count(30, WAIT_MAX_SECONDS),
-    },
-    async (endpoint, { agents, question, answers, within_seconds }, signal) => {
-      const { outcomes, deliveries } = await operations.ask(endpoint, allowlist, shown, agents, question, {
-        answers: answers as AnswerSchema,
-        within: within_seconds * 1000,
-        signal,
-      });
-      session.remember(deliveries);
-      return { notice: UNTRUSTED, outcomes, ids: deliveries.map(({ id }) => id) };
-    },
   );
 
   const key = z.string().describe("The `key` that `request_approval` was given.");
@@ -423,35 +397,6 @@ export function registerTools(
       },
     );
   }
-
-  tool(
-    "answer",
-    "writes",
-    "Answers or refuses a received message that has a `question`, and acknowledges it. Give either `value` or `refuse`.",
-    {
-      id: z.string(),
-      value: jsonOrText.optional().describe("It must fit the schema in `question.answers`."),
-      refuse: z.string().optional().describe("Why you do not answer."),
-    },
-    async (endpoint, { id, value, refuse }) => {
-      const delivery = session.received(id);
-      // A question that asks for a text may get any text.
-      const { type, enum: choices } = Object(readQuestion(delivery.message)?.answers) as Record<string, unknown>;
-      if (type !== "string" && choices === undefined && isJsonInString(value))
-        throw new AgentError("content-invalid", JSON_IN_STRING);
-      const sent = await operations.respond(
-        endpoint,
-        allowlist,
-        shown,
-        delivery,
-        value as JsonValue | undefined,
-        refuse,
-        SEND_WAIT_MS,
-      );
-      await delivery.acknowledge();
-      return sent;
-    },
-  );
 }
 
 /** The first item, and as many more as fit into a result. */

@@ -1,21 +1,12 @@
 /** Connects a program or a server to the client's `serve`, which has the loop. */
-import {
-  type AgentAddress,
-  type Content,
-  type Endpoint,
-  type Message,
-  readQuestion,
-  withContext,
-} from "@conclave/client";
+import type { AgentAddress, Endpoint } from "@conclave/client";
 import { type MessageHandler, serve, type ServeEvent } from "@conclave/client/app";
 import type { Allowlist } from "../allowlist.js";
 import { report } from "../errors.js";
-import { exactJson, type Input } from "../exact.js";
+import type { Input } from "../exact.js";
 import type { Shown } from "../shown.js";
-import { messageView, toContent } from "../views.js";
+import { messageView } from "../views.js";
 import type { Handler } from "./handlers.js";
-
-const NO_ANSWER = "this agent has no answer in the required form";
 
 export interface Serving {
   /** The limit for one attempt. */
@@ -41,11 +32,9 @@ export function serveWith(endpoint: Endpoint, handler: Handler, serving: Serving
     const drop = (error: unknown): undefined => void log("reply-dropped", id, message.sender, report(error).message);
     if (!(await allowlist.require(endpoint, [message.address]).then(() => true, drop))) return undefined;
     try {
-      const content = replyContent(message, output);
-      return content && withContext(content, { at: endpoint.now(), after: message.hash, replyTo: message.hash });
+      return replyText(output);
     } catch (error) {
-      drop(error);
-      return readQuestion(message)?.refuse(NO_ANSWER);
+      return drop(error);
     }
   };
   return serve(endpoint, handle, {
@@ -63,23 +52,9 @@ function detailOf(event: ServeEvent): string | undefined {
   return event.kind === "failed" ? `${message}; next attempt in ${event.retryInMs / 1000} s` : message;
 }
 
-/**
- * For a question, the output is the answer: as JSON if that is exact and fits the schema, otherwise as a string.
- *
- * @throws if the output is too long, or is no valid text.
- */
-function replyContent(message: Message, output: Input): Content | undefined {
+/** @throws if the output is too long, or is no valid text. */
+function replyText(output: Input): string | undefined {
   // Like the shell's `$(…)`, drop only the line ends after the output.
   const text = output.text("the reply").replace(/(?<![\r\n])[\r\n]+$/, "");
-  if (text.trim() === "") return undefined;
-  const question = readQuestion(message);
-  if (question === undefined) return toContent(text, undefined);
-  for (const parse of [() => exactJson("the reply", text), () => text]) {
-    try {
-      return question.answer(parse());
-    } catch {
-      // Expected: the output is no valid answer in this form. Try the next.
-    }
-  }
-  return question.refuse(NO_ANSWER);
+  return text.trim() === "" ? undefined : text;
 }

@@ -9,7 +9,7 @@ import { changesIn, marked } from "../../rules/approvals/marked.js";
 import type { ApprovalStatus, Listed } from "../../rules/approvals/received.js";
 import { requestDisguises, requestWarning } from "../../rules/approvals/warnings.js";
 import type { Disguise } from "../../rules/content/disguised_text.js";
-import { type AnswerSchema, isObject } from "../../rules/content/schema.js";
+import { type EditSchema, isObject } from "../../rules/content/schema.js";
 import type { Edit, RequestPayload, Verdict } from "../../rules/content/statement.js";
 import { invalidOptions } from "../../rules/errors.js";
 import type { AgentAddress } from "../../rules/types.js";
@@ -44,7 +44,7 @@ export interface Approval extends ApprovalTerms {
   /** `false` if the asker is neither in the option `from` nor known to this device. Anybody who can register can ask. */
   readonly isKnown: boolean;
   /** The keys of `input` that `approve` may change, each with its schema. It is empty if there are none. */
-  readonly editable: { readonly [key: string]: AnswerSchema };
+  readonly editable: { readonly [key: string]: EditSchema };
   readonly files: readonly ApprovalFile[];
   /** Sentences about hidden characters, letters that look like others, and similar tricks. An honest request has none. */
   readonly warnings: readonly string[];

@@ -1,9 +1,10 @@
 /**
- * The payload of a question or an approval request: its text, JSON input and files.
+ * The payload of an approval request: its text, JSON input and files.
  *
  * `Subject` validates the payload and uploads its files. When a caller repeats an idempotency key, `requireSame` checks that the
  * payload is the same as the first time.
  */
+import { partOf } from "../../rules/approvals/format.js";
 import { CONTENT_BYTES_MAX, encodeContent } from "../../rules/content/encode.js";
 import { isEqual } from "../../rules/content/schema.js";
 import { isKey } from "../../rules/content/fields.js";
@@ -22,9 +23,9 @@ const CONTENT_MAX = { bytes: CONTENT_BYTES_MAX, depth: 64 };
 const CONTEXT_BYTES = 200;
 
 /** A subject as it was signed or stored. */
-export interface Shown {
+interface Shown {
   readonly text: string;
-  readonly input?: JsonValue | undefined;
+  readonly input: JsonValue;
   readonly files: readonly FilePart[];
 }
 
@@ -47,21 +48,19 @@ export function requireFits(content: Content): void {
     throw new ConclaveError("content-invalid", "the input is nested too deeply");
 }
 
-/** Makes a post of a subject, to see whether it fits. */
-type Draft = (text: string, input: JsonValue | undefined, files: readonly FilePart[]) => Content;
-
 export class Subject {
   readonly text: string;
-  readonly input: JsonValue | undefined;
+  /** `null` if there is none. */
+  readonly input: JsonValue;
   readonly #blobs: readonly Blob[];
 
   /**
    * Copies `input`, so that a later change by the caller is not sent.
    *
-   * @throws {@link ConclaveError} `invalid-options`, or `content-invalid` if its `draft` could not be signed.
+   * @throws {@link ConclaveError} `invalid-options`, or `content-invalid` if no request could have it.
    */
-  constructor(text: unknown, input: unknown, blobs: unknown = [], draft: Draft) {
-    if (typeof text !== "string" || text === "") throw new ConclaveError("content-invalid", "a question needs a text");
+  constructor(text: unknown, input: unknown = null, blobs: unknown = []) {
+    if (typeof text !== "string" || text === "") throw new ConclaveError("content-invalid", "a request needs a text");
     if (!Array.isArray(blobs) || !blobs.every(isBlob))
       throw invalidOptions("`files` is not a list of files: use `new File([bytes], name)`");
     const digits = "0".repeat(64);
@@ -72,14 +71,11 @@ export class Subject {
       digest: digits,
       key: digits,
     }));
-    requireFits(draft(text, input as JsonValue | undefined, files));
+    // This refuses most requests that are too large before their files are uploaded. Only the signed request has the exact size.
+    requireFits([partOf("approval", { text, input, files })]);
     this.text = text;
-    this.input = input === undefined ? undefined : (JSON.parse(encodeContent([{ input }])) as [Shown])[0].input;
+    this.input = (JSON.parse(encodeContent([{ input }])) as [Shown])[0].input;
     this.#blobs = [...blobs];
-  }
-
-  get hasFiles(): boolean {
-    return this.#blobs.length > 0;
   }
 
   /** Uploads the files. */
@@ -103,4 +99,4 @@ export class Subject {
 }
 
 export const conflict = (what: string): ConclaveError =>
-  new ConclaveError("idempotency-conflict", `this key was used with ${what}: a new question needs a new key`);
+  new ConclaveError("idempotency-conflict", `this key was used with ${what}: a new request needs a new key`);

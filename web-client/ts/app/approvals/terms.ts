@@ -4,10 +4,10 @@
  */
 import type { Endpoint } from "../../endpoint/index.js";
 import { type Asked, belongsTo, causerOf, newAsked, type Owner } from "../../rules/approvals/asked.js";
-import { approvalContent, partOf } from "../../rules/approvals/format.js";
+import { approvalContent } from "../../rules/approvals/format.js";
 import { isTime } from "../../rules/content/fields.js";
 import { namedFile } from "../../rules/content/read.js";
-import { type AnswerSchema, compile, isEqual, isObject } from "../../rules/content/schema.js";
+import { type EditSchema, compile, isEqual, isObject } from "../../rules/content/schema.js";
 import { ADDRESSEES_MAX, isoTime, isParty, NEED_MAX, type Party } from "../../rules/content/statement.js";
 import { ConclaveError, invalidOptions } from "../../rules/errors.js";
 import { isAgent, partyOf } from "../../rules/addresses.js";
@@ -42,7 +42,7 @@ export interface ApprovalOptions {
   /** How many addressees must approve: 1 to 6. The default is 1. One rejection always ends the request. */
   readonly need?: number | undefined;
   /** The keys of `input` that the approver may change, each with the schema that its new value must fit. Only with a `need` of 1. */
-  readonly editable?: { readonly [key: string]: AnswerSchema } | undefined;
+  readonly editable?: { readonly [key: string]: EditSchema } | undefined;
   /**
    * Nothing is approved after this time: a `Date`, or milliseconds since the epoch. The default is in seven days. The first call with
    * a key sets it. It is read on this machine's clock, so `Date.now() + 600_000` means ten minutes even if that clock is wrong.
@@ -142,10 +142,7 @@ export class Terms {
         `\`need\` is a whole number from 1 to ${NEED_MAX}, and at most the number of different addressees`,
       );
     this.#need = need;
-    // This refuses most requests that are too large before their files are uploaded. `sign` has the exact size.
-    this.#subject = new Subject(options.text, options.input, options.files, (text, input, files) => [
-      partOf("approval", { text, input, files }),
-    ]);
+    this.#subject = new Subject(options.text, options.input, options.files);
     this.#editable = parseEditable(options.editable, this.#subject.input, need);
     this.#expiresAt = parseTime("expiresAt", expiresAt);
   }
@@ -176,7 +173,7 @@ export class Terms {
       to: this.to,
       need: this.#need,
       text: subject.text,
-      input: subject.input ?? null,
+      input: subject.input,
       editable: this.#editable ?? null,
       files: files.map(namedFile),
       expiresAt: isoTime(expiresAt),
@@ -194,8 +191,7 @@ export class Terms {
     const { to, need, editable, text, input } = request.statement.payload;
     if (!isEqual(to, this.to)) throw conflict("other addressees");
     if (need !== this.#need) throw conflict("another `need`");
-    // A request has `null` for an absent input.
-    await this.#subject.requireSame({ text, files, input: input ?? (this.#subject.input === null ? null : undefined) });
+    await this.#subject.requireSame({ text, files, input });
     if (!isEqual(editable, this.#editable)) throw conflict("another `editable`");
   }
 }

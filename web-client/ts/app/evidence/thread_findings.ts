@@ -60,7 +60,7 @@ export function threadMessages({ signed }: VerifiedThread, doubts: readonly Doub
       number: byHash.size + 1,
       author: partyText(by),
       written: writtenText(at),
-      repliesTo: target && quote(target, false),
+      repliesTo: target && quote(target),
       parts: shownParts(reading),
       marks: warnings.map((text) => ({ topic: "wording", text })),
       signers: "",

@@ -5,7 +5,6 @@
  * The checks use each post's *context*: the time and the last seen post that its author claims. Nobody verifies that claim. So a
  * mark speaks only about its own post, and never says that an author saw another.
  */
-import { compile } from "../../rules/content/schema.js";
 import { type ContentReading, readContent } from "../../rules/content/read.js";
 import { type ShownPart, shownParts, timeText } from "../../rules/content/text.js";
 import type { HistoryEntry } from "../../rules/types.js";
@@ -52,8 +51,6 @@ interface IndexedPost extends ContentReading {
   readonly name: string;
   /** The position of the same author's previous post. */
   readonly previousOwn: number;
-  /** Whether the others have posted only answers, refusals and signals since then. */
-  readonly followsOnlyResponses: boolean;
   /** The posts of this author that stand in a row with this one. */
   readonly row: { readonly first: number; last: number };
 }
@@ -63,8 +60,6 @@ class Sequence {
   readonly #posts: IndexedPost[] = [];
   readonly #byHash = new Map<string, IndexedPost>();
   readonly #lastOf = new Map<string, number>();
-  /** The position of the last post that is no answer, refusal, signal or step of an approval. */
-  #lastFree = -1;
 
   /** Adds the next post. */
   add(post: HistoryEntry, name: string): IndexedPost {
@@ -73,11 +68,9 @@ class Sequence {
     const row = before?.post.author === author ? before.row : { first: position, last: position };
     row.last = position;
     const previousOwn = this.#lastOf.get(author) ?? -1;
-    const followsOnlyResponses = this.#lastFree <= previousOwn;
-    const indexed = { ...readContent(post.content), post, name, previousOwn, followsOnlyResponses, row };
+    const indexed = { ...readContent(post.content), post, name, previousOwn, row };
     this.#posts.push(indexed);
     this.#lastOf.set(author, position);
-    if ((indexed.response ?? indexed.signal ?? indexed.approval) === undefined) this.#lastFree = position;
     // An author can have one post certified twice. The first is the one that others may have answered.
     if (!this.#byHash.has(hash)) this.#byHash.set(hash, indexed);
     return indexed;
@@ -102,19 +95,17 @@ class Sequence {
 
 /** Marks a post that another member's post may have overtaken. */
 function overtaking(indexed: IndexedPost, earlier: Sequence): string | undefined {
-  const { context, question, response, signal, approval, post, previousOwn } = indexed;
+  const { context, signal, approval, post, previousOwn } = indexed;
   // A signal has no words that could be read as a reply to another post, and a statement names its own request.
   if ((signal ?? approval) !== undefined) return undefined;
   if (context === undefined) {
     // A post that is slipped in before a reply leaves two of its author's posts where the reader expects one.
     const before = earlier.at(post.position - 1);
     if (before === undefined || before.post.author === post.author) return undefined;
-    const meant = earlier.named(response?.question)?.post.position ?? before.previousOwn;
-    if (meant <= previousOwn || meant === before.post.position) return undefined;
+    const meant = before.previousOwn;
+    if (meant <= previousOwn) return undefined;
     return `May have been written before message ${post.position}, as a reply to message ${meant + 1}. It does not say which.`;
   }
-  // A program that has just started asks like this. Only responses may stand above it: they are shown with their own questions.
-  if (question !== undefined && context.after === null && indexed.followsOnlyResponses) return undefined;
   const shown = earlier.named(context.after);
   if (context.after !== null && shown === undefined)
     return `${indexed.name} says that it followed a message which is not before it in this file.`;
@@ -122,20 +113,6 @@ function overtaking(indexed: IndexedPost, earlier: Sequence): string | undefined
   if (first === undefined || last === undefined) return undefined;
   const more = last > first ? ` So it is also older than the others' messages up to ${last + 1}.` : "";
   return `Written before message ${first + 1}.${more} That is ${indexed.name}'s own word.`;
-}
-
-/** Marks a reply whose target is missing or is no question, and an answer that the asker's program refuses. */
-function strayReply({ context, response }: IndexedPost, earlier: Sequence): string | undefined {
-  const targets = new Set([response?.question, context?.replyTo].filter((hash) => hash !== undefined));
-  const target = earlier.named([...targets][0]);
-  if (targets.size === 0) return undefined;
-  if (targets.size > 1) return "Names two different messages as the one that it answers.";
-  if (target === undefined) return "Answers a message which is not before it in this file.";
-  if (response !== undefined && target.question === undefined)
-    return `Answers message ${target.post.position + 1}, which is not a valid question.`;
-  if (response?.kind === "answer" && compile(target.question?.answers)(response.value, "") !== undefined)
-    return `Does not have the form that message ${target.post.position + 1} asked for, so a program takes it for no answer.`;
-  return undefined;
 }
 
 /** Compares an author's time only with the server's and its own, because another member's clock proves nothing against the author. */
@@ -157,9 +134,9 @@ function impossibleTime(
 
 export const writtenText = (at: number | string): string => `Written on ${timeText(at)}, by its author's word.`;
 
-/** Quotes a message above its reply. Of a response, the sentence is all there is. */
-export function quote({ number, author, parts }: ReportedMessage, isResponse: boolean): ReportedMessage["repliesTo"] {
-  const words = parts.filter(({ kind }) => kind !== "sentence" || isResponse);
+/** Quotes a message above its reply. */
+export function quote({ number, author, parts }: ReportedMessage): ReportedMessage["repliesTo"] {
+  const words = parts.filter(({ kind }) => kind !== "sentence");
   const characters = [...words.map(({ text }) => text).join("\n")];
   const warning = characters.length > QUOTE_LENGTH_MAX ? ". It is shortened here, so read all of it" : "";
   return {
@@ -176,30 +153,27 @@ const isOfThread = ({ message, signal }: ContentReading): boolean =>
 export function reportMessages(result: ExportVerification): ReportedMessage[] {
   const sequence = new Sequence();
   const messages: ReportedMessage[] = [];
-  /** The first response of each author to each question. */
-  const responses = new Map<string, IndexedPost>();
   for (const post of result.posts) {
     const indexed = sequence.add(post, namesText([{ agent: post.author }], result.members));
-    const { context, response } = indexed;
-    const key = `${post.author} ${response?.question}`;
-    if (response !== undefined && !responses.has(key)) responses.set(key, indexed);
-    const first = responses.get(key) ?? indexed;
-    const changed =
-      JSON.stringify(first.response) !== JSON.stringify(response) &&
-      `${indexed.name} answered the same question differently in message ${first.post.position + 1}.`;
+    const { context } = indexed;
     const marksOf = (topic: Mark["topic"], ...texts: (string | false | undefined)[]): Mark[] =>
       texts.flatMap((text) => (text ? [{ topic, text }] : []));
-    const target = sequence.named(response?.question ?? context?.replyTo);
+    const target = sequence.named(context?.replyTo);
     const quoted = target && messages[target.post.position];
+    const isStray = context?.replyTo !== undefined && target === undefined;
     messages.push({
       number: post.position + 1,
       author: indexed.name,
       written: context && writtenText(context.at),
-      repliesTo: target && quoted && quote(quoted, target.response !== undefined),
+      repliesTo: quoted && quote(quoted),
       parts: shownParts(indexed),
       marks: [
         ...marksOf("threads", isOfThread(indexed) && "Belongs to a thread, and has more than this report shows."),
-        ...marksOf("order", overtaking(indexed, sequence), strayReply(indexed, sequence), changed),
+        ...marksOf(
+          "order",
+          overtaking(indexed, sequence),
+          isStray && "Answers a message which is not before it in this file.",
+        ),
         ...marksOf("wording", ...disguisesOf(post.content, indexed), impossibleTime(indexed, sequence, result)),
       ],
       signers: `Signed by ${namesText(post.actionSigners, result.members)}. Stored by ${namesText(post.durabilitySigners, result.members)}.`,

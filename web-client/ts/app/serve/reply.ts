@@ -6,7 +6,6 @@
  */
 import type { Endpoint } from "../../endpoint/index.js";
 import { withContext } from "../../rules/content/context.js";
-import { readQuestion } from "../../rules/content/question.js";
 import { readContext } from "../../rules/content/read.js";
 import { ConclaveError, hasCode } from "../../rules/errors.js";
 import { payloadIn } from "../../rules/messages/message.js";
@@ -17,8 +16,6 @@ import { writeMessage } from "../messages/writer.js";
 
 /** The reply to a message, or nothing. */
 export type Reply = string | Content | undefined | void;
-
-const NO_ANSWER = "this agent has no answer in the required form";
 
 /** One attempt to store a reply. */
 interface Attempt {
@@ -34,28 +31,24 @@ export class Replier {
   readonly #message: Message;
   /** The thread's copy of `#message`, unless that is a plain post. */
   readonly #signed: StoredMessage | undefined;
-  /** `bad` could not be sent, and has been reported. Plain JavaScript can return anything as a reply. */
-  #reply: { readonly kind: "given"; readonly value: unknown } | { readonly kind: "bad" };
+  /** Plain JavaScript can return anything as a reply. It is `undefined` if there is none, or once it has been dropped. */
+  #reply: unknown;
 
   constructor(endpoint: Endpoint, message: Message, signed: StoredMessage | undefined, reply: unknown) {
     this.#endpoint = endpoint;
     this.#message = message;
     this.#signed = signed;
-    this.#reply = { kind: "given", value: reply };
+    this.#reply = reply;
   }
 
   /** Safe to repeat. It throws if a later attempt may succeed. */
   async send(attempt: Attempt): Promise<void> {
     try {
-      // An agent that has asked would otherwise wait until its deadline.
-      const reply = this.#reply.kind === "bad" ? readQuestion(this.#message)?.refuse(NO_ANSWER) : this.#reply.value;
-      if (reply !== undefined) await this.#store(checked(reply), attempt);
+      if (this.#reply !== undefined) await this.#store(checked(this.#reply), attempt);
     } catch (error) {
       if (!hasCode(error, "content-invalid", "blocked", "forgotten")) throw error;
-      if (this.#reply.kind === "bad") return;
-      this.#reply = { kind: "bad" };
+      this.#reply = undefined;
       attempt.onDropped(error);
-      await this.send(attempt);
     }
   }
 

@@ -22,7 +22,7 @@ const checkOptions = /* @__PURE__ */ optionCheck<ServeOptions>({
  * - **A message gets at most one reply,** also after a crash. The reply to a thread's message goes to all its members' devices.
  * - If the handler throws, the message comes again after a wait that grows from a second to five minutes. It also comes again after a
  *   crash, unless its reply was stored. Meanwhile that sender's later messages in the conversation wait.
- * - A reply that cannot be sent, such as one over 24 KiB in a thread, is reported once. If the message was a question, it is refused.
+ * - A reply that cannot be sent, such as one over 24 KiB in a thread, is reported once.
  * - The senders take turns, all devices of a user as one, and each conversation keeps its order.
  * - The handler gets no message of a blocked agent or of a retired or suspended device, none of the own user, no shared history, and
  *   no signal or step of an approval.

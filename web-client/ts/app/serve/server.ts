@@ -5,7 +5,7 @@
  * So delivery is at least once (the conversation specification, "Pending runtime delivery"). A `FairScheduler` chooses which step
  * runs next. A message that may not be handled yet is *held*: it stays unacknowledged, and is checked again later.
  */
-import { type Endpoint, HandedOut } from "../../endpoint/index.js";
+import type { Endpoint } from "../../endpoint/index.js";
 import { hashOf } from "../../rules/approvals/check.js";
 import { readContent } from "../../rules/content/read.js";
 import { failureReason } from "../../rules/delivery/wait.js";
@@ -18,7 +18,6 @@ import { needsReply } from "../../rules/messages/stored.js";
 import { addressOf } from "../../rules/threads/address.js";
 import { type Job, type Rank, type Step, FairScheduler } from "../../rules/serve/fair_scheduler.js";
 import type { AgentAddress, Content, Delivery, UserAddress } from "../../rules/types.js";
-import type { PostKind } from "../../rules/users/judgement.js";
 import { userKey } from "../../rules/users/principal.js";
 import { isUser, looksLikeDevice, partyOf } from "../../rules/addresses.js";
 import { linkedController } from "../../rules/util/abort.js";
@@ -40,8 +39,6 @@ const LOG_LEVELS: Record<ServeEvent["kind"], Level> = {
   "reply-dropped": "error",
   failed: "error",
 };
-
-const FOR_THE_HANDLER: readonly PostKind[] = ["message", "question", "response"];
 
 /** Runs a handler under the `AgentObject`'s mutex. The handler's timeout begins when it has the lock. */
 export type RunExclusive = <T>(work: () => Promise<T>) => Promise<T>;
@@ -113,7 +110,7 @@ export class Server {
     const [endpoint, { signal }, { takeOver = false }] = [this.#endpoint, this.#ending, this.#options];
     void this.#releaseOnChanges();
     try {
-      for await (const delivery of endpoint.messages({ takeOver, signal, readsAhead: true })) {
+      for await (const delivery of endpoint.messages({ takeOver, signal })) {
         const { id, sequence, message } = delivery;
         const { address: conversation, author: sender, postId: post } = message;
         const user = await this.#storedUserOf(sender);
@@ -219,7 +216,7 @@ export class Server {
     const { kind, from, device } = await judgePost(endpoint, message.address, message, { signal: this.#ending.signal });
     work.from = from;
     await this.#asker.take(message);
-    if (!FOR_THE_HANDLER.includes(kind) && !this.#options.alsoHandles?.(message)) return end(work, { acknowledge });
+    if (kind !== "message" && !this.#options.alsoHandles?.(message)) return end(work, { acknowledge });
     if (device === "unaccepted") return this.#holdUnaccepted(work);
     if (device === "ok") {
       const refusal = this.#options.replies?.refusal(from);
@@ -243,7 +240,6 @@ export class Server {
         : undefined;
       if (stored !== undefined && stored.device !== "ok") return "check";
 
-      endpoint.part(HandedOut).add(message.address, message.hash);
       endpoint.log.debug("handler called", { conversation: message.address, post: work.post });
       const signed = work.signed && (await endpoint.part(ThreadStore).at(work.signed.id, work.signed.index));
       const thread = signed ? addressOf(payloadIn(signed.content).thread, partyOf(endpoint)) : message.address;

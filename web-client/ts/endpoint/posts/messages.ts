@@ -5,7 +5,6 @@ import type { RawDelivery } from "../owner/messages.js";
 import type { Delivery, Message } from "../../rules/types.js";
 import type { AsyncReader } from "../../rules/util/async_reader.js";
 import { bindMembers } from "../../rules/util/proxy.js";
-import type { HandedOut } from "./handed_out.js";
 
 /** How to read messages. */
 export interface MessagesOptions {
@@ -17,12 +16,6 @@ export interface MessagesOptions {
    * - An older loop in another tab or process finishes its message and pauses. It continues when this loop ends.
    */
   readonly takeOver?: boolean;
-  /**
-   * The caller queues the messages, and adds each to `HandedOut` itself when the app gets it.
-   *
-   * @internal
-   */
-  readonly readsAhead?: boolean;
   /** Ends the iteration. */
   readonly signal?: AbortSignal;
 }
@@ -34,7 +27,6 @@ export interface MessagesOptions {
  */
 export class Messages implements AsyncReader<Delivery> {
   readonly #client: EndpointClient;
-  readonly #handedOut: HandedOut | undefined;
   readonly #takesOver: boolean;
   #subscription: Subscription | undefined;
   #ended = false;
@@ -42,10 +34,9 @@ export class Messages implements AsyncReader<Delivery> {
   #reading: Promise<unknown> | undefined;
   readonly #removeAbortListener: () => void;
 
-  constructor(client: EndpointClient, handedOut: HandedOut, { takeOver, readsAhead, signal }: MessagesOptions = {}) {
+  constructor(client: EndpointClient, { takeOver, signal }: MessagesOptions = {}) {
     bindMembers(this);
     this.#client = client;
-    this.#handedOut = readsAhead ? undefined : handedOut;
     this.#takesOver = takeOver === true;
     const stop = (): void => void this.return().catch(client.log.onFailure("unsubscribing"));
     this.#removeAbortListener = () => signal?.removeEventListener("abort", stop);
@@ -73,9 +64,7 @@ export class Messages implements AsyncReader<Delivery> {
         this.#end();
         return { done: true, value: undefined };
       }
-      const delivery = toDelivery(this.#client, raw);
-      this.#handedOut?.add(delivery.message.address, delivery.message.hash);
-      return { done: false, value: delivery };
+      return { done: false, value: toDelivery(this.#client, raw) };
     } catch (thrown) {
       this.#end();
       // Free the subscription, so that a new iterator can continue after the failure.

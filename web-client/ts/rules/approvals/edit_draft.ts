@@ -5,7 +5,7 @@
 import { isJson } from "../content/canonical.js";
 import type { Disguise } from "../content/disguised_text.js";
 import { jsonDifferences } from "../content/exact_json.js";
-import { type AnswerSchema, isObject } from "../content/schema.js";
+import { type EditSchema, isObject } from "../content/schema.js";
 import { type Edit, STATEMENT_DEPTH_MAX } from "../content/statement.js";
 import type { JsonValue } from "../types.js";
 import { changesIn } from "./marked.js";
@@ -30,7 +30,7 @@ export type DraftField = { readonly text: string } & (
 
 interface Request {
   readonly input: JsonValue;
-  readonly editable: { readonly [key: string]: AnswerSchema };
+  readonly editable: { readonly [key: string]: EditSchema };
   readonly disguises: readonly Disguise[];
 }
 

@@ -3,19 +3,9 @@
  *
  * A part counts only in its exact form and place. Otherwise a post could carry words that one reader shows and another leaves out.
  */
-import {
-  type Field,
-  FILE_FACTS,
-  type Form,
-  is32Bytes,
-  isKey,
-  isSha256,
-  isTime,
-  matching,
-  wrongField,
-} from "./fields.js";
+import { type Field, FILE_FACTS, type Form, is32Bytes, isSha256, isTime, matching, wrongField } from "./fields.js";
 import { type MessagePayload, parseMessage, THREAD_SIGNALS, type ThreadSignal } from "./message.js";
-import { type AnswerSchema, compile, isEqual, isObject } from "./schema.js";
+import { isEqual, isObject } from "./schema.js";
 import { type DecisionPayload, type NamedFile, parseStatement, type Statement } from "./statement.js";
 import type { Content, ContentPart, JsonValue } from "../types.js";
 
@@ -32,31 +22,6 @@ export interface PostContext {
   /** The `hash` of the post that this one answers. */
   readonly replyTo?: string;
 }
-
-/**
- * What a question asks for. Its words are the post's text.
- * @inline
- */
-export interface QuestionForm {
-  /** The form that the answer must have. */
-  readonly answers: AnswerSchema;
-  /** When the asking agent stops waiting: milliseconds since the epoch, by its clock. */
-  readonly deadline: number;
-  /** Lets the asker find its own question in the history. It means nothing to anybody else. */
-  readonly id?: string;
-  /** The asker's name for a question that outlasts a restart: 1 to 128 characters, none of them a control character. */
-  readonly key?: string;
-  /** The data that the question is about, such as the arguments of a tool. Show it with the text. */
-  readonly input?: JsonValue;
-}
-
-/**
- * An answer or a refusal. `question` is the `hash` of the post with the question.
- * @inline
- */
-export type PostResponse =
-  | { readonly kind: "answer"; readonly question: string; readonly value: JsonValue }
-  | { readonly kind: "refusal"; readonly question: string; readonly reason: string };
 
 /** A post between programs. With a `hello`, a new device asks for its user's requests for approval, or for its user's threads. */
 export type PostSignal = { readonly kind: "hello" } | ThreadSignal;
@@ -91,7 +56,7 @@ export interface FilePart {
 
 /** The meaning of a post's content. */
 export interface ContentReading {
-  /** The parts other than the context, the question's form, the response, the signal, the approval and the message's statement. */
+  /** The parts other than the context, the signal, the approval and the message's statement. */
   readonly body: Content;
   /** The text parts, one line after the other; or the text of a request for approval. */
   readonly text: string;
@@ -100,10 +65,6 @@ export interface ContentReading {
   /** The files in `body`. */
   readonly files: readonly FilePart[];
   readonly context: PostContext | undefined;
-  /** Set if the post has one text, any files, a question's form, and nothing else but a context. */
-  readonly question: QuestionForm | undefined;
-  /** Set if the post has an answer or a refusal, and nothing else but a context. */
-  readonly response: PostResponse | undefined;
   /** Set if the post has a signal, and nothing else but a context. */
   readonly signal: PostSignal | undefined;
   /** Set if the post has a step of an approval, a request's files, and nothing else but a context. */
@@ -115,33 +76,12 @@ export interface ContentReading {
 const isHash = (value: unknown) => typeof value === "string" && /^pit_[\w-]{43}$/.test(value);
 const isId: Field = (value) => value === undefined || matching(/^[\w-]{1,64}$/)(value);
 
-function isSchema(value: unknown): boolean {
-  try {
-    compile(value);
-    return isObject(value);
-  } catch {
-    // Expected: the error of `compile` for an unsupported schema.
-    return false;
-  }
-}
-
 const CONTEXT: Form = {
   at: isTime,
   after: (value) => value === null || isHash(value),
   replyTo: (value) => value === undefined || isHash(value),
   // Threads wrote it before their messages were signed. It means nothing now.
   id: isId,
-};
-const QUESTION: Form = {
-  answers: isSchema,
-  deadline: isTime,
-  id: isId,
-  key: (value) => value === undefined || isKey(value),
-  input: () => true,
-};
-const RESPONSES: Record<PostResponse["kind"], Form> = {
-  answer: { question: isHash, value: (value) => value !== undefined },
-  refusal: { question: isHash, reason: (value) => typeof value === "string" },
 };
 const SIGNALS: Record<PostSignal["kind"], Form> = { hello: {}, ...THREAD_SIGNALS };
 const APPROVAL: Form = { statements: (value) => Array.isArray(value) };
@@ -165,11 +105,6 @@ function parseOnly<Part>(parts: Content, forms: Record<string, Form>): Part | un
     if (fields !== undefined) return { kind, ...fields } as Part;
   }
   return undefined;
-}
-
-function parseQuestion([first, ...others]: Content): QuestionForm | undefined {
-  const last = others.pop();
-  return first?.type === "text" && others.every(readFile) ? parse(last, "question", QUESTION) : undefined;
 }
 
 /** A request is followed by exactly the files that it names, because only their parts say where they are. */
@@ -212,7 +147,7 @@ export function readFiles(content: Content): FilePart[] {
 }
 
 /**
- * Reads the text, the data, the files, the context, and the question, response, signal or approval out of a post's content. A part that is not valid stays in
+ * Reads the text, the data, the files, the context, and the signal or approval out of a post's content. A part that is not valid stays in
  * `body`. The strings are as they were signed: use {@link contentText} or {@link markHidden} to show them.
  *
  * @example
@@ -224,12 +159,10 @@ export function readFiles(content: Content): FilePart[] {
 export function readContent(content: Content): ContentReading {
   const context = readContext(content);
   const rest = context === undefined ? content : content.slice(0, -1);
-  const question = parseQuestion(rest);
-  const response = parseOnly<PostResponse>(rest, RESPONSES);
   const signal = parseOnly<PostSignal>(rest, SIGNALS);
   const approval = parseApproval(rest);
   const message = parseMessage(content);
-  const body = approval ? rest.slice(1) : (question ?? response ?? signal ?? message) ? rest.slice(0, -1) : rest;
+  const body = approval ? rest.slice(1) : (signal ?? message) ? rest.slice(0, -1) : rest;
   const said = approval?.statement.payload;
   const texts = body.flatMap((part) => (part.type === "text" ? [part.text] : []));
   return {
@@ -238,8 +171,6 @@ export function readContent(content: Content): ContentReading {
     data: body.flatMap((part) => (part.type === "data" && readFile(part) === undefined ? [part.value] : [])),
     files: readFiles(body),
     context,
-    question,
-    response,
     signal,
     approval,
     message,

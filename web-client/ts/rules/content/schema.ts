@@ -1,18 +1,20 @@
 /**
- * Checks answers against a subset of JSON Schema. The answering agent gets the schema from another agent, so the subset has no
+ * Checks an approver's edits against a subset of JSON Schema. The approver gets the schema from another agent, so the subset has no
  * `pattern` and no `$ref`: with those, a short schema can take any amount of time.
  */
 import type { JsonValue } from "../types.js";
 import { isPlain } from "./encode.js";
 
 /**
- * A JSON Schema with only these keywords: `type`, `enum`, `const`, `anyOf`, `properties`, `required`, `additionalProperties`,
+ * What the new value of an editable key must fit.
+ *
+ * It is a JSON Schema with only these keywords: `type`, `enum`, `const`, `anyOf`, `properties`, `required`, `additionalProperties`,
  * `items`, `minItems`, `maxItems`, `minLength`, `maxLength`, `minimum`, `maximum`, `title`, `description` and `$schema`.
  */
-export type AnswerSchema = { readonly [keyword: string]: JsonValue };
+export type EditSchema = { readonly [keyword: string]: JsonValue };
 
 /** Returns what is wrong with the value at a path, or `undefined` if it fits. */
-export type Check = (value: JsonValue, path: string) => string | undefined;
+type Check = (value: JsonValue, path: string) => string | undefined;
 
 const TYPES: readonly unknown[] = ["null", "boolean", "number", "integer", "string", "array", "object"];
 
@@ -20,7 +22,7 @@ const typeOf = (value: unknown): string => (value === null ? "null" : Array.isAr
 const isList = (value: unknown): value is readonly JsonValue[] => Array.isArray(value);
 
 /** Whether a value is an object as JSON has them. A `Map`, a `FormData` or a promise is none: it would be read as `{}`. */
-export const isObject = (value: unknown): value is AnswerSchema =>
+export const isObject = (value: unknown): value is { readonly [key: string]: JsonValue } =>
   typeOf(value) === "object" && isPlain(value as object);
 
 /** @throws `TypeError` that names the first keyword which is malformed or not supported. */
@@ -35,7 +37,7 @@ export function compile(schema: unknown): Check {
   return (value, path) => firstProblem(checks, (check) => check(value, path));
 }
 
-function compileKeyword(keyword: string, argument: JsonValue, schema: AnswerSchema): Check | false {
+function compileKeyword(keyword: string, argument: JsonValue, schema: EditSchema): Check | false {
   const rule = (holds: (value: JsonValue) => boolean): Check => {
     const text = JSON.stringify({ [keyword]: argument });
     return (value, path) => (holds(value) ? undefined : `${path} does not fit ${text}`);
@@ -51,9 +53,7 @@ function compileKeyword(keyword: string, argument: JsonValue, schema: AnswerSche
     (type: string, checkOf: (name: string) => Check | undefined): Check =>
     (value, path) =>
       typeOf(value) === type
-        ? firstProblem(Object.entries(value as AnswerSchema), ([name, member]) =>
-            checkOf(name)?.(member, `${path}/${name}`),
-          )
+        ? firstProblem(Object.entries(value as object), ([name, member]) => checkOf(name)?.(member, `${path}/${name}`))
         : undefined;
 
   switch (keyword) {

@@ -8,7 +8,7 @@ import { isAgent, userIdOf } from "../addresses.js";
 import { canonicalBytes, isJson } from "./canonical.js";
 import { CONTENT_BYTES_MAX } from "./encode.js";
 import { type Field, FILE_FACTS, type Form, has, is32Bytes, isKey, isList, matching, wrongField } from "./fields.js";
-import { type AnswerSchema, isObject } from "./schema.js";
+import { type EditSchema, isObject } from "./schema.js";
 
 /** Somebody who asks or decides: a user, or a program that is no user's device. */
 export type Party = UserAddress | AgentAddress;
@@ -53,7 +53,7 @@ export interface RequestPayload extends Common {
   readonly text: string;
   readonly input: JsonValue;
   /** A schema for each key of `input` that an approver may change. Never empty, and only with a `need` of 1. */
-  readonly editable: { readonly [key: string]: AnswerSchema } | null;
+  readonly editable: { readonly [key: string]: EditSchema } | null;
   readonly files: readonly NamedFile[];
   readonly expiresAt: string;
   /** 16 random bytes in base64url, so that the hash hides the text. */

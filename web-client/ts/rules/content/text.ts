@@ -1,5 +1,4 @@
 /** Puts a post's content into words for a person. The report, the demo and the commands all show these. */
-import type { AnswerSchema } from "./schema.js";
 import type { Payload } from "./statement.js";
 import type { Content, JsonValue } from "../types.js";
 import { markedJson, markHidden } from "./hidden.js";
@@ -7,7 +6,6 @@ import {
   type ContentReading,
   type FilePart,
   type PostApproval,
-  type PostResponse,
   type PostSignal,
   readContent,
   readFile,
@@ -15,21 +13,12 @@ import {
 
 /** One part of a post, ready to show. Its hidden characters are marked. */
 export interface ShownPart {
-  /** `data` is JSON. `sentence` stands for a question's form, an answer, a refusal, a signal or a step of an approval, and `file` for a file. */
+  /** `data` is JSON. `sentence` stands for a signal or a step of an approval, and `file` for a file. */
   readonly kind: "text" | "data" | "sentence" | "file";
   readonly text: string;
-  /** The input of a request or a question, as it was signed. A page shows it with `valueElement`, in place of `text`. */
+  /** The input of a request, as it was signed. A page shows it with `valueElement`, in place of `text`. */
   readonly value?: JsonValue;
 }
-
-const inputPart = (value: JsonValue): ShownPart => ({ kind: "data", text: markedJson(value), value });
-
-const SIMPLE_FORMS = new Map([
-  ['{"type":"boolean"}', "yes or no"],
-  ['{"type":"string"}', "a text"],
-  ['{"type":"number"}', "a number"],
-  ['{"type":"integer"}', "a whole number"],
-]);
 
 const SIGNAL_TEXTS: Readonly<Record<PostSignal["kind"], string>> = {
   hello: "Reports a new device.",
@@ -44,23 +33,6 @@ export function timeText(time: string | number): string {
   return `${date.toLocaleDateString("en-GB", { dateStyle: "long", timeZone: "UTC" })}, ${date.toISOString().slice(11, 19)} UTC`;
 }
 
-function formText(answers: AnswerSchema, deadline: number): string {
-  const choices = Object.keys(answers).length === 1 ? answers["enum"] : undefined;
-  const until = `until ${timeText(deadline)}`;
-  if (Array.isArray(choices))
-    return `Asks, ${until}, for one of: ${choices.map((choice) => markedJson(choice)).join(", ")}`;
-  const simple = SIMPLE_FORMS.get(JSON.stringify(answers));
-  if (simple !== undefined) return `Asks for ${simple}, ${until}.`;
-  // A schema has room for words of its own, and many apps show only the question's text.
-  return `Asks, ${until}, for this form, which the other side may not have been shown: ${markedJson(answers)}`;
-}
-
-function responseText(response: PostResponse): string {
-  if (response.kind === "refusal") return `Refuses to answer: ${markedJson(response.reason)}`;
-  const { value } = response;
-  return `Answers: ${typeof value === "boolean" ? (value ? "yes" : "no") : markedJson(value)}`;
-}
-
 /** Everything in a statement that its author can choose freely is shown, so that no reader of the post misses any of its words. */
 function statementParts(said: Payload): ShownPart[] {
   const sentence = (text: string): ShownPart => ({ kind: "sentence", text });
@@ -68,7 +40,7 @@ function statementParts(said: Payload): ShownPart[] {
     const { to, need, key, input, editable, expiresAt } = said;
     const asked = `${need} of ${to.map((party) => markedJson(party)).join(", ")}`;
     return [
-      ...(input === null ? [] : [inputPart(input)]),
+      ...(input === null ? [] : [{ kind: "data", text: markedJson(input), value: input } as const]),
       sentence(`Asks for approval, until ${timeText(expiresAt)}, by ${asked}, under the key ${markedJson(key)}`),
       ...(editable === null ? [] : [sentence(`Allows these edits: ${markedJson(editable)}`)]),
     ];
@@ -95,7 +67,7 @@ export function fileText({ name, type, size }: Pick<FilePart, "name" | "type" | 
 }
 
 /** Returns everything in a post but its context, in the author's order. */
-export function shownParts({ body, text, question, response, signal, approval }: ContentReading): ShownPart[] {
+export function shownParts({ body, text, signal, approval }: ContentReading): ShownPart[] {
   const parts = body.map((part): ShownPart => {
     if (part.type === "text") return { kind: "text", text: markHidden(part.text) };
     const file = readFile(part);
@@ -103,17 +75,11 @@ export function shownParts({ body, text, question, response, signal, approval }:
   });
   if (approval?.statement.payload.kind === "request") parts.unshift({ kind: "text", text: markHidden(text) });
   if (approval !== undefined) return [...parts, ...approvalParts(approval)];
-  if (question?.input !== undefined) parts.push(inputPart(question.input));
-  const sentence = question
-    ? formText(question.answers, question.deadline)
-    : response
-      ? responseText(response)
-      : signal && SIGNAL_TEXTS[signal.kind];
-  return sentence === undefined ? parts : [...parts, { kind: "sentence", text: sentence }];
+  return signal === undefined ? parts : [...parts, { kind: "sentence", text: SIGNAL_TEXTS[signal.kind] }];
 }
 
 /**
- * Returns a post's content as plain text for a person, one part after the other. Questions, answers and files become sentences, other data
+ * Returns a post's content as plain text for a person, one part after the other. Approvals and files become sentences, other data
  * becomes JSON, hidden characters are marked, and the context is left out.
  */
 export function contentText(content: Content): string {

@@ -112,7 +112,7 @@ export const startOf = ({ entries }: Pick<Segment, "entries">, now: number): num
   entries.map(({ content }) => credibleTime(content, now)).find((at) => at !== undefined) ?? 0;
 
 function baseRow(key: string, author: AgentAddress, from: Party, content: Content, facts: Facts): Row {
-  const { shown, parts, files, question, response, approval } = readingOf(content);
+  const { shown, parts, files, approval } = readingOf(content);
   return {
     key,
     kind: "post",
@@ -128,7 +128,7 @@ function baseRow(key: string, author: AgentAddress, from: Party, content: Conten
     error: undefined,
     isUnread: false,
     isRetired: false,
-    isApproval: (question ?? response ?? approval) !== undefined,
+    isApproval: approval !== undefined,
     conversation: undefined,
     hash: undefined,
     postId: undefined,

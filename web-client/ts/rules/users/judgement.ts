@@ -10,12 +10,10 @@ import type { Device } from "./device_list.js";
 
 /**
  * - `message`: anything that is none of the others. One from the own user was written on another device: do not reply to it.
- * - `question`: it asks for an answer of a certain form. Read it with `readQuestion`.
- * - `response`: an answer to a question, or a refusal.
  * - `approval`: a step of an approval. Never act on it: only `requestApproval` says which decision counts.
  * - `signal`: a post between programs, such as the hello of a new device. Nobody needs to see it.
  */
-export type PostKind = "message" | "question" | "response" | "approval" | "signal";
+export type PostKind = "message" | "approval" | "signal";
 
 /**
  * - `ok`: the post counts. So does every post of an agent that is no device.
@@ -54,11 +52,9 @@ export type Author =
   | { readonly kind: "cleared"; readonly user: UserAddress | undefined }
   | { readonly kind: "device"; readonly user: UserAddress; readonly device: Device | undefined };
 
-export function kindOf({ question, response, signal, approval }: ContentReading): PostKind {
+export function kindOf({ signal, approval }: ContentReading): PostKind {
   if (approval !== undefined) return "approval";
-  if (signal !== undefined) return "signal";
-  if (question !== undefined) return "question";
-  return response === undefined ? "message" : "response";
+  return signal === undefined ? "message" : "signal";
 }
 
 /** Whether a device's word counts now. `undefined` stands for a device that its user's list lacks. */
