@@ -1,9 +1,9 @@
 /**
  * What apps build on an `Endpoint`:
  *
+ * - Conversations: {@link conversation} shows one to a person, {@link conversations} lists them, and {@link addressWith} finds one.
  * - Agents: {@link serve} answers messages, and {@link judgePost} tells what a post is.
  * - Approvals: an agent calls {@link requestApproval}, and a person's page shows {@link approvals}.
- * - Threads: {@link threads} and {@link thread} arrange conversations as a person sees them.
  * - Users: {@link listDevices} and {@link retireDevice} manage the agents of a person, one for each browser.
  *
  * @module app
@@ -11,7 +11,7 @@
 export { ConclaveError } from "./rules/errors.js";
 export { verifyApproval } from "./app/evidence/verify_approval.js";
 export type { VerifiedApproval } from "./app/receipt/approval.js";
-export type { Live } from "./app/threads/live.js";
+export type { Live } from "./app/live/live.js";
 export type { Approval, ApproveOptions, RejectOptions } from "./app/approvals/approval.js";
 export { approvals, type ApprovalsOptions } from "./app/approvals/approvals.js";
 export type { Approvals, ApprovalsState } from "./app/approvals/list.js";
@@ -40,9 +40,9 @@ export { type JsonDifference, jsonDifferences } from "./rules/content/exact_json
 export type { Reply } from "./app/serve/reply.js";
 export { serve } from "./app/serve/serve.js";
 export type * from "./app/serve/types.js";
-export { thread, threads } from "./app/threads/threads.js";
-export type * from "./app/threads/types.js";
-export type { ExportedThread } from "./app/messages/exporter.js";
+export { addressWith } from "./app/conversations/address_with.js";
+export { conversation, conversations } from "./app/conversations/conversations.js";
+export type * from "./app/conversations/types.js";
 export { valueElement } from "./app/value_view/value_element.js";
 export type { MarkWords } from "./app/value_view/value_view.js";
 export { judgePost } from "./app/users/judge.js";
@@ -57,7 +57,8 @@ export {
   watchDevices,
 } from "./app/users/devices.js";
 export { retireDevice } from "./app/retirement/retire_device.js";
-export type * from "./rules/threads/types.js";
+export type * from "./rules/conversations/types.js";
+export type { Party } from "./rules/content/statement.js";
 export type { Device } from "./rules/users/device_list.js";
 export type { DeviceCheck, JudgedPost, Judgement, PostKind } from "./rules/users/judgement.js";
 export type { Disguise } from "./rules/content/disguised_text.js";

@@ -11,7 +11,8 @@ export { ApprovalCard, type ApprovalCardProps } from "./app/card/approval_card.j
 export type { CardWords } from "./app/card/words.js";
 export type { Disguise } from "./rules/content/disguised_text.js";
 export { ConclaveError } from "./rules/errors.js";
-export type * from "./rules/threads/types.js";
+export type * from "./rules/conversations/types.js";
+export type { Party } from "./rules/content/statement.js";
 export {
   ConclaveProvider,
   type ConclaveProviderProps,
@@ -20,7 +21,6 @@ export {
   useEndpoint,
 } from "./app/react/provider.js";
 export { useApprovals } from "./app/react/use_approvals.js";
-export { useThread, type UseThreadOptions, useThreads } from "./app/react/use_threads.js";
+export { useConversation, type UseConversationOptions, useConversations } from "./app/react/use_conversations.js";
 export { type DevicesState, type OwnDevice, useDevices } from "./app/react/use_devices.js";
-export type * from "./app/threads/types.js";
-export type { ExportedThread } from "./app/messages/exporter.js";
+export type * from "./app/conversations/types.js";

@@ -1,5 +1,3 @@
-import type { Address } from "@conclave/client";
-
 /** The name in `agent:<name>`. */
 export function nameOf(address: string): string {
   return address.replace(/^agent:/, "");
@@ -35,11 +33,4 @@ export function parseOthers(text: string, own: string): string[] {
   if (others.length >= MEMBERS_MAX)
     throw new Error(`A conversation has at most ${MEMBERS_MAX} members, including you.`);
   return others;
-}
-
-/** The canonical address of a conversation with one or more other agents. */
-export function addressOf(others: readonly string[], own: string): Address {
-  if (others.length === 1) return `agent:${others[0]}`;
-  // Names are ASCII, for which the default order is the canonical one.
-  return `group:${[...others, own].sort().join(",")}`;
 }

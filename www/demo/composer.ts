@@ -1,5 +1,5 @@
 /** The form for a new post. */
-import type { Row, Thread } from "@conclave/client/app";
+import type { ConversationView, Row } from "@conclave/client/app";
 
 import { element } from "../shared/dom.js";
 import { clearFailure, showFailure } from "./alert.js";
@@ -31,7 +31,7 @@ export class Composer {
   });
   /** The file of the next post, after those that are being uploaded. */
   readonly #cards = element("div", { class: "files", "data-testid": "attachments" });
-  readonly #deliver: Thread["send"];
+  readonly #deliver: ConversationView["send"];
   readonly #shown: () => readonly Row[];
   /** The rows that were shown when the draft was begun. A later one can arrive an instant before the Enter key. */
   #shownAtDraft: readonly Row[] | undefined;
@@ -39,7 +39,7 @@ export class Composer {
 
   /** `shown` returns the rows that the user could see. `options` stand below the field. */
   constructor(
-    deliver: Thread["send"],
+    deliver: ConversationView["send"],
     shown: () => readonly Row[],
     suggestions: readonly string[],
     options: readonly (HTMLElement | undefined)[],

@@ -1,5 +1,5 @@
 import type { Address } from "@conclave/client";
-import type { ThreadSummary } from "@conclave/client/app";
+import type { ConversationSummary } from "@conclave/client/app";
 
 import { arrange, element, setAttribute, setText } from "../shared/dom.js";
 import { nameOf, othersIn } from "./addresses.js";
@@ -8,13 +8,13 @@ import { setTime } from "./time.js";
 
 const PREVIEW_LENGTH_MAX = 80;
 
-/** A thread in the list. The demo's agents have names, so none is with a user. */
-export type Listed = Pick<ThreadSummary, "last" | "unread"> & { readonly address: Address };
+/** What the list shows of a conversation. */
+export type Listed = Pick<ConversationSummary, "address" | "last" | "unread">;
 
-/** Updates a thread's item, and returns it. */
+/** Updates a conversation's item, and returns it. */
 type Item = (listed: Listed, isShown: boolean) => HTMLElement;
 
-/** Lists the threads, each with its last post and its number of unread posts. Items are updated in place, to keep the focus. */
+/** Lists the conversations, each with its last post and its number of unread posts. Items are updated in place, to keep the focus. */
 export class ConversationList {
   readonly element = element("ul", { class: "conversations", "data-testid": "conversations" });
   readonly #items = new Map<Address, Item>();
@@ -26,8 +26,8 @@ export class ConversationList {
     this.#choose = choose;
   }
 
-  render(threads: readonly Listed[], shown: Address | undefined): void {
-    const items = threads.map((listed) => {
+  render(conversations: readonly Listed[], shown: Address | undefined): void {
+    const items = conversations.map((listed) => {
       const item = this.#items.get(listed.address) ?? this.#createItem(listed.address);
       this.#items.set(listed.address, item);
       return item(listed, listed.address === shown);

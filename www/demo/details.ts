@@ -1,4 +1,5 @@
-import type { Address, Endpoint } from "@conclave/client";
+import type { Endpoint } from "@conclave/client";
+import type { ConversationView } from "@conclave/client/app";
 import { fingerprintOf } from "@conclave/client/verify";
 
 import { element } from "../shared/dom.js";
@@ -19,8 +20,13 @@ export class Details {
   /** The address of the latest exported file. */
   #href = "";
 
-  constructor(endpoint: Endpoint, address: Address, members: readonly string[], experiments: Experiments | undefined) {
-    this.#export = action("Export the history", "export", () => this.#makeFile(endpoint, address));
+  constructor(
+    endpoint: Endpoint,
+    view: ConversationView,
+    members: readonly string[],
+    experiments: Experiments | undefined,
+  ) {
+    this.#export = action("Export the history", "export", () => this.#makeFile(endpoint, view));
     this.#export.disabled = true;
     const rows = members.map((name) => memberRow(name, endpoint.name));
     this.element = element(
@@ -29,7 +35,7 @@ export class Details {
       element("div", { class: "bar" }, paneButton("posts", "Back to the posts")),
       ...(experiments?.panel ?? [section("Members", element("ul", { class: "members" }, ...rows))]),
       section("Evidence", hint("Anybody can check the file, without this server."), this.#export, this.#result),
-      safetyPanel(endpoint, address),
+      safetyPanel(endpoint, view.address),
     );
   }
 
@@ -38,11 +44,9 @@ export class Details {
     this.#export.disabled = false;
   }
 
-  async #makeFile(endpoint: Endpoint, address: Address): Promise<void> {
+  async #makeFile(endpoint: Endpoint, view: ConversationView): Promise<void> {
     this.#result.replaceChildren(hint("Asking the members to confirm where the history ends…"));
-    const file = await endpoint
-      .export(address, { confirm: true, within: CONFIRM_WITHIN_MS })
-      .finally(() => this.#result.replaceChildren());
+    const file = await view.export({ within: CONFIRM_WITHIN_MS }).finally(() => this.#result.replaceChildren());
     const fingerprint = element(
       "code",
       { "data-testid": "fingerprint" },
@@ -58,7 +62,12 @@ export class Details {
     );
     const save = element(
       "a",
-      { class: "button", href, download: `${titleOf(address, endpoint.name)}.jsonl`, "data-testid": "save-export" },
+      {
+        class: "button",
+        href,
+        download: `${titleOf(view.address, endpoint.name)}.jsonl`,
+        "data-testid": "save-export",
+      },
       "Download",
     );
     this.#result.replaceChildren(

@@ -28,7 +28,7 @@ export class FileCard {
   }
 
   /** Shows a transfer while it runs, and its failure. Resolves with whether it succeeded. */
-  async run(transfer: (options: DownloadOptions) => Promise<void>): Promise<boolean> {
+  async run(transfer: (options: DownloadOptions) => Promise<unknown>): Promise<boolean> {
     const { signal } = (this.#transfer = new AbortController());
     clearFailure();
     this.#label("Cancel");

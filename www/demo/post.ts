@@ -1,18 +1,28 @@
 import type { Endpoint, HistoryEntry } from "@conclave/client";
-import type { Row, Thread } from "@conclave/client/app";
+import type { Row } from "@conclave/client/app";
 
-import { element, setAttribute, setText } from "../shared/dom.js";
+import { element, setText } from "../shared/dom.js";
 import { nameOf } from "./addresses.js";
-import { action } from "./controls.js";
 import { fileCard } from "./files.js";
 import { avatar, labelOf, tagOf } from "./people.js";
 import { proof, type Verify } from "./proof.js";
 import { Receipt } from "./receipt.js";
 
+const QUOTE_LENGTH_MAX = 80;
+
+/** A report names the post that a reply answers. So does the page, unless that post stands right above. */
+function quoteOf(row: Row, rows: readonly Row[]): string {
+  if (row.replyTo === undefined || rows[rows.indexOf(row) - 1]?.hash === row.replyTo) return "";
+  const text = rows.find(({ hash }) => hash === row.replyTo)?.text;
+  if (text === undefined) return "In reply to a post that is not shown";
+  return `In reply to “${text.slice(0, QUOTE_LENGTH_MAX)}${text.length > QUOTE_LENGTH_MAX ? "…" : ""}”`;
+}
+
 /** One post. It is updated in place, so that an open proof, a running download and the focus stay where they are. */
 export class PostView {
   readonly element: HTMLLIElement;
   readonly #text = element("div", { dir: "auto", "data-testid": "post-text" });
+  readonly #quote = element("p", { class: "quote", dir: "auto", "data-testid": "post-quote", hidden: true });
   readonly #files = element("div", { class: "files" });
   readonly #receipt: Receipt;
   readonly #proof = element(
@@ -21,7 +31,6 @@ export class PostView {
     "The proof appears when enough members have signed and stored this post.",
   );
   readonly #details: HTMLDetailsElement;
-  readonly #discard: HTMLElement;
   readonly #endpoint: Endpoint;
   readonly #verify: Verify;
   #row: Row;
@@ -29,7 +38,7 @@ export class PostView {
   #entry: HistoryEntry | undefined;
 
   /** Builds the frame of a post. `update` fills it. */
-  constructor(endpoint: Endpoint, thread: Thread, row: Row, members: readonly string[], verify: Verify) {
+  constructor(endpoint: Endpoint, row: Row, members: readonly string[], verify: Verify) {
     this.#endpoint = endpoint;
     this.#verify = verify;
     this.#row = row;
@@ -40,15 +49,13 @@ export class PostView {
       this.#showProof();
       if (this.#details.open) this.element.scrollIntoView({ block: "nearest" });
     });
-    this.#discard = action("Discard", "discard", () => thread.discard(this.#row));
     this.element = element(
       "li",
       { class: "post", "data-testid": "post", "data-author": author, "data-own": String(row.mine) },
       avatar(author),
       element("h3", { "data-testid": "post-author" }, labelOf(author, endpoint.name), " ", tagOf(author)),
-      element("div", { class: "post-text" }, this.#text, this.#files),
+      element("div", { class: "post-text" }, this.#quote, this.#text, this.#files),
       this.#details,
-      this.#discard,
     );
   }
 
@@ -57,15 +64,16 @@ export class PostView {
   }
 
   /** Until a post is certified, a dishonest author can still change its text and its files. */
-  update(row: Row): void {
+  update(row: Row, rows: readonly Row[]): void {
     this.#row = row;
+    setText(this.#quote, quoteOf(row, rows));
+    this.#quote.hidden = this.#quote.textContent === "";
     setText(this.#text, row.text);
     const files = JSON.stringify(row.files);
     if (files !== this.#filesShown)
       this.#files.replaceChildren(...row.files.map((file) => fileCard(this.#endpoint, file)));
     this.#filesShown = files;
     this.element.dataset["stage"] = row.status;
-    setAttribute(this.#discard, "hidden", row.status !== "failed");
     this.#receipt.update(row);
     if (this.#entry === undefined && row.entry !== undefined) this.showSigners(row.entry);
   }

@@ -46,7 +46,7 @@ export class Receipt {
 
 function outcomeOf({ status, error, progress }: Row): string {
   if (status === "certified") return "Certified";
-  if (status === "failed") return `Not sent: ${error}`;
+  if (status === "failed") return `Not certified: ${error}`;
   if (progress?.stage === "sent") return "Sent, not certified";
   if (progress === undefined || progress.stage === "recorded" || progress.signedBy.length === 0) return "Sending";
   const { stage, signedBy, storedBy, signaturesNeeded, votesNeeded } = progress;

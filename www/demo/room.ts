@@ -1,22 +1,20 @@
 import type { Address, Endpoint } from "@conclave/client";
-import { thread, threads } from "@conclave/client/app";
+import { conversation, conversations } from "@conclave/client/app";
 
 import { element, setText } from "../shared/dom.js";
-import { addressOf, parseOthers } from "./addresses.js";
+import { parseOthers } from "./addresses.js";
 import { clearFailure, showFailure } from "./alert.js";
 import { action, hint, section } from "./controls.js";
-import { ConversationView } from "./conversation.js";
+import { ConversationPane } from "./conversation_pane.js";
 import { ConversationList, type Listed } from "./conversation_list.js";
 import { invitation } from "./invite.js";
 import { moveForm } from "./move.js";
 import { showPane } from "./panes.js";
-import { avatar, titleOf } from "./people.js";
-import { ROLES, roomAddress } from "./playground/cast.js";
-import { Experiments } from "./playground/experiments.js";
+import { avatar } from "./people.js";
+import { roomAddress } from "./playground/cast.js";
 import type { Playground } from "./playground/playground.js";
 import { conversationOfWindow, setConversationOfWindow } from "./remembered.js";
 import { InvitationList } from "./invitations.js";
-import { keyWarnings } from "./safety.js";
 
 /** The page of an open agent: the conversation list and the selected conversation. */
 export class Room {
@@ -31,10 +29,10 @@ export class Room {
   readonly #invitations: InvitationList;
   readonly #list: ConversationList;
   readonly #main = element("div", { class: "selected" });
-  readonly #threads: ReturnType<typeof threads>;
+  readonly #conversations: ReturnType<typeof conversations>;
   /** The conversations that the user has opened. Each keeps its draft. */
-  readonly #views = new Map<Address, ConversationView>();
-  #shown: ConversationView | undefined;
+  readonly #panes = new Map<Address, ConversationPane>();
+  #shown: ConversationPane | undefined;
   /** Aborted when the conversation is no longer shown. */
   #showing: AbortController | undefined;
   /** Aborted when the user chooses another conversation, so that a slow lookup does not replace it. */
@@ -44,7 +42,7 @@ export class Room {
     this.#endpoint = endpoint;
     this.#playground = playground;
     this.#invitations = new InvitationList(endpoint, (address) => this.#show(address));
-    this.#threads = threads(endpoint);
+    this.#conversations = conversations(endpoint);
     this.#list = new ConversationList(endpoint.name, (address) => this.#show(address));
     const advice = hint(
       "Choose a conversation, enter a name under “Talk to”, or open a second window and be both people.",
@@ -79,7 +77,7 @@ export class Room {
     );
   }
 
-  /** Follows the threads and the endpoint's state until the endpoint closes. */
+  /** Follows the conversations and the endpoint's state until the endpoint closes. */
   async run(): Promise<void> {
     const address = conversationOfWindow();
     if (this.#playground !== undefined) this.#show(roomAddress());
@@ -87,12 +85,12 @@ export class Room {
       showPane("list");
       this.element.querySelector("input")?.focus();
     }
-    const stop = this.#threads.subscribe(() => this.#render());
+    const stop = this.#conversations.subscribe(() => this.#render());
     try {
       // Expected: the endpoint has ended, and reports why.
-      await this.#threads.load().catch(() => undefined);
+      await this.#conversations.load().catch(() => undefined);
       if (address !== undefined && address !== this.#shown?.address) void this.#begin(address);
-      // A post's progress, and whether it was read, reach the page through the threads.
+      // A post's progress, and whether it was read, reach the page through the list.
       for await (const { kind } of this.#endpoint.events())
         if (kind !== "post" && kind !== "value" && kind !== "acknowledgment") this.#render();
     } finally {
@@ -112,35 +110,22 @@ export class Room {
     this.#list.render(listed, shown);
     const unread = listed.reduce((sum, one) => sum + one.unread, 0);
     document.title = `${unread === 0 ? "" : `(${unread}) `}${this.#endpoint.name} · Conclave`;
-    this.#shown?.setNote(shown === undefined ? [] : [...keyWarnings(this.#endpoint, shown), ...this.#notesOf(shown)]);
+    this.#shown?.showNote();
   }
 
-  /** The threads, after the opened ones that are empty or blocked. A waiting invitation is in the list of invitations. */
+  /** The conversations, after the opened ones that are empty or blocked. A waiting invitation is in the list of invitations. */
   #listed(): Listed[] {
     const waiting = this.#endpoint.state.invitations.map(({ address }) => address);
-    const stored = (this.#threads.get() ?? []) as readonly Listed[];
-    const opened = [...this.#views.keys()].filter((address) => !stored.some((one) => one.address === address));
+    const stored = (this.#conversations.get() ?? []) as readonly Listed[];
+    const opened = [...this.#panes.keys()].filter((address) => !stored.some((one) => one.address === address));
     return [
-      ...opened.map((address) => ({ address, last: thread(this.#endpoint, address).get().rows.at(-1), unread: 0 })),
+      ...opened.map((address) => ({
+        address,
+        last: conversation(this.#endpoint, address).get().rows.at(-1),
+        unread: 0,
+      })),
       ...stored.filter(({ address }) => !waiting.includes(address)),
     ];
-  }
-
-  /** Returns why a conversation is blocked and which members it waits for, if any. */
-  #notesOf(shown: Address): string[] {
-    const { connection, conversations, recoveries, stalls } = this.#endpoint.state;
-    // A running experiment has its own explanation.
-    const playground = shown === roomAddress() ? this.#playground : undefined;
-    if (playground?.link.isCut) return [];
-    if (connection.state === "offline")
-      return ["The server cannot be reached. Your posts are kept here, and sent when it is back."];
-    if (playground !== undefined && playground.present.size < ROLES.length) return [];
-    const conversation = conversations.find(({ address }) => address === shown);
-    const waits = [...recoveries, ...stalls].find(({ address }) => address === shown)?.waits;
-    const whom = waits?.missing.map((address) => titleOf(address, this.#endpoint.name)).join(", ");
-    return [conversation?.detail && `Paused: ${conversation.detail}.`, whom && `Waiting for ${whom}.`].filter(
-      (note): note is string => Boolean(note),
-    );
   }
 
   /** Opens the conversation with the agents named in `text`, or shows an error. Returns whether it opened. */
@@ -149,8 +134,8 @@ export class Room {
     const { signal } = (this.#lookup = new AbortController());
     try {
       const others = parseOthers(text, this.#endpoint.name);
-      const address = addressOf(others, this.#endpoint.name);
-      if (!this.#threads.get()?.some((known) => known.address === address)) {
+      const { address } = conversation(this.#endpoint, `group:${others.join()}`);
+      if (!this.#conversations.get()?.some((known) => known.address === address)) {
         const found = await Promise.all(others.map((name) => this.#endpoint.isRegistered(`agent:${name}`, { signal })));
         const unknown = others.filter((_, index) => !found[index]).join(" or ");
         if (unknown !== "")
@@ -166,21 +151,21 @@ export class Room {
 
   #show(address: Address): void {
     this.#lookup?.abort();
-    const view = this.#views.get(address) ?? this.#createView(address);
-    if (view !== this.#shown) this.#main.replaceChildren(...view.panes);
-    this.#shown = view;
+    const pane = this.#panes.get(address) ?? this.#createPane(address);
+    if (pane !== this.#shown) this.#main.replaceChildren(...pane.panes);
+    this.#shown = pane;
     setConversationOfWindow(address);
     showPane("posts");
     this.#showing?.abort();
-    void view.open((this.#showing = new AbortController()).signal);
+    void pane.open((this.#showing = new AbortController()).signal);
     this.#render();
   }
 
-  #createView(address: Address): ConversationView {
+  #createPane(address: Address): ConversationPane {
     const playground = address === roomAddress() ? this.#playground : undefined;
-    const view = new ConversationView(this.#endpoint, address, playground && new Experiments(playground));
-    this.#views.set(address, view);
-    return view;
+    const pane = new ConversationPane(this.#endpoint, address, playground);
+    this.#panes.set(address, pane);
+    return pane;
   }
 
   #beginForm(): HTMLElement {

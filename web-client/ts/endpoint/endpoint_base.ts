@@ -1,5 +1,6 @@
 /** The base class of `Endpoint`. `endpoint.ts` adds opening and closing, posts, files, push and events. */
 import { partyOf } from "../rules/addresses.js";
+import { latestKey, seenKey } from "../rules/conversations/keys.js";
 import { ConclaveError } from "../rules/errors.js";
 import { cursorKey, fullKey, usageKey } from "../rules/messages/keys.js";
 import type {
@@ -225,6 +226,7 @@ export abstract class EndpointBase {
    */
   async forget(agent: AgentAddress): Promise<void> {
     await this.#client.call("forget", [String(agent)]);
+    for (const key of [seenKey(agent), latestKey(agent)]) await this.values.delete(key);
     const party = (await this.values.get<UserAddress>(userKey(agent))) ?? agent;
     if (party !== partyOf(this)) await forgetThreads(this.exemptValues, party);
     // A retired device has a quota of its own.

@@ -7,7 +7,9 @@ export type { DeploymentOptions, EndpointOptions, OpenOptions } from "./deployme
 export type { ObjectStorage } from "./durable_object/storage.js";
 export { Endpoint } from "./endpoint.js";
 export type { AttachOptions, DownloadOptions } from "./files/files.js";
+export type { ExportedHistory, ExportOptions } from "./history/ending.js";
 export { HISTORY_PAGE_MAX } from "./history/history.js";
+export type { UserAnswer } from "./user_registry.js";
 export type { Values } from "./values.js";
 /** @internal */
 export { forgetThreads } from "./forget_threads.js";

@@ -15,10 +15,15 @@ export type ErrorCode =
    */
   | "invalid-options"
   /**
-   * The address is malformed or is the agent's own, a group repeats a name, or a group or thread is too large. Final: use
-   * `agent:NAME`, `user:ID`, or `group:NAME,NAME` with 1 to 31 other agents. A thread has 1 to 7 others, and a subject of up to 128 bytes.
+   * The address is malformed or is the agent's own, a group repeats a name, or a group is too large. Final: use
+   * `agent:NAME`, or `group:NAME,NAME` with 1 to 31 other agents. For users, `addressWith` finds the address.
    */
   | "invalid-address"
+  /**
+   * The group names another device of the own user, and not this one. Final: open the conversation on that device, or begin a new
+   * one with `addressWith`.
+   */
+  | "not-a-member"
   /**
    * The content is empty, is not JSON, is not well-formed Unicode, has a whole number that may be rounded, or is larger
    * than 32,768 bytes. Final: send less, or convert the value named in the message (such as a `Map`, a `Date` or bytes)
@@ -44,8 +49,8 @@ export type ErrorCode =
   | "already-listening"
   // Sending
   /**
-   * A named agent has no card in the Registry. Final: check the name. Once that agent has opened an endpoint, the same
-   * call succeeds.
+   * A named agent has no card in the Registry, or a user has no device. Final: check the name. Once that agent or user has
+   * opened an endpoint, the same call succeeds.
    */
   | "unknown-agent"
   /** This agent has blocked the receiver, or a member of the new group. Final: call `unblock` first. */

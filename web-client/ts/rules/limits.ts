@@ -1,6 +1,8 @@
 /** The limits for sending to users. They are in one place because they meet, and so that a simulation can make them small. */
 
 export interface Limits {
+  /** The posts that a view loads at first, and at each `loadOlder`. */
+  readonly rowsPerPage: number;
   /** The uncertified posts that the engine takes in one conversation (`UNFINISHED_SENDS_MAX`). A multiple of 8. */
   readonly unfinishedPosts: number;
   /** The open requests that one user or agent may have caused. */
@@ -14,6 +16,7 @@ export interface Limits {
 }
 
 export const LIMITS: Limits = {
+  rowsPerPage: 50,
   unfinishedPosts: 1_024,
   openPerCauser: 100,
   openPerAddressee: 1_000,

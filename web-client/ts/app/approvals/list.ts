@@ -15,7 +15,7 @@ import type { AgentAddress } from "../../rules/types.js";
 import { abortable, linkedController } from "../../rules/util/abort.js";
 import { Deferred } from "../../rules/util/deferred.js";
 import { optionCheck } from "../../rules/util/options.js";
-import { type Live, LiveValue } from "../threads/live.js";
+import { type Live, LiveValue } from "../live/live.js";
 import { type Approval, functionsOf, type Shown, shownOf } from "./approval.js";
 import { rememberAskers } from "./former_askers.js";
 import { History } from "./history.js";

@@ -1,6 +1,5 @@
 /** Adapts the props of `ConclaveProvider` to the `Opener` with which a `Session` opens an endpoint, or deletes its store. */
 import { Endpoint, type OpenOptions, type StoreOptions } from "../../endpoint/index.js";
-import { threads } from "../threads/threads.js";
 import { linkedController } from "../../rules/util/abort.js";
 import type { Opener } from "./session.js";
 
@@ -16,15 +15,9 @@ export function openerOf(first: OpenOptions, latest: () => OpenOptions): Opener 
   return {
     async open(stopped) {
       options = optionsOf(latest());
-      return withThreads(await Endpoint.open({ ...options, signal: linkedController(stopped, options.signal).signal }));
+      return Endpoint.open({ ...options, signal: linkedController(stopped, options.signal).signal });
     },
     // The props and the login may have changed since the opening, and must not select another agent's store.
     reset: (closed) => Endpoint.reset({ ...options, ...(closed?.user && { user: closed.user }) } as StoreOptions),
   };
-}
-
-/** Resumes the waiting messages, even if no component shows a thread. */
-export function withThreads(endpoint: Endpoint): Endpoint {
-  threads(endpoint);
-  return endpoint;
 }

@@ -12,7 +12,7 @@ import {
 } from "react";
 import type { Endpoint, OpenOptions } from "../../endpoint/index.js";
 import type { AgentAddress, UserAddress } from "../../rules/types.js";
-import { openerOf, withThreads } from "./opener.js";
+import { openerOf } from "./opener.js";
 import { OPENING, Session, type SessionState } from "./session.js";
 
 /** The options of `Endpoint.open`, or an `endpoint` that the app opens and closes itself. */
@@ -59,9 +59,7 @@ export function ConclaveProvider(props: ConclaveProviderProps): ReactNode {
   const { url, backend, name, user, store, storageName, readOnly, credential } = options;
   const session = useMemo(
     () =>
-      new Session(
-        endpoint ? { open: async () => withThreads(endpoint) } : openerOf(options, () => latest.current as OpenOptions),
-      ),
+      new Session(endpoint ? { open: async () => endpoint } : openerOf(options, () => latest.current as OpenOptions)),
     [endpoint, String(url), backend, name, user, String(store), storageName, readOnly, credential === undefined],
   );
   useEffect(() => {

@@ -2,7 +2,7 @@
 import { invalidOptions } from "../../rules/errors.js";
 import { useMemo } from "react";
 import type { Endpoint } from "../../endpoint/index.js";
-import { type Live, LiveValue } from "../threads/live.js";
+import { type Live, LiveValue } from "../live/live.js";
 import type { AgentAddress } from "../../rules/types.js";
 import type { Device } from "../../rules/users/device_list.js";
 import { retireDevice } from "../retirement/retire_device.js";

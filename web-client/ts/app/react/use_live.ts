@@ -1,6 +1,6 @@
-/** The React hook that subscribes a component to an observable `Live` value. The hooks for threads, approvals and devices use it. */
+/** The React hook that subscribes a component to an observable `Live` value. The hooks for conversations, approvals and devices use it. */
 import { useSyncExternalStore } from "react";
-import type { Live } from "../threads/live.js";
+import type { Live } from "../live/live.js";
 
 const subscribeToNothing = () => () => undefined;
 

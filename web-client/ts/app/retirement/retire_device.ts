@@ -6,13 +6,14 @@ import type { AgentAddress } from "../../rules/types.js";
 import { ReceivedRequests } from "../approvals/received_requests.js";
 import { type CancelOptions, checkAgent, checkCancel, checkUser } from "../users/devices.js";
 import { Directory } from "../users/directory.js";
+import { untilPostsHaveLeft } from "./unsent.js";
 
 /**
  * Ends a device of the endpoint's own user for good; by default this one. Safe to repeat. The device keeps its history until
  * `Endpoint.reset` is called there.
  *
- * - This device first sends its decisions on open requests. If one has not left after 10 seconds, the call fails with
- *   `delivery-pending`, and the device is not retired.
+ * - This device first sends its stored posts, and its decisions on open requests. If one has not left after 10 seconds, the call
+ *   fails with `delivery-pending`, and the device is not retired. A post that has left but is not certified may never be.
  * - A retired device still opens. Its `state.connection.isRetired` is set, and a send fails with `device-retired`.
  * - A group keeps the device as a member. A group of three then certifies no more posts. A larger one continues, and a modified
  *   client on the retired device can read it.
@@ -31,10 +32,11 @@ export async function retireDevice(
   const { user } = endpoint;
   checkUser(user);
   if (!looksLikeDevice(agent)) throw new ConclaveError("not-found", `${agent} is no device`);
-  // The deployment serves no call of a retired device, so it could not send its decisions or end its pushes afterwards.
+  // The deployment serves no call of a retired device, so it could not send its posts or end its pushes afterwards.
   const { push, connection } = endpoint.state;
   if (agent === endpoint.address && !connection.isRetired) {
     await endpoint.part(ReceivedRequests).untilSent(options.signal);
+    await untilPostsHaveLeft(endpoint, options.signal);
     if (push !== undefined) await endpoint.disablePush();
   }
   await Directory.of(endpoint).retire(user, agent, options.signal);

@@ -10,7 +10,8 @@ import { readContext } from "../../rules/content/read.js";
 import { ConclaveError, hasCode } from "../../rules/errors.js";
 import { payloadIn } from "../../rules/messages/message.js";
 import type { StoredMessage } from "../../rules/messages/stored.js";
-import { bodyOf, parseContent } from "../../rules/threads/outgoing.js";
+import { parseContent } from "../../rules/content/parse.js";
+import { bodyOf } from "../../rules/threads/outgoing.js";
 import type { Content, Message } from "../../rules/types.js";
 import { writeMessage } from "../messages/writer.js";
 

@@ -4,7 +4,7 @@
  * The caller chooses the maximum age. Concurrent lookups share one request, and a stale list is served if the Registry fails. A
  * device's user is checked against its signed card before it is cached.
  */
-import type { Clock, Endpoint, Values } from "../../endpoint/index.js";
+import type { Clock, Endpoint, UserAnswer, Values } from "../../endpoint/index.js";
 import { idOf, isUserId, looksLikeDevice } from "../../rules/addresses.js";
 import type { Log } from "../../rules/log/log.js";
 import { principalOf, userKey } from "../../rules/users/principal.js";
@@ -23,7 +23,7 @@ import {
 
 /** The longest wait for an answer, including the waits at a rate limit. */
 const LOOKUP_LIMIT = { ms: 10_000, late: () => new Error("no answer in time") };
-/** For this long after a failed lookup, stored answers are used without a new attempt. A thread checks many posts at once. */
+/** For this long after a failed lookup, stored answers are used without a new attempt. A view checks many posts at once. */
 const COOLDOWN_MS = 10_000;
 
 /** An index of the lists: the user of each retired device. */
@@ -111,6 +111,14 @@ export class Directory {
       if (isComplete && isLookupFailure(thrown)) return found(stored, false);
       throw thrown;
     }
+  }
+
+  /** Asks the Registry now, and returns a user's devices in its order: the one that was opened last comes first. */
+  async byLastOpening(user: UserAddress): Promise<Device[]> {
+    const askedAt = this.#clock.now();
+    const answer = await this.#ask(user);
+    const devices = devicesOf(await this.#take(user, undefined, answer, askedAt), user, this.asks);
+    return answer.devices.flatMap(({ agent }) => devices.find((device) => device.agent === agent) ?? []);
   }
 
   /** Returns the user whose id matches an agent's signed card, or `undefined` if the agent is no device. */
@@ -210,7 +218,12 @@ export class Directory {
   /** Asks the Registry. A lookup by agent is answered with that device, however many its user has. */
   async #refresh(user: UserAddress, wanted: AgentAddress | undefined): Promise<DeviceList> {
     const askedAt = this.#clock.now();
-    const { userId, devices } = await this.#ask(wanted ?? user);
+    return this.#take(user, wanted, await this.#ask(wanted ?? user), askedAt);
+  }
+
+  /** Checks an answer, and stores it. */
+  async #take(user: UserAddress, wanted: AgentAddress | undefined, answer: UserAnswer, askedAt: number) {
+    const { userId, devices } = answer;
     // Stored like an outdated answer, of which only retirements count. The same id may have new devices by now.
     if (isOfErasedUser(wanted, { userId, devices })) return this.#store(user, devices, 0);
     if (devices.length > 0 && `user:${userId}` !== user) throw untrusted(wanted ?? "a device");

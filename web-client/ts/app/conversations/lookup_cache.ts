@@ -1,5 +1,5 @@
 /**
- * A cache for Registry lookups, with a timeout, so that a slow or unreachable Registry cannot keep a thread from rendering.
+ * A cache for Registry lookups, with a timeout, so that a slow or unreachable Registry cannot keep a conversation from rendering.
  *
  * Concurrent readers share one lookup. After the timeout they get `undefined`, and `onChange` fires when the late result arrives. A
  * timeout or a failure starts a cooldown.
@@ -18,12 +18,12 @@ export class LookupCache {
   readonly #results = new Map<string, Promise<unknown>>();
   readonly #log: Log;
   readonly #clock: Clock;
-  readonly #onChange: () => void;
+  readonly #onChange: (key: string) => void;
   readonly #cooldowns = new Set<() => void>();
   #isClosed = false;
 
-  /** `onChange` is called when a reader that got `undefined` should read again. */
-  constructor({ log, clock }: Pick<Endpoint, "log" | "clock">, onChange: () => void) {
+  /** `onChange` gets the key of a lookup whose readers got `undefined`, and should read again. */
+  constructor({ log, clock }: Pick<Endpoint, "log" | "clock">, onChange: (key: string) => void) {
     this.#log = log;
     this.#clock = clock;
     this.#onChange = onChange;
@@ -60,7 +60,7 @@ export class LookupCache {
       if (this.#results.get(key) !== promise) return;
       if (result === undefined) this.#results.delete(key);
       else this.#results.set(key, result);
-      this.#onChange();
+      this.#onChange(key);
     };
     const lookup = lookUp().finally(cancel);
     lookup.then(

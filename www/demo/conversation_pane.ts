@@ -1,6 +1,6 @@
 import type { Address, Endpoint, HistoryEntry } from "@conclave/client";
 import { verify } from "@conclave/client/verify";
-import { type Row, type Thread, thread } from "@conclave/client/app";
+import { conversation, type ConversationView, type Row } from "@conclave/client/app";
 
 import { element, setText } from "../shared/dom.js";
 import { othersIn } from "./addresses.js";
@@ -11,20 +11,24 @@ import { Details } from "./details.js";
 import { warnUnlessClosed } from "./log.js";
 import { paneButton } from "./panes.js";
 import { avatar, labelOf, titleOf } from "./people.js";
-import type { Experiments } from "./playground/experiments.js";
+import { ROLES } from "./playground/cast.js";
+import { Experiments } from "./playground/experiments.js";
+import type { Playground } from "./playground/playground.js";
 import { SUGGESTIONS } from "./playground/scripts.js";
 import { PostView } from "./post.js";
+import { keyWarnings } from "./safety.js";
 import { Timeline } from "./timeline.js";
 
 /** Votes that arrive after the certificate change no row. So the circles of this many posts are read once more, this much later. */
 const LATE_VOTES = { posts: 4, afterMs: 1_500 };
 
-/** Shows one thread: its posts, the form for a new post, and its details. Start at `#render`. */
-export class ConversationView {
+/** Shows one conversation: its posts, the form for a new post, and its details. Start at `#render`. */
+export class ConversationPane {
   readonly panes: readonly HTMLElement[];
   readonly address: Address;
   readonly #endpoint: Endpoint;
-  readonly #thread: Thread;
+  readonly #conversation: ConversationView;
+  readonly #playground: Playground | undefined;
   readonly #members: readonly string[];
   /** The posts on the page, by the keys of their rows. */
   #views = new Map<string, PostView>();
@@ -37,19 +41,21 @@ export class ConversationView {
   #phase: "opening" | "returning" | "reading" = "opening";
   #lateVotesTimer: number | undefined;
 
-  /** `experiments` is given for the playground's room. */
-  constructor(endpoint: Endpoint, address: Address, experiments: Experiments | undefined) {
+  /** `playground` is given for the playground's room. */
+  constructor(endpoint: Endpoint, address: Address, playground: Playground | undefined) {
+    const experiments = playground && new Experiments(playground);
+    this.#playground = playground;
     this.#endpoint = endpoint;
-    this.#thread = thread(endpoint, address);
+    this.#conversation = conversation(endpoint, address);
     this.address = address;
     this.#members = [endpoint.name, ...othersIn(address, endpoint.name)];
-    this.#timeline = new Timeline(this.#introduction(experiments !== undefined), () => this.#thread.loadOlder());
-    this.#details = new Details(endpoint, address, this.#members, experiments);
+    this.#timeline = new Timeline(this.#introduction(experiments !== undefined), () => this.#conversation.loadOlder());
+    this.#details = new Details(endpoint, this.#conversation, this.#members, experiments);
     const signatures = element("input", { type: "checkbox", class: "signatures", "data-testid": "show-signatures" });
     this.#composer = new Composer(
       (text, options) => {
         this.#timeline.follow();
-        return this.#thread.send(text, options);
+        return this.#conversation.send(text, options);
       },
       () => [...this.#views.values()].filter((view) => !this.#timeline.isUnseen(view.element)).map(({ row }) => row),
       experiments === undefined ? [] : SUGGESTIONS,
@@ -90,28 +96,41 @@ export class ConversationView {
     this.panes = [posts, this.#details.element];
   }
 
-  /** Call this when the panes are on the page. They follow the thread until the signal aborts. */
+  /** Call this when the panes are on the page. They follow the conversation until the signal aborts. */
   async open(signal: AbortSignal): Promise<void> {
     const render = () => this.#render();
     document.addEventListener("visibilitychange", render, { signal });
     this.#composer.focus();
     this.#timeline.follow();
     this.#phase = "opening";
-    signal.addEventListener("abort", this.#thread.subscribe(render));
-    await this.#thread.load();
+    signal.addEventListener("abort", this.#conversation.subscribe(render));
+    await this.#conversation.load();
     if (signal.aborted) return;
     this.#phase = "returning";
     render();
   }
 
-  /** Shows why the conversation is blocked. An empty list hides the note. */
-  setNote(notes: readonly string[]): void {
-    setText(this.#note, notes.join(" "));
+  /** Shows warnings, why the conversation is blocked, and for whom it waits. Call it when the endpoint's state changes. */
+  showNote(): void {
+    setText(this.#note, [...keyWarnings(this.#endpoint, this.address), ...this.#obstacles()].join(" "));
+  }
+
+  #obstacles(): string[] {
+    const { connection, conversations } = this.#endpoint.state;
+    // A running experiment has its own explanation.
+    if (this.#playground?.link.isCut) return [];
+    if (connection.state === "offline") return ["The server cannot be reached. Your posts are sent when it is back."];
+    if (this.#playground !== undefined && this.#playground.present.size < ROLES.length) return [];
+    const pause = conversations.find(({ address }) => address === this.address)?.detail;
+    const awaited = this.#conversation.get().members.filter(({ isAwaited }) => isAwaited);
+    const whom = awaited.map(({ agent }) => titleOf(agent, this.#endpoint.name)).join(", ");
+    return [...(pause ? [`Paused: ${pause}.`] : []), ...(whom ? [`Waiting for ${whom}.`] : [])];
   }
 
   #render(): void {
-    const { rows, hasOlder, error } = this.#thread.get();
+    const { rows, hasOlder, error } = this.#conversation.get();
     if (error !== undefined) showFailure(error);
+    this.showNote();
     this.#views = new Map(rows.map((row) => [row.key, this.#viewOf(row, rows)]));
     const views = [...this.#views.values()];
     this.#timeline.show(
@@ -125,15 +144,15 @@ export class ConversationView {
     if (this.#phase === "returning" && !document.hidden)
       this.#timeline.markUnread(views.find(({ row }) => row.isUnread)?.element);
     this.#phase = document.hidden ? "returning" : "reading";
-    if (!document.hidden) this.#thread.markRead(rows).catch(warnUnlessClosed);
+    if (!document.hidden) this.#conversation.markRead(rows).catch(warnUnlessClosed);
   }
 
   #viewOf(row: Row, rows: readonly Row[]): PostView {
     const known = this.#views.get(row.key);
     if (row.mine && known !== undefined && known.row.status !== row.status)
       setText(this.#announcement, row.status === "certified" ? "Your post is certified." : "");
-    const view = known ?? new PostView(this.#endpoint, this.#thread, row, this.#members, (entry) => this.#prove(entry));
-    if (known?.row !== row) view.update(row);
+    const view = known ?? new PostView(this.#endpoint, row, this.#members, (entry) => this.#prove(entry));
+    if (known?.row !== row) view.update(row, rows);
     return view;
   }
 

@@ -1,0 +1,81 @@
+/** Caches which conversations, invitations and blocks an endpoint has. They change seldom, and each read of them returns them all. */
+import type { Endpoint } from "../../endpoint/index.js";
+import { isGroup } from "../../rules/conversations/address.js";
+import type { EndpointEvent } from "../../rules/events.js";
+import type { Address, AgentAddress, Invitation } from "../../rules/types.js";
+import { CoalescingTask } from "../../rules/util/coalescing_task.js";
+import type { Changes } from "./changes.js";
+
+export interface Listing {
+  /** Every conversation that has begun, with the number of posts that it had at least. */
+  readonly posts: ReadonlyMap<Address, number>;
+  readonly invitations: ReadonlyMap<Address, Invitation>;
+  readonly blocked: readonly AgentAddress[];
+}
+
+function differs(before: Listing, after: Listing, address: Address): boolean {
+  return (
+    before.posts.get(address) !== after.posts.get(address) ||
+    before.invitations.get(address)?.isWaiting !== after.invitations.get(address)?.isWaiting ||
+    // A block holds for all devices of a user, so it can concern any conversation of two.
+    (!isGroup(address) && before.blocked.join() !== after.blocked.join())
+  );
+}
+
+export class Catalog {
+  readonly #endpoint: Endpoint;
+  readonly #changes: Changes;
+  readonly #reads = new CoalescingTask(() => this.#read());
+  #listing: Listing | undefined;
+  /** Whether the last read has succeeded. */
+  #isCurrent = false;
+
+  constructor(endpoint: Endpoint, changes: Changes) {
+    this.#endpoint = endpoint;
+    this.#changes = changes;
+  }
+
+  /** The cached listing, after the refreshes that have been asked for. */
+  async get(): Promise<Listing> {
+    await this.#reads.idle();
+    return this.#isCurrent && this.#listing ? this.#listing : this.#reads.run();
+  }
+
+  /** Reads the store again, and reports the conversations that differ. The next `get` repeats a read that has failed. */
+  async refresh(): Promise<void> {
+    await this.#reads.run().catch(this.#endpoint.log.onFailure("listing the conversations"));
+  }
+
+  take(event: EndpointEvent): void {
+    if (this.#isOutdatedBy(event)) void this.refresh();
+  }
+
+  #isOutdatedBy(event: EndpointEvent): boolean {
+    if (event.kind === "contacts" || event.kind === "invitation" || event.kind === "missed") return true;
+    if (event.kind !== "post" && event.kind !== "conversation") return false;
+    if (!this.#listing?.posts.has(event.address)) return true;
+    // An own post ends an invitation.
+    const isOwn = event.kind === "post" && event.author === this.#endpoint.address;
+    return isOwn && this.#listing.invitations.has(event.address);
+  }
+
+  async #read(): Promise<Listing> {
+    const before = this.#listing;
+    this.#isCurrent = false;
+    const endpoint = this.#endpoint;
+    const [conversations, invitations, contacts] = await Promise.all([
+      endpoint.conversations(),
+      endpoint.invitations(),
+      endpoint.contacts(),
+    ]);
+    const after: Listing = {
+      posts: new Map(conversations.map(({ address, posts }) => [address, posts])),
+      invitations: new Map(invitations.map((invitation) => [invitation.address, invitation])),
+      blocked: contacts.flatMap(({ agent, standing }) => (standing === "blocked" ? [agent] : [])),
+    };
+    this.#listing = after;
+    this.#isCurrent = true;
+    if (before !== undefined) this.#changes.report((address) => differs(before, after, address));
+    return after;
+  }
+}

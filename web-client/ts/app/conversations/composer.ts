@@ -1,0 +1,80 @@
+/** Turns what a person sends into a post with a context, and gives it to the engine, whose outbox survives a crash. */
+import type { Endpoint } from "../../endpoint/index.js";
+import { withContext } from "../../rules/content/context.js";
+import { parseContent } from "../../rules/content/parse.js";
+import { readContext } from "../../rules/content/read.js";
+import type { Row } from "../../rules/conversations/types.js";
+import { ConclaveError, invalidOptions } from "../../rules/errors.js";
+import type { Address, Content, SentPost } from "../../rules/types.js";
+import { abortable } from "../../rules/util/abort.js";
+import { isBlob } from "../../rules/util/kinds.js";
+import { optionCheck } from "../../rules/util/options.js";
+import { settlementOf } from "../../rules/util/settlement.js";
+import type { Roster } from "./roster.js";
+import type { ConversationSendOptions } from "./types.js";
+
+const checkOptions = /* @__PURE__ */ optionCheck<ConversationSendOptions>({
+  files: true,
+  replyTo: true,
+  shown: true,
+  signal: true,
+  onProgress: true,
+});
+
+/** The parts that the app has given, without a context: the view writes its own. */
+function bodyOf(content: string | Content, hasFiles: boolean): Content {
+  const parts = content === "" && hasFiles ? [] : parseContent(content);
+  const body = readContext(parts) === undefined ? parts : parts.slice(0, -1);
+  if (body.length > 0 || hasFiles) return body;
+  throw new ConclaveError("content-invalid", "the post has neither a part nor a file");
+}
+
+export class Composer {
+  readonly #endpoint: Endpoint;
+  readonly #address: Address;
+  readonly #roster: Roster;
+  /** Settles when the endpoint has got the latest post, which then need not be stored yet. */
+  #queue: Promise<unknown> = Promise.resolve();
+
+  constructor(endpoint: Endpoint, address: Address, roster: Roster) {
+    this.#endpoint = endpoint;
+    this.#address = address;
+    this.#roster = roster;
+  }
+
+  /** `lastShown` are the rows that count as shown, unless the options have others. */
+  async send(
+    content: string | Content,
+    options: ConversationSendOptions,
+    lastShown: readonly Row[],
+  ): Promise<SentPost> {
+    checkOptions(options);
+    const endpoint = this.#endpoint;
+    const { shown = lastShown, replyTo, signal, onProgress } = options;
+    if (isBlob(options.files)) throw invalidOptions("`files` is a list, such as `[file]`");
+    if (!Array.isArray(shown)) throw invalidOptions("`shown` is a list of rows");
+    const files = Array.from(options.files ?? []);
+    const body = [...bodyOf(content, files.length > 0)];
+    const after = shown.findLast(({ author }: Row) => author !== endpoint.address)?.hash ?? null;
+    // Only this post waits for its files. Without files nothing is awaited, so posts keep the order of their calls.
+    if (files.length > 0) {
+      await abortable(this.#roster.checkPosting(), signal);
+      body.push(...(await Promise.all(files.map((file) => endpoint.attach(file, { signal, onProgress })))));
+    }
+    const handOver = async () => {
+      await abortable(this.#roster.checkPosting(), signal);
+      signal?.throwIfAborted();
+      const post = withContext(body, { at: endpoint.now(), after, ...(replyTo && { replyTo: replyTo.hash }) });
+      // Without the signal: a post that is stored after its `send` has rejected would be sent twice.
+      return { stored: endpoint.send(this.#address, post, { until: "stored" }) };
+    };
+    const handedOver = this.#queue.then(handOver);
+    this.#queue = settlementOf(handedOver);
+    return (await handedOver).stored;
+  }
+
+  /** Resolves when the endpoint has got every post that has no upload left. */
+  flush(): Promise<unknown> {
+    return this.#queue;
+  }
+}

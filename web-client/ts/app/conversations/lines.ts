@@ -1,0 +1,144 @@
+/**
+ * The lines behind `conversations`: a summary of each conversation, the newest first. A line is cached until an event concerns its
+ * conversation, and one that the list's limit leaves out is sorted without reading its history. Start at `Lines.read`.
+ */
+import { addressesOf, isGroup, membersOf } from "../../rules/conversations/address.js";
+import { LATEST, latestKey } from "../../rules/conversations/keys.js";
+import { isOwn, partyOfMember } from "../../rules/conversations/membership.js";
+import { type Latest, latestAfter, sortingTime } from "../../rules/conversations/order.js";
+import type { ConversationSummary, Row } from "../../rules/conversations/types.js";
+import type { Address } from "../../rules/types.js";
+import { CoalescingTask } from "../../rules/util/coalescing_task.js";
+import { Directory } from "../users/directory.js";
+import type { Listing } from "./catalog.js";
+import type { Affected } from "./changes.js";
+import type { Services } from "./services.js";
+import { type Reading, Timeline } from "./timeline.js";
+
+/** How many posts are read to find the last one that is no signal. */
+const LAST_POSTS = 4;
+
+const lastIn = ({ rows }: Reading): Row | undefined => rows.findLast(({ kind }) => kind !== "signal");
+
+/** Two programs can exchange signals without anybody having written. */
+const hasOnlySignals = (reading: Reading): boolean =>
+  reading.rows.length > 0 && !reading.hasOlder && lastIn(reading) === undefined;
+
+export class Lines {
+  readonly #services: Services;
+  readonly #lines = new Map<Address, Line>();
+  /** The stored positions by their keys, as they were at the first read. */
+  #stored: ReadonlyMap<string, Latest> | undefined;
+
+  constructor(services: Services) {
+    this.#services = services;
+  }
+
+  invalidate(affected: Affected): void {
+    for (const [address, line] of this.#lines) if (affected(address)) line.invalidate();
+  }
+
+  /** Yields the summaries in their order. Each is read only when the caller asks for it. */
+  async *read(): AsyncGenerator<ConversationSummary, undefined> {
+    const listing = await this.#services.catalog.get();
+    const timed: { line: Line; time: number }[] = [];
+    for (const line of await this.#linesOf(listing))
+      timed.push({ line, time: sortingTime(await line.latest(), listing.invitations.has(line.address)) });
+    timed.sort((one, other) => other.time - one.time || (one.line.address < other.line.address ? -1 : 1));
+    for (const { line } of timed) {
+      const summary = await line.summary(listing);
+      if (summary !== undefined) yield summary;
+    }
+  }
+
+  /** Adds the lines of new conversations, and drops those of forgotten ones. */
+  async #linesOf({ posts, invitations }: Listing): Promise<Line[]> {
+    const { endpoint } = this.#services;
+    const stored = (this.#stored ??= new Map(await endpoint.values.list<Latest>(LATEST)));
+    const busy = new Set(endpoint.state.posts.map(({ address }) => address));
+    const addresses = new Set([...posts.keys(), ...invitations.keys(), ...busy]);
+    for (const address of this.#lines.keys()) if (!addresses.has(address)) this.#lines.delete(address);
+    for (const address of addresses) {
+      if (this.#lines.has(address)) continue;
+      const latest = stored.get(latestKey(address));
+      const line = new Line(this.#services, address, latest);
+      if (busy.has(address) || (latest?.posts ?? 0) !== (posts.get(address) ?? 0)) line.invalidate();
+      this.#lines.set(address, line);
+    }
+    return [...this.#lines.values()];
+  }
+}
+
+/** One conversation in the list. */
+class Line {
+  readonly address: Address;
+  readonly #services: Services;
+  readonly #timeline: Timeline;
+  readonly #reads = new CoalescingTask(() => this.#read());
+  #latest: Latest | undefined;
+  /**
+   * - `unread`: the history was not read, and the stored position is current.
+   * - `stale`: the conversation has changed since both were computed.
+   * - A promise has the last reading, or `undefined` if that has failed.
+   */
+  #state: "unread" | "stale" | Promise<Reading | undefined> = "unread";
+
+  constructor(services: Services, address: Address, latest: Latest | undefined) {
+    this.address = address;
+    this.#services = services;
+    this.#timeline = new Timeline(services, address, LAST_POSTS);
+    this.#latest = latest;
+  }
+
+  invalidate(): void {
+    this.#state = "stale";
+  }
+
+  async latest(): Promise<Latest | undefined> {
+    if (this.#state !== "unread") await this.#reading();
+    return this.#latest;
+  }
+
+  /** `undefined` if the list leaves the conversation out. */
+  async summary({ invitations, blocked }: Listing): Promise<ConversationSummary | undefined> {
+    const { endpoint, people } = this.#services;
+    const { address } = this;
+    if (!isGroup(address) && (await people.isBlocked(address, blocked))) return undefined;
+    const reading = await this.#reading();
+    const members = reading?.members ?? (await people.membersOf(address));
+    if (members.every((member) => isOwn(member, endpoint)) || (reading && hasOnlySignals(reading))) return undefined;
+    return {
+      ...addressesOf(membersOf(address, endpoint.address), endpoint.address),
+      members: [...new Set(members.filter((member) => !isOwn(member, endpoint)).map(partyOfMember))],
+      last: reading && lastIn(reading),
+      unread: reading?.unread ?? 0,
+      isInvitation: invitations.has(address),
+    };
+  }
+
+  #reading(): Promise<Reading | undefined> {
+    const { log } = this.#services.endpoint;
+    // One damaged history must not hide the other conversations. Its own view reports the error.
+    if (typeof this.#state === "string")
+      this.#state = this.#reads.run().catch(log.onFailure("reading a conversation", { conversation: this.address }));
+    return this.#state;
+  }
+
+  async #read(): Promise<Reading> {
+    const reading = await this.#timeline.read("newest");
+    const { endpoint } = this.#services;
+    const after = (before: Latest | undefined) => latestAfter(before, lastIn(reading), reading.total, endpoint.now());
+    const latest = after(this.#latest);
+    const isChanged = latest.hash !== (this.#latest?.hash ?? null) || latest.posts !== (this.#latest?.posts ?? 0);
+    this.#latest = latest;
+    // The conversation may have been forgotten, or its user erased, while it was read.
+    const isGone = reading.rows.length === 0 || Directory.of(endpoint).isOfErased(this.address);
+    if (!isChanged || isGone || endpoint.state.connection.isReadOnly) return reading;
+    // Another tab may have had the post first.
+    const stored = await endpoint.values
+      .update<Latest>(latestKey(this.address), after)
+      .catch(endpoint.log.onFailure("storing the order of the list"));
+    this.#latest = stored ?? latest;
+    return reading;
+  }
+}

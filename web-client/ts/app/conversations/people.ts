@@ -1,0 +1,127 @@
+/** Tells views whose device each member is, and whether it counts. It wraps `../users/` in a cache, so that no row waits long for the Registry. */
+import type { Endpoint } from "../../endpoint/index.js";
+import { looksLikeDevice } from "../../rules/addresses.js";
+import { agentsIn, membersOf } from "../../rules/conversations/address.js";
+import { type Member, partyOfMember } from "../../rules/conversations/membership.js";
+import type { ShownPost } from "../../rules/conversations/rows.js";
+import { errorFields } from "../../rules/log/line.js";
+import type { Address, AgentAddress, UserAddress } from "../../rules/types.js";
+import { checkDevice, checkOf, type DeviceCheck } from "../../rules/users/judgement.js";
+import { abortable } from "../../rules/util/abort.js";
+import { deviceOf, watchDevices } from "../users/devices.js";
+import { Directory, ErasedUser } from "../users/directory.js";
+import { judgePost } from "../users/judge.js";
+import type { Changes } from "./changes.js";
+import { LookupCache } from "./lookup_cache.js";
+
+/** How long `lookUp` makes its caller wait. */
+const LOOKUP_LIMIT = { ms: 3_000, late: () => new Error("the Registry has not answered yet") };
+
+/** Each key of the cache begins with the device that it is about. */
+const keyOf = (agent: AgentAddress, ...question: unknown[]): string => `${agent} ${question.join(" ")}`;
+
+export class People {
+  readonly #endpoint: Endpoint;
+  readonly #changes: Changes;
+  readonly #cache: LookupCache;
+  /** The devices that the cache may have answers about. */
+  readonly #devices = new Map<UserAddress, Set<AgentAddress>>();
+
+  constructor(endpoint: Endpoint, changes: Changes) {
+    this.#endpoint = endpoint;
+    this.#changes = changes;
+    this.#cache = new LookupCache(endpoint, (key) => this.#report((agent) => key.startsWith(keyOf(agent))));
+  }
+
+  /** Follows the stored device lists, which any tab may write, until the endpoint closes. */
+  start(): void {
+    watchDevices(this.#endpoint, (user) => {
+      const devices = this.#devices.get(user) ?? new Set();
+      for (const agent of devices) this.#cache.forget(keyOf(agent));
+      this.#report((agent) => devices.has(agent));
+    });
+    void this.#endpoint.closed.then(() => this.#cache.close());
+  }
+
+  /** The members of a conversation, by the stored lists. Only a device that is in none of them is looked up. */
+  membersOf(address: Address): Promise<Member[]> {
+    return Promise.all(membersOf(address, this.#endpoint.address).map((agent) => this.#member(agent)));
+  }
+
+  /** Whether one of the `blocked` agents is this agent, or another device of its user. */
+  async isBlocked(agent: AgentAddress, blocked: readonly AgentAddress[]): Promise<boolean> {
+    if (blocked.includes(agent) || !looksLikeDevice(agent)) return blocked.includes(agent);
+    const party = partyOfMember(await this.#member(agent));
+    for (const other of blocked) if (partyOfMember(await this.#member(other)) === party) return true;
+    return false;
+  }
+
+  /**
+   * Asks the Registry about these agents, unless the stored answers are younger than `maxAgeMs`. Resolves after three seconds at the
+   * latest, and at once offline. It never rejects: a failure leaves the stored lists as they are.
+   */
+  async lookUp(agents: readonly AgentAddress[], maxAgeMs: number): Promise<void> {
+    const { address, clock, log, state } = this.#endpoint;
+    const devices = agents.filter((agent) => agent !== address && looksLikeDevice(agent));
+    if (devices.length === 0 || state.connection.state === "offline") return;
+    const lookUp = async (agent: AgentAddress): Promise<void> => {
+      await this.#read(agent, maxAgeMs).catch(log.onFailure("looking up a device", { device: agent }));
+      // The event about the stored list may come after the caller's next read.
+      this.#cache.forget(keyOf(agent, "member"));
+    };
+    await clock
+      .withDeadline(LOOKUP_LIMIT, undefined, (signal) => abortable(Promise.all(devices.map(lookUp)), signal))
+      .catch((error: unknown) => log.debug("stored devices used", errorFields(error)));
+  }
+
+  /** Returns the posts whose device does not count. If one post of a device counts, then so do its earlier ones. */
+  async check(address: Address, posts: readonly ShownPost[]): Promise<Map<ShownPost, DeviceCheck>> {
+    const checks = new Map<ShownPost, DeviceCheck>();
+    const cleared = new Set<string>();
+    for (const post of posts.toReversed()) {
+      // The last certified post is checked even after an announced one, because only its check is stored for later.
+      const run = `${post.author} ${"position" in post}`;
+      if (cleared.has(run)) continue;
+      const check = await this.#check(address, post);
+      if (check === "ok") cleared.add(run);
+      else checks.set(post, check);
+    }
+    return checks;
+  }
+
+  async #check(address: Address, post: ShownPost): Promise<DeviceCheck> {
+    if (post.author === this.#endpoint.address) return "ok";
+    const { user, device } = await this.#member(post.author);
+    if (user === undefined) return device;
+    const key = keyOf(post.author, post.hash, "position" in post && post.position);
+    // Until the Registry has answered, the stored list decides.
+    return (await this.#cache.get(key, () => judgePost(this.#endpoint, address, post)))?.device ?? device;
+  }
+
+  async #member(agent: AgentAddress): Promise<Member> {
+    const endpoint = this.#endpoint;
+    if (agent === endpoint.address)
+      return { agent, user: endpoint.user, device: endpoint.state.connection.isRetired ? "retired" : "ok" };
+    if (!looksLikeDevice(agent)) return { agent, user: undefined, device: "ok" };
+    const member = await this.#cache.get(keyOf(agent, "member"), () => this.#read(agent, Infinity));
+    return (
+      member ?? { agent, user: undefined, device: checkOf({ kind: "unknown", asks: Directory.of(endpoint).asks }) }
+    );
+  }
+
+  async #read(agent: AgentAddress, maxAgeMs: number): Promise<Member> {
+    try {
+      const device = await deviceOf(this.#endpoint, agent, { maxAgeMs });
+      if (device === undefined) return { agent, user: undefined, device: "ok" };
+      this.#devices.set(device.user, (this.#devices.get(device.user) ?? new Set()).add(agent));
+      return { agent, user: device.user, device: checkDevice(device) };
+    } catch (thrown) {
+      if (thrown instanceof ErasedUser) return { agent, user: undefined, device: "retired" };
+      throw thrown;
+    }
+  }
+
+  #report(hasChanged: (agent: AgentAddress) => boolean): void {
+    this.#changes.report((address) => agentsIn(address).some(hasChanged));
+  }
+}

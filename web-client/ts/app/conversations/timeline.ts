@@ -1,0 +1,77 @@
+/** Gathers the facts about one conversation, from which `rules/conversations/rows.ts` makes the rows. The view and the list both use it. */
+import { endingOf, isOwn, type Member } from "../../rules/conversations/membership.js";
+import { inOrder, rowsOf, wordsOf } from "../../rules/conversations/rows.js";
+import type { Row } from "../../rules/conversations/types.js";
+import type { Move } from "../../rules/conversations/window.js";
+import type { PostEvent } from "../../rules/events.js";
+import type { Address, AgentAddress } from "../../rules/types.js";
+import { PageCache } from "./page_cache.js";
+import type { Services } from "./services.js";
+import type { Unacknowledged } from "./unread.js";
+
+/** A conversation at one moment. */
+export interface Reading {
+  readonly rows: readonly Row[];
+  readonly hasOlder: boolean;
+  readonly hasNewer: boolean;
+  /** How many posts are certified. */
+  readonly total: number;
+  /** The uncertified posts, also while `hasNewer` leaves out their rows. */
+  readonly pending: readonly PostEvent[];
+  readonly members: readonly Member[];
+  readonly isEnded: boolean;
+  readonly unread: number;
+  /** The deliveries that reading may acknowledge, oldest first. None is newer than the history of this reading. */
+  readonly deliveries: readonly Unacknowledged[];
+}
+
+export class Timeline {
+  readonly #services: Services;
+  readonly #address: Address;
+  readonly #pages: PageCache;
+
+  constructor(services: Services, address: Address, pageSize: number) {
+    this.#services = services;
+    this.#address = address;
+    this.#pages = new PageCache(services.endpoint, address, pageSize);
+  }
+
+  /** Make one call at a time. */
+  async read(move: Move): Promise<Reading> {
+    const { endpoint, people } = this.#services;
+    const address = this.#address;
+    // In this order, a post that is certified meanwhile is found twice, and not lost.
+    const pending = endpoint.state.posts.filter((post) => post.address === address);
+    const marks = await this.#services.unread.marksOf(address);
+    const { entries, total, window } = await this.#pages.read(move);
+    const hasNewer = window.end < total;
+    const posts = inOrder(entries, hasNewer ? [] : pending);
+    const members = await people.membersOf(address);
+    const checks = await people.check(address, posts);
+
+    const isBy = (author: AgentAddress, holds: (member: Member) => boolean): boolean =>
+      members.some((member) => member.agent === author && holds(member));
+    const isShown = ({ author }: { author: AgentAddress }) => !isBy(author, ({ device }) => device === "unaccepted");
+    // `Endpoint.forget` deletes deliveries without an event for each.
+    const deliveries = total === 0 ? [] : marks.deliveries.filter(isShown);
+    const announced = pending.filter(isShown).map((post) => ({ ...post, kind: wordsOf(post.content).kind }));
+    const unread = new Set(
+      [...deliveries, ...announced]
+        .filter(({ kind, hash }) => kind !== "signal" && !marks.seen.has(hash))
+        .filter(({ author }) => !isBy(author, (member) => isOwn(member, endpoint)))
+        .map(({ hash }) => hash),
+    );
+    const ending = endingOf(members, endpoint.address, total)?.message;
+    return {
+      rows: rowsOf(posts, { viewer: endpoint, members, ending, checks, unread }),
+      hasOlder: window.start > 0,
+      hasNewer,
+      total,
+      pending,
+      members,
+      isEnded: ending !== undefined,
+      unread: unread.size,
+      deliveries,
+    };
+  }
+}

@@ -1,0 +1,138 @@
+/**
+ * Tracks which posts are unread, with an index of the inbox by conversation. A certified post is unread until its delivery is
+ * acknowledged, so all tabs agree.
+ *
+ * A person can also read a post before it is certified, when it has no delivery yet. The hashes of such posts are stored, and their
+ * deliveries are acknowledged when they arrive.
+ */
+import type { Endpoint } from "../../endpoint/index.js";
+import { SEEN, seenKey } from "../../rules/conversations/keys.js";
+import { wordsOf } from "../../rules/conversations/rows.js";
+import { hasCode } from "../../rules/errors.js";
+import type { EndpointEvent } from "../../rules/events.js";
+import type { Address, AgentAddress } from "../../rules/types.js";
+import type { PostKind } from "../../rules/users/judgement.js";
+import { CoalescingTask } from "../../rules/util/coalescing_task.js";
+import { type Changes, only } from "./changes.js";
+
+/** The most hashes that are stored for one conversation. */
+const SEEN_MAX = 2_048;
+/** The newest hashes are always kept, because another tab may know of posts that this one does not. */
+const SEEN_KEPT = 8;
+
+/** A delivery without its content. */
+export interface Unacknowledged {
+  readonly id: string;
+  readonly address: Address;
+  readonly author: AgentAddress;
+  readonly hash: string;
+  readonly kind: PostKind;
+  acknowledge(): Promise<void>;
+}
+
+/** What is known about the reading of one conversation. */
+export interface ReadMarks {
+  /** Oldest first. */
+  readonly deliveries: readonly Unacknowledged[];
+  /** The hashes of the posts that were read before they were certified. */
+  readonly seen: ReadonlySet<string>;
+}
+
+export class Unread {
+  readonly #endpoint: Endpoint;
+  readonly #changes: Changes;
+  readonly #reads = new CoalescingTask(() => this.#readInbox());
+  #index = new InboxIndex();
+
+  constructor(endpoint: Endpoint, changes: Changes) {
+    this.#endpoint = endpoint;
+    this.#changes = changes;
+  }
+
+  take(event: EndpointEvent): void {
+    if (event.kind === "acknowledgment") this.#remove(event.id);
+    if (event.kind === "value" && event.key.startsWith(SEEN))
+      this.#changes.report((address) => seenKey(address) === event.key);
+    if (event.kind === "missed") this.#index = new InboxIndex();
+  }
+
+  /** Reads the deliveries that have arrived since the last call, and returns those of one conversation. */
+  async marksOf(address: Address): Promise<ReadMarks> {
+    const index = await this.#reads.run();
+    const deliveries = index.of(address);
+    const { state, conversationCache, log, values } = this.#endpoint;
+    const seen = new Set(await values.get<string[]>(seenKey(address)));
+    // If this fails, the next read tries again. An object's inbox belongs to its `Server`.
+    if (!state.connection.isReadOnly && conversationCache === undefined)
+      this.acknowledge(deliveries.filter(({ hash }) => seen.has(hash))).catch(log.onFailure("acknowledging posts"));
+    return { deliveries, seen };
+  }
+
+  /** Acknowledges deliveries one by one, because a tab may have only so many calls open. */
+  async acknowledge(deliveries: readonly Unacknowledged[]): Promise<void> {
+    for (const { id, acknowledge } of deliveries) {
+      await acknowledge().catch((thrown: unknown) => {
+        // Expected: another tab came first.
+        if (!hasCode(thrown, "not-found")) throw thrown;
+      });
+      this.#remove(id);
+    }
+  }
+
+  /** Marks posts as read that may not be certified yet. */
+  async see(address: Address, hashes: readonly string[]): Promise<void> {
+    if (hashes.length === 0) return;
+    const pending = this.#endpoint.state.posts.filter((post) => post.address === address);
+    const index = await this.#reads.run();
+    const open = new Set([...pending, ...index.of(address)].map(({ hash }) => hash));
+    await this.#endpoint.values.update<string[]>(seenKey(address), (seen = []) => {
+      const needed = seen.filter((hash, at) => open.has(hash) || at >= seen.length - SEEN_KEPT);
+      return [...new Set([...needed, ...hashes])].slice(-SEEN_MAX);
+    });
+    this.#changes.report(only(address));
+  }
+
+  #remove(id: string): void {
+    const address = this.#index.remove(id);
+    if (address !== undefined) this.#changes.report(only(address));
+  }
+
+  async #readInbox(): Promise<InboxIndex> {
+    const index = this.#index;
+    for await (const { id, sequence, message, acknowledge } of this.#endpoint.inbox({ from: index.nextSequence })) {
+      const { address, author, hash, content } = message;
+      index.add({ id, address, author, hash, kind: wordsOf(content).kind, acknowledge }, sequence);
+    }
+    return index;
+  }
+}
+
+/** The deliveries that have been read from the inbox. */
+class InboxIndex {
+  readonly #byAddress = new Map<Address, Map<string, Unacknowledged>>();
+  readonly #addresses = new Map<string, Address>();
+  #nextSequence = 0;
+
+  get nextSequence(): number {
+    return this.#nextSequence;
+  }
+
+  of(address: Address): Unacknowledged[] {
+    return [...(this.#byAddress.get(address)?.values() ?? [])];
+  }
+
+  add(delivery: Unacknowledged, sequence: number): void {
+    const { id, address } = delivery;
+    this.#byAddress.set(address, (this.#byAddress.get(address) ?? new Map()).set(id, delivery));
+    this.#addresses.set(id, address);
+    this.#nextSequence = sequence + 1;
+  }
+
+  /** Returns the delivery's conversation, if the index had it. */
+  remove(id: string): Address | undefined {
+    const address = this.#addresses.get(id);
+    this.#addresses.delete(id);
+    if (address !== undefined) this.#byAddress.get(address)?.delete(id);
+    return address;
+  }
+}

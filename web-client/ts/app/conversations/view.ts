@@ -1,0 +1,274 @@
+/**
+ * The view model of one conversation: its observable snapshot, its paging, and actions such as `send` and `markRead`. It reads
+ * through a `Timeline`, and writes through a `Composer`. `types.ts` documents the methods. Start at `#read`.
+ */
+import type { ExportedHistory, ExportOptions } from "../../endpoint/index.js";
+import { contentText } from "../../rules/content/text.js";
+import { addressesOf, isGroup, membersOf } from "../../rules/conversations/address.js";
+import { waitOf } from "../../rules/conversations/awaited.js";
+import { LOADING } from "../../rules/conversations/loading.js";
+import { checkMembership } from "../../rules/conversations/membership.js";
+import { keyOf, parseKey } from "../../rules/conversations/rows.js";
+import type { ConversationInvitation, ConversationSnapshot, Row } from "../../rules/conversations/types.js";
+import type { Move } from "../../rules/conversations/window.js";
+import { ConclaveError } from "../../rules/errors.js";
+import type { Address, AgentAddress, Content, GroupAddress, Invitation, SentPost } from "../../rules/types.js";
+import { describeError } from "../../rules/util/foreign_error.js";
+import { isError } from "../../rules/util/kinds.js";
+import { bindMembers } from "../../rules/util/proxy.js";
+import { LiveValue } from "../live/live.js";
+import { acceptDevice } from "../users/devices.js";
+import { Composer } from "./composer.js";
+import { Roster, ROSTER_AGE_MS_MAX } from "./roster.js";
+import type { Services } from "./services.js";
+import { type Reading, Timeline } from "./timeline.js";
+import type { ConversationSendOptions, ConversationView } from "./types.js";
+
+/** `scan` reads this many pages at once. */
+const SCAN_PAGES = 10;
+
+/** @internal */
+export class View implements ConversationView {
+  readonly address: Address;
+  readonly sharedAddress: GroupAddress;
+  readonly #written: Address;
+  readonly #services: Services;
+  readonly #timeline: Timeline;
+  readonly #roster: Roster;
+  readonly #composer: Composer;
+  readonly #live: LiveValue<ConversationSnapshot>;
+  /** How the next read moves the window. */
+  #move: Move = "stay";
+  #reading: Reading | undefined;
+  /** The rows that the app has taken last. */
+  #shown: readonly Row[] = [];
+  /** The first post of a waiting invitation. */
+  #preview: "unknown" | "loading" | { readonly text: string } = "unknown";
+  #cancelTimer: (() => void) | undefined;
+
+  /** `written` is the address as the app gave it. */
+  constructor(services: Services, written: Address) {
+    bindMembers(this);
+    const { endpoint, catalog } = services;
+    const { address, sharedAddress } = addressesOf(membersOf(written, endpoint.address), endpoint.address);
+    this.address = address;
+    this.sharedAddress = sharedAddress;
+    this.#written = written;
+    this.#services = services;
+    this.#timeline = new Timeline(services, address, endpoint.limits.rowsPerPage);
+    this.#roster = new Roster(services, written);
+    this.#composer = new Composer(endpoint, address, this.#roster);
+    this.#live = new LiveValue(
+      endpoint.log,
+      LOADING,
+      () => this.#read().catch((thrown: unknown) => this.#failed(thrown)),
+      (refresh) => this.#watch(refresh),
+      () => catalog.refresh(),
+    );
+  }
+
+  get isWatched(): boolean {
+    return this.#live.isWatched;
+  }
+
+  /** The app has asked for this view again. Unless it is on a page, its members may have changed unnoticed. */
+  reopen(): void {
+    if (!this.isWatched) this.#roster.expire();
+  }
+
+  /** Resolves when the endpoint has got the posts that were sent. */
+  flush(): Promise<unknown> {
+    return this.#composer.flush();
+  }
+
+  get(): ConversationSnapshot {
+    const snapshot = this.#live.get();
+    this.#shown = snapshot.rows;
+    return snapshot;
+  }
+
+  subscribe(listener: (snapshot: ConversationSnapshot) => void): () => void {
+    return this.#live.subscribe(() => listener(this.get()));
+  }
+
+  async load(): Promise<ConversationSnapshot> {
+    await this.#live.load();
+    return this.get();
+  }
+
+  async send(content: string | Content, options: ConversationSendOptions = {}): Promise<SentPost> {
+    const post = await this.#composer.send(content, options, this.#shown);
+    if (this.#reading?.hasNewer) await this.#load("newest");
+    return post;
+  }
+
+  async markRead(shown: readonly Row[] = this.#shown): Promise<void> {
+    // `onClick={markRead}` passes an event.
+    const read = new Set((Array.isArray(shown) ? shown : this.#shown).map(({ hash }: Row) => hash));
+    if (this.#reading === undefined || read.size === 0) return;
+    const { rows, hasNewer, deliveries } = this.#reading;
+    const { unread } = this.#services;
+    const announced = rows.filter(({ hash, isUnread, entry }) => isUnread && entry === undefined && read.has(hash));
+    await unread.see(
+      this.address,
+      announced.map(({ hash }) => hash),
+    );
+    const skipped = new Set(rows.flatMap(({ hash, kind }) => (read.has(hash) || kind === "signal" ? [] : [hash])));
+    const end = hasNewer ? deliveries.findLastIndex(({ hash }) => read.has(hash)) + 1 : deliveries.length;
+    await unread.acknowledge(deliveries.slice(0, end).filter(({ hash }) => !skipped.has(hash)));
+  }
+
+  async loadOlder(): Promise<void> {
+    await this.#load("older");
+  }
+
+  async loadNewer(): Promise<void> {
+    await this.#load("newer");
+  }
+
+  async openAt(key?: string): Promise<void> {
+    const { error } = await this.#load(key === undefined ? "newest" : await this.#moveTo(key));
+    if (error !== undefined) throw error;
+  }
+
+  async *scan(): AsyncGenerator<Row, undefined> {
+    await this.#roster.checkMembership();
+    const timeline = new Timeline(
+      this.#services,
+      this.address,
+      SCAN_PAGES * this.#services.endpoint.limits.rowsPerPage,
+    );
+    for (let move: Move = "newest"; ; move = "previous") {
+      const { rows, hasOlder } = await timeline.read(move);
+      yield* rows.toReversed();
+      if (!hasOlder) return;
+    }
+  }
+
+  async export(options: ExportOptions = {}): Promise<ExportedHistory> {
+    const { endpoint } = this.#services;
+    await this.#roster.checkMembership();
+    const canAsk = options.ending ?? !endpoint.state.connection.isReadOnly;
+    return endpoint.export(this.address, { confirm: canAsk, ...options });
+  }
+
+  async accept(): Promise<void> {
+    await this.#roster.checkMembership();
+    await this.#services.endpoint.accept(this.address);
+  }
+
+  acceptDevice(device: AgentAddress): Promise<void> {
+    return acceptDevice(this.#services.endpoint, device);
+  }
+
+  async block(): Promise<void> {
+    const { endpoint, catalog } = this.#services;
+    const { address } = this;
+    await this.#roster.checkMembership();
+    const agent = isGroup(address) ? (await catalog.get()).invitations.get(address)?.from : address;
+    if (agent === undefined)
+      throw new ConclaveError("invalid-address", "block one of several members with `Endpoint.block`");
+    await endpoint.block(agent);
+  }
+
+  /** The move that shows the row with this key. */
+  async #moveTo(key: string): Promise<Move> {
+    const { endpoint } = this.#services;
+    if (endpoint.state.posts.some((post) => post.address === this.address && keyOf(post) === key)) return "newest";
+    const named = parseKey(key);
+    if (named === undefined) throw new ConclaveError("not-found", "this is not the `key` of a row");
+    const { position } = await endpoint.proof(this.address, named.postId, { author: named.author });
+    return { at: named.position ?? position };
+  }
+
+  #load(move: Move): Promise<ConversationSnapshot> {
+    // Scrolling does not cancel a jump that waits for its read.
+    if (this.#move === "stay" || (move !== "older" && move !== "newer")) this.#move = move;
+    return this.#live.load();
+  }
+
+  #watch(refresh: () => void): () => void {
+    const { changes, closed } = this.#services;
+    const cancelTimer = (): void => this.#cancelTimer?.();
+    const stop = changes.watch((affected) => affected(this.address) && refresh());
+    closed.addEventListener("abort", cancelTimer);
+    return () => {
+      stop();
+      closed.removeEventListener("abort", cancelTimer);
+      cancelTimer();
+      this.#roster.expire();
+    };
+  }
+
+  async #read(): Promise<ConversationSnapshot> {
+    const { endpoint, catalog, people } = this.#services;
+    const { address } = this;
+    const move = this.#move;
+    this.#move = "stay";
+    // No row waits for this. Its answer causes another read, if it changes anything.
+    void this.#roster.refresh();
+    const { invitations, blocked } = await catalog.get();
+    const reading = await this.#timeline.read(move);
+    checkMembership(this.#written, reading.members, endpoint);
+    this.#reading = reading;
+    const { rows, hasOlder, hasNewer, unread, members, isEnded } = reading;
+    const awaited = this.#awaitedIn(reading);
+    const invitation = invitations.get(address);
+    return {
+      isLoading: false,
+      error: undefined,
+      rows,
+      hasOlder,
+      hasNewer,
+      unread,
+      members: members.map((member) => ({ ...member, isAwaited: awaited.includes(member.agent) })),
+      invitation: invitation && this.#shownInvitation(invitation, reading),
+      isFull: endpoint.state.quotas.some((event) => event.kind === "quota" && event.address === address),
+      isBlocked: !isGroup(address) && (await people.isBlocked(address, blocked)),
+      isEnded,
+    };
+  }
+
+  /** Also sets the timer for the next read. An awaited member may be retired by then, and no event says so. */
+  #awaitedIn({ members, pending, isEnded }: Reading): readonly AgentAddress[] {
+    const { endpoint, closed } = this.#services;
+    this.#cancelTimer?.();
+    if (isEnded) return [];
+    const { stalls, recoveries } = endpoint.state;
+    const waits = [...stalls, ...recoveries].filter(({ address }) => address === this.address);
+    const missing = waits.flatMap((event) => event.waits?.missing ?? []);
+    const { awaited, changesInMs } = waitOf({ own: endpoint.address, members, pending, missing, now: endpoint.now() });
+    const awaitsDevice = members.some(({ agent, user }) => user !== undefined && awaited.includes(agent));
+    const delayMs = Math.min(changesInMs, awaitsDevice ? ROSTER_AGE_MS_MAX : Infinity);
+    if (delayMs < Infinity && this.isWatched && !closed.aborted)
+      this.#cancelTimer = endpoint.clock.startTimer(() => this.#live.refresh(), delayMs);
+    return awaited;
+  }
+
+  #failed(thrown: unknown): ConversationSnapshot {
+    const snapshot = this.#live.get();
+    if (this.#services.closed.aborted && !snapshot.isLoading) return snapshot;
+    return { ...snapshot, isLoading: false, error: isError(thrown) ? thrown : new Error(describeError(thrown)) };
+  }
+
+  #shownInvitation(invitation: Invitation, { members }: Reading): ConversationInvitation {
+    const { from, isWaiting } = invitation;
+    if (isWaiting && this.#preview === "unknown") void this.#loadPreview(invitation);
+    return {
+      from: members.find(({ agent }) => agent === from)?.user ?? from,
+      isWaiting,
+      preview: isWaiting && typeof this.#preview === "object" ? this.#preview.text : undefined,
+    };
+  }
+
+  async #loadPreview(invitation: Invitation): Promise<void> {
+    const { log } = this.#services.endpoint;
+    this.#preview = "loading";
+    const content = await invitation
+      .preview()
+      .catch(log.onFailure("previewing an invitation", { conversation: this.address }));
+    // Without one, the next read asks again.
+    this.#preview = content ? { text: contentText(content) } : "unknown";
+    if (content) this.#live.refresh();
+  }
+}

@@ -1,0 +1,28 @@
+/** Checks a content early, for a caller that uploads files or queues the content before an endpoint sees it. */
+import { ConclaveError } from "../errors.js";
+import type { Content } from "../types.js";
+import { encodeContent } from "./encode.js";
+import { isList } from "./fields.js";
+import { isObject } from "./schema.js";
+
+const isPart = (part: unknown): boolean =>
+  isObject(part) &&
+  Object.keys(part).length === 2 &&
+  (part["type"] === "text" ? typeof part["text"] === "string" : part["type"] === "data" && "value" in part);
+
+/** Whether a value is a list of at least one part. */
+export const isContent = (value: unknown): value is Content => isList(value, 1, Infinity, isPart);
+
+/**
+ * Returns a copy of what an app wants to send.
+ *
+ * @throws {@link ConclaveError} `content-invalid`
+ */
+export function parseContent(content: string | Content): Content {
+  const parts = JSON.parse(encodeContent(typeof content === "string" ? [{ type: "text", text: content }] : content));
+  if (isContent(parts)) return parts;
+  throw new ConclaveError(
+    "content-invalid",
+    'a message has at least one part, and a part is `{ type: "text", text }` or `{ type: "data", value }`',
+  );
+}

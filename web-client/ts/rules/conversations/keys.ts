@@ -1,0 +1,13 @@
+/** The keys of the two values that views store for a conversation. `Endpoint.forget` deletes them. */
+import type { Address } from "../types.js";
+
+/** The hashes of the posts that were read before they were certified. */
+export const SEEN = "conversations/seen/";
+/** The conversation's position in the list: a `Latest`. */
+export const LATEST = "conversations/latest/";
+
+/** The address of a large group is longer than a key may be. Two groups that share a key only share their position in the list. */
+const shortened = (address: Address): string => address.slice(0, 1_000);
+
+export const seenKey = (address: Address): string => SEEN + shortened(address);
+export const latestKey = (address: Address): string => LATEST + shortened(address);
