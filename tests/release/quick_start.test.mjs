@@ -256,7 +256,7 @@ describe("the quick start", () => {
     await page.context().close();
   });
 
-  test("a new browser gets the old messages when the first one shares them, and both show one safety number", async () => {
+  test("each browser has its own chat with the shop, and both show one safety number", async () => {
     const first = await app.signIn(await app.newDevice(), "mover@example.org");
     await app.ask(first.context());
     await first.getByRole("textbox", { name: "Message" }).fill("Remember this");
@@ -264,12 +264,14 @@ describe("the quick start", () => {
     await first.locator("[data-status=certified]", { hasText: "all I can buy" }).waitFor();
 
     const second = await app.signIn(await app.newDevice(), "mover@example.org");
-    const asking = first.getByRole("group", { name: "Request for the old messages" });
-    await second.getByText(await asking.getByText(/Safety number: \d/).innerText()).waitFor();
-    await assertAccessibleInBothThemes(first);
-    assert.equal(await second.getByText("Remember this").count(), 0);
-    await press(asking, "Share");
-    await second.getByRole("log").getByText("Remember this").waitFor();
+    await second.getByRole("textbox", { name: "Message" }).fill("And this");
+    await press(second, "Send");
+    await second.locator("[data-status=certified]", { hasText: "all I can buy" }).waitFor();
+    assert.equal(await second.getByRole("log").getByRole("listitem").count(), 2);
+    await first.reload();
+    await first.getByText("Remember this").waitFor();
+    assert.equal(await first.getByRole("log").getByRole("listitem").count(), 2);
+    await first.getByText(await second.getByText(/Safety number: \d/).innerText()).waitFor();
     for (const page of [first, second]) await page.context().close();
   });
 

@@ -8,7 +8,7 @@ import path from "node:path";
 import { text } from "node:stream/consumers";
 import { after, before, test } from "node:test";
 import { pathToFileURL } from "node:url";
-import { approvals, thread } from "../../target/client-package/dist/app.js";
+import { approvals, conversation } from "../../target/client-package/dist/app.js";
 import { Endpoint } from "../../target/client-package/dist/node.js";
 import { listen } from "../support/listen.mjs";
 import { root } from "../support/project.mjs";
@@ -85,7 +85,7 @@ test("the shop asks with a file from the bucket, and answers an approval; Sentry
   assert.match(await (await request.files[0].blob()).text(), /^%PDF/);
   assert.equal(await (await app.fetch("/api/bucket")).json(), 1);
   await request.approve();
-  const { load } = thread(dana, "agent:shop");
+  const { load } = conversation(dana, "agent:shop");
   await until("the answer", async () => (await load()).rows.some((row) => row.text.includes("I have ordered")));
   await until("traces of the Worker and of an object", () => /api\/orders/.test(reports) && /SELECT /.test(reports));
   await until("a trace with a hidden proof", () => reports.includes('conclave-agent":{"value":["[Filtered'));

@@ -1,10 +1,9 @@
 // A chat between two agents. The address names them: /?name=alice&to=bob
 
 import { Endpoint } from "@conclave/client";
-import { thread, valueElement } from "@conclave/client/app";
+import { conversation, valueElement } from "@conclave/client/app";
 
 const { name, to } = Object.fromEntries(new URLSearchParams(location.search));
-const other = `agent:${to}`;
 const element = (id) => document.getElementById(id);
 
 // Anybody can send a link, and a name is registered for good. So only a name that was chosen on this page opens by itself.
@@ -40,10 +39,9 @@ function chat(endpoint) {
   element("other").textContent = `Open ${to}'s window`;
   element("other").href = `?${new URLSearchParams({ name: to, to: name })}`;
 
-  // The thread has the stored posts and the new ones, in every tab.
-  const talk = thread(endpoint, other);
-  talk.subscribe(() => {
-    const { rows, hasOlder, error } = talk.get();
+  // The view has the stored posts and the new ones, in every tab.
+  const talk = conversation(endpoint, `agent:${to}`);
+  talk.subscribe(({ rows, hasOlder, error }) => {
     show(rows);
     element("older").hidden = !hasOlder;
     if (error) showProblem(error);
@@ -62,19 +60,19 @@ function chat(endpoint) {
     event.target.reset();
   };
   element("older").onclick = () => talk.loadOlder().catch(showProblem);
-  element("export").onclick = () => save(endpoint).catch(showProblem);
+  element("export").onclick = () => save(talk).catch(showProblem);
   element("chat").hidden = false;
 }
 
 /** Until a post is certified, a dishonest author can still change it. Show it, but never act on it. */
 function show(rows) {
-  const items = rows.map(({ text, parts, isApproval, mine, at, status }) => {
+  const items = rows.map(({ text, parts, kind, mine, at, status }) => {
     const [item, note] = [document.createElement("li"), document.createElement("small")];
     const time = at && new Date(at).toLocaleString([], { dateStyle: "short", timeStyle: "short" });
     const state = status === "certified" ? status : `${status}, not final`;
     note.textContent = [mine ? name : to, time, state].filter(Boolean).join(" · ");
     item.className = `${mine ? "mine" : "theirs"} ${status}`;
-    item.append(...(isApproval ? parts.map(showPart) : [text]), note);
+    item.append(...(kind === "approval" ? parts.map(showPart) : [text]), note);
     return item;
   });
   element("posts").replaceChildren(...items);
@@ -85,8 +83,8 @@ function show(rows) {
 /** The input of a request has a `value`, which is shown as labelled fields. */
 const showPart = ({ text, value }) => (value === undefined ? `${text}\n` : valueElement(value));
 
-async function save(endpoint) {
-  const file = await endpoint.export(other, { confirm: true });
+async function save(talk) {
+  const file = await talk.export();
   const link = document.createElement("a");
   link.href = URL.createObjectURL(file);
   link.download = "history.jsonl";

@@ -1,16 +1,15 @@
-import { useThread } from "@conclave/client/react";
-import type { ThreadAddress } from "@conclave/client/app";
+import type { Address } from "@conclave/client";
+import { useConversation } from "@conclave/client/react";
 import { useState } from "react";
 import { nameOf } from "./names.ts";
-import { Action, SafetyNumber, Time, useAction } from "./parts.tsx";
+import { Action, Time, useAction } from "./parts.tsx";
 
 const STATUS = { waiting: " · sending", sent: "", certified: "", failed: " · not sent" };
 
-/** The chat with the agent. Its requests and your decisions are in the same thread, but have cards of their own. */
-export function Messages({ address }: { address: ThreadAddress }) {
-  const thread = useThread(address, { markRead: true });
-  const { rows, hasOlder, loadOlder, send } = thread;
-  const messages = rows.filter((row) => !row.isApproval);
+/** This device's chat with the agent. Its requests and your decisions are in the same conversation, but have cards of their own. */
+export function Messages({ address }: { address: Address }) {
+  const { rows, hasOlder, loadOlder, send } = useConversation(address, { markRead: true });
+  const messages = rows.filter((row) => row.kind === "message");
   const [text, setText] = useState("");
   const sending = useAction(async () => {
     // Cleared first, because the user may type again before the message is stored.
@@ -24,16 +23,7 @@ export function Messages({ address }: { address: ThreadAddress }) {
   return (
     <section className="card" aria-labelledby="messages">
       <h2 id="messages">Messages</h2>
-      {thread.historyRequests.map(({ device, progress }) => (
-        <div key={device} className="note row" role="group" aria-label="Request for the old messages">
-          A new device asks for the old messages. Share them only if it shows this number too.
-          <SafetyNumber device={device} />
-          {progress && <progress aria-label="Sharing" value={progress.done} max={progress.total} />}
-          {!progress && <Action run={() => thread.shareHistory(device)}>Share</Action>}
-          {!progress && <Action run={() => thread.declineHistory(device)}>Decline</Action>}
-        </div>
-      ))}
-      {messages.length === 0 && <p className="quiet">No messages yet.</p>}
+      {messages.length === 0 && <p className="quiet">No messages on this device yet.</p>}
       <div
         className="messages"
         role="log"
