@@ -33,8 +33,8 @@ const EXAMPLES = {
 const SPEAKERS = {
   "README.md": "user:flo",
   "docs/approvals.md": "desk",
+  "docs/conversations.md": "user:fay",
   "docs/login.md": "user:erin@example.org",
-  "docs/threads.md": "user:fay",
 };
 
 const DANA = "user:dana@example.org";
@@ -48,15 +48,15 @@ const approve = async (who, asker, options) => (await requestOn(who, asker)).app
 /** Waits until a sample has opened its own endpoint. */
 const itsEndpoint = () => until("the sample's endpoint", () => stage.opened[0]);
 
-/** A thread with one message, whose other member has accepted it. */
+/** A conversation with one certified post. */
 async function dealOf(endpoint, other) {
-  const target = { with: [endpoint.user, other.user], subject: crypto.randomUUID() };
-  const [deal, theirs] = [endpoint, other].map((one) => app.thread(one, target));
+  const deal = app.conversation(endpoint, await app.addressWith(endpoint, [other.user]));
   await deal.send("5 Million?");
-  await until("the offer", async () => (await theirs.load()).rows.length > 0);
-  await theirs.accept();
+  await until("the offer", async () => (await deal.load()).rows[0]?.status === "certified");
   return deal;
 }
+
+const certifiesOffer = (code, scope) => stage.run(code, scope).then(() => stage.prints(/5 million.*certified/));
 
 /** For a loop that prints Bob's messages to Alice. The second comes after the first is acknowledged. */
 const printsMessages = (code, scope) =>
@@ -81,7 +81,7 @@ const withMethods = (methods) => `import { AgentObject } from "@conclave/client/
  */
 const SCRIPTS = {
   "README.md": {
-    "deal-17": (code, scope) => stage.run(code, scope).then(() => stage.prints(/5 million.*certified/)),
+    addressWith: certifiesOffer,
     "shop.example/quote": ["agents/readme", "the README's approval asks"],
     "function Requests": ["browser/shown_code", "the README's and the guide's lists show a request, and approve it"],
     "alice.export": ["agents/readme", "the README's two programs talk"],
@@ -159,6 +159,23 @@ const SCRIPTS = {
       const functions = { invite: (name) => invited.push(name), later: assert.fail };
       await stage.run(code.replace("agent:bob", "agent:nobody"), { ...scope, ...functions });
       assert.deepEqual(invited, ["bob"]);
+    },
+  },
+  "docs/conversations.md": {
+    addressWith: certifiesOffer,
+    "deal.export": async (code, { endpoint }) => {
+      const deal = await dealOf(endpoint, await stage.open("user:gus"));
+      const file = (await stage.run(code, { deal }))("file");
+      assert.deepEqual(file.missing, []);
+      assert.match(await file.text(), /5 Million/);
+    },
+    "deal.scan": async (code, { endpoint }) => {
+      const deal = await dealOf(endpoint, await stage.open("user:hal"));
+      const opened = [];
+      await stage.run(code, {
+        deal: { scan: deal.scan, openAt: (key) => deal.openAt(key).then(() => opened.push(key)) },
+      });
+      assert.deepEqual(opened, [deal.get().rows[0].key]);
     },
   },
   "docs/evidence.md": {
@@ -309,30 +326,6 @@ const SCRIPTS = {
     },
   },
   "docs/testing.md": { startApp: ["release/own_worker", "the guide's test passes"] },
-  "docs/threads.md": {
-    "deal-17": (code, scope) => stage.run(code, scope).then(() => stage.prints(/5 million.*certified/)),
-    historyRequests: async (code, { endpoint }) => {
-      const deal = await dealOf(endpoint, await stage.open("user:gus"));
-      const fresh = app.thread(await stage.open("user:gus", { storageName: "Gus's phone" }), deal.address);
-      await fresh.load();
-      await until("the request", async () => (await deal.load()).historyRequests.length > 0);
-      await stage.run(code, { endpoint, deal, confirm: (question) => /user:gus see \d{5}/.test(question) });
-      await until("the history", async () => (await fresh.load()).rows.some(({ text }) => text === "5 Million?"));
-    },
-    "deal.export": async (code, { endpoint }) => {
-      const deal = await dealOf(endpoint, await stage.open("user:hal"));
-      const file = (await stage.run(code, { deal }))("file");
-      assert.match(await file.text(), /5 Million/);
-    },
-    "deal.scan": async (code, { endpoint }) => {
-      const deal = await dealOf(endpoint, await stage.open("user:hal"));
-      const opened = [];
-      await stage.run(code, {
-        deal: { scan: deal.scan, openAt: (key) => deal.openAt(key).then(() => opened.push(key)) },
-      });
-      assert.deepEqual(opened, [deal.get().rows[0].key]);
-    },
-  },
   "docs/vite.md": { "import.meta.env": ["release/vite_guide", "two tabs certify a post"] },
   "docs/troubleshooting.md": {
     "logger: console": (code) => stage.run(code).then(() => stage.prints(/own post certified conversation=agent:bob/)),

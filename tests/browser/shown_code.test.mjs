@@ -221,10 +221,10 @@ describe("the code that we show", () => {
 
   test("the provider and its hooks render on a server, and open nothing there", async () => {
     const entry = path.join(project.path, "node_modules/@conclave/client/dist/react.js");
-    const { ConclaveProvider, useConnection, useDevices, useThread, useThreads } = await import(entry);
+    const { ConclaveProvider, useConnection, useConversation, useConversations, useDevices } = await import(entry);
     const [{ createElement }, { renderToString }] = await Promise.all([import("react"), import("react-dom/server")]);
     const Page = () =>
-      [useConnection().status, useThreads(), useThread("agent:bob").isLoading, useDevices().devices].join();
+      [useConnection().status, useConversations(), useConversation("agent:bob").isLoading, useDevices().devices].join();
     const props = { url: "/conclave", onOpening: assert.fail };
     assert.equal(renderToString(createElement(ConclaveProvider, props, createElement(Page))), "opening,,true,");
     assert.throws(() => renderToString(createElement(Page)), /needs a <ConclaveProvider>/);

@@ -52,17 +52,19 @@ describe("the guide for an existing Vite app", () => {
     user.write(file, environment.replace(LOCAL, await ready(backend)));
   }
 
-  /** Opens the first address and then the second. The second tab sends "Hello", and both must show `shown`. */
-  async function certifies(addresses, shown) {
+  /** Opens the first address, the second, and the first again. The second tab sends "Hello", and both must show `shown`. */
+  async function certifies(addresses, shown, firstProblem = /^$/) {
     const context = await browser.newContext();
     context.setDefaultTimeout(2 * SOON_MS);
-    const tabs = [];
-    for (const address of addresses) {
-      tabs.push(await context.newPage());
-      await tabs.at(-1).goto(address);
-      await tabs.at(-1).locator("button:enabled, [role=alert]:not(:empty)").waitFor();
-      assert.equal(await tabs.at(-1).locator("[role=alert]").textContent(), "");
-    }
+    const tabs = [await context.newPage(), await context.newPage()];
+    const problemOn = async (index) => {
+      await tabs[index].goto(addresses[index]);
+      await tabs[index].locator("button:enabled, [role=alert]:not(:empty)").waitFor();
+      return tabs[index].locator("[role=alert]").textContent();
+    };
+    assert.match(await problemOn(0), firstProblem);
+    assert.equal(await problemOn(1), "");
+    assert.equal(await problemOn(0), "");
     await tabs[1].getByLabel("Message").fill("Hello");
     await tabs[1].getByRole("button", { name: "Send" }).click();
     for (const tab of tabs) await tab.getByRole("log").getByText(shown).waitFor();
@@ -96,12 +98,17 @@ describe("the guide for an existing Vite app", () => {
     user.write(".dev.vars", `${settings}CONCLAVE_ALLOWED_ORIGINS=${site.url}\n`);
     await startBackendFor(".env.production");
 
-    const [removed, added] = diff.split("\n").map((line) => line.slice(1));
-    user.write("src/chat.ts", `const accessToken = () => query.get("token");\n${script.replace(removed, added)}`);
+    let changed = script;
+    for (const hunk of diff.matchAll(/((?:^-.*\n)+)((?:^\+.*\n)+)/gm)) {
+      const [removed, added] = hunk.slice(1).map((lines) => lines.replace(/^./gm, ""));
+      assert.ok(changed.includes(removed), removed);
+      changed = changed.replace(removed, added);
+    }
+    user.write("src/chat.ts", `const accessToken = () => query.get("token");\n${changed}`);
     await finished(user.spawn([...VITE, "build"]));
 
     const claims = { iss: "https://login.example", aud: "my-app", exp: now() + 3600 };
-    const address = async (sub, to) => `${site.url}/?to=user:${to}&token=${await sign(pair, { ...claims, sub })}`;
-    await certifies([await address("42", "7"), await address("7", "42")], "user:7: Hello (certified)");
+    const address = async (sub, to) => `${site.url}/?to=${to}&token=${await sign(pair, { ...claims, sub })}`;
+    await certifies([await address("42", "7"), await address("7", "42")], "user:7: Hello (certified)", /user:7/);
   });
 });

@@ -18,7 +18,7 @@ export function buildHome(site) {
   write(site, "/home/picture.css", styles);
   return buildPage(site, "home", "/", {
     picture: before + after,
-    thread: section("Talk among people"),
+    talk: section("Talk among people"),
     start: section("Make your own app"),
     approval: section("Ask for approval"),
     compare: section("Compare approvals"),

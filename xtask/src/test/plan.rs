@@ -62,7 +62,6 @@ const NIGHTLY: &[&str] = &[
     "browser/demo_restarts",
     "browser/firefox",
     "release/check",
-    "release/deal_room",
     "release/drill",
     "release/logins",
     "release/python",
