@@ -13,7 +13,9 @@ import {
   submitApproval,
   withdrawApproval,
 } from "../../target/client-package/dist/app.js";
+import { Outbox } from "../../target/client-package/dist/app/delivery/outbox.js";
 import { leave, ORDER, parties, requestOn } from "../support/approval_parties.mjs";
+import { texts } from "../support/machine.mjs";
 import { until } from "../support/until.mjs";
 
 const { program, device } = parties();
@@ -114,4 +116,32 @@ test("an asker whose values are full refuses new requests, and still ends an ope
   await assert.rejects(submitApproval(shop, "user:fay", { ...ORDER, key: "new" }), { code: "quota-exceeded" });
   await (await requestOn(await device(t, "fay"), shop)).approve();
   assert.equal((await asked).outcome, "approved");
+});
+
+/** Gives the outbox a reply for a program, as an `AgentObject` does after `onApproval`, and waits for the first attempt. */
+async function reply(asker, { address: to }, text) {
+  const payload = { kind: "message", content: [{ type: "text", text }] };
+  const entry = { to, key: `reply-${text}`, payload, until: asker.now() + 3_600_000, payer: asker.address };
+  await (await asker.part(Outbox).add({ ...entry, waiting: { [to]: asker.address } })).result;
+}
+
+test("a device that is away gets the replies that fit into its window, and then only the latest", async (t) => {
+  const asker = await program(t, "thankful");
+  const away = await program(t, "away");
+  await leave(away);
+  asker.limits = { ...asker.limits, unfinishedPosts: 8, messagesPerDevice: 2 };
+  for (const text of "12345678") await reply(asker, away, text);
+  const returned = await program(t, "away");
+  await until("the last reply", async () => (await texts(returned, asker.address)).includes("8"));
+  assert.deepEqual(await texts(returned, asker.address), [..."123478"]);
+});
+
+test("a reply that can never be sent is reported once, and leaves the outbox", async (t) => {
+  const asker = await program(t, "blocking");
+  const blocked = await program(t, "blocked");
+  const codes = [];
+  asker.part(Outbox).report = ({ code }) => codes.push(code);
+  await asker.block(blocked.address);
+  await reply(asker, blocked, "thanks");
+  assert.deepEqual([codes, await asker.values.list("delivery/entries/")], [["blocked"], []]);
 });

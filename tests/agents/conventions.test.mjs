@@ -7,7 +7,7 @@ import { Writable } from "node:stream";
 import { test } from "node:test";
 import { pathToFileURL } from "node:url";
 import { computed, shallowRef } from "@vue/reactivity";
-import { approvals, submitApproval, thread, threads } from "../../target/client-package/dist/app.js";
+import { approvals, conversation, conversations, submitApproval } from "../../target/client-package/dist/app.js";
 import { parties } from "../support/approval_parties.mjs";
 import { temporaryFolder } from "../support/deployment.mjs";
 import { until } from "../support/until.mjs";
@@ -28,9 +28,9 @@ async function component(t, source) {
   return (props) => render(compiled, { props }).body.replace(/<!--.*?-->/g, "");
 }
 
-test("a thread, the list of threads and the list of approvals are stores of Svelte", async (t) => {
+test("a conversation, the list of conversations and the list of approvals are stores of Svelte", async (t) => {
   const [shop, dana] = [await program(t, "shop"), await device(t, "dana")];
-  const stores = { talk: thread(dana, shop.address), list: threads(dana), asked: approvals(dana) };
+  const stores = { talk: conversation(dana, shop.address), list: conversations(dana), asked: approvals(dana) };
   const render = await component(
     t,
     "<script>const { talk, list, asked } = $props();</script>{$talk.rows[0]?.text}|{$list?.[0]?.address}|{$asked.requests[0]?.text}",
@@ -50,10 +50,10 @@ test("a thread, the list of threads and the list of approvals are stores of Svel
   assert.equal(render(stores), shown);
 });
 
-test("a thread's states drive a `shallowRef` of Vue", async (t) => {
+test("a conversation's states drive a `shallowRef` of Vue", async (t) => {
   const [ann, ben] = [await program(t, "ann"), await program(t, "ben")];
   const state = shallowRef();
-  t.after(thread(ben, ann.address).subscribe((next) => (state.value = next)));
+  t.after(conversation(ben, ann.address).subscribe((next) => (state.value = next)));
   const texts = computed(() => state.value.rows.map(({ text }) => text).join());
   assert.equal(texts.value, "");
   await ann.send(ben.address, "Hello");

@@ -3,7 +3,6 @@
 import assert from "node:assert/strict";
 import crypto from "node:crypto";
 import { after, before, test } from "node:test";
-import { thread } from "../../target/client-package/dist/app.js";
 import { Endpoint, withContext } from "../../target/client-package/dist/node.js";
 import { checkExport, checkFile, fingerprintOf, reportText, verify } from "../../target/client-package/dist/verify.js";
 import { Machine } from "../support/machine.mjs";
@@ -87,27 +86,11 @@ test("the command exports with confirmations, and reports success only for a com
   });
 });
 
-test("the command checks a thread's export, and a member who is gone has not confirmed the next one", async () => {
-  const dave = await Endpoint.open({ url: machine.url, name: "dave", store: ":memory:" });
-  const deal = { with: [alice.address, dave.address], subject: "deal-17" };
-  const [ours, theirs] = [thread(alice, deal), thread(dave, deal)];
-  const stop = theirs.subscribe(() => {});
-  await theirs.send("40 chairs?");
-  await until("the question", async () => (await ours.load()).rows.length === 1);
-  await ours.send("Yes");
-  machine.project.write("deal.jsonl", await (await ours.export({ within: SOON_MS })).text());
+test("the command names the release that checks the export of a thread", async () => {
+  machine.project.write("deal.jsonl", '{"kind":"thread_header","version":1}\n');
   const facts = await machine.command("", "verify", "deal.jsonl", "--key", JSON.stringify(key));
-  assert.partialDeepStrictEqual(facts, { exit: 0, verified: true, subject: "deal-17", messages: 2 });
-
-  stop();
-  await dave.close();
-  const closedAt = Date.now();
-  await ours.send("Are you there?");
-  // An endpoint's clock has the deployment's whole seconds, and may still be before Dave's confirmation.
-  await until("Alice's clock", () => alice.now() > closedAt);
-  const report = await checkFile(await ours.export({ within: 0 }), { key });
-  assert.deepEqual(report.thread.warnings, ["unconfirmed"]);
-  assert.match(reportText(report), /from agent:dave, whose device has stored message [12]\./);
+  assert.equal(facts.exit, 1);
+  assert.match(JSON.stringify(facts), /check it with Conclave 0\.4\.0/);
 });
 
 test("a timestamp verifies under the first key after a rotation that the exporter has not seen", async () => {

@@ -5,13 +5,7 @@ import assert from "node:assert/strict";
 import fs from "node:fs";
 import path from "node:path";
 import { after, before, describe, test } from "node:test";
-import {
-  approvals,
-  requestApproval,
-  retireDevice,
-  thread,
-  verifyApproval,
-} from "../../target/client-package/dist/app.js";
+import { approvals, requestApproval, retireDevice, verifyApproval } from "../../target/client-package/dist/app.js";
 import { contentText, Endpoint } from "../../target/client-package/dist/node.js";
 import { AgentObjects } from "../support/agent_objects.mjs";
 import { DELAYED, Deployment, temporaryFolder } from "../support/deployment.mjs";
@@ -130,17 +124,6 @@ describe("approvals in a Durable Object", { concurrency: true, timeout: 8 * SOON
       return unclosed === 0 && alarm > Date.now() + 20 * 3_600_000;
     });
     assert.deepEqual((await log()).handled, ["quiet phone"]);
-  });
-
-  test("the reply to one device's message reaches all devices of its user", async (t) => {
-    const device = async (name) => open(t, { credential: await loginOf("fay"), store: path.join(folder.path, name) });
-    const devices = [await device("fay's laptop"), await device("fay's phone")];
-    await objects.call("desk", "start");
-    await thread(devices[0], "agent:desk").send("hello");
-    for (const one of devices) {
-      const texts = () => Array.fromAsync(one.history("agent:desk"), ({ content }) => contentText(content));
-      await eventually("the reply", async () => (await texts()).includes("re: hello"));
-    }
   });
 
   test("an object that is asked for an approval rejects it with a note, reports that once, and has no list", async (t) => {

@@ -5,11 +5,11 @@ import fs from "node:fs";
 import { test } from "node:test";
 import {
   approvals,
+  conversation,
+  conversations,
   requestApproval,
   retireDevice,
   submitApproval,
-  thread,
-  threads,
   verifyApproval,
 } from "../../target/client-package/dist/app.js";
 import { Endpoint } from "../../target/client-package/dist/node.js";
@@ -25,14 +25,14 @@ async function read(t, store, options) {
   return endpoint;
 }
 
-test("a person who has signed out reads her threads, approvals, receipts and files, and her store stays as it is", async (t) => {
+test("a person who has signed out reads her conversations, approvals, receipts and files, and her store stays as it is", async (t) => {
   const [shop, ann] = [await program(t, "shop"), await device(t, "ann")];
   const result = requestApproval(shop, ann.user, { ...ORDER, files: [new File(["3 chairs"], "order.txt")] });
   const request = await requestOn(ann, shop);
   await request.files[0].blob();
   await request.approve();
   await result;
-  await thread(ann, shop.address).send("Thanks");
+  await conversation(ann, shop.address).send("Thanks");
   // No list is shown now, so only the history has this request.
   await submitApproval(shop, ann.user, { key: "order 8", text: "Buy a desk?" });
   await until("all posts", async () => (await ann.history(shop.address)).total === 6);
@@ -45,10 +45,10 @@ test("a person who has signed out reads her threads, approvals, receipts and fil
   const reader = await read(t, "ann-laptop", { user: ann.user, logger: { warn: (line) => warnings.push(line) } });
   assert.partialDeepStrictEqual(reader.state.connection, { state: "offline", isReadOnly: true });
   assert.deepEqual(
-    (await threads(reader).load()).map(({ address }) => address),
+    (await conversations(reader).load()).map(({ address }) => address),
     [shop.address],
   );
-  assert.ok((await thread(reader, shop.address).load()).rows.some(({ text }) => text === "Thanks"));
+  assert.ok((await conversation(reader, shop.address).load()).rows.some(({ text }) => text === "Thanks"));
   const list = approvals(reader, { from: [shop.address] });
   t.after(list.subscribe(() => undefined));
   const [open, approved] = (await list.load()).requests;
@@ -78,7 +78,7 @@ test("a retired device is read beside its open endpoint, without a call, and wha
   await retireDevice(phone, ben.address);
   const fetch = t.mock.fn(() => assert.fail("a call"));
   const reader = await read(t, "ben-laptop", { user: ben.user, fetch });
-  const talk = thread(reader, desk.address);
+  const talk = conversation(reader, desk.address);
   assert.equal((await talk.load()).rows[0].text, "hello");
   const refused = [
     () => reader.send(desk.address, "more"),

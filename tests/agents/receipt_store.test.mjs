@@ -4,7 +4,7 @@
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { after, before, describe, test } from "node:test";
-import { approvals, retireDevice, thread, verifyApproval } from "../../target/client-package/dist/app.js";
+import { approvals, conversation, retireDevice, verifyApproval } from "../../target/client-package/dist/app.js";
 import { Endpoint } from "../../target/client-package/dist/node.js";
 import { AgentObjects } from "../support/agent_objects.mjs";
 import { Deployment } from "../support/deployment.mjs";
@@ -200,16 +200,12 @@ describe("the receipt store", { timeout: 16 * SOON_MS }, () => {
     await approve(erin, "desk", "hers");
     await approve(finn, "desk", "his");
     await erin.send("agent:desk", "hello");
-    const chats = ["agent:desk", { with: ["agent:desk"], subject: "a claim" }].map((to) => thread(erin, to));
-    const other = thread(finn, "agent:desk");
+    const erins = conversation(erin, "agent:desk");
+    const finns = conversation(finn, "agent:desk");
     const hasReply = async (chat) => (await chat.load()).rows.some(({ text }) => text.startsWith("re: my"));
-    // More values than one commit deletes.
-    for (let count = 0; count < 32; count++) await chats[0].send("quiet, a diagnosis");
-    for (const chat of [...chats, other]) {
-      await chat.send(chat === other ? "my order" : "my diagnosis");
-      await eventually("the reply", () => hasReply(chat));
-    }
-    assert.deepEqual((await chats[1].export({ within: SOON_MS })).missing, []);
+    await erins.send("my diagnosis");
+    await finns.send("my order");
+    for (const chat of [erins, finns]) await eventually("the reply", () => hasReply(chat));
     const traces = async () => Promise.all(["erin", erin.name, "diagnosis"].map((text) => desk("placesOf", text)));
     assert.ok((await traces()).every((places) => places.length > 0));
     await desk("order", erin.user, "open");
@@ -226,7 +222,7 @@ describe("the receipt store", { timeout: 16 * SOON_MS }, () => {
     };
     assert.deepEqual(await erase("desk", erin.user, [erin.address, finn.address]), [2, 1, 2, []]);
     assert.deepEqual(await traces(), [[], [], []]);
-    assert.equal((await desk("valueKeys", "threads/records/")).length, 1, "another user's thread stays");
+    assert.notDeepEqual(await desk("placesOf", "my order"), [], "another user's words stay");
     assert.deepEqual(await erase("desk", erin.user, [erin.address]), [0, 0, 0, []]);
     await assert.rejects(desk("order", finn.user, "hers"), /has been erased/);
     assert.equal((await operate("desk", "receipts", hers)).result, "erased");

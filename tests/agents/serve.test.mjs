@@ -5,15 +5,18 @@ import fs from "node:fs";
 import { after, afterEach, before, test } from "node:test";
 import {
   approvals,
+  conversation,
   judgePost,
   listDevices,
   requestApproval,
   retireDevice,
   serve,
-  thread,
   withdrawApproval,
 } from "../../target/client-package/dist/app.js";
+import { Asker } from "../../target/client-package/dist/app/approvals/asker.js";
+import { unseenPosts } from "../../target/client-package/dist/app/notifications/unseen.js";
 import { contentText, Endpoint, readContent } from "../../target/client-package/dist/node.js";
+import { helloContent } from "../../target/client-package/dist/rules/approvals/format.js";
 import { DELAYED } from "../support/deployment.mjs";
 import { AGENT, Machine } from "../support/machine.mjs";
 import { connect, REVISIONS } from "../support/mcp.mjs";
@@ -72,36 +75,69 @@ test("`serve --reply` reports an output that is too long once, and handles the n
   assert.equal(fs.readFileSync(machine.file("wordy.txt"), "utf8").trim().split("\n").length, 2);
 });
 
-test("the reply to a thread's message reaches all devices of a user, and any other only the device that wrote", async (t) => {
-  const [laptop, phone] = [await device(t, "cem", "laptop"), await device(t, "cem", "phone")];
+test("the reply goes to the conversation that asked, and to no other device of its user", async (t) => {
+  const laptop = await device(t, "cem", "laptop");
+  const phone = await device(t, "cem", "phone");
+  const friend = await program(t, "cems-friend");
   await machine.startCommand("desk", ["serve", "--reply", "--exec", "echo ok"]).line(/ready/);
-  await laptop.send("agent:desk", "plain");
-  await thread(laptop, "agent:desk").send("hello");
-  await until("two replies", async () => (await posts(laptop, "agent:desk")).length === 2);
-  await hasText(phone, "agent:desk", "ok");
-  const [last, all] = [(await posts(laptop, "agent:desk")).at(-1), await posts(phone, "agent:desk")];
-  assert.deepEqual(
-    all.map(({ content }) => content),
-    [last.content],
-  );
-  const { rows } = await thread(laptop, "agent:desk").load();
-  assert.equal(readContent(last.content).message.payload.replyTo, rows.find(({ text }) => text === "hello").hash);
+  for (const address of ["agent:desk", `group:desk,${friend.name},${laptop.name}`]) {
+    const view = conversation(laptop, address);
+    await view.send("hello");
+    const [question, reply] = await until("the reply", async () => {
+      const { rows } = await view.load();
+      return rows[1]?.status === "certified" && rows;
+    });
+    assert.partialDeepStrictEqual(reply, { from: "agent:desk", text: "ok", replyTo: question.hash });
+  }
+  assert.deepEqual(await phone.conversations(), []);
 });
 
-test("after a crash before the acknowledgment, all devices get the stored reply, and the handler does not run", async (t) => {
-  const [laptop, phone] = [await device(t, "dana", "laptop"), await device(t, "dana", "phone")];
+test("`serve` and notifications take the text of a message of 0.4.0, and skip its signals", async (t) => {
+  const reader = await program(t, "upgraded");
+  const older = await program(t, "older");
+  const part = (conclave, fields) => ({ type: "data", value: { conclave, ...fields } });
+  const message = (text) => [{ type: "text", text }, part("message", { statement: {} })];
+  await reader.accept(older.address);
+  await older.send(reader.address, [part("history", { messages: [message("another's words")] })]);
+  await older.send(reader.address, message("my words"));
+  await hasText(reader, older.address, "my words");
+  const notified = [];
+  await unseenPosts(reader, async ({ posts }) => void notified.push(...posts.keys()));
+  const handled = [];
+  const serving = serve(reader, (message) => void handled.push(message));
+  await until("an empty inbox", async () => (await reader.inbox().next()).done);
+  await Promise.all([reader.close(), serving]);
+  for (const taken of [notified, handled])
+    assert.deepEqual(
+      taken.map(({ content }) => contentText(content)),
+      ["my words"],
+    );
+});
+
+test("`serve` acknowledges a hello only after the approvals have taken it", async (t) => {
+  const greeter = await device(t, "greeter", "laptop");
+  const bank = await program(t, "bank");
+  const events = [];
+  t.mock.method(bank.part(Asker), "take").mock.mockImplementationOnce(() => Promise.reject(new Error("not now")));
+  const serving = serve(bank, () => undefined, { onEvent: ({ kind }) => void events.push(kind) });
+  await greeter.send(bank.address, helloContent(greeter.now()));
+  await until("the acknowledgment", () => events.includes("acknowledged"));
+  assert.deepEqual(events, ["failed", "acknowledged"]);
+  await Promise.all([bank.close(), serving]);
+});
+
+test("after a crash before the acknowledgment, the stored reply arrives, and the handler does not run", async (t) => {
+  const laptop = await device(t, "dana", "laptop");
   const start = (exec, env) => machine.startCommand("shop", ["serve", "--reply", "--exec", exec], env);
   const dying = start("echo yes", {
     NODE_OPTIONS: `--import=${new URL("../support/die_at_acknowledgment.mjs", import.meta.url)}`,
   });
   await dying.line(/ready/);
-  await thread(laptop, "agent:shop").send("deal?");
+  await conversation(laptop, "agent:shop").send("deal?");
   assert.equal(await dying.ended, null);
   await start("echo no | tee handled.txt").line(/acknowledged/);
-  for (const one of [laptop, phone]) {
-    await hasText(one, "agent:shop", "yes");
-    assert.deepEqual(await texts(one, "agent:shop"), ["yes"]);
-  }
+  await hasText(laptop, "agent:shop", "yes");
+  assert.deepEqual(await texts(laptop, "agent:shop"), ["yes"]);
   assert.equal(fs.existsSync(machine.file("handled.txt")), false);
 });
 

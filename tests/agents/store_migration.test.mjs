@@ -154,4 +154,17 @@ describe("in a Durable Object", () => {
     await call("open");
     assert.equal(await rewritten(), content.stores.transport_cursors.length);
   });
+
+  test("the many values of 0.4.0's threads are deleted in pages, across a reset", async (t) => {
+    const content = recordedStore();
+    const values = Array.from({ length: 20_000 }, (_, at) => [["note", `threads/of/a/messages/${at}`], '"old"']);
+    const stores = { ...content.stores, local: [...content.stores.local, ...values] };
+    const { call, killIn } = await objectWith(t, THIS, { ...content, stores });
+    const left = async () => (await call("rows", "local")).filter((text) => text === '"old"').length;
+    await killIn(310);
+    const afterReset = await left();
+    assert.ok(afterReset > 0 && afterReset < 900, `${afterReset} are left`);
+    await call("open");
+    assert.equal(await left(), 0);
+  });
 });

@@ -319,8 +319,8 @@ test("an export names the user, and its report gives the device's date of regist
   assert.equal(findings.find(({ topic }) => topic === "devices").support, "none");
 });
 
-test("an export of a conversation with one device is not green, because another device may have said more", async () => {
-  await using ann = await program("anns-shop");
+test("two logins get a green export, whose first lines say that the same people may have other devices", async () => {
+  await using ann = await device("ann@example.org", "seller");
   await using laptop = await device("ben@example.org", "laptop");
   await using phone = await device("ben@example.org", "phone");
   const say = (author, reader, text, after = null) =>
@@ -331,10 +331,8 @@ test("an export of a conversation with one device is not green, because another 
   await until("the reply", async () => (await texts(laptop, ann.address)).length === 2);
   const file = await laptop.export(ann.address, { confirm: true, within: SOON_MS });
   const report = await checkExport(file, { key: await ann.registryKey() });
-  assert.deepEqual(
-    [report.verdict, report.headline],
-    ["partial", "The signatures are valid, but messages may be missing, and a user's other devices may have said more"],
-  );
-  assert.doesNotMatch(reportText(report), /Complete/);
-  assert.match((await checkExport(file)).headline, /not checked yet, and a user's other devices may have said more$/);
+  assert.deepEqual([report.verdict, report.headline], ["verified", "The signatures are valid"]);
+  const scope = /It is the conversation of these two devices, and the same people may have others\./;
+  assert.match(reportText(report).split("\n")[1], scope);
+  assert.match((await checkExport(file)).summary, scope);
 });

@@ -3,8 +3,6 @@
 import assert from "node:assert/strict";
 import path from "node:path";
 import { after, before, test } from "node:test";
-import { thread } from "../../target/client-package/dist/app.js";
-import { Outbox } from "../../target/client-package/dist/app/delivery/outbox.js";
 import { Endpoint, readContent } from "../../target/client-package/dist/node.js";
 import { SqliteDatabase } from "../../target/client-package/dist/endpoint/node/database.js";
 import { inFile } from "../../target/client-package/dist/endpoint/node/medium.js";
@@ -12,8 +10,9 @@ import { memory } from "../../target/client-package/dist/endpoint/node/memory_ho
 import { ANY, listValues, readValue, writeValue } from "../../target/client-package/dist/endpoint/owner/value_rows.js";
 import { migrateValues, readValuesVersion } from "../../target/client-package/dist/endpoint/owner/values_version.js";
 import { INDEX, indexesOfAsked } from "../../target/client-package/dist/rules/approvals/asked.js";
-import { contentFor, isExpired } from "../../target/client-package/dist/rules/delivery/entry.js";
-import { VALUE_MIGRATIONS } from "../../target/client-package/dist/rules/value_migrations.js";
+import { contentFor, indexesOfEntry, newEntry } from "../../target/client-package/dist/rules/delivery/entry.js";
+import { indexesOfMailbox } from "../../target/client-package/dist/rules/delivery/mailbox.js";
+import { sortable } from "../../target/client-package/dist/rules/util/time.js";
 import { Deployment, temporaryFolder } from "../support/deployment.mjs";
 import { until } from "../support/until.mjs";
 
@@ -147,7 +146,7 @@ test("values without a version get the index by addressee, in pages that survive
   }
   await assert.rejects(migrate(name, database, 2), /planted/);
   assert.equal((await readValuesVersion(memory, name)).version, 1, "an older release must refuse it already");
-  assert.equal(await migrate(name, database), VALUE_MIGRATIONS.length, "only the last page is left");
+  assert.equal(await migrate(name, database), 2, "only the last page and the last version are left");
   assert.equal(await migrate(name, database), 0);
 
   for (const asked of all) {
@@ -160,31 +159,25 @@ test("values without a version get the index by addressee, in pages that survive
   await writeValue(database, ["a", "1"], ANY, [], bytes + 2);
 });
 
-/** A message as the outbox of version 1 stored it. */
-const payloadInVersion1 = (text, fields) => ({
-  kind: "message",
-  message: { id: "a", body: [{ type: "text", text }], at: Date.UTC(2026, 0), ...fields },
-});
-
-test("the outbox of version 1 is rewritten once, in pages that survive a crash, and its copies expire", async () => {
+test("a reply in the outbox of version 1 is rewritten once, in pages that survive a crash", async () => {
   const name = "memory:outbox";
   const database = await memory.upgrade(name, 1, ["local"], () => []);
   const request = { payload: { kind: "request", approval: "order" }, until: 9 };
   const after = { "agent:shop": `pit_${"A".repeat(43)}` };
-  const messages = Array.from({ length: 100 }, (_, at) => ({
-    payload: payloadInVersion1(`${at}`, { after }),
-    until: 9,
-  }));
-  const all = [request, { payload: payloadInVersion1("copy", { copyOf: "user:lee" }), until: 9 }, ...messages];
+  const replies = Array.from({ length: 100 }, (_, at) => {
+    const message = { id: "a", body: [{ type: "text", text: `${at}` }], at: Date.UTC(2026, 0), after };
+    return { key: `reply-${at}`, payload: { kind: "message", message }, until: 9 };
+  });
+  const all = [request, ...replies];
   const keyAt = (at) => `delivery/entries/${1000 + at}`;
   for (const [at, entry] of all.entries()) await writeValue(database, [keyAt(at), JSON.stringify(entry)], ANY);
-  await assert.rejects(migrate(name, database, 3), /planted/);
+  await assert.rejects(migrate(name, database, 2), /planted/);
   assert.deepEqual(await readValuesVersion(memory, name), { version: 2, after: keyAt(63) });
   await migrate(name, database);
 
   const texts = await Promise.all(all.map((_, at) => readValue(database, keyAt(at))));
-  const [kept, copy, ...rewritten] = texts.map((text) => JSON.parse(text));
-  assert.deepEqual([kept, isExpired(copy, 1)], [request, true]);
+  const [kept, ...rewritten] = texts.map((text) => JSON.parse(text));
+  assert.deepEqual(kept, request);
   for (const [at, { payload, until }] of rewritten.entries()) {
     const { text, context } = readContent(contentFor(payload, "agent:shop"));
     assert.deepEqual([text, context, until], [`${at}`, { at: Date.UTC(2026, 0), after: after["agent:shop"] }, 9]);
@@ -194,24 +187,55 @@ test("the outbox of version 1 is rewritten once, in pages that survive a crash, 
   await writeValue(database, ["a", "1"], ANY, [], bytes + 2);
 });
 
-test("a message that waited in version 1 keeps its row, and is sent after the upgrade", async () => {
-  const [store, gina] = [path.join(folder.path, "waiting"), await open("gina")];
-  const older = await open("fred", store);
-  const entry = { to: gina.address, key: "threads/a", until: 9e12, audience: "first", payer: older.address };
-  for (const [key, value] of await older.part(Outbox).writesFor({ ...entry, payload: payloadInVersion1("hello") }))
-    await older.values.put(key, value);
-  await older.close();
-  const database = SqliteDatabase.existing(inFile(store));
-  const version = ["local", ["note-version"], Buffer.from('{"version":1}')];
-  await database.transact(true, ["local"], [], () => [version]).finally(() => database.close());
+/** The values of an entry that waits for one device in the outbox of version 2. */
+function entryValues(box, kind, key, device) {
+  const given = { to: `user:${box}`, key, payload: { kind }, waiting: { [device]: "agent:shop" } };
+  const entry = newEntry(given, box, 7);
+  const name = `${box}/${kind}/${key}`;
+  // A group had the empty name in its queue.
+  const indexes = indexesOfEntry(entry).map((index) => index.replace(/group:[^/]*/, ""));
+  return [[`delivery/entries/${name}`, entry], ...indexes.map((index) => [index, name])];
+}
 
-  const talk = thread(await open("fred", store), gina.address);
-  const [{ key }] = (await talk.load()).rows;
-  await until("its certificate", async () => (await talk.load()).rows[0].status === "certified");
-  assert.deepEqual(
-    talk.get().rows.map((row) => [row.key, row.text]),
-    [[key, "hello"]],
-  );
+function mailboxValues(box) {
+  const mailbox = {
+    to: `user:${box}`,
+    box,
+    lookup: "network",
+    waits: { "agent:a": "away" },
+    retry: { at: 8 },
+    reviewAt: 9,
+  };
+  return [[`delivery/mailboxes/${box}`, mailbox], ...indexesOfMailbox(mailbox).map((index) => [index, box])];
+}
+
+test("what the threads of 0.4.0 have stored is deleted and what approvals need stays, whichever commit fails", async () => {
+  const kept = [
+    ["threads", "an app's own key"],
+    ...entryValues("ann", "request", "request-a", "agent:a"),
+    ...entryValues("ann", "outcome", "outcome-b", "agent:a"),
+    ...entryValues("ben", "message", "reply-c", "agent:b"),
+    [`${INDEX.to("user:cem")}1`, "order"],
+    ...["ann", "ben", "cem"].flatMap(mailboxValues),
+  ];
+  const deleted = [
+    ...Array.from({ length: 200 }, (_, at) => [`threads/of/a/messages/${at}`, { content: [] }]),
+    ...entryValues("ann", "message", "threads/d", "agent:a"),
+    ...entryValues("dan", "message", "threads/e", "group:a,b"),
+    [`delivery/sorted/unsent/${sortable(7)}/threads/e`, "dan/message/threads/e"],
+    ...mailboxValues("dan"),
+  ];
+  const expected = new Map(kept.map(([key, value]) => [key, JSON.stringify(value)]));
+  const bytes = [...expected].flat().join("").length;
+  for (const fatalCommit of [1, 2, 3, 4, 5, 6, 7]) {
+    const name = `memory:threads-${fatalCommit}`;
+    const database = await memory.upgrade(name, 1, ["local"], () => []);
+    for (const [key, value] of [...kept, ...deleted]) await writeValue(database, [key, JSON.stringify(value)], ANY);
+    await assert.rejects(migrate(name, database, fatalCommit), /planted/);
+    await migrate(name, database);
+    assert.deepEqual(new Map(await listValues(database, "", "", 64)), expected);
+    await writeValue(database, ["a", "1"], ANY, [], bytes + 2);
+  }
 });
 
 test("a value that cannot be migrated is named, and the opening frees the store", async () => {

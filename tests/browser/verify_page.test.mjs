@@ -195,15 +195,10 @@ describe("the page that checks a history", () => {
     await assertAccessible(page);
   });
 
-  test("a thread's export shows its people, and a crossing at its message", async () => {
-    const page = await open({ viewport: { width: 360, height: 740 } });
-    await choose(page, read("tests/vectors/threads/crossed.jsonl"));
-    await verdict(page, "intact", "about “deal-17”");
-    await enterKey(page, registry.fingerprint);
-    await verdict(page, "partial", "nothing is missing, but two messages crossed");
-    const last = await page.getByTestId("post").nth(2).textContent();
-    assert.match(last, /^3\. ann@example.orgYes\.Written without 1 of the messages above: message 2\./);
-    await assertAccessible(page);
+  test("the export of a thread is not checked, and the page names the release that can", async () => {
+    const page = await open();
+    await choose(page, '{"kind":"thread_header","version":1}\n');
+    await verdict(page, "failed", "check it with Conclave 0.4.0");
   });
 
   test("hostile posts stay text on a phone, and a long history is printed whole", async (t) => {

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import fs from "node:fs";
 import { test } from "node:test";
 import { calculateJwkThumbprintUri } from "jose";
-import { checkExport, fingerprintOf, reportText } from "../../target/client-package/dist/verify.js";
+import { checkExport, checkFile, fingerprintOf, reportText, verify } from "../../target/client-package/dist/verify.js";
 import { explain } from "../../target/client-package/dist/app/report/wording.js";
 
 const read = (file) => fs.readFileSync(new URL(`../../${file}`, import.meta.url), "utf8");
@@ -113,5 +113,33 @@ test("a hostile file fails without an exception, and cannot write to the termina
       reportText(await check(parts)),
       /^This file cannot be read as a conversation\n[ -~]+(\nLine 3: [ -~]{1,160})?(\n\nServer fingerprint: .*)?$/,
     );
+  }
+});
+
+test("the export of a thread gets one sentence, which names the release that can check it", async () => {
+  const file = new Blob(['{"kind":"thread_header","version":1}\n']);
+  const summary = "This is the export of a thread: check it with Conclave 0.4.0.";
+  for (const check of [checkExport, checkFile])
+    assert.partialDeepStrictEqual(await check(file), { verdict: "failed", needsKey: false, summary });
+  assert.partialDeepStrictEqual(await verify(file, key), { verified: false, reason: summary });
+});
+
+test("a part of 0.4.0 can hide words, so it gets a mark and the file is not green", async () => {
+  const { result } = await check(sample);
+  const [text, ...rest] = result.posts[0].content;
+  const warningsWith = (...content) => {
+    const { findings, messages } = explain(
+      { ...result, posts: result.posts.with(0, { ...result.posts[0], content }) },
+      true,
+    );
+    assert.doesNotMatch(JSON.stringify(messages), /the house/);
+    const weak = findings.filter(({ support }) => support !== "full").map(({ topic }) => topic);
+    return [...weak, ...messages[0].marks.map(({ text }) => text.includes("0.4.0"))];
+  };
+  assert.deepEqual(warningsWith(text, ...rest), []);
+  for (const conclave of ["message", "want", "history", "confirmation", "context"]) {
+    const old = { type: "data", value: { conclave, copyOf: "and the house" } };
+    assert.deepEqual(warningsWith(text, old, ...rest), ["wording", true], conclave);
+    assert.deepEqual(warningsWith(old, ...rest), ["wording", true], conclave);
   }
 });

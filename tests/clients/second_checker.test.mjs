@@ -122,11 +122,6 @@ test("both checkers give each recorded file its recorded verdict", async () => {
   }
 });
 
-test("the second checker refuses the export of a thread", async () => {
-  const { verdict, problem } = await secondCheck(vector("../threads/complete.jsonl"), registry.fingerprint);
-  assert.deepEqual([verdict, problem], ["invalid", "malformed"]);
-});
-
 test("both refuse every change of a field that nobody signs", async () => {
   // A timestamp would hide a check that is missing.
   const undated = { ...JSON.parse(vector("rotation.json")), timestamp: null };

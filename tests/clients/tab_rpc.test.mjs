@@ -103,8 +103,8 @@ describe("messages between tabs", () => {
       { protocol: PROTOCOL, values: VALUE_MIGRATIONS.length, operations: Object.keys(OPERATIONS).sort() },
       {
         // Raise `PROTOCOL` with any change below.
-        protocol: 5,
-        values: 2,
+        protocol: 6,
+        values: 5,
         operations: `acknowledge admitAddress agents checkRegistryKey choose choosePush clearStatistics clockOffset
           contacts conversations createUpload drain findSent forget history invitations isRegistered isSigned
           listValues markDue name next nudge peek preview principal pushRound pushServerKey pushTarget

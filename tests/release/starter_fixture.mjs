@@ -12,10 +12,6 @@ import { until } from "../support/until.mjs";
 
 export const USER = "dana@example.org";
 
-/** A thread of that user with a second one, whose device the fixture does not keep. */
-const PARTNER = "erik@example.org";
-export const DEAL = { with: [`user:${USER}`, `user:${PARTNER}`], subject: "deal-1" };
-
 /** By default, an open request would expire a week after the recording. */
 const DEADLINE = Date.UTC(2100, 0);
 
@@ -105,32 +101,6 @@ export const decide = async (endpoint, verdict, { approvals }) => {
 export const statusesOn = async (endpoint, _, { approvals }) =>
   (await approvals(endpoint, { from: ["agent:shop"] }).load()).requests.map(({ status }) => status).sort();
 
-/** For `Member.run`: the texts of a thread. */
-export const textsIn = async (endpoint, target, { thread }) =>
-  (await thread(endpoint, target).load()).rows.map(({ text }) => text);
-
-/** Leaves a question and its answer in the thread `DEAL`. Returns the thread's export. */
-async function recordThread(starter, device) {
-  const say = async (endpoint, [target, text], { thread }) => {
-    const deal = thread(endpoint, target);
-    // A device confirms an export only while it uses the thread.
-    deal.subscribe(() => {});
-    await deal.load();
-    await deal.send(text);
-  };
-  const partner = await starter.device("partner.sqlite", PARTNER);
-  await device.run(say, [DEAL, "Will you sell?"]);
-  await until("the question to arrive", async () => (await partner.run(textsIn, DEAL)).length === 1);
-  await partner.run(say, [DEAL, "Yes."]);
-  await until("the answer to arrive", async () => (await device.run(textsIn, DEAL)).length === 2);
-  const exported = await device.run(
-    async (endpoint, target, { thread }) => (await thread(endpoint, target).export()).text(),
-    DEAL,
-  );
-  await partner.close();
-  return exported;
-}
-
 /** Makes the app `starter` in the machine's folder, and uses it. Returns the paths to keep. */
 export async function recordStarter(machine, variables) {
   await machine.unpack("conclave").run(0, "init", "starter", "--from", RELEASE, "--no-install");
@@ -156,12 +126,11 @@ export async function recordStarter(machine, variables) {
     const statuses = await starter.statuses();
     return statuses.chairs === "approved" && statuses["refund/ended"] === "rejected";
   });
-  const thread = await recordThread(starter, device);
   const address = await device.run((endpoint) => endpoint.settled().then(() => endpoint.address));
   await device.close();
   await starter.command("operate", "backup", "backup");
   const ended = await starter.ask("refund/ended");
   await starter.stop();
-  machine.write("expected.json", JSON.stringify({ address, approved, rejected, ended, thread }));
+  machine.write("expected.json", JSON.stringify({ address, approved, rejected, ended }));
   return KEPT.map((name) => `starter/${name}`);
 }

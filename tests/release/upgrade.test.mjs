@@ -12,7 +12,7 @@ import { Member, send, take, texts } from "../support/machine.mjs";
 import { UserMachine, ready } from "../support/release.mjs";
 import { until } from "../support/until.mjs";
 import { FIXTURES, NAMES, exported, hashes, observe } from "./fixture.mjs";
-import { DEAL, Starter, USER, decide, statusesOn, textsIn } from "./starter_fixture.mjs";
+import { Starter, USER, decide, statusesOn } from "./starter_fixture.mjs";
 
 const fixtures = fs.globSync("*.tar.br", { cwd: FIXTURES });
 assert.notDeepEqual(fixtures, []);
@@ -123,31 +123,44 @@ for (const fixture of fixtures) {
       assert.match(file, /Order chairs/);
     });
 
-    test("the device's thread shows each old post once, and then a signed message", async () => {
-      const shown = async (endpoint, _, { thread }) =>
-        (await thread(endpoint, "agent:shop").load()).rows.map(({ hash, text, status }) => ({ hash, text, status }));
-      const posts = await device.run(async (endpoint, _, { readContent }) => {
-        const all = await Array.fromAsync(endpoint.history("agent:shop"));
-        return all.flatMap(({ hash, content }) => (readContent(content).signal ? [] : hash));
-      });
+    test("the device's conversation shows each old post once, and then a new one", async () => {
+      const shown = async (endpoint, _, { conversation }) =>
+        (await conversation(endpoint, "agent:shop").load()).rows.map(({ hash, text, status }) => ({
+          hash,
+          text,
+          status,
+        }));
+      const posts = await device.run(hashes, "agent:shop");
       const rows = await device.run(shown);
       assert.deepEqual(
         rows.slice(0, posts.length).map(({ hash }) => hash),
         posts,
       );
       assert.equal(rows.filter(({ text }) => text.startsWith("Thank you")).length, 1);
-      await device.run((endpoint, _, { thread }) => thread(endpoint, "agent:shop").send("after the upgrade"));
+      await device.run(async (endpoint, _, { conversation }) => {
+        await conversation(endpoint, "agent:shop").send("after the upgrade");
+      });
       const isCertified = ({ text, status }) => text === "after the upgrade" && status === "certified";
-      await until("the signed message", async () => (await device.run(shown)).some(isCertified));
+      await until("the new post", async () => (await device.run(shown)).some(isCertified));
     });
 
-    // The first fixture is older than threads of people.
-    if (release !== "0.3.0-pre")
-      test("the device keeps a thread's messages, and the thread's old export is still valid", async () => {
-        assert.deepEqual(await device.run(textsIn, DEAL), ["Will you sell?", "Yes."]);
+    // Only this fixture has a thread of people.
+    if (release === "0.4.0")
+      test("a thread's values are gone, its posts show their text, and its export names the release that checks it", async () => {
+        const keys = await device.run(async ({ values }) => (await values.list("")).map(([key]) => key));
+        assert.deepEqual(
+          keys.filter((key) => /^(threads|delivery)\//.test(key)),
+          [],
+        );
+        const rows = await device.run(async (endpoint, _, { conversation }) => {
+          const { address } = (await endpoint.conversations()).find(({ address }) => address !== "agent:shop");
+          return (await conversation(endpoint, address).load()).rows.map(({ kind, text }) => ({ kind, text }));
+        });
+        const messages = rows.filter(({ kind }) => kind !== "signal").map(({ text }) => text);
+        assert.deepEqual(messages, ["Will you sell?", "Yes."]);
+        assert.ok(rows.length > messages.length, "the export has left signals");
         user.write("deal.jsonl", expected.thread);
-        user.write("key.json", JSON.stringify(await device.run((endpoint) => endpoint.registryKey())));
-        await user.run(0, "verify", "deal.jsonl", "--key", "key.json");
+        assert.match(await user.run(1, "verify", "deal.jsonl"), /check it with Conclave 0\.4\.0/);
       });
 
     test("the open requests are approved, and so is a new one", async () => {

@@ -3,13 +3,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import {
-  isExpired,
-  KEEP_MS,
   newEntry,
   withDevices,
   withoutDevice,
   withPost,
-  withRefusal,
 } from "../../target/client-package/dist/rules/delivery/entry.js";
 import {
   chooseDevices,
@@ -28,36 +25,24 @@ const EXTRA = `devices of ${BEN}`;
 const [LAPTOP, PHONE, TABLET] = ["agent:laptop", "agent:phone", "agent:tablet"];
 const [HOUR_MS, DAY_MS] = [3_600_000, 86_400_000];
 
-const entryFor = (audience) =>
-  newEntry(
-    { to: BEN, key: "k", payload: { kind: "request", approval: "a" }, until: 9, audience, payer: KIM },
-    "box",
-    1,
-  );
+const ENTRY = /** @type {const} */ ({ to: BEN, key: "k", until: 9, payer: KIM });
+const REQUEST = newEntry({ ...ENTRY, payload: { kind: "request", approval: "a" } }, "box", 1);
 
 test("a request's causer pays for the active devices that it finds, and the addressee for a limited number of others", () => {
-  const first = withDevices(withDevices(entryFor("all"), [], 2), [LAPTOP], 2);
+  const first = withDevices(withDevices(REQUEST, [], 2), [LAPTOP], 2);
   assert.deepEqual(withDevices(first, [LAPTOP, PHONE, TABLET], 2).waiting, { [LAPTOP]: KIM, [PHONE]: EXTRA });
-  assert.deepEqual(withDevices(withPost(first, LAPTOP, 0), [LAPTOP, PHONE], 2).waiting, { [PHONE]: EXTRA });
-  const withIdle = withDevices(entryFor("all"), [LAPTOP, PHONE], 2, [PHONE]);
+  assert.deepEqual(withDevices(withPost(first, LAPTOP), [LAPTOP, PHONE], 2).waiting, { [PHONE]: EXTRA });
+  const withIdle = withDevices(REQUEST, [LAPTOP, PHONE], 2, [PHONE]);
   assert.deepEqual(withIdle.waiting, { [LAPTOP]: KIM, [PHONE]: EXTRA });
   assert.equal(withDevices({ ...first, payer: BEN }, [PHONE], 2).waiting[PHONE], BEN, "his own request");
 });
 
-test("a message goes to a later device, and lasts, only while no device has it", () => {
-  const unsent = withDevices(withDevices(entryFor("first"), [LAPTOP], 9), [PHONE], 9);
-  assert.equal(isExpired(unsent, 9 * KEEP_MS), false);
-  const sent = withDevices(withPost(unsent, PHONE, 5), [TABLET], 9);
-  assert.deepEqual(Object.keys(sent.waiting), [LAPTOP]);
-  assert.deepEqual([isExpired(sent, 5 + KEEP_MS), isExpired(sent, 6 + KEEP_MS)], [false, true]);
-  assert.equal(withoutDevice(sent, LAPTOP), undefined);
-  assert.equal(withDevices(entryFor("current"), [], 9), undefined);
-});
-
-test("a message has failed only when its last device has refused it", () => {
-  const refusal = /** @type {const} */ ({ code: "blocked", message: "blocked" });
-  const once = withRefusal(withDevices(entryFor("first"), [LAPTOP, PHONE], 9), LAPTOP, refusal);
-  assert.deepEqual([once.refusal, withRefusal(once, PHONE, refusal).refusal], [undefined, refusal]);
+test("a request stays for later devices, and an outcome ends with its last device", () => {
+  const waiting = /** @type {const} */ ({ [LAPTOP]: KIM, [PHONE]: KIM });
+  const outcome = newEntry({ ...ENTRY, payload: { kind: "outcome", approval: "a" }, waiting }, "box", 1);
+  const withoutBoth = (entry) => withoutDevice(withPost(entry, LAPTOP), PHONE);
+  assert.equal(withoutBoth(outcome), undefined);
+  assert.partialDeepStrictEqual(withoutBoth({ ...REQUEST, waiting }), { stage: "settled", posted: [LAPTOP] });
 });
 
 test("a device that is away keeps room for the outcomes of its requests, and for the requests that are open on its return", () => {
@@ -90,7 +75,7 @@ class Ben {
 
   attempt(now, wait, { isReached = false, ...others } = {}) {
     const results = [{ device: LAPTOP, wait, isReached, isGone: false }];
-    this.mailbox = withAttempt(this.mailbox, { results, has: "requests", pollers: 0, isOnline: true, now, ...others });
+    this.mailbox = withAttempt(this.mailbox, { results, has: "requests", isOnline: true, now, ...others });
     return this.mailbox;
   }
 }
@@ -111,25 +96,6 @@ test("only a failure, a suspension and a budget have a timer, and a burst of ent
   const ben = new Ben();
   const times = [0, 1, 2, 1_000, 3_000].map((now) => ben.attempt(now, "network").retry.at);
   assert.deepEqual(times, [1_000, 1_000, 1_000, 3_000, 7_000]);
-});
-
-test("the polls for a first device slow down, until a new message waits", () => {
-  const ben = new Ben();
-  const poll = (now, hasNewEntries = false) =>
-    ben.attempt(now, undefined, { has: "messages-without-device", hasNewEntries }).retry.at - now;
-  const delays = [];
-  for (let now = 0; now < 365 * DAY_MS; now += delays.at(-1)) delays.push(poll(now));
-  assert.deepEqual([delays[0], delays[40], delays.at(-1), delays.length < 600], [1_000, 60_000, DAY_MS, true]);
-  assert.equal(poll(ben.mailbox.retry.at - HOUR_MS, true), 60_000);
-});
-
-test("an idle device that becomes active is given the entries that it lacks", () => {
-  const lookUp = (mailbox, idle) => withLookup({ ...mailbox, waits: {} }, { devices: [LAPTOP], idle }, 0);
-  const idle = lookUp(new Ben().mailbox, [LAPTOP]);
-  assert.deepEqual(
-    [idle.waits, lookUp(idle, [LAPTOP]).waits, lookUp(idle, []).waits],
-    [{}, {}, { [LAPTOP]: "pending" }],
-  );
 });
 
 test("a mailbox without entries causes no work after its last review", () => {

@@ -3,7 +3,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { judge } from "../../target/client-package/dist/rules/users/judgement.js";
-import { unsignedMessage } from "../support/unsigned_messages.mjs";
 
 const AUTHOR = "agent:laptop";
 const DANA = "user:dana";
@@ -17,8 +16,6 @@ test("a post is a signal only in the exact form, and otherwise a message", () =>
     ["message", TEXT],
     ["signal", part("hello")],
     ["message", TEXT, part("hello")],
-    ["signal", part("want", { thread: "A".repeat(43), hashes: null })],
-    ["message", ...unsignedMessage("Ship it?")],
   ])
     assert.deepEqual(judged(content, { kind: "program" }), { kind, from: AUTHOR, device: "ok" });
 });

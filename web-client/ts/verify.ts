@@ -1,11 +1,10 @@
 /**
- * Checks an exported history, a thread's export or the receipt of an approval: in a browser or in Node, without a deployment, a store or a network.
+ * Checks an exported history or the receipt of an approval: in a browser or in Node, without a deployment, a store or a network.
  * {@link verify} and {@link verifyApproval} give a program the facts. {@link checkFile} explains them to people.
  *
  * @module verify
  */
 export { checkExport, checkFile, EXIT_BY_VERDICT, exitStatusOf, isReceipt, reportText } from "./app/evidence/check.js";
-export type { ThreadReport } from "./app/evidence/thread_report.js";
 export { type ExpectedApproval, verifyApproval, type VerifyApprovalOptions } from "./app/evidence/verify_approval.js";
 export type { ReceiptWarning, VerifiedApproval, VerifiedDecision } from "./app/receipt/approval.js";
 export type { Quotation, ReceiptReport } from "./app/receipt/report.js";
@@ -38,5 +37,4 @@ export { type ShownPart, timeText } from "./rules/content/text.js";
 export { ConclaveError } from "./rules/errors.js";
 export type { AnchorEntry, GeneralJws, Member } from "./rules/evidence/certified.js";
 export { fingerprintOf, isKeyText } from "./rules/evidence/fingerprint.js";
-export type { ThreadWarning } from "./rules/messages/verdict.js";
 export type { SignerEntry } from "./rules/types.js";

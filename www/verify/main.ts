@@ -1,12 +1,5 @@
 /** The page that checks an exported history or a receipt. It takes a file, its attached files and a key, and shows the report. Start at `check`. */
-import {
-  checkFile,
-  isReceipt,
-  type ReceiptReport,
-  type Report,
-  type ThreadReport,
-  ConclaveError,
-} from "@conclave/client/verify";
+import { checkFile, isReceipt, type ReceiptReport, type Report, ConclaveError } from "@conclave/client/verify";
 import { byId } from "../shared/dom.js";
 import { SAMPLES, verifierModule } from "./embedded.js";
 import { postsView } from "./posts.js";
@@ -59,14 +52,10 @@ async function check(file: File, key = "", attached: readonly File[] = []): Prom
   }
 }
 
-function show(file: File, report: Report | ReceiptReport | ThreadReport): void {
+function show(file: File, report: Report | ReceiptReport): void {
   const { needsKey } = report;
   const verdict = verdictView(file, report);
-  byId("outcome").replaceChildren(
-    verdict,
-    ...("quotations" in report ? quotationsView(report) : []),
-    ...postsView(report),
-  );
+  byId("outcome").replaceChildren(verdict, ...("quotations" in report ? quotationsView(report) : postsView(report)));
   byId("contents").replaceChildren(...findingsView(report), ...limitsView(report), detailsView(file, report));
   // A form is in the way once it has done its job.
   const isCompared = report.findings.some(({ topic, support }) => topic === "server" && support === "full");

@@ -37,13 +37,11 @@ export function postsView({ messages: posts, files, verdict }: Report): HTMLElem
       element("h2", {}, verified ? "Who said what" : "Messages before the problem"),
       list,
       more,
-      posts[0]?.signers === ""
-        ? null
-        : element(
-            "p",
-            { class: "quiet legend" },
-            "“Signed” means that a member's software gave the message this place in the conversation. “Stored” means that it confirmed keeping a copy.",
-          ),
+      element(
+        "p",
+        { class: "quiet legend" },
+        "“Signed” means that a member's software gave the message this place in the conversation. “Stored” means that it confirmed keeping a copy.",
+      ),
       verified
         ? null
         : element("p", { class: "stopped" }, "The check failed after this point. Do not rely on this file."),

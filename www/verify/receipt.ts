@@ -1,8 +1,8 @@
-/** Shows the request of a receipt, or the subject of a thread. Everything that a signer wrote stands inside a frame, and nothing else does. */
-import { type ReceiptReport, type ThreadReport, valueElement } from "@conclave/client/verify";
+/** Shows the request of a receipt. Everything that a signer wrote stands inside a frame, and nothing else does. */
+import { type ReceiptReport, valueElement } from "@conclave/client/verify";
 import { element } from "../shared/dom.js";
 
-export function quotationsView(report: ReceiptReport | ThreadReport): HTMLElement[] {
+export function quotationsView(report: ReceiptReport): HTMLElement[] {
   const { quotations } = report;
   if (quotations.length === 0) return [];
   const rows = quotations.flatMap(({ label, kind, text, value, file }) => [
@@ -23,7 +23,7 @@ export function quotationsView(report: ReceiptReport | ThreadReport): HTMLElemen
     element(
       "section",
       { id: "request", "data-testid": "request" },
-      element("h2", {}, "thread" in report ? "What it is about" : "What was asked"),
+      element("h2", {}, "What was asked"),
       element("dl", { class: "quotations" }, ...rows),
     ),
   ];

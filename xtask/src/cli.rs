@@ -267,8 +267,6 @@ pub(crate) enum Family {
     Trips,
     /// An approval on a slow link: the trips from the click to the result, and the size of its receipt.
     Approvals,
-    /// Threads of people: the trips of a message, long histories and lists, and members who are never online together.
-    Threads,
     /// What an agent in a Durable Object costs as it grows. Linux only.
     Objects,
     /// What a post costs the backend on WebSockets and over HTTP, and the first publish after a sleep. Linux only.

@@ -48,11 +48,6 @@ async function verifyFile(
     // An edit passes an expectation only if that names the outcome `edited`.
     return { report, facts, exit: expect === undefined ? exitStatusOf(report) : EXIT_BY_VERDICT[verdict] };
   }
-  if ("thread" in report && report.thread !== undefined) {
-    const contents = { ...report.thread, messages: report.messages.length, files: report.files };
-    const facts = { verified: verdict === "verified", verdict, ...contents, fingerprint, remarks, findings };
-    return { report, facts, exit: EXIT_BY_VERDICT[verdict] };
-  }
   if (!result?.verified)
     throw new AgentError("not-verified", `${file}: ${headline}. ${summary} ${technical}`.trimEnd());
   const { head, complete, existedBefore } = result;

@@ -84,10 +84,6 @@ export class Endpoint extends EndpointBase {
   /** @internal */
   readonly userRegistry: UserRegistry;
   /** @internal */
-  readonly sharesHistoryWithMembers: boolean;
-  /** @internal */
-  readonly admitsAll: boolean;
-  /** @internal */
   readonly signatures: Signatures;
   /** @internal */
   readonly appRoutes: AppRoutes;
@@ -116,8 +112,6 @@ export class Endpoint extends EndpointBase {
     this.limits = settings.policy.sleeps ? SLEEPER_LIMITS : LIMITS;
     this.now = deploymentClock(client);
     this.userRegistry = new UserRegistry(client, connection, this.address, settings.asksAboutNewDevices === true);
-    this.sharesHistoryWithMembers = settings.sharesHistoryWithMembers === true;
-    this.admitsAll = settings.policy.admitsAll;
     this.signatures = new Signatures(client);
     this.appRoutes = new AppRoutes(connection);
     this.conversationCache = host.lazy && new ConversationCache(client);

@@ -1,8 +1,6 @@
 /** The base class of `Endpoint`. `endpoint.ts` adds opening and closing, posts, files, push and events. */
-import { partyOf } from "../rules/addresses.js";
 import { latestKey, seenKey } from "../rules/conversations/keys.js";
 import { ConclaveError } from "../rules/errors.js";
-import { cursorKey, fullKey, usageKey } from "../rules/messages/keys.js";
 import type {
   Address,
   AgentAddress,
@@ -12,8 +10,6 @@ import type {
   Invitation,
   UserAddress,
 } from "../rules/types.js";
-import { userKey } from "../rules/users/principal.js";
-import { forgetThreads } from "./forget_threads.js";
 import { exportConversation, type ExportedHistory, type ExportOptions } from "./history/ending.js";
 import { History, type HistoryOptions, Snapshots } from "./history/history.js";
 import { type PostProof, type ProofOptions, readProof } from "./history/proof.js";
@@ -217,20 +213,13 @@ export abstract class EndpointBase {
    * This agent can never again post to that one or read its posts, except in groups: `send`, `accept`, `block` and `unblock`
    * fail with `forgotten`. If there was no conversation, invitation or contact, only the card is deleted, and nothing is refused later.
    *
-   * It also deletes the messages of every thread whose only other member is that agent or its user, on any subject.
-   *
-   * Groups, threads with further members, the conversations with the user's other devices, messages that still wait for those, the
-   * other {@link Endpoint.values} and downloaded files stay. A device that is not forgotten can send a thread's messages again.
+   * Groups, the conversations with the user's other devices, the app's {@link Endpoint.values} and downloaded files stay.
    *
    * @throws {@link ConclaveError} for an invalid address, or if the endpoint is closed.
    */
   async forget(agent: AgentAddress): Promise<void> {
     await this.#client.call("forget", [String(agent)]);
     for (const key of [seenKey(agent), latestKey(agent)]) await this.values.delete(key);
-    const party = (await this.values.get<UserAddress>(userKey(agent))) ?? agent;
-    if (party !== partyOf(this)) await forgetThreads(this.exemptValues, party);
-    // A retired device has a quota of its own.
-    for (const keyOf of [cursorKey, usageKey, fullKey]) await this.values.delete(keyOf(agent));
   }
 
   /**

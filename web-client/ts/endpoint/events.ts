@@ -50,7 +50,7 @@ export class Events {
 
 /**
  * Parsed, 32 KB of nested objects take 600 KB. A Durable Object has no room for that, so its events keep the text, and parse it at
- * each use. Elsewhere the content keeps its identity, by which a thread caches its rows.
+ * each use. Elsewhere the content keeps its identity, by which a view caches its rows.
  */
 function toPostEvent({ content: json, ...rest }: RawPostEvent, isLazy: boolean): PostEvent {
   const event = {

@@ -11,8 +11,6 @@ export type { ExportedHistory, ExportOptions } from "./history/ending.js";
 export { HISTORY_PAGE_MAX } from "./history/history.js";
 export type { UserAnswer } from "./user_registry.js";
 export type { Values } from "./values.js";
-/** @internal */
-export { forgetThreads } from "./forget_threads.js";
 export type { StoreOptions } from "./opening/store.js";
 export type { KeyedPost } from "./posts/sending.js";
 export type { WebhookTarget } from "./push.js";

@@ -1,4 +1,4 @@
-/** Lazily constructed singletons, one set for each endpoint. `app/` keeps its state in them, such as the threads. See `Endpoint.part`. */
+/** Lazily constructed singletons, one set for each endpoint. `app/` keeps its state in them, such as the outbox. See `Endpoint.part`. */
 
 /** A part that sends in the background. */
 interface Sender {

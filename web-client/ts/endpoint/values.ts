@@ -13,7 +13,7 @@ const ATTEMPTS_MAX = 1_000;
  *
  * A key has 1 to 1,024 characters, and a value at most 131,072 as JSON. All values together may have 256 MiB. In an
  * `AgentObject`, they may grow until its storage has 9 GB.
- * This package uses the keys that begin with `threads/`, `users/`, `notifications/`, `delivery/` and `approvals/`.
+ * This package uses the keys that begin with `conversations/`, `users/`, `notifications/`, `delivery/` and `approvals/`.
  *
  * Every method throws {@link ConclaveError} if the store fails, for an invalid key or value and if the endpoint is closed.
  */
@@ -35,11 +35,10 @@ export interface Values {
   list<T = unknown>(prefix: string): Promise<[key: string, value: T][]>;
   /**
    * Like `list`, from the first key after `after`. It reads ever longer pages, so a caller that stops early has read few rows.
-   * The first page has `expected` rows.
    *
    * @internal
    */
-  scan<T>(prefix: string, after: string, expected?: number): AsyncGenerator<[key: string, value: T], undefined>;
+  scan<T>(prefix: string, after: string): AsyncGenerator<[key: string, value: T], undefined>;
   /**
    * Like `update`. The same commit deletes the index entries of the old value, and writes those of the new one. `entriesOf` returns
    * their keys and values. Nothing else may write those keys, and their changes are not reported.
@@ -51,19 +50,6 @@ export interface Values {
     change: (current: T | undefined) => T | undefined,
     entriesOf: (value: T) => ReadonlyMap<string, string>,
   ): Promise<T | undefined>;
-  /**
-   * An optimistic transaction. `work` returns the new value and the `others` to write with it, or `undefined` to write nothing. The
-   * value guards whatever `work` reads, so it must change with each commit. Only its change is reported.
-   *
-   * @internal
-   */
-  transact<T>(key: string, work: (current: T | undefined) => Promise<Commit<T> | undefined>): Promise<void>;
-}
-
-/** `undefined` deletes a value. @internal */
-export interface Commit<T> {
-  readonly value: T | undefined;
-  readonly others: ReadonlyMap<string, unknown>;
 }
 
 const parse = <T>(json: string): T => (json ? JSON.parse(json) : undefined) as T;
@@ -87,9 +73,9 @@ type Entries = ReadonlyMap<string, string>;
 const NO_ENTRIES: Entries = /* @__PURE__ */ new Map();
 
 /** The writes that turn one set of index entries into another. */
-function writesBetween(before: Entries, after: Entries): Map<string, unknown> {
-  const changed = [...before.keys(), ...after.keys()].filter((key) => before.get(key) !== after.get(key));
-  return new Map(changed.map((key) => [key, after.get(key)]));
+function writesBetween(before: Entries, after: Entries): RawValue[] {
+  const keys = [...new Set([...before.keys(), ...after.keys()])];
+  return keys.filter((key) => before.get(key) !== after.get(key)).map((key) => [keyOf(key), rawOf(after.get(key))]);
 }
 
 /** @internal */
@@ -113,30 +99,22 @@ export function valuesOf(client: EndpointClient, isExempt = false): Values {
 
     async updateIndexed<T>(key: string, change: (current?: T) => T | undefined, entriesOf: (value: T) => Entries) {
       const entriesIn = (value: T | undefined): Entries => (value === undefined ? NO_ENTRIES : entriesOf(value));
-      let value: T | undefined;
-      await values.transact<T>(key, async (current) => {
-        const before = entriesIn(current);
-        value = change(current);
-        return { value, others: writesBetween(before, entriesIn(value)) };
-      });
-      return value;
-    },
-
-    async transact(key, work) {
       let current = await read(key);
       for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
-        const commit = await work(parse(current));
-        const wanted = commit === undefined ? current : rawOf(commit.value);
-        if (commit === undefined || wanted === current) return;
-        const others = [...commit.others].map(([other, value]): RawValue => [keyOf(other), rawOf(value)]);
-        const [before] = await write(key, wanted, current, others);
-        if (before === current) return;
+        const stored = parse<T | undefined>(current);
+        // `change` may modify its argument.
+        const entries = entriesIn(stored);
+        const value = change(stored);
+        const wanted = rawOf(value);
+        if (wanted === current) return value;
+        const [before] = await write(key, wanted, current, writesBetween(entries, entriesIn(value)));
+        if (before === current) return value;
         current = before;
       }
       throw new ConclaveError("persistence-failed", "other writers keep changing this value", { retryable: true });
     },
 
-    scan: (prefix, after, expected = 2) => scanFrom(prefix, after, Math.min(expected, PAGE_ROWS_MAX)),
+    scan: (prefix, after) => scanFrom(prefix, after, 2),
 
     async list<T>(prefix: string) {
       const all: [string, T][] = [];

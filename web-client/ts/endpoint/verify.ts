@@ -1,6 +1,7 @@
 /**
  * Verifies an exported history: in a browser or in Node, without a deployment, a store or a network.
  */
+import { isOldExport, OLD_EXPORT_ADVICE } from "../rules/content/release_0_4.js";
 import { invalidOptions } from "../rules/errors.js";
 import type { WasmSource } from "./module/source.js";
 import {
@@ -15,7 +16,6 @@ import {
   type Member,
   type Members,
   readDescriptor,
-  THREAD_START,
   type TimestampLine,
 } from "../rules/evidence/certified.js";
 import { isDeviceOf } from "../rules/users/principal.js";
@@ -216,8 +216,8 @@ export async function verify(
         const line = buffer.end(value.subarray(start, end));
         start = end + 1;
         const refusal = verifier.line(line);
-        if (refusal !== undefined && progress.lines === 0 && new TextDecoder().decode(line).startsWith(THREAD_START))
-          return { ...refuse(refusal), reason: "this is the export of a thread: check it with `checkFile`" };
+        if (refusal !== undefined && progress.lines === 0 && isOldExport(new TextDecoder().decode(line)))
+          return { ...refuse(refusal), reason: OLD_EXPORT_ADVICE };
         if (refusal !== undefined) return refuse(refusal);
         found.take(line);
         // The members are in the second line of a file with a header.

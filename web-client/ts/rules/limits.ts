@@ -11,7 +11,7 @@ export interface Limits {
   readonly openPerAddressee: number;
   /** The devices of one user that one request goes to. Only that user can use them up. */
   readonly devicesPerRequest: number;
-  /** The messages that may wait for one device, if another device has them. */
+  /** The replies of `onApproval` that may wait for one device. */
   readonly messagesPerDevice: number;
 }
 

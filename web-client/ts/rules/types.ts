@@ -12,7 +12,7 @@ export type AgentAddress = `agent:${string}`;
 export type GroupAddress = `group:${string}`;
 
 /**
- * `user:<id>`: a person with one agent, a *device*, for each browser. The id is any text of 1 to 256 bytes. Threads and approvals
+ * `user:<id>`: a person with one agent, a *device*, for each browser. The id is any text of 1 to 256 bytes. `addressWith` and approvals
  * take this address; `Endpoint.send` does not.
  */
 export type UserAddress = `user:${string}`;

@@ -10,6 +10,8 @@ import { sortable } from "./util/time.js";
 export interface ValueMigration {
   /** It reads the values whose keys begin so. */
   readonly prefix: string;
+  /** A value stays as it is if some key begins with one of these prefixes. */
+  keptBy?(value: never): readonly string[];
   /** Returns the writes for one value; `undefined` deletes. They may replace this value, and must write no other key with `prefix`. */
   writesFor(key: string, value: never): readonly (readonly [key: string, value: unknown])[];
 }
@@ -29,10 +31,30 @@ interface EntryInVersion1 {
       readonly body: unknown[];
       readonly at: number;
       readonly after?: object;
-      readonly copyOf?: string;
     };
   };
 }
+
+interface EntryInVersion2 {
+  readonly box: string;
+  readonly key: string;
+  readonly order: number;
+  readonly payload: { readonly kind: string };
+  readonly waiting: object;
+}
+
+interface MailboxInVersion2 {
+  readonly to: string;
+  readonly box: string;
+  readonly lookup?: string;
+  readonly waits: Readonly<Record<string, string>>;
+  readonly retry?: { readonly at: number };
+  readonly reviewAt?: number;
+}
+
+/** Deletes a record of the outbox, and its rows in the indexes. */
+const outboxDeletions = (key: string, rows: readonly string[]) =>
+  [key, ...rows.map((row) => `delivery/sorted/${row}`)].map((deleted) => [deleted, undefined] as const);
 
 /** A store without a number has version 0, and the present version is the length of this list. */
 export const VALUE_MIGRATIONS: readonly ValueMigration[] = [
@@ -45,15 +67,46 @@ export const VALUE_MIGRATIONS: readonly ValueMigration[] = [
       return to.map((addressee) => [`approvals/sorted/addressee/${encodeURIComponent(addressee)}/${place}`, key]);
     },
   },
-  // A waiting message of version 1 has the fields of its posts, and not their content. It stays a plain post.
+  // A waiting message of version 1 has the fields of its posts, and not their content.
   {
     prefix: "delivery/entries/",
     writesFor(key, entry: EntryInVersion1) {
       if (entry.payload.message === undefined) return [];
-      const { body, at, after, copyOf } = entry.payload.message;
+      const { body, at, after } = entry.payload.message;
       const content = [...body, { type: "data", value: { conclave: "context", at, after: null } }];
-      // A copy for the own user's devices expires. They would take it as a message to themselves.
-      return [[key, { ...entry, ...(copyOf && { until: 0 }), payload: { kind: "message", content, after } }]];
+      return [[key, { ...entry, payload: { kind: "message", content, after } }]];
+    },
+  },
+  // The next three delete what the threads of 0.4.0 have stored (decision 0067). First their copies of messages, cursors and quotas.
+  { prefix: "threads/", writesFor: (key) => [[key, undefined]] },
+  // Then their unsent messages and signals. The only other message in the outbox is the reply of `onApproval`.
+  {
+    prefix: "delivery/entries/",
+    writesFor(name, { box, key, order, payload, waiting }: EntryInVersion2) {
+      if (payload.kind !== "message" || key.startsWith("reply-")) return [];
+      const queues = Object.keys(waiting).map(
+        (device) => `queue/${box}/${device.startsWith("group:") ? "" : device}/2`,
+      );
+      const indexes = [...queues, `due/${sortable(0)}/${box}`, "unsent"];
+      const rows = indexes.map((index) => `${index}/${sortable(order)}/${key}`);
+      return outboxDeletions(name, rows);
+    },
+  },
+  // Then the mailboxes that no approval uses.
+  {
+    prefix: "delivery/mailboxes/",
+    keptBy: ({ to, box }: MailboxInVersion2) => [
+      `delivery/entries/${box}/`,
+      `approvals/sorted/addressee/${encodeURIComponent(to)}/`,
+    ],
+    writesFor(name, { box, lookup, waits, retry, reviewAt }: MailboxInVersion2) {
+      const indexes = [
+        ...(retry === undefined ? [] : [`due/${sortable(retry.at)}`]),
+        ...(reviewAt === undefined ? [] : [`review/${sortable(reviewAt)}`]),
+        ...[lookup ?? [], Object.values(waits)].flat().map((reason) => `waiting/${reason}`),
+      ];
+      const rows = indexes.map((index) => `${index}/${box}`);
+      return outboxDeletions(name, rows);
     },
   },
 ];

@@ -2,7 +2,7 @@
  * Erases a user from an asker that has a receipt store (decision 0082). Call `withdrawAllOf` until it finds nothing, and then `forgetUser`
  * until it is done. Her devices must be retired before. Every step is safe to repeat.
  */
-import { type Endpoint, forgetThreads } from "../../endpoint/index.js";
+import type { Endpoint } from "../../endpoint/index.js";
 import { type Asked, causerOf, idsOf, INDEX } from "../../rules/approvals/asked.js";
 import { ConclaveError } from "../../rules/errors.js";
 import type { AgentAddress, UserAddress } from "../../rules/types.js";
@@ -16,8 +16,6 @@ import { SentRequests } from "./sent_requests.js";
 
 /** How many requests or conversations one call ends. */
 const AT_ONCE = 32;
-/** How many pages of her threads one call deletes. */
-const PAGES_AT_ONCE = 64;
 
 /** How long a call waits until the results of her requests are handed over, and how often it looks. */
 const HAND_OVER_MS = { most: 20_000, poll: 100 };
@@ -42,7 +40,7 @@ export async function withdrawAllOf(endpoint: Endpoint, user: UserAddress): Prom
 }
 
 /**
- * Forgets some of her threads and conversations. The last call deletes the values that name her.
+ * Forgets some of her conversations. The last call deletes the values that name her.
  *
  * @param listed Her devices, as the Registry lists them.
  * @throws `delivery-pending` if the result of one of her requests is not handed over in time.
@@ -68,7 +66,6 @@ export async function forgetUser(
   const devices = [...new Set([...listed, ...stored, ...(await directory.storedDevicesOf(user))])];
   directory.stopStoring(user, devices);
   let conversations = 0;
-  if (!(await forgetThreads(endpoint.exemptValues, user, PAGES_AT_ONCE))) return { conversations, isDone: false };
   for (const device of devices) {
     // A wrong list must not cost another user his conversation.
     const owner = await directory.storedUserOf(device);

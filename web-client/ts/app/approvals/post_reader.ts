@@ -102,7 +102,7 @@ export class PostReader {
     for await (const { message, acknowledge } of this.#endpoint.inbox({ follow: true, signal })) {
       if (!(await this.tryTake(message, true))) continue;
       await acknowledge().catch((thrown: unknown) => {
-        // Another tab, a thread or `serve` came first.
+        // Another tab, a view or `serve` came first.
         if (!hasCode(thrown, "not-found")) throw thrown;
       });
     }

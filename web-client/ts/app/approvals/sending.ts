@@ -27,7 +27,6 @@ export function sendRequest(endpoint: Endpoint, asked: Asked): Promise<FirstAtte
     key: postKey("request", asked),
     payload: { kind: "request", approval },
     until: deadlineOf(asked.request),
-    audience: "all",
     payer: payerOf(endpoint, asked),
   } as const;
   return Promise.all(addressees.map((to) => endpoint.part(Outbox).add({ ...entry, to })));
@@ -70,7 +69,7 @@ function sendToRecipients(
   const sendTo = (to: Party): Promise<FirstAttempt> => {
     const own = recipients.filter(({ addressee }) => addressee === to);
     const waiting = Object.fromEntries(own.map((recipient) => [recipient.device, recipient.payer ?? payer]));
-    return endpoint.part(Outbox).add({ ...entry, to, audience: "fixed", payer, waiting });
+    return endpoint.part(Outbox).add({ ...entry, to, payer, waiting });
   };
   return Promise.all([...new Set(recipients.map(({ addressee }) => addressee))].map(sendTo));
 }
@@ -81,8 +80,8 @@ export function statementSource(
   willAnswer: (device: AgentAddress) => Promise<void>,
 ): StatementSource {
   const sentRequests = endpoint.part(SentRequests);
-  return async ({ to, payload: { kind, approval: key } }, address, payer) => {
-    const [asked, device] = [await sentRequests.get(key), address as AgentAddress];
+  return async ({ to, payload: { kind, approval: key } }, device, payer) => {
+    const asked = await sentRequests.get(key);
     const { request, files, ending } = asked;
     const [context, ids] = [{ at: endpoint.now(), after: null }, idsOf(asked)];
     if (ending !== undefined) {
@@ -93,7 +92,7 @@ export function statementSource(
     const recipient = {
       key,
       id: request.hash,
-      addressee: to as Party,
+      addressee: to,
       device,
       payer,
       state: { kind: "asked" },

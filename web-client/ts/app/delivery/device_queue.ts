@@ -1,6 +1,5 @@
 /** Posts what waits for one device, as far as its window allows. One instance makes one attempt. Start at `DeviceQueue.post`. */
 import type { Endpoint } from "../../endpoint/index.js";
-import { isAgent } from "../../rules/addresses.js";
 import {
   contentFor,
   type Entry,
@@ -13,14 +12,13 @@ import {
   type StatementPayload,
   withoutDevice,
   withPost,
-  withRefusal,
 } from "../../rules/delivery/entry.js";
 import type { DeviceResult } from "../../rules/delivery/mailbox.js";
 import { failureReason, refusesMessage, type WaitReason } from "../../rules/delivery/wait.js";
 import { type DeviceFacts, obstacleTo } from "../../rules/delivery/window.js";
 import { ConclaveError } from "../../rules/errors.js";
 import type { Fields } from "../../rules/log/line.js";
-import type { Address, Content } from "../../rules/types.js";
+import type { AgentAddress, Content } from "../../rules/types.js";
 import type { Device } from "../../rules/users/device_list.js";
 import { storeOnce } from "../posts/store_once.js";
 import { scan } from "../tables/table.js";
@@ -48,7 +46,7 @@ export interface StatementPost {
 /** Makes the post of a request or an outcome. Returns `undefined` for a request that has ended. */
 export type StatementSource = (
   entry: Entry & { readonly payload: StatementPayload },
-  device: Address,
+  device: AgentAddress,
   payer: Payer,
 ) => Promise<StatementPost | undefined>;
 
@@ -62,7 +60,7 @@ export interface QueueOwner {
 /** The device of one attempt. */
 export interface Target {
   readonly box: string;
-  readonly device: Address;
+  readonly device: AgentAddress;
   readonly state: Device["state"];
   readonly isPresent: boolean;
   /** The most posts of this attempt. */
@@ -140,7 +138,7 @@ export class DeviceQueue {
     if (kind !== "message" && this.#owner.statements === undefined) return "pending";
     if (this.#facts === undefined) {
       // An object knows the posts of a conversation only when it has loaded it, which this call does.
-      const needsState = isAgent(device) && (kind === "request" || endpoint.conversationCache !== undefined);
+      const needsState = kind === "request" || endpoint.conversationCache !== undefined;
       const readState = needsState
         ? await endpoint.clock.withDeadline(POST_LIMIT, undefined, (signal) => endpoint.readState(device, signal))
         : undefined;
@@ -163,12 +161,10 @@ export class DeviceQueue {
       if (!isPosted) return await store.change(entry, () => undefined);
     } catch (thrown) {
       if (entry.payload.kind !== "message" || !refusesMessage(thrown)) throw thrown;
-      const refusal = { code: thrown.code, message: thrown.message };
-      // A thread shows its own refusals.
-      if (entry.audience !== "first") this.#owner.report(thrown, { conversation: device });
-      return store.change(entry, (stored) => withRefusal(stored, device, refusal));
+      this.#owner.report(thrown, { conversation: device });
+      return store.change(entry, (stored) => withoutDevice(stored, device));
     }
-    await store.change(entry, (stored) => withPost(stored, device, endpoint.now()));
+    await store.change(entry, (stored) => withPost(stored, device));
   }
 
   /** Returns `false` if no device needs the entry any more. */
@@ -188,14 +184,14 @@ export class DeviceQueue {
     return true;
   }
 
-  /** Drops all but the latest messages, which bounds what a device that never returns costs. A message that no device has is bounded by its thread. */
+  /** Drops all but the latest messages, which bounds what a device that never returns costs. */
   async #keepMessages(count: number): Promise<void> {
     const [endpoint, { box, device }] = [this.#endpoint, this.#target];
     const names = [];
     for await (const { target } of scan(endpoint, queueOf(box, device, "message"))) names.push(target);
     for (const name of names.slice(0, Math.max(names.length - count, 0))) {
       const entry = await this.#store.entries.find(name);
-      if (entry?.audience !== "fixed") continue;
+      if (entry === undefined) continue;
       await this.#store.change(entry, (stored) => withoutDevice(stored, device));
       endpoint.log.debug("message left out", { conversation: device });
     }

@@ -1,12 +1,12 @@
 /**
- * The fan-out over a user's devices. It looks them up, and puts each entry of the user's mailbox into the queue of every device that
+ * The fan-out over a user's devices. It looks them up, and puts each request of the user's mailbox into the queue of every device that
  * must get it. It posts nothing. Start at `FanOut.run`.
  */
 import type { Endpoint } from "../../endpoint/index.js";
 import { isUser } from "../../rules/addresses.js";
-import { type Destination, type Entry, isExpired, withDevices } from "../../rules/delivery/entry.js";
+import type { Party } from "../../rules/content/statement.js";
+import { type Entry, isExpired, withDevices } from "../../rules/delivery/entry.js";
 import {
-  activeIn,
   chooseDevices,
   type Found,
   hasFailed,
@@ -16,7 +16,7 @@ import {
   withLookup,
 } from "../../rules/delivery/mailbox.js";
 import { failureReason } from "../../rules/delivery/wait.js";
-import type { Address, UserAddress } from "../../rules/types.js";
+import type { AgentAddress, UserAddress } from "../../rules/types.js";
 import { LIST_AGE_MS_MAX } from "../../rules/users/device_list.js";
 import { Directory } from "../users/directory.js";
 import type { OutboxStore } from "./outbox_store.js";
@@ -26,15 +26,15 @@ export interface Lookup {
   /** The device list must not be older than this time on the local clock. */
   readonly since: number;
   /** The devices that have given a sign of life. */
-  readonly heard: readonly Address[];
+  readonly heard: readonly AgentAddress[];
 }
 
 /** The result of a lookup. After a failure, it has the devices of an earlier one. */
 interface Answer extends Found {
+  /** Those of the devices that are not active. */
+  readonly idle?: readonly AgentAddress[];
   readonly error?: unknown;
 }
-
-const neededSince = ({ payload, order }: Entry): number => order - (payload.kind === "request" ? 0 : LIST_AGE_MS_MAX);
 
 export class FanOut {
   readonly #endpoint: Endpoint;
@@ -50,7 +50,7 @@ export class FanOut {
    *
    * @throws if the store fails.
    */
-  async run(to: Destination, { since, heard }: Lookup): Promise<unknown> {
+  async run(to: Party, { since, heard }: Lookup): Promise<unknown> {
     const store = this.#store;
     const mailbox = await store.mailboxOf(to);
     // Before the lookup, whose answer may be too old for a later entry.
@@ -59,7 +59,7 @@ export class FanOut {
     const isReview = hasFailed(mailbox) || isReviewDue(mailbox, this.#endpoint.now());
     const times = [
       since,
-      ...unassigned.map(neededSince),
+      ...unassigned.map(({ order }) => order),
       isReview ? this.#endpoint.clock.now() - LIST_AGE_MS_MAX : since,
     ];
     const answer: Answer = isUser(to)
@@ -92,21 +92,18 @@ export class FanOut {
       endpoint.log.failed("looking up devices", error, { user });
       return {
         devices: mailbox.devices,
-        idle: mailbox.idle,
         lookup: failureReason(error) === "network" ? "network" : "refused",
         error,
       };
     }
   }
 
-  #assign(entry: Entry, answer: Answer, now: number): Promise<void> {
-    const wanted = entry.payload.kind === "request" ? answer.devices : activeIn(answer);
-    // A message's devices are chosen once, so not by a list of any age. Offline, it loses no time by waiting for a lookup.
-    const isOnline = this.#endpoint.state.connection.state === "online";
-    const waits = answer.error !== undefined || (hasFailed(answer) && !isOnline && entry.payload.kind === "message");
+  /** Also deletes an expired entry of any kind. */
+  #assign(entry: Entry, { devices, idle, error }: Answer, now: number): Promise<void> {
     return this.#store.change(entry, (stored) => {
       if (isExpired(stored, now)) return undefined;
-      if (!waits) return withDevices(stored, wanted, this.#endpoint.limits.devicesPerRequest, answer.idle);
+      if (stored.payload.kind !== "request") return stored;
+      if (error === undefined) return withDevices(stored, devices, this.#endpoint.limits.devicesPerRequest, idle);
       return stored.stage === "unassigned" ? { ...stored, stage: "assigned" } : stored;
     });
   }

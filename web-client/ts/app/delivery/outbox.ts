@@ -1,18 +1,17 @@
 /**
- * The one outbox for everything that goes to a user: requests, outcomes, chat messages and replies (decision 0079). Start at
+ * The outbox of approvals: it brings requests, outcomes and the replies of `onApproval` to a user's devices (decision 0079). Start at
  * `Outbox.add`, and then at `#follow`.
  *
- * An entry passes two stages. `FanOut` looks up the user's devices, and queues the entry for each. `Sender` posts what each device
- * can take. The second stage needs no lookup, so an outcome never waits for the Registry.
+ * A request passes two stages. `FanOut` looks up the user's devices, and queues it for each. `Sender` posts what each device
+ * can take. An outcome or a reply names its devices and skips the first stage, so it never waits for the Registry.
  *
  * This file decides when a stage runs: when an entry is added, and when a device appears, returns, is accepted or has room. A timer
  * covers failures, and the changes that cause no event. No lock is needed, because every tab makes the same posts with the same keys.
  */
 import type { Endpoint } from "../../endpoint/index.js";
 import { isAgent } from "../../rules/addresses.js";
+import type { Party } from "../../rules/content/statement.js";
 import {
-  type Destination,
-  type Entry,
   INDEX,
   isPaidBy,
   type Kind,
@@ -21,10 +20,10 @@ import {
   newEntry,
   withOtherPayer,
 } from "../../rules/delivery/entry.js";
-import { activeIn, type Obstacle, obstacleOf } from "../../rules/delivery/mailbox.js";
+import { type Obstacle, obstacleOf } from "../../rules/delivery/mailbox.js";
 import type { EndpointEvent } from "../../rules/events.js";
 import type { Fields } from "../../rules/log/line.js";
-import type { Address, AgentAddress, UserAddress } from "../../rules/types.js";
+import type { AgentAddress, UserAddress } from "../../rules/types.js";
 import { KeyedQueue } from "../../rules/util/keyed_queue.js";
 import { RecentSet } from "../../rules/util/recent_set.js";
 import { LIST_AGE_MS_MAX } from "../../rules/users/device_list.js";
@@ -64,18 +63,18 @@ export class Outbox implements QueueOwner {
   budget: Budget | undefined;
   /** Gets what the app should know: a user whom no request reaches, or a reply that can never be sent. By default it is logged. */
   report: (error: unknown, ids: Fields) => void;
-  readonly store: OutboxStore;
 
   readonly #endpoint: Endpoint;
+  readonly #store: OutboxStore;
   readonly #fanOut: FanOut;
   readonly #sender: Sender;
   readonly #timer: DueTimer;
-  readonly #welcomed = new RecentSet<Address>(HELLO_PAUSE_MS);
+  readonly #welcomed = new RecentSet<AgentAddress>(HELLO_PAUSE_MS);
   /** Each stage runs once at a time for a destination, and the triggers that arrive meanwhile share one further run. */
-  readonly #lookups = new KeyedQueue<Destination>();
-  readonly #attempts = new KeyedQueue<Destination>();
+  readonly #lookups = new KeyedQueue<Party>();
+  readonly #attempts = new KeyedQueue<Party>();
   /** What the next lookup of each destination must satisfy. */
-  readonly #wanted = new Map<Destination, Lookup>();
+  readonly #wanted = new Map<Party, Lookup>();
   readonly #resumptions = new KeyedQueue<Obstacle>();
   readonly #running = new Set<Promise<unknown>>();
   #statements: StatementSource | undefined;
@@ -85,9 +84,9 @@ export class Outbox implements QueueOwner {
   constructor(endpoint: Endpoint) {
     this.#endpoint = endpoint;
     this.report = (error, ids) => endpoint.log.failed("delivery", error, ids);
-    this.store = new OutboxStore(endpoint);
-    this.#fanOut = new FanOut(endpoint, this.store);
-    this.#sender = new Sender(endpoint, this.store, this);
+    this.#store = new OutboxStore(endpoint);
+    this.#fanOut = new FanOut(endpoint, this.#store);
+    this.#sender = new Sender(endpoint, this.#store, this);
     this.#timer = new DueTimer(endpoint, [INDEX.due, INDEX.review], (target) => this.#runDue(target));
     if (endpoint.state.connection.isReadOnly) return;
     void this.#inBackground(this.#timer.run());
@@ -108,58 +107,40 @@ export class Outbox implements QueueOwner {
   /**
    * Resolves when the entry is stored, unless its key has one. It is posted in the background.
    *
-   * @param after It is ordered behind the entry with this `order`, even if the clock has been set back.
    * @throws if the store fails, and `quota-exceeded` for a message if the values are full.
    */
-  async add(given: NewEntry, after = 0): Promise<FirstAttempt> {
-    const [{ to, audience, payload }, now] = [given, this.#endpoint.clock.now()];
-    await this.store.add(await this.#newEntry(given, after));
+  async add(given: NewEntry): Promise<FirstAttempt> {
+    const { to, payload } = given;
+    const now = this.#endpoint.clock.now();
+    this.#lastOrder = Math.max(now, this.#lastOrder + 1);
+    const order = this.#lastOrder;
+    await this.#store.add(newEntry(given, await boxOf(to), order));
     // A request that was stored before is not new to the fan-out, which would then see no need for a lookup.
-    const lookup = payload.kind === "request" ? { since: now, heard: [] } : STORED;
-    return { result: this.#inBackground(audience === "fixed" ? this.#post(to) : this.#deliver(to, lookup)) };
-  }
-
-  /** Like `add`, for a caller that stores a new message's entry in a commit of its own, and then calls `start`. */
-  async writesFor(given: NewEntry, after = 0): Promise<[key: string, value: unknown][]> {
-    const entry = await this.#newEntry(given, after);
-    return this.store.entries.writesFor(nameOf(entry.box, given.payload.kind, given.key), entry);
-  }
-
-  start(to: Destination): void {
-    void this.#inBackground(this.#deliver(to, STORED));
-  }
-
-  /** Call it in every tab after such a commit, which causes no event of the outbox. Its own tab may die before it posts. */
-  recheck(): void {
-    if (!this.#endpoint.state.connection.isReadOnly) this.#timer.update();
-  }
-
-  async #newEntry(given: NewEntry, after: number): Promise<Entry> {
-    const order = (this.#lastOrder = Math.max(this.#endpoint.clock.now(), this.#lastOrder + 1, after + 1));
-    return newEntry(given, await boxOf(given.to), order);
+    const attempt = payload.kind === "request" ? this.#deliver(to, { since: now, heard: [] }) : this.#post(to);
+    return { result: this.#inBackground(attempt) };
   }
 
   /** No further device gets the entry. */
-  async remove(to: Destination, kind: Kind, key: string): Promise<void> {
-    await this.store.entries.change(nameOf(await boxOf(to), kind, key), () => undefined);
+  async remove(to: Party, kind: Kind, key: string): Promise<void> {
+    await this.#store.entries.change(nameOf(await boxOf(to), kind, key), () => undefined);
   }
 
   /** Deletes everything that waits for a destination, and its mailbox. */
-  async clear(to: Destination): Promise<void> {
-    const mailbox = await this.store.mailboxOf(to);
-    for await (const entry of this.store.entries.scan(`${mailbox.box}/`))
-      await this.store.change(entry, () => undefined);
+  async clear(to: Party): Promise<void> {
+    const mailbox = await this.#store.mailboxOf(to);
+    for await (const entry of this.#store.entries.scan(`${mailbox.box}/`))
+      await this.#store.change(entry, () => undefined);
     // Work that has begun would write the mailbox again.
     await this.#lookups.drained([to]);
     await this.#attempts.drained([to]);
-    await this.store.changeMailbox(mailbox, () => undefined);
+    await this.#store.changeMailbox(mailbox, () => undefined);
   }
 
   /** The agent itself pays for the waiting posts that a user has caused, so that neither they nor a budget name her. */
   async takeOverPayments(user: UserAddress): Promise<void> {
-    for await (const entry of this.store.entries.scan("")) {
+    for await (const entry of this.#store.entries.scan("")) {
       if (!isPaidBy(entry, user)) continue;
-      await this.store.change(entry, (stored) => withOtherPayer(stored, user, this.#endpoint.address));
+      await this.#store.change(entry, (stored) => withOtherPayer(stored, user, this.#endpoint.address));
       // An attempt that has begun would still charge her.
       await this.#attempts.drained([entry.to]);
     }
@@ -178,8 +159,8 @@ export class Outbox implements QueueOwner {
   }
 
   /** Why the entries for a destination wait. */
-  async obstacleFor(to: Destination): Promise<Obstacle> {
-    return obstacleOf(await this.store.mailboxOf(to));
+  async obstacleFor(to: Party): Promise<Obstacle> {
+    return obstacleOf(await this.#store.mailboxOf(to));
   }
 
   /** When the endpoint must be open for a retry. The daily review waits for the next opening. */
@@ -198,7 +179,8 @@ export class Outbox implements QueueOwner {
   }
 
   #take(event: EndpointEvent): void {
-    if (event.kind === "post" && event.stage === "certified") void this.#inBackground(this.#certifiedBy(event.address));
+    if (event.kind === "post" && event.stage === "certified" && isAgent(event.address))
+      void this.#inBackground(this.#certifiedBy(event.address));
     if (event.kind === "connection" && event.state === "online") this.#resume(ENDED_BY.connection);
     if (event.kind === "contacts" || (event.kind === "quota" && event.usedUpBy === null))
       this.#resume(ENDED_BY.contacts);
@@ -212,26 +194,25 @@ export class Outbox implements QueueOwner {
   /** Any code may have looked the user up, or accepted a device. */
   async #listChanged(user: UserAddress): Promise<void> {
     await this.#lookups.drained([user]);
-    if ((await this.store.someEntryIn(await boxOf(user))) !== undefined) await this.#deliver(user, STORED);
+    if ((await this.#store.someEntryIn(await boxOf(user))) !== undefined) await this.#deliver(user, STORED);
   }
 
   /** A direct conversation certifies a post only while its other member is there. So that device is back, and has room. */
-  async #certifiedBy(device: Address): Promise<void> {
+  async #certifiedBy(device: AgentAddress): Promise<void> {
     const endpoint = this.#endpoint;
     this.#sender.heard(device);
-    // For a new device this looks its user up, so the next message does not go by an old list.
-    const user = isAgent(device) ? await userOf(endpoint, device) : undefined;
+    const user = await userOf(endpoint, device);
     if (user !== undefined) await this.#heardFrom(user, device, endpoint.clock.now() - LIST_AGE_MS_MAX);
     // A device can also be written to by its own address.
-    if ((await this.store.someEntryIn(await boxOf(device))) !== undefined) await this.#post(device);
+    if ((await this.#store.someEntryIn(await boxOf(device))) !== undefined) await this.#post(device);
   }
 
-  async #heardFrom(user: UserAddress, device: Address, since: number): Promise<void> {
+  async #heardFrom(user: UserAddress, device: AgentAddress, since: number): Promise<void> {
     // An attempt that has begun before this sign of life may still drop the device from the mailbox.
     await this.#attempts.drained([user]);
-    const mailbox = await this.store.mailboxOf(user);
-    if ((await this.store.someEntryIn(mailbox.box)) === undefined) return;
-    await (activeIn(mailbox).includes(device) ? this.#post(user) : this.#deliver(user, { since, heard: [device] }));
+    const mailbox = await this.#store.mailboxOf(user);
+    if ((await this.#store.someEntryIn(mailbox.box)) === undefined) return;
+    await (mailbox.devices.includes(device) ? this.#post(user) : this.#deliver(user, { since, heard: [device] }));
   }
 
   /** Tries the mailboxes again that wait for one of these reasons. */
@@ -245,14 +226,14 @@ export class Outbox implements QueueOwner {
   async #retryAll(reason: Obstacle): Promise<void> {
     const since = OF_THE_REGISTRY.includes(reason) ? this.#endpoint.clock.now() : STORED.since;
     await inParallel(scan(this.#endpoint, INDEX.waiting(reason)), async ({ target }) => {
-      const mailbox = await this.store.mailboxes.find(target);
+      const mailbox = await this.#store.mailboxes.find(target);
       if (mailbox !== undefined) await this.#inBackground(this.#deliver(mailbox.to, { since, heard: [] }));
     });
   }
 
   /** `target` names a mailbox, or an entry that has had no attempt. An earlier target's work may have served it already. */
   async #runDue(target: string): Promise<void> {
-    const [{ entries, mailboxes }, { clock, now }] = [this.store, this.#endpoint];
+    const [{ entries, mailboxes }, { clock, now }] = [this.#store, this.#endpoint];
     const [entry, mailbox] = await Promise.all([entries.find(target), mailboxes.find(target)]);
     if (entry !== undefined && entry.stage !== "settled") await this.#inBackground(this.#deliver(entry.to, STORED));
     if (mailbox !== undefined && Math.min(mailbox.retry?.at ?? Infinity, mailbox.reviewAt ?? Infinity) <= now())
@@ -260,7 +241,7 @@ export class Outbox implements QueueOwner {
   }
 
   /** Runs both stages. */
-  async #deliver(to: Destination, { since, heard }: Lookup): Promise<unknown> {
+  async #deliver(to: Party, { since, heard }: Lookup): Promise<unknown> {
     const other = this.#wanted.get(to) ?? STORED;
     this.#wanted.set(to, { since: Math.max(since, other.since), heard: [...new Set([...heard, ...other.heard])] });
     const lookupError = await this.#lookups.join(to, () => {
@@ -271,7 +252,7 @@ export class Outbox implements QueueOwner {
     return (await this.#post(to)) ?? lookupError;
   }
 
-  #post(to: Destination): Promise<unknown> {
+  #post(to: Party): Promise<unknown> {
     return this.#attempts.join(to, async () => {
       const { hasMore, error } = await this.#sender.attempt(to);
       if (hasMore) void this.#inBackground(this.#post(to));

@@ -1,7 +1,8 @@
 /** The repository of the outbox. It has two tables: the entries, and one mailbox for each destination. `rules/delivery/` defines both. */
 import type { Endpoint } from "../../endpoint/index.js";
-import { type Destination, type Entry, INDEX, indexesOfEntry, type Kind, nameOf } from "../../rules/delivery/entry.js";
-import { activeIn, type Attempt, indexesOfMailbox, type Mailbox, newMailbox } from "../../rules/delivery/mailbox.js";
+import type { Party } from "../../rules/content/statement.js";
+import { type Entry, INDEX, indexesOfEntry, type Kind, nameOf } from "../../rules/delivery/entry.js";
+import { type Attempt, indexesOfMailbox, type Mailbox, newMailbox } from "../../rules/delivery/mailbox.js";
 import { toBase64url } from "../../rules/util/base64url.js";
 import { scan, Table } from "../tables/table.js";
 
@@ -13,7 +14,7 @@ const nameOfEntry = ({ box, payload, key }: Entry): string => nameOf(box, payloa
 const ENTRIES = { prefix: `${OUTBOX_PREFIX}entries/`, indexesOf: indexesOfEntry, targetOf: nameOfEntry };
 
 /** The name of a destination's mailbox. */
-export async function boxOf(to: Destination): Promise<string> {
+export async function boxOf(to: Party): Promise<string> {
   const hash = await crypto.subtle.digest("SHA-256", new TextEncoder().encode(to));
   return toBase64url(new Uint8Array(hash, 0, 16));
 }
@@ -48,7 +49,7 @@ export class OutboxStore {
   }
 
   /** Returns the stored mailbox, or a new one. */
-  async mailboxOf(to: Destination): Promise<Mailbox> {
+  async mailboxOf(to: Party): Promise<Mailbox> {
     const box = await boxOf(to);
     return (await this.mailboxes.find(box)) ?? newMailbox(to, box);
   }
@@ -73,12 +74,8 @@ export class OutboxStore {
     return entries;
   }
 
-  async contentsOf(mailbox: Mailbox): Promise<Attempt["has"]> {
-    const { box } = mailbox;
+  async contentsOf(box: string): Promise<Attempt["has"]> {
     if ((await this.someEntryIn(box, "request")) !== undefined) return "requests";
-    if (activeIn(mailbox).length === 0)
-      for await (const { audience, refusal } of this.entries.scan(nameOf(box, "message", "")))
-        if (audience === "first" && refusal === undefined) return "messages-without-device";
     return (await this.someEntryIn(box)) === undefined ? "nothing" : "entries";
   }
 

@@ -1,12 +1,13 @@
 /** The outbox's second stage. It works off the queues of a mailbox, records what is left, and reports a stall. Start at `Sender.attempt`. */
 import type { Endpoint } from "../../endpoint/index.js";
 import { isUser } from "../../rules/addresses.js";
-import { type Destination, waitingDevices } from "../../rules/delivery/entry.js";
+import type { Party } from "../../rules/content/statement.js";
+import { waitingDevices } from "../../rules/delivery/entry.js";
 import { type DeviceResult, type Mailbox, obstacleOf, withAttempt } from "../../rules/delivery/mailbox.js";
 import { WAIT_TEXTS } from "../../rules/delivery/wait.js";
 import { PRESENT_MS } from "../../rules/delivery/window.js";
 import { ConclaveError } from "../../rules/errors.js";
-import type { Address } from "../../rules/types.js";
+import type { AgentAddress } from "../../rules/types.js";
 import { RecentSet } from "../../rules/util/recent_set.js";
 import { Directory } from "../users/directory.js";
 import { DeviceQueue, type QueueOwner, type QueueResult } from "./device_queue.js";
@@ -19,9 +20,7 @@ export class Sender {
   readonly #endpoint: Endpoint;
   readonly #store: OutboxStore;
   readonly #owner: QueueOwner;
-  readonly #present = new RecentSet<Address>(PRESENT_MS);
-  /** The destinations whose messages wait for a first device. */
-  readonly #pollers = new Set<Destination>();
+  readonly #present = new RecentSet<AgentAddress>(PRESENT_MS);
 
   constructor(endpoint: Endpoint, store: OutboxStore, owner: QueueOwner) {
     this.#endpoint = endpoint;
@@ -30,7 +29,7 @@ export class Sender {
   }
 
   /** The device has certified a post, and so is present. */
-  heard(device: Address): void {
+  heard(device: AgentAddress): void {
     this.#present.add(device, this.#endpoint.clock.monotonic());
   }
 
@@ -39,21 +38,21 @@ export class Sender {
    *
    * @throws if the store fails.
    */
-  async attempt(to: Destination): Promise<Pick<QueueResult, "hasMore" | "error">> {
+  async attempt(to: Party): Promise<Pick<QueueResult, "hasMore" | "error">> {
     const [endpoint, store] = [this.#endpoint, this.#store];
     const mailbox = await store.mailboxOf(to);
     const fresh = (await store.unsettledIn(mailbox.box)).filter(({ stage }) => stage === "assigned");
     const listed = isUser(to) ? await Directory.of(endpoint).stored(to) : [{ agent: to, state: "active" } as const];
-    const post = (device: Address): Promise<QueueResult> => {
+    const post = (device: AgentAddress): Promise<QueueResult> => {
       const state = listed?.find(({ agent }) => agent === device)?.state ?? "retired";
       const isPresent = this.#present.has(device, endpoint.clock.monotonic());
       const target = { box: mailbox.box, device, state, isPresent, batch: BATCH + fresh.length };
       return new DeviceQueue(endpoint, store, this.#owner, target).post();
     };
-    const waiting = [...(Object.keys(mailbox.waits) as Address[]), ...fresh.flatMap(waitingDevices)];
+    const waiting = [...(Object.keys(mailbox.waits) as AgentAddress[]), ...fresh.flatMap(waitingDevices)];
     const results = await Promise.all([...new Set([...mailbox.devices, ...waiting])].map(post));
 
-    this.#report(mailbox, await this.#record(mailbox, results, fresh.length > 0));
+    this.#report(mailbox, await this.#record(mailbox, results));
     // Last, so that a crash leaves them due.
     for (const entry of fresh) await store.change(entry, (stored) => ({ ...stored, stage: "settled" }));
     return {
@@ -62,12 +61,10 @@ export class Sender {
     };
   }
 
-  async #record(mailbox: Mailbox, results: DeviceResult[], hasNewEntries: boolean): Promise<Mailbox | undefined> {
-    const has = await this.#store.contentsOf(mailbox);
-    if (has === "messages-without-device") this.#pollers.add(mailbox.to);
-    else this.#pollers.delete(mailbox.to);
-    const [isOnline, now] = [this.#endpoint.state.connection.state === "online", this.#endpoint.now()];
-    const attempt = { results, has, hasNewEntries, pollers: this.#pollers.size, isOnline, now };
+  async #record(mailbox: Mailbox, results: DeviceResult[]): Promise<Mailbox | undefined> {
+    const has = await this.#store.contentsOf(mailbox.box);
+    const isOnline = this.#endpoint.state.connection.state === "online";
+    const attempt = { results, has, isOnline, now: this.#endpoint.now() };
     return this.#store.changeMailbox(mailbox, (stored) => withAttempt(stored, attempt));
   }
 
@@ -75,7 +72,7 @@ export class Sender {
   #report(before: Mailbox, after: Mailbox | undefined): void {
     const [{ log }, { to }] = [this.#endpoint, before];
     for (const [device, wait] of Object.entries(after?.waits ?? {}))
-      if (wait === "budget" && before.waits[device as Address] !== wait)
+      if (wait === "budget" && before.waits[device as AgentAddress] !== wait)
         log.warn("posts wait for a budget", { to, conversation: device });
     if (!after?.stall?.isReported || before.stall?.isReported) return;
     const obstacle = obstacleOf(after);

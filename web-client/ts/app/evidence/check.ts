@@ -1,5 +1,5 @@
 /**
- * Checks an exported history, a thread's export or a receipt, and explains the result to people. The commands and the page at `/verify/` share these words.
+ * Checks an exported history or a receipt, and explains the result to people. The commands and the page at `/verify/` share these words.
  * A program that only needs the facts uses `verify`.
  */
 import { type CheckOptions, type Report, verdictOf } from "../report/report.js";
@@ -14,8 +14,7 @@ import { explain, explainMissingKey, explainProblem } from "../report/wording.js
 import { isBlob } from "../../rules/util/kinds.js";
 import { optionCheck } from "../../rules/util/options.js";
 import { verify } from "../../endpoint/verify.js";
-import { THREAD_START } from "../../rules/evidence/certified.js";
-import { checkThread, type ThreadReport } from "./thread_report.js";
+import { isOldExport, OLD_EXPORT_ADVICE } from "../../rules/content/release_0_4.js";
 
 const checkNames = /* @__PURE__ */ optionCheck<CheckOptions>({
   key: true,
@@ -49,10 +48,7 @@ export function exitStatusOf(report: Report | ReceiptReport): number {
   return isEdited && report.verdict === "verified" ? EXIT_EDITED : EXIT_BY_VERDICT[report.verdict];
 }
 
-const IS_THREAD = {
-  headline: "This file is the export of a thread",
-  summary: "It was not checked. `checkExport` reads only the history of one conversation, so use `checkFile`.",
-};
+const OLD_EXPORT = { headline: "This file is too old for this checker", summary: OLD_EXPORT_ADVICE };
 
 /** How many marked messages {@link reportText} shows. */
 const MESSAGES_SHOWN_MAX = 10;
@@ -76,7 +72,7 @@ export async function checkExport(file: Blob, options: CheckOptions = {}): Promi
   const { start, read, repairs } = await restore(file);
   const named = keyInFile(start);
   const failed = { verdict: "failed", needsKey: false, fingerprint: undefined, result: undefined } as const;
-  if (start.startsWith(THREAD_START)) return { ...failed, ...explainProblem("malformed"), ...IS_THREAD };
+  if (isOldExport(start)) return { ...failed, ...explainProblem("malformed"), ...OLD_EXPORT };
   if (named === "not-an-export") return { ...failed, ...explainProblem("malformed") };
   const key = expected?.key ?? named;
   if (key === undefined) return { ...failed, ...explainMissingKey(), needsKey: true };
@@ -110,17 +106,13 @@ export async function isReceipt(file: Blob): Promise<boolean> {
 }
 
 /**
- * Like {@link checkExport}, but also takes a thread's export and the receipt of an approval. Use it to show a person whatever file they bring. A program
+ * Like {@link checkExport}, but also takes the receipt of an approval. Use it to show a person whatever file they bring. A program
  * that acts on a receipt uses `verifyApproval`.
  *
  * @throws the errors of {@link checkExport}.
  */
-export async function checkFile(
-  file: Blob,
-  options: CheckOptions = {},
-): Promise<Report | ReceiptReport | ThreadReport> {
+export async function checkFile(file: Blob, options: CheckOptions = {}): Promise<Report | ReceiptReport> {
   checkOptions(options);
-  if ((await restore(file)).start.startsWith(THREAD_START)) return checkThread(file, options);
   return ((await isReceipt(file)) ? checkReceipt : checkExport)(file, options);
 }
 
@@ -141,7 +133,7 @@ function messageText({ number, author, repliesTo, parts, marks }: ReportedMessag
 }
 
 /** Formats a report for a terminal. Of an export's posts, it has only the first ten with a mark. Hidden characters are marked. */
-export function reportText(report: Report | ReceiptReport | ThreadReport): string {
+export function reportText(report: Report | ReceiptReport): string {
   const { headline, summary, technical, remarks, messages, findings, limits, fingerprint, verdict } = report;
   const marked = verdict === "failed" ? [] : messages.filter(({ marks }) => marks.length > 0);
   return [

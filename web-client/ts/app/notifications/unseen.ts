@@ -2,19 +2,11 @@
  * Finds the posts that no earlier push has shown, with a stored cursor into the inbox. Otherwise each push would bring back the
  * notifications that the user has dismissed.
  */
-import { partyOf } from "../../rules/addresses.js";
-import { hashOf } from "../../rules/approvals/check.js";
 import { readContent } from "../../rules/content/read.js";
 import type { Endpoint } from "../../endpoint/index.js";
 import type { PostEvent } from "../../rules/events.js";
-import { isPlain } from "../../rules/messages/cursor.js";
-import { RECORDS } from "../../rules/messages/keys.js";
-import { claimedMessage } from "../../rules/messages/message.js";
-import type { StoredThread } from "../../rules/messages/stored.js";
 import type { AgentAddress, Delivery, Message, UserAddress } from "../../rules/types.js";
 import { FormerAskers } from "../approvals/former_askers.js";
-import { isBlocked } from "../messages/blocks.js";
-import { checkAuthored } from "../receipt/statements.js";
 import { judgePost } from "../users/judge.js";
 import { openRequests } from "./requests.js";
 
@@ -35,30 +27,12 @@ interface Seen {
 export interface Unseen {
   /** The known agents' new posts, oldest first and each with who it is from. Of an approval's posts, only an open request is one. */
   readonly posts: ReadonlyMap<PostEvent | Message, AgentAddress | UserAddress>;
-  /** Whether there is an invitation, or a new post of a stranger, a blocked agent or a device that does not count, or one that no listed thread has. Their text is never shown. */
+  /** Whether there is an invitation, or a new post of a stranger, a blocked agent or a device that does not count. Their text is never shown. */
   readonly hasOthers: boolean;
   /** Whether another post of an approval has come, such as its outcome. */
   readonly hasSilent: boolean;
   /** The `hash` of every open request, new or not. */
   readonly open: ReadonlySet<string>;
-}
-
-/** Whether a post is a signal, or says that the own user wrote it in a thread. A false claim only silences its author. */
-function isQuiet({ content }: PostEvent | Message, own: UserAddress | undefined): boolean {
-  const { signal, message } = readContent(content);
-  return signal !== undefined || (message !== undefined && message.payload.by === own);
-}
-
-/** Whether a post is a thread's message that gets no row, or whose thread is blocked. */
-async function isHidden(endpoint: Endpoint, { address, author, content }: PostEvent | Message): Promise<boolean> {
-  if (isPlain(address, readContent(content))) return false;
-  const claimed = await claimedMessage(content);
-  if (typeof claimed === "string") return true;
-  const name = claimed.statement.payload.thread;
-  if (!name.members.includes(partyOf(endpoint))) return true;
-  if (!(await checkAuthored(endpoint, claimed.statement, author))) return true;
-  const stored = await endpoint.values.get<StoredThread>(RECORDS + (await hashOf(name)));
-  return isBlocked(endpoint, stored ?? { name, invitedBy: author });
 }
 
 /** Passes what is new to `show`, and then remembers it. */
@@ -75,10 +49,10 @@ export async function unseenPosts(endpoint: Endpoint, show: (unseen: Unseen) => 
     if (passed.has(post.hash)) return;
     passed.add(post.hash);
     // A stranger's post causes no lookup.
-    if (!known.has(post.author)) return void (hasOthers ||= !isQuiet(post, endpoint.user));
+    if (!known.has(post.author)) return void (hasOthers ||= readContent(post.content).signal === undefined);
     const { kind, from, device } = await judgePost(endpoint, post.address, post);
-    if (kind === "signal" || (from === endpoint.user && isQuiet(post, from))) return;
-    if (device !== "ok" || (await isHidden(endpoint, post))) hasOthers = true;
+    if (kind === "signal") return;
+    if (device !== "ok") hasOthers = true;
     else if (kind === "approval" && !open.has(post.hash)) hasSilent = true;
     else if (posts.push([post, from]) > POSTS_MAX) posts.shift();
   };

@@ -48,7 +48,7 @@ export function findingsOf(receipt: VerifiedReceipt, matching: FileMatching, isK
 }
 
 /** Returns a sentence for each reason to mistake one of the signers for somebody else. */
-export function confusions(signers: readonly Party[]): string[] {
+function confusions(signers: readonly Party[]): string[] {
   const shapes = signers.map((party) => shapeOf(party.slice(party.indexOf(":") + 1)));
   return [
     signers.some((party) => isUser(party) && isUnusual(idOf(party))) &&

@@ -13,7 +13,6 @@ import { keysOf, mergeRotations } from "../../rules/approvals/rotations.js";
 import { canonicalJson } from "../../rules/content/canonical.js";
 import { encodeContent } from "../../rules/content/encode.js";
 import {
-  type Common,
   invalidField,
   parseStatement,
   type Payload,
@@ -67,23 +66,15 @@ export async function signStatement<Kind extends Payload["kind"]>(
  *
  * @throws the errors of `Endpoint.isRegistered`, but only for a card that no known key has signed. Check it again later.
  */
-export async function checkStatement<Said extends Common>(
+export async function checkStatement<Said extends Payload>(
   endpoint: Endpoint,
   statement: Statement<Said>,
 ): Promise<Checked<Said> | undefined> {
-  const checked = await verifyStatement(statement, await trustOf(endpoint));
-  if (typeof checked !== "string") return checked;
+  let checked = await verifyStatement(statement, await trustOf(endpoint));
   const signer = checked === "card" ? claimsOf(statement.card) : undefined;
   // The Registry may have a new key. The endpoint learns it when it looks up a card of that key.
-  return signer && (await endpoint.isRegistered(signer.agent)) ? checkOffline(endpoint, statement) : undefined;
-}
-
-/** Like {@link checkStatement}, but only with the keys of the Registry that this endpoint knows. It makes no lookup. */
-export async function checkOffline<Said extends Common>(
-  endpoint: Endpoint,
-  statement: Statement<Said>,
-): Promise<Checked<Said> | undefined> {
-  const checked = await verifyStatement(statement, await trustOf(endpoint));
+  if (signer !== undefined && (await endpoint.isRegistered(signer.agent)))
+    checked = await verifyStatement(statement, await trustOf(endpoint));
   return typeof checked === "string" ? undefined : checked;
 }
 
@@ -91,7 +82,7 @@ export async function checkOffline<Said extends Common>(
  * Like {@link checkStatement}, for a statement that counts only if the author of its post has signed it. Another's card causes no
  * lookup, so an author cannot make its reader ask the Registry for name after name.
  */
-export async function checkAuthored<Said extends Common>(
+export async function checkAuthored<Said extends Payload>(
   endpoint: Endpoint,
   statement: Statement<Said>,
   author: AgentAddress,

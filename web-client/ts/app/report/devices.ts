@@ -14,11 +14,13 @@ function deviceText(member: Member): string {
   return `The server registered ${member.agent.slice("agent:".length)} on ${timeText(member.issuedAt)}, as a device of ${whose}.`;
 }
 
-/** The report's warning if {@link mayOmitDevices} is true. */
-export const OTHER_DEVICES = "a user's other devices may have said more";
-
-/** An app shows the two-member conversations of all of a user's devices as one thread, and an export has only one of them. */
-export const mayOmitDevices = (members: readonly Member[]): boolean => members.length === 2 && members.some(isDevice);
+/** A sentence for the report's first lines, because a reader could take the file for all that its people have said to each other. */
+export function scopeText(members: readonly Member[]): string | undefined {
+  const { length } = members.filter(isDevice);
+  if (length === 0) return undefined;
+  if (length === 1) return "It is the conversation of one device, and the same person may have others.";
+  return `It is the conversation of these ${length === 2 ? "two" : length} devices, and the same people may have others.`;
+}
 
 /** Returns nothing for a file without devices. */
 export function devicesFinding(members: readonly Member[]): Finding[] {

@@ -6,6 +6,7 @@ import { isObject } from "../../rules/content/schema.js";
 import { DISGUISE_TEXTS, disguisesIn } from "../../rules/content/disguised_text.js";
 import { markHidden } from "../../rules/content/hidden.js";
 import type { ContentReading } from "../../rules/content/read.js";
+import { hasOldPart } from "../../rules/content/release_0_4.js";
 import { shownParts } from "../../rules/content/text.js";
 import type { Content } from "../../rules/types.js";
 
@@ -24,6 +25,8 @@ export function disguisesOf(content: Content, reading: ContentReading): string[]
     ...disguisesIn(content, reading.files).map((disguise) => `Has ${DISGUISE_TEXTS[disguise]}`),
     markHidden(joined) !== joined &&
       "Has a wide gap between its parts. Other programs may have hidden what follows it.",
+    hasOldPart(content) &&
+      "Has a part in a form of Conclave 0.4.0 or earlier. That part is not shown, and may carry further words.",
     reading.data.some((value) => isObject(value) && Object.hasOwn(value, "conclave")) &&
       "Has a part for Conclave's programs that is old, new or invalid. Other programs may have shown it differently.",
     OUR_APPROVAL_SENTENCE.test(reading.text) &&

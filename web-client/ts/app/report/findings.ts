@@ -5,7 +5,7 @@
 import { timeText } from "../../rules/content/text.js";
 import type { AgentAddress } from "../../rules/types.js";
 import type { Completeness, VerifiedExport } from "../../endpoint/verify.js";
-import { devicesFinding, mayOmitDevices, OTHER_DEVICES } from "./devices.js";
+import { devicesFinding } from "./devices.js";
 import { type FileMatching, filesFinding } from "./files.js";
 import { type Mark, type ReportedMessage, TIME_GAP_MS_MAX } from "./messages.js";
 import { lookalikes, namesText } from "./names.js";
@@ -17,7 +17,6 @@ export interface Finding {
     | "content"
     | "devices"
     | "completeness"
-    | "threads"
     | "order"
     | "context"
     | "wording"
@@ -38,7 +37,7 @@ export interface Finding {
 /** How many marks a finding repeats. Each message shows its own. */
 const MARKS_LISTED_MAX = 10;
 
-/** Returns the findings. Those about devices, threads, order, context, wording and files are left out if the file gives nothing to say. */
+/** Returns the findings. Those about devices, order, context, wording and files are left out if the file gives nothing to say. */
 export function findingsOf(
   result: VerifiedExport,
   messages: readonly ReportedMessage[],
@@ -49,7 +48,6 @@ export function findingsOf(
     content(result),
     ...devicesFinding(result.members),
     completeness(result),
-    ...threads(messages),
     ...order(messages),
     ...context(messages),
     ...wording(result, messages),
@@ -156,11 +154,6 @@ function completeness({ complete, members, posts, fromFirstPost, existedBefore }
     const answer = `Not proven: ${namesText(waiting, members)} had unfinished messages, which this file may leave out`;
     return { ...asked, support: "none", answer, details };
   }
-  if (mayOmitDevices(members)) {
-    const why =
-      "Each device of a user has its own conversation, and an app shows them together. This file has only one. A reply in it may answer a message that it lacks. Ask for the export of the thread, which has the messages of all devices.";
-    return { ...asked, support: "partial", answer: `Not proven: ${OTHER_DEVICES}`, details: [why, ...details] };
-  }
   const isEveryone = current.length === members.length;
   const [earliest = exporter.time] = current.map((word) => word.time).sort();
   const whose = isEveryone ? "all members" : `${namesText(current, members)} only`;
@@ -181,10 +174,7 @@ function numbersText(found: readonly ReportedMessage[]): string {
 }
 
 /** Names the messages that have marks on a topic, and repeats the first marks. */
-export function marked(
-  messages: readonly ReportedMessage[],
-  topic: Mark["topic"],
-): { which: string; details: string[] } {
+function marked(messages: readonly ReportedMessage[], topic: Mark["topic"]): { which: string; details: string[] } {
   const found = messages.filter(({ marks }) => marks.some((mark) => mark.topic === topic));
   return {
     which: numbersText(found),
@@ -194,15 +184,6 @@ export function marked(
         marks.flatMap((mark) => (mark.topic === topic ? [`Message ${number}: ${mark.text}`] : [])),
       ),
   };
-}
-
-function threads(messages: readonly ReportedMessage[]): Finding[] {
-  const { which, details } = marked(messages, "threads");
-  if (details.length === 0) return [];
-  const why =
-    "They may be from different subjects, and may carry further messages. Ask for the export of each thread instead.";
-  const question = "Does this report show all that was said?";
-  return [{ topic: "threads", support: "none", question, answer: `No, not for ${which}`, details: [why] }];
 }
 
 function order(messages: readonly ReportedMessage[]): Finding[] {

@@ -15,7 +15,7 @@ import { namesText } from "./names.js";
 /** A reason why a message could be misread. */
 export interface Mark {
   /** The finding that it weakens. */
-  readonly topic: "order" | "wording" | "completeness" | "devices" | "threads";
+  readonly topic: "order" | "wording";
   /** Whole sentences, which quote nothing from the post. */
   readonly text: string;
 }
@@ -32,14 +32,12 @@ export interface ReportedMessage {
   readonly repliesTo: { readonly title: string; readonly text: string } | undefined;
   readonly parts: readonly ShownPart[];
   readonly marks: readonly Mark[];
-  /** A sentence with the members that signed and stored it. Empty in a thread's export, where only the author signs. */
+  /** A sentence with the members that signed and stored it. */
   readonly signers: string;
 }
 
 /** How far two clocks may differ before the report warns. */
 export const TIME_GAP_MS_MAX = 300_000;
-
-export const BEFORE_CARD = "Its time is wrong: the server issued its author's name only later.";
 
 /** A message that is quoted above its reply is shortened to this many characters. */
 const QUOTE_LENGTH_MAX = 400;
@@ -123,7 +121,8 @@ function impossibleTime(
 ): string | undefined {
   if (context === undefined) return undefined;
   const registered = result.members.find(({ agent }) => agent === post.author)?.issuedAt;
-  if (registered !== undefined && Date.parse(registered) - context.at > TIME_GAP_MS_MAX) return BEFORE_CARD;
+  if (registered !== undefined && Date.parse(registered) - context.at > TIME_GAP_MS_MAX)
+    return "Its time is wrong: the server issued its author's name only later.";
   const dated = result.verified ? result.existedBefore : undefined;
   if (dated !== undefined && context.at - Date.parse(dated) > TIME_GAP_MS_MAX)
     return "Its time is wrong: the server dated this file earlier.";
@@ -132,10 +131,8 @@ function impossibleTime(
   return undefined;
 }
 
-export const writtenText = (at: number | string): string => `Written on ${timeText(at)}, by its author's word.`;
-
 /** Quotes a message above its reply. */
-export function quote({ number, author, parts }: ReportedMessage): ReportedMessage["repliesTo"] {
+function quote({ number, author, parts }: ReportedMessage): ReportedMessage["repliesTo"] {
   const words = parts.filter(({ kind }) => kind !== "sentence");
   const characters = [...words.map(({ text }) => text).join("\n")];
   const warning = characters.length > QUOTE_LENGTH_MAX ? ". It is shortened here, so read all of it" : "";
@@ -144,10 +141,6 @@ export function quote({ number, author, parts }: ReportedMessage): ReportedMessa
     text: characters.slice(0, QUOTE_LENGTH_MAX).join("") + (warning && "…"),
   };
 }
-
-/** The report leaves out a message's subject and what it answers, and the messages in a `history`. */
-const isOfThread = ({ message, signal }: ContentReading): boolean =>
-  message !== undefined || (signal !== undefined && signal.kind !== "hello");
 
 /** Returns the verified posts of a file, with their marks. */
 export function reportMessages(result: ExportVerification): ReportedMessage[] {
@@ -164,11 +157,10 @@ export function reportMessages(result: ExportVerification): ReportedMessage[] {
     messages.push({
       number: post.position + 1,
       author: indexed.name,
-      written: context && writtenText(context.at),
+      written: context && `Written on ${timeText(context.at)}, by its author's word.`,
       repliesTo: quoted && quote(quoted),
       parts: shownParts(indexed),
       marks: [
-        ...marksOf("threads", isOfThread(indexed) && "Belongs to a thread, and has more than this report shows."),
         ...marksOf(
           "order",
           overtaking(indexed, sequence),

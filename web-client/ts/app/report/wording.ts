@@ -4,7 +4,7 @@
  * The reader knows nothing of Conclave, so the Registry is "the server" and a post is a "message".
  */
 import type { ExportProblem, ExportVerification } from "../../endpoint/verify.js";
-import { mayOmitDevices, OTHER_DEVICES } from "./devices.js";
+import { scopeText } from "./devices.js";
 import { type FileMatching, type ReportedFile, withoutFiles } from "./files.js";
 import { type Finding, findingsOf } from "./findings.js";
 import { type ReportedMessage, reportMessages } from "./messages.js";
@@ -81,7 +81,6 @@ const DOUBTS: readonly (readonly [Finding["topic"], string])[] = [
   ["server", "the server is not checked yet"],
   ["content", "not every member signed to the end"],
   ["devices", "it is not clear who took part"],
-  ["threads", "parts of threads are not shown"],
   ["order", "a reply may be misread"],
   ["wording", "the text may mislead"],
   ["files", "the attached files are not confirmed"],
@@ -96,13 +95,13 @@ export const WRONG_FILE = "a supplied file is the wrong one";
 const NO_CONTEXT =
   "Some messages do not say what they follow. For those, the order does not show what their author had seen.";
 
-export function repairRemarks(repairs: Iterable<Repair>): string[] {
+function repairRemarks(repairs: Iterable<Repair>): string[] {
   const undone = Array.from(repairs, (repair) => REPAIRS[repair]).join(", ");
   return undone === "" ? [] : [`Harmless damage was undone first (${undone}), and the restored file was checked.`];
 }
 
 /** The last sentence of a valid file's summary. */
-export const trustText = (isKeyTrusted: boolean): string =>
+const trustText = (isKeyTrusted: boolean): string =>
   isKeyTrusted
     ? "It comes from the server that you expected."
     : "Compare the fingerprint, a short code that identifies the server. Until then, anybody could have made this file.";
@@ -145,14 +144,15 @@ export function explain(
   const { posts, members } = result;
   const findings = findingsOf(result, messages, matching, isKeyTrusted);
   const weak = findings.filter(({ support }) => support !== "full").map(({ topic }) => topic);
-  const first = matching.strays.length > 0 ? WRONG_FILE : DOUBTS.find(([topic]) => weak.includes(topic))?.[1];
-  const doubt = [first, mayOmitDevices(members) && OTHER_DEVICES].filter(Boolean).join(", and ");
+  const doubt = matching.strays.length > 0 ? WRONG_FILE : DOUBTS.find(([topic]) => weak.includes(topic))?.[1];
   const contents = `The file has ${posts.length} ${posts.length === 1 ? "message" : "messages"} between ${namesText(members, members)}.`;
   // An old file is as valid as a new one, so its date belongs beside the verdict.
   const end = findings.find(({ topic, support }) => topic === "completeness" && support === "full");
   return {
-    headline: `The signatures are valid${doubt === "" ? "" : `, but ${doubt}`}`,
-    summary: [contents, isKeyTrusted && end && `${end.answer}.`, trustText(isKeyTrusted)].filter(Boolean).join(" "),
+    headline: `The signatures are valid${doubt === undefined ? "" : `, but ${doubt}`}`,
+    summary: [contents, scopeText(members), isKeyTrusted && end && `${end.answer}.`, trustText(isKeyTrusted)]
+      .filter(Boolean)
+      .join(" "),
     remarks: messages.some(({ written }) => written === undefined) ? [NO_CONTEXT, ...remarks] : remarks,
     messages,
     files: matching.files,

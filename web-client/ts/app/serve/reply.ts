@@ -1,19 +1,13 @@
 /**
  * Sends a handler's reply idempotently. Start at `Replier.send`.
  *
- * The reply to a thread's message is a message of that thread, and its commit marks the first as answered. The reply to a plain post
- * has that post's hash as its idempotency key. So after a crash, nobody gets a second reply, or a different one.
+ * The reply has the message's hash as its idempotency key. So after a crash, nobody gets a second reply, or a different one.
  */
 import type { Endpoint } from "../../endpoint/index.js";
 import { withContext } from "../../rules/content/context.js";
 import { readContext } from "../../rules/content/read.js";
 import { ConclaveError, hasCode } from "../../rules/errors.js";
-import { payloadIn } from "../../rules/messages/message.js";
-import type { StoredMessage } from "../../rules/messages/stored.js";
-import { parseContent } from "../../rules/content/parse.js";
-import { bodyOf } from "../../rules/threads/outgoing.js";
 import type { Content, Message } from "../../rules/types.js";
-import { writeMessage } from "../messages/writer.js";
 
 /** The reply to a message, or nothing. */
 export type Reply = string | Content | undefined | void;
@@ -21,7 +15,7 @@ export type Reply = string | Content | undefined | void;
 /** One attempt to store a reply. */
 interface Attempt {
   readonly signal: AbortSignal;
-  /** Gets a plain post, if this attempt has stored it. The outbox charges for a thread's message. */
+  /** Gets the post, if this attempt has stored it. */
   onStored(content: Content): void;
   /** Gets the error of a reply that can never be sent. */
   onDropped(error: unknown): void;
@@ -30,15 +24,12 @@ interface Attempt {
 export class Replier {
   readonly #endpoint: Endpoint;
   readonly #message: Message;
-  /** The thread's copy of `#message`, unless that is a plain post. */
-  readonly #signed: StoredMessage | undefined;
   /** Plain JavaScript can return anything as a reply. It is `undefined` if there is none, or once it has been dropped. */
   #reply: unknown;
 
-  constructor(endpoint: Endpoint, message: Message, signed: StoredMessage | undefined, reply: unknown) {
+  constructor(endpoint: Endpoint, message: Message, reply: unknown) {
     this.#endpoint = endpoint;
     this.#message = message;
-    this.#signed = signed;
     this.#reply = reply;
   }
 
@@ -54,13 +45,8 @@ export class Replier {
   }
 
   async #store(reply: string | Content, { signal, onStored }: Attempt): Promise<void> {
-    const [endpoint, { address, hash }, signed] = [this.#endpoint, this.#message, this.#signed];
-    if (signed !== undefined) {
-      const { thread } = payloadIn(signed.content);
-      const seen = { first: signed.index, last: signed.index };
-      const draft = { thread, body: bodyOf(parseContent(reply)), seen, mixed: false, replyTo: signed.hash };
-      return writeMessage(endpoint, draft, { isAnswer: true });
-    }
+    const endpoint = this.#endpoint;
+    const { address, hash } = this.#message;
     if ((await endpoint.findSent(address, hash)) !== undefined) return;
     const hasContext = typeof reply !== "string" && readContext(reply) !== undefined;
     const content = hasContext ? reply : withContext(reply, { at: endpoint.now(), after: hash, replyTo: hash });

@@ -19,13 +19,12 @@ const checkOptions = /* @__PURE__ */ optionCheck<ServeOptions>({
  * Hands each certified message to `handler`, sends its reply, and acknowledges the message. Resolves when the signal aborts or the
  * endpoint is closed.
  *
- * - **A message gets at most one reply,** also after a crash. The reply to a thread's message goes to all its members' devices.
+ * - **A message gets at most one reply,** also after a crash. The reply goes to the conversation of that message.
  * - If the handler throws, the message comes again after a wait that grows from a second to five minutes. It also comes again after a
  *   crash, unless its reply was stored. Meanwhile that sender's later messages in the conversation wait.
- * - A reply that cannot be sent, such as one over 24 KiB in a thread, is reported once.
+ * - A reply that cannot be sent, such as one over 32 KiB, is reported once.
  * - The senders take turns, all devices of a user as one, and each conversation keeps its order.
- * - The handler gets no message of a blocked agent or of a retired or suspended device, none of the own user, no shared history, and
- *   no signal or step of an approval.
+ * - The handler gets no message of a blocked agent or of a retired or suspended device, and no signal or step of an approval.
  *
  * @example
  * ```ts

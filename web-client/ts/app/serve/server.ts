@@ -6,25 +6,17 @@
  * runs next. A message that may not be handled yet is *held*: it stays unacknowledged, and is checked again later.
  */
 import type { Endpoint } from "../../endpoint/index.js";
-import { hashOf } from "../../rules/approvals/check.js";
-import { readContent } from "../../rules/content/read.js";
 import { failureReason } from "../../rules/delivery/wait.js";
 import { hasCode } from "../../rules/errors.js";
 import { errorFields, type Fields } from "../../rules/log/line.js";
 import type { Level } from "../../rules/log/logger.js";
-import { isPlain } from "../../rules/messages/cursor.js";
-import { payloadIn } from "../../rules/messages/message.js";
-import { needsReply } from "../../rules/messages/stored.js";
-import { addressOf } from "../../rules/threads/address.js";
 import { type Job, type Rank, type Step, FairScheduler } from "../../rules/serve/fair_scheduler.js";
 import type { AgentAddress, Content, Delivery, UserAddress } from "../../rules/types.js";
 import { userKey } from "../../rules/users/principal.js";
-import { isUser, looksLikeDevice, partyOf } from "../../rules/addresses.js";
+import { isUser, looksLikeDevice } from "../../rules/addresses.js";
 import { linkedController } from "../../rules/util/abort.js";
 import { Asker } from "../approvals/asker.js";
-import { mayEndStop, Receiver } from "../messages/receiver.js";
-import { ThreadStore } from "../messages/thread_store.js";
-import { Transfers } from "../messages/transfers.js";
+import { userOfKey } from "../users/directory.js";
 import { judgePost } from "../users/judge.js";
 import { HANDLING_MS_MAX, withTimeout } from "./timeout.js";
 import { Replier } from "./reply.js";
@@ -67,8 +59,6 @@ interface Work extends Job {
   readonly sender: AgentAddress;
   from: AgentAddress | UserAddress;
   wasHeld?: true;
-  /** Where its thread has it, unless it is a plain post. */
-  signed?: { readonly id: string; readonly index: number } | undefined;
   /** Set for the step `finish`. */
   ending?: { readonly acknowledge: () => Promise<void>; readonly replier?: Replier };
 }
@@ -81,7 +71,6 @@ export class Server {
   readonly #full = new Set<string>();
   /** Gets the decisions among the messages. Creating it also resumes the endpoint's open approvals. */
   readonly #asker: Asker;
-  readonly #receiver: Receiver;
   readonly #handler: MessageHandler;
   readonly #options: ServeOptions & Hosting;
   readonly #scheduler: FairScheduler<Work>;
@@ -92,8 +81,6 @@ export class Server {
   constructor(endpoint: Endpoint, handler: MessageHandler, options: ServeOptions & Hosting) {
     this.#endpoint = endpoint;
     this.#asker = endpoint.part(Asker);
-    this.#receiver = endpoint.part(Receiver);
-    endpoint.part(Transfers);
     this.#handler = handler;
     this.#options = options;
     this.#scheduler = new FairScheduler(options.concurrency ?? 1, options.firstRetryMs ?? FIRST_RETRY_MS);
@@ -131,7 +118,7 @@ export class Server {
   /** A held message may pass after its sender or its device has been accepted, or when its conversation has room for the reply. */
   async #releaseOnChanges(): Promise<void> {
     for await (const event of this.#endpoint.events({ signal: this.#ending.signal })) {
-      const isAccepted = event.kind === "value" && mayEndStop(event.key);
+      const isAccepted = event.kind === "value" && userOfKey(event.key) !== undefined;
       const hasRoom = event.kind === "post" && event.stage === "certified" && this.#full.delete(event.address);
       if (!isAccepted && !hasRoom && event.kind !== "contacts" && event.kind !== "missed") continue;
       this.#scheduler.release();
@@ -201,23 +188,12 @@ export class Server {
     // An earlier run has replied, and ended before the acknowledgment.
     if ((await endpoint.findSent(message.address, message.hash)) !== undefined) return end(work, { acknowledge });
 
-    const reading = readContent(message.content);
-    const isOfThread = !isPlain(message.address, reading);
-    const taken =
-      isOfThread && message.kind === "direct" ? await this.#receiver.take(message, reading, true) : undefined;
-    if (taken === "full")
-      return this.#hold(work, `${sender} is held back until its thread is accepted`, "hold-for-device");
-    if (taken === "held") return this.#holdUnaccepted(work);
-    // A hello also asks for the open requests, so the `Asker` must get it.
-    const isDone = isOfThread && reading.signal?.kind !== "hello";
-    if (taken ? !needsReply(taken, message, partyOf(endpoint)) : isDone) return end(work, { acknowledge });
-    work.signed = taken && { id: await hashOf(payloadIn(taken.content).thread), index: taken.index };
-
     const { kind, from, device } = await judgePost(endpoint, message.address, message, { signal: this.#ending.signal });
     work.from = from;
     await this.#asker.take(message);
     if (kind !== "message" && !this.#options.alsoHandles?.(message)) return end(work, { acknowledge });
-    if (device === "unaccepted") return this.#holdUnaccepted(work);
+    if (device === "unaccepted")
+      return this.#hold(work, `${sender} is held back until that device is accepted`, "hold-for-device");
     if (device === "ok") {
       const refusal = this.#options.replies?.refusal(from);
       return refusal === undefined ? "handle" : this.#hold(work, refusal);
@@ -241,11 +217,9 @@ export class Server {
       if (stored !== undefined && stored.device !== "ok") return "check";
 
       endpoint.log.debug("handler called", { conversation: message.address, post: work.post });
-      const signed = work.signed && (await endpoint.part(ThreadStore).at(work.signed.id, work.signed.index));
-      const thread = signed ? addressOf(payloadIn(signed.content).thread, partyOf(endpoint)) : message.address;
-      const handle = (signal: AbortSignal) => this.#handler(message, { id, from, thread, standing, signal });
+      const handle = (signal: AbortSignal) => this.#handler(message, { id, from, standing, signal });
       const reply = await withTimeout(endpoint.clock, "the handler", handle, timeoutMs, this.#ending.signal);
-      return end(work, { acknowledge, replier: new Replier(endpoint, message, signed, reply) });
+      return end(work, { acknowledge, replier: new Replier(endpoint, message, reply) });
     });
   }
 
@@ -277,10 +251,6 @@ export class Server {
   async #reread({ id, sequence }: Work): Promise<Delivery | undefined> {
     const { done, value } = await this.#endpoint.inbox({ from: sequence }).next();
     return done || value.id !== id ? undefined : value;
-  }
-
-  #holdUnaccepted(work: Work): Next {
-    return this.#hold(work, `${work.sender} is held back until that device is accepted`, "hold-for-device");
   }
 
   #hold(work: Work, reason: string, next: Next = "hold"): Next {

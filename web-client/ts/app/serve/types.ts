@@ -1,6 +1,5 @@
 /** The public types of `serve`. */
 import type { AgentAddress, Delivery, Message, UserAddress } from "../../rules/types.js";
-import type { ThreadAddress } from "../../rules/threads/types.js";
 import type { Reply } from "./reply.js";
 
 /** What a handler learns beside the message. */
@@ -9,8 +8,6 @@ export interface MessageContext {
   readonly id: string;
   /** The user whose device wrote the message. It is the author itself if that is no device, or if the Registry gave no answer. */
   readonly from: AgentAddress | UserAddress;
-  /** The thread that the reply goes to. For a plain post, that is its conversation. */
-  readonly thread: ThreadAddress;
   /** How this agent regards the sender now. Any reply makes a stranger known. */
   readonly standing: "known" | "stranger";
   /** Aborts when the attempt is over, has taken too long, or serving ends. */
@@ -31,7 +28,7 @@ export type ServeEvent = {
   | { readonly kind: "failed"; readonly error: unknown; readonly retryInMs: number }
   /**
    * - `held`: it waits, because its device is not accepted yet, its sender's name has appeared with a second key, its sender has used
-   *   up the quota for threads, or its conversation has no room for the reply until the sender returns.
+   *   up its budget for replies, or its conversation has no room for the reply until the sender returns.
    * - `dropped`: it is acknowledged without the handler, because its device is retired or suspended.
    * - `reply-dropped`: the reply can never be sent. The message is acknowledged.
    */

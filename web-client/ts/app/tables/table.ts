@@ -50,12 +50,6 @@ export class Table<Row> {
     for await (const [, row] of this.#values.scan<Row>(this.#layout.prefix + start, "")) yield row;
   }
 
-  /** The writes that store a new record, for another commit. */
-  writesFor(name: string, row: Row): [key: string, value: unknown][] {
-    const { prefix, indexesOf, targetOf } = this.#layout;
-    return [[prefix + name, row], ...indexesOf(row).map((index): [string, string] => [index, targetOf(row)])];
-  }
-
   /** Like `Values.update`. */
   change<Changed extends Row | undefined>(name: string, change: (row: Row | undefined) => Changed): Promise<Changed> {
     const { prefix, indexesOf, targetOf } = this.#layout;

@@ -8,7 +8,7 @@ import { isAgent, userIdOf } from "../../rules/addresses.js";
 import type { Endpoint } from "../../endpoint/index.js";
 import { ConclaveError, invalidOptions } from "../../rules/errors.js";
 import type { AgentAddress, UserAddress } from "../../rules/types.js";
-import { type Device, isListed } from "../../rules/users/device_list.js";
+import type { Device } from "../../rules/users/device_list.js";
 import { Directory, userOfKey } from "./directory.js";
 import { abortable } from "../../rules/util/abort.js";
 import { optionCheck } from "../../rules/util/options.js";
@@ -88,7 +88,7 @@ export async function recipientsOf(
   // `listDevices` would take a missing user for the own one.
   checkUser(user ?? "user:");
   const agents = (await listDevices(endpoint, user, options))
-    .filter((device) => isListed(device) && device.agent !== endpoint.address)
+    .filter(({ agent, state, isAccepted }) => state === "active" && isAccepted && agent !== endpoint.address)
     .map(({ agent }) => agent);
   const directory = Directory.of(endpoint);
   await abortable(Promise.all(agents.map((agent) => directory.requireDeviceOf(user, agent))), options.signal);

@@ -63,7 +63,7 @@ export class Directory {
   /** The lookups in flight, by the user or device that they ask for. */
   readonly #inFlight = new Map<UserAddress | AgentAddress, Promise<DeviceList>>();
   /** The users who were erased during this opening, with their devices. */
-  readonly #erased = new Map<UserAddress | AgentAddress, readonly AgentAddress[]>();
+  readonly #erased = new Map<UserAddress, readonly AgentAddress[]>();
   #failedAt = -Infinity;
 
   constructor(endpoint: Endpoint) {
@@ -134,14 +134,14 @@ export class Directory {
     if (!isUserId(userId) || (await principalOf(userId)) !== principal) throw untrusted(agent);
     const user: UserAddress = `user:${userId}`;
     await this.#store(user, devices, askedAt);
-    return this.isErased(user, [{ agent }]) ? user : this.#values.putIfAbsent(userKey(agent), user);
+    return this.#isErased(user, [{ agent }]) ? user : this.#values.putIfAbsent(userKey(agent), user);
   }
 
   /** Throws unless a listed agent's signed card names this user. */
   async requireDeviceOf(user: UserAddress, agent: AgentAddress): Promise<void> {
     if ((await this.#values.get(userKey(agent))) === user) return;
     if ((await this.#registry.principalOf(agent)) !== (await principalOf(idOf(user)))) throw untrusted(agent);
-    if (!this.isErased(user, [{ agent }])) await this.#values.put(userKey(agent), user);
+    if (!this.#isErased(user, [{ agent }])) await this.#values.put(userKey(agent), user);
   }
 
   async accept(user: UserAddress, agent: AgentAddress): Promise<void> {
@@ -186,7 +186,7 @@ export class Directory {
   }
 
   /** Whether she was erased during this opening. With another device, she has returned. */
-  isErased(user: UserAddress | AgentAddress, devices: readonly { readonly agent: AgentAddress }[]): boolean {
+  #isErased(user: UserAddress, devices: readonly { readonly agent: AgentAddress }[]): boolean {
     const erased = this.#erased.get(user);
     return erased !== undefined && devices.every(({ agent }) => erased.includes(agent));
   }
@@ -235,7 +235,7 @@ export class Directory {
     const answered = (before: DeviceList | undefined) => withAnswer(before, devices, askedAt, this.#clock.now());
     const list = await this.#values.updateIndexed<DeviceList>(
       listKey(user),
-      (before) => (before === undefined && this.isErased(user, devices) ? undefined : answered(before)),
+      (before) => (before === undefined && this.#isErased(user, devices) ? undefined : answered(before)),
       (list) => retiredEntriesOf(user, list),
     );
     return list ?? answered(undefined);

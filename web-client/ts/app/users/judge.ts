@@ -14,7 +14,7 @@ import { checkAgent, type LookupOptions, maxAgeOf } from "./devices.js";
 import { Directory, ErasedUser, isLookupFailure } from "./directory.js";
 
 /**
- * Tells what a post is, who it is from, and whether its device counts. `serve`, threads, approvals and notifications call it
+ * Tells what a post is, who it is from, and whether its device counts. `serve`, views, approvals and notifications call it
  * for you. Call it yourself before you act on a post from `messages()`, `inbox()` or `history()`. `conversation` is the address that
  * the endpoint reports.
  *

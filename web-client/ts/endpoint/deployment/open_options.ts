@@ -53,23 +53,18 @@ export interface EndpointOptions extends InvitationOptions {
    * Opens a snapshot of an existing store, for a person who has signed out, or whose device is retired or suspended. Pass `user` or
    * `name`. **No login is checked,** so offer it only where everybody who uses this browser may read that user's history.
    *
-   * Histories, threads, approvals, receipts and kept files can be read, and `export` writes a bare history. The endpoint is offline,
+   * Conversations, approvals, receipts and kept files can be read, and `export` writes a bare history. The endpoint is offline,
    * signs nothing and leaves the store unchanged: such calls fail with `permission-denied`, and lookups with `network-unavailable`.
    * The whole store is copied into memory, without its files. Opening fails with `not-found` if there is no store.
    */
   readonly readOnly?: boolean;
   /**
-   * With `"ask"`, threads and approvals leave out a user's later devices until `acceptDevice` of `@conclave/client/app` is
+   * With `"ask"`, views and approvals leave out a user's later devices until `acceptDevice` of `@conclave/client/app` is
    * called. The default is `"accept"`.
    *
    * The first devices that this store finds for a user are always trusted, whenever they were registered.
    */
   readonly newDevices?: "accept" | "ask";
-  /**
-   * Who gets a thread's old messages from this agent. With `"ask"`, the default, a member's new device gets them only after
-   * `Thread.shareHistory`. With `"members"`, it gets them by itself, and so does a thief of that member's login.
-   */
-  readonly shareHistory?: "ask" | "members";
   /**
    * The Registry's expected key, as an object or as JSON text, or its fingerprint, or its thumbprint URI
    * (`urn:ietf:params:oauth:jwk-thumbprint:sha-256:…`). Any other key is rejected. By default, the first key seen is pinned.
@@ -176,7 +171,6 @@ const OPEN: Names<OpenOptions> = {
   user: true,
   readOnly: true,
   newDevices: true,
-  shareHistory: true,
   url: true,
   backend: true,
   credential: true,

@@ -87,8 +87,6 @@ async function join<T extends object>(
   if (problem) throw invalidOptions(`\`url\` ${problem}`);
   if (name !== undefined && user !== undefined) throw invalidOptions("pass either `name` or `user`");
   if (newDevices !== "accept" && newDevices !== "ask") throw invalidOptions('`newDevices` is not "accept" or "ask"');
-  if (![undefined, "ask", "members"].includes(options.shareHistory))
-    throw invalidOptions('`shareHistory` is not "ask" or "members"');
   signal?.throwIfAborted();
   const [host, named] = selectHost(options);
   if (host !== browser && options.worker)
@@ -118,7 +116,6 @@ async function join<T extends object>(
     isShared: share !== false,
     policy,
     asksAboutNewDevices: newDevices === "ask",
-    sharesHistoryWithMembers: options.shareHistory === "members",
     wasm,
   };
   onOpening({ phase: "waiting-for-store" });

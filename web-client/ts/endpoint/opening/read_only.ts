@@ -41,8 +41,8 @@ const READS: readonly Operation[] = [
   "statistics",
 ];
 
-/** The values that threads and approvals derive from a history while they read it. They change only in the snapshot. */
-const DERIVED_VALUES = ["approvals/got/", "approvals/taken/", "threads/cursors/", "threads/records/", "users/counted/"];
+/** The values that views and approvals derive from a history while they read it. They change only in the snapshot. */
+const DERIVED_VALUES = ["approvals/got/", "approvals/taken/", "users/counted/"];
 
 const refusal = (): ConclaveError =>
   new ConclaveError("permission-denied", `${REASON}, so it cannot use the network, sign or change anything`);

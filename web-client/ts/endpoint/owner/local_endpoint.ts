@@ -54,9 +54,8 @@ export interface EndpointSettings extends Partial<Login> {
   readonly store: string;
   readonly isShared: boolean;
   readonly policy: Policy;
-  /** Only the tab reads these two. */
+  /** Only the tab reads this. */
   readonly asksAboutNewDevices?: boolean;
-  readonly sharesHistoryWithMembers?: boolean;
   readonly wasm: WasmSource | undefined;
 }
 

@@ -59,17 +59,29 @@ export async function migrateValues(
     signal.throwIfAborted();
     const page = await listValues(database, migration.prefix, after ?? "", PAGE_ROWS_MAX);
     after = page.length < PAGE_ROWS_MAX ? undefined : page.at(-1)?.[0];
-    const writes = page.flatMap((value) => writesFor(migration, value));
+    // A new store needs one commit, however many migrations there are.
+    if (page.length === 0 && version < VALUE_MIGRATIONS.length) continue;
+    const writes: RawValue[] = [];
+    for (const value of page) {
+      const plan = planFor(migration, value);
+      if (!(await hasAny(database, plan.keptBy))) writes.push(...plan.writes);
+    }
     await writeValues(database, writes, [KEY, JSON.stringify({ version, after })], isCounted);
     // A Durable Object commits only between tasks.
     if (after !== undefined) await nextTask();
   }
 }
 
-function writesFor(migration: ValueMigration, [key, json]: RawValue): RawValue[] {
+async function hasAny(database: Database, prefixes: readonly string[]): Promise<boolean> {
+  for (const prefix of prefixes) if ((await listValues(database, prefix, "", 1)).length > 0) return true;
+  return false;
+}
+
+function planFor(migration: ValueMigration, [key, json]: RawValue): { keptBy: readonly string[]; writes: RawValue[] } {
   try {
-    const writes = migration.writesFor(key, JSON.parse(json) as never);
-    return writes.map(([key, value]) => [key, JSON.stringify(value) ?? ""]);
+    const value = JSON.parse(json) as never;
+    const writes = migration.writesFor(key, value).map(([key, value]): RawValue => [key, JSON.stringify(value) ?? ""]);
+    return { keptBy: migration.keptBy?.(value) ?? [], writes };
   } catch (cause) {
     const message = `the value ${key} cannot be migrated: ${describeError(cause)}. Keep the store, and report this`;
     throw new ConclaveError("migration-failed", message, { cause });

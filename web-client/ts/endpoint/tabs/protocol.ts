@@ -10,7 +10,7 @@
  * The version of the tab protocol. Tabs with different versions do not work together: the lower one gives way. Raise it when an
  * operation or the version of the values changes, because an attached tab writes values through an owner that has not migrated them.
  */
-export const PROTOCOL = 5;
+export const PROTOCOL = 6;
 
 /** The maximum number of open calls per tab, including watches. */
 export const IN_FLIGHT_MAX = 1024;

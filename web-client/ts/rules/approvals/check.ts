@@ -1,14 +1,7 @@
 /** Verifies who signed a statement. Start at `verifyStatement`. The caller supplies Ed25519, so nothing here needs the wasm module. */
 import { canonicalBytes, isJson } from "../content/canonical.js";
 import { is32Bytes, matching } from "../content/fields.js";
-import {
-  type Common,
-  isIsoTime,
-  type Party,
-  type Payload,
-  type Statement,
-  STATEMENT_DEPTH_MAX,
-} from "../content/statement.js";
+import { isIsoTime, type Party, type Payload, type Statement, STATEMENT_DEPTH_MAX } from "../content/statement.js";
 import { type GeneralJws, type Member, payloadOf } from "../evidence/certified.js";
 import type { AgentAddress } from "../types.js";
 import { idOf, isAgentName, isUser } from "../addresses.js";
@@ -26,7 +19,7 @@ export interface Trust {
 }
 
 /** A statement that its `by` has signed. It is plain JSON, so it can be stored. */
-export interface Checked<Said extends Common = Payload> {
+export interface Checked<Said extends Payload = Payload> {
   readonly statement: Statement<Said>;
   /** The SHA-256 of the canonical payload, in base64url. A request's hash is the id of its approval. */
   readonly hash: string;
@@ -97,11 +90,11 @@ async function isCard({ payload, signatures: [signed] }: GeneralJws, { keys, isS
 }
 
 /** Whether a verified card stands for a party. A device never stands for itself, or its user could count twice. */
-export const standsFor = async (card: Member, party: Party): Promise<boolean> =>
+const standsFor = async (card: Member, party: Party): Promise<boolean> =>
   isUser(party) ? isDeviceOf(card, idOf(party)) : party === card.agent && !isDevice(card);
 
 /** Verifies the card, the signature, and that the card stands for `by`. */
-export async function verifyStatement<Said extends Common>(
+export async function verifyStatement<Said extends Payload>(
   statement: Statement<Said>,
   trust: Trust,
 ): Promise<Checked<Said> | StatementProblem> {

@@ -6,7 +6,7 @@ import type { Listed } from "../users/device_list.js";
 import { backoffMs, DAY_MS, HOUR_MS } from "../util/time.js";
 
 /** `ACTIVE_DEVICES_MAX` and `ACTIVE_MS` of the Registry. */
-export const ACTIVE = { devices: 5, ms: 30 * DAY_MS };
+const ACTIVE = { devices: 5, ms: 30 * DAY_MS };
 
 /**
  * `openedAt` is this opening of the device, and `greetedAt` the one at which it last said hello. `devices` are those of its user. All

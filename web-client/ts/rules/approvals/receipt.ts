@@ -11,7 +11,6 @@ import {
   type Statement,
   STATEMENT_DEPTH_MAX,
 } from "../content/statement.js";
-import { THREAD_START } from "../evidence/certified.js";
 import { fromBase64url, toBase64url } from "../util/base64url.js";
 import { hashOf, isRegistryTime, type IsSigned, type StatementProblem, type Trust, verifyStatement } from "./check.js";
 import { type Ended, outcomeProblem, type OutcomeProblem } from "./outcome.js";
@@ -69,7 +68,6 @@ const RECEIPT: Form = {
 
 /** Parses a receipt's text. A failure is `newer-format`, or a sentence that says what is malformed. */
 export function parseReceipt(text: string): Receipt | "newer-format" | { readonly malformed: string } {
-  if (text.startsWith(THREAD_START)) return { malformed: "it is the export of a thread" };
   let value: unknown;
   try {
     value = JSON.parse(text);
@@ -88,7 +86,7 @@ export function parseReceipt(text: string): Receipt | "newer-format" | { readonl
 }
 
 /** Whether the Registry has dated a SHA-256, which is in base64url. */
-export async function isTimestamp(
+async function isTimestamp(
   timestamp: NonNullable<Receipt["timestamp"]>,
   sha256: string,
   { keys, isSigned }: Trust,

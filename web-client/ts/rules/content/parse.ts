@@ -11,7 +11,7 @@ const isPart = (part: unknown): boolean =>
   (part["type"] === "text" ? typeof part["text"] === "string" : part["type"] === "data" && "value" in part);
 
 /** Whether a value is a list of at least one part. */
-export const isContent = (value: unknown): value is Content => isList(value, 1, Infinity, isPart);
+const isContent = (value: unknown): value is Content => isList(value, 1, Infinity, isPart);
 
 /**
  * Returns a copy of what an app wants to send.

@@ -4,7 +4,7 @@
  * A part counts only in its exact form and place. Otherwise a post could carry words that one reader shows and another leaves out.
  */
 import { type Field, FILE_FACTS, type Form, is32Bytes, isSha256, isTime, matching, wrongField } from "./fields.js";
-import { type MessagePayload, parseMessage, THREAD_SIGNALS, type ThreadSignal } from "./message.js";
+import { hasOldPart, withoutOldParts } from "./release_0_4.js";
 import { isEqual, isObject } from "./schema.js";
 import { type DecisionPayload, type NamedFile, parseStatement, type Statement } from "./statement.js";
 import type { Content, ContentPart, JsonValue } from "../types.js";
@@ -23,8 +23,13 @@ export interface PostContext {
   readonly replyTo?: string;
 }
 
-/** A post between programs. With a `hello`, a new device asks for its user's requests for approval, or for its user's threads. */
-export type PostSignal = { readonly kind: "hello" } | ThreadSignal;
+/**
+ * A post between programs.
+ *
+ * - `hello`: a new device asks for its user's requests for approval.
+ * - `obsolete`: a signal or a copy in a form of release 0.4.0 or earlier. It has no meaning now.
+ */
+export type PostSignal = { readonly kind: "hello" | "obsolete" };
 
 /** A request for approval, a decision or an outcome. **Its signatures are not verified:** only show it as its author's word. */
 export interface PostApproval {
@@ -56,7 +61,7 @@ export interface FilePart {
 
 /** The meaning of a post's content. */
 export interface ContentReading {
-  /** The parts other than the context, the signal, the approval and the message's statement. */
+  /** The parts other than the context, the signal, the approval and the obsolete parts of 0.4.0. */
   readonly body: Content;
   /** The text parts, one line after the other; or the text of a request for approval. */
   readonly text: string;
@@ -69,8 +74,6 @@ export interface ContentReading {
   readonly signal: PostSignal | undefined;
   /** Set if the post has a step of an approval, a request's files, and nothing else but a context. */
   readonly approval: PostApproval | undefined;
-  /** Set if the post is a message of a thread. **Nothing in it is verified:** `serve` and threads do that. */
-  readonly message: Statement<MessagePayload> | undefined;
 }
 
 const isHash = (value: unknown) => typeof value === "string" && /^pit_[\w-]{43}$/.test(value);
@@ -80,10 +83,9 @@ const CONTEXT: Form = {
   at: isTime,
   after: (value) => value === null || isHash(value),
   replyTo: (value) => value === undefined || isHash(value),
-  // Threads wrote it before their messages were signed. It means nothing now.
+  // Releases before 0.4.0 wrote it. It means nothing now.
   id: isId,
 };
-const SIGNALS: Record<PostSignal["kind"], Form> = { hello: {}, ...THREAD_SIGNALS };
 const APPROVAL: Form = { statements: (value) => Array.isArray(value) };
 const FILE: Form = {
   ...FILE_FACTS,
@@ -98,13 +100,9 @@ function parse<Fields>(part: ContentPart | undefined, kind: string, form: Form):
   return conclave === kind && wrongField(fields, form) === undefined ? (fields as Fields) : undefined;
 }
 
-/** Returns the kind and the fields of the only part, if it has one of these forms. */
-function parseOnly<Part>(parts: Content, forms: Record<string, Form>): Part | undefined {
-  for (const [kind, form] of parts.length === 1 ? Object.entries(forms) : []) {
-    const fields = parse<object>(parts[0], kind, form);
-    if (fields !== undefined) return { kind, ...fields } as Part;
-  }
-  return undefined;
+function parseSignal(parts: Content): PostSignal | undefined {
+  if (parts.length === 1 && parse(parts[0], "hello", {}) !== undefined) return { kind: "hello" };
+  return hasOldPart(parts) && withoutOldParts(parts).length === 0 ? { kind: "obsolete" } : undefined;
 }
 
 /** A request is followed by exactly the files that it names, because only their parts say where they are. */
@@ -159,10 +157,9 @@ export function readFiles(content: Content): FilePart[] {
 export function readContent(content: Content): ContentReading {
   const context = readContext(content);
   const rest = context === undefined ? content : content.slice(0, -1);
-  const signal = parseOnly<PostSignal>(rest, SIGNALS);
+  const signal = parseSignal(rest);
   const approval = parseApproval(rest);
-  const message = parseMessage(content);
-  const body = approval ? rest.slice(1) : (signal ?? message) ? rest.slice(0, -1) : rest;
+  const body = signal ? [] : approval ? rest.slice(1) : withoutOldParts(rest);
   const said = approval?.statement.payload;
   const texts = body.flatMap((part) => (part.type === "text" ? [part.text] : []));
   return {
@@ -173,6 +170,5 @@ export function readContent(content: Content): ContentReading {
     context,
     signal,
     approval,
-    message,
   };
 }

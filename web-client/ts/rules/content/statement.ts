@@ -32,8 +32,8 @@ export interface NamedFile {
   readonly sha256: string;
 }
 
-/** What every statement says, also that of a thread's message. */
-export interface Common {
+/** What every statement says. */
+interface Common {
   readonly version: 1;
   /** The signer's clock, as `Date.toISOString` writes it. Such times compare as texts. */
   readonly at: string;
@@ -89,7 +89,7 @@ export type Payload = RequestPayload | DecisionPayload | OutcomePayload;
 export type PayloadOf<Kind extends Payload["kind"]> = Extract<Payload, { readonly kind: Kind }>;
 
 /** A well-formed statement. Its signatures may be false. */
-export interface Statement<Said extends Common = Payload> {
+export interface Statement<Said extends Payload = Payload> {
   /** The signer's card, from the Registry. */
   readonly card: GeneralJws;
   readonly payload: Said;
@@ -122,9 +122,9 @@ const isText = (value: unknown): boolean => typeof value === "string";
 const isNote: Field = (value) => value === null || isText(value);
 const isFilled = (value: unknown): value is Edit => isObject(value) && Object.keys(value).length > 0;
 
-export const isSalt = /* @__PURE__ */ matching(/^[\w-]{21}[AQgw]$/);
+const isSalt = /* @__PURE__ */ matching(/^[\w-]{21}[AQgw]$/);
 
-export const COMMON: Form = { kind: isText, version: (value) => value === 1, at: isIsoTime, by: isParty };
+const COMMON: Form = { kind: isText, version: (value) => value === 1, at: isIsoTime, by: isParty };
 
 const PAYLOADS: Readonly<Record<Payload["kind"], Form>> = {
   request: {
@@ -164,17 +164,14 @@ const PAYLOADS: Readonly<Record<Payload["kind"], Form>> = {
 
 const isBase64url = /* @__PURE__ */ matching(/^[\w-]+$/);
 
-/** The form of a statement whose payload passes `payload`. */
-export const statementForm = (payload: Field): Form => ({
+const STATEMENT: Form = {
   card: has({
     payload: isBase64url,
     signatures: (list) => isList(list, 1, 1, has({ protected: isBase64url, signature: isBase64url })),
   }),
-  payload,
+  payload: (payload) => invalidField(payload) === undefined,
   jws: matching(/^[\w-]+\.\.[\w-]+$/),
-});
-
-const STATEMENT = /* @__PURE__ */ statementForm((payload) => invalidField(payload) === undefined);
+};
 
 /** Returns the name of a payload's first field that is unknown, missing or invalid. */
 export function invalidField(payload: unknown): string | undefined {

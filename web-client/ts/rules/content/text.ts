@@ -22,9 +22,7 @@ export interface ShownPart {
 
 const SIGNAL_TEXTS: Readonly<Record<PostSignal["kind"], string>> = {
   hello: "Reports a new device.",
-  want: "Asks about the messages of a thread.",
-  history: "Passes on messages of a thread, which are not shown here.",
-  confirmation: "Confirms the messages of a thread.",
+  obsolete: "Has only data for Conclave 0.4.0 or earlier, which is not shown.",
 };
 
 /** Formats a time as "21 October 2026, 12:00:00 UTC", so that readers in all time zones see the same. */

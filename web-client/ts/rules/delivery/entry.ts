@@ -2,23 +2,23 @@
  * One entry of the outbox: "this user must have this content, under this key, until this time" (decision 0079). The file has the
  * record, its state transitions as pure functions, and its secondary indexes. Does no I/O.
  *
- * The outbox calls each conversation that an entry goes to a *device*. An agent or a group is its own only device.
+ * The outbox calls each agent that an entry goes to a *device*. A program is its own only device.
  */
 import { isUser } from "../addresses.js";
 import { withContext } from "../content/context.js";
 import { readContext } from "../content/read.js";
 import type { Party } from "../content/statement.js";
-import type { ErrorCode } from "../errors.js";
-import type { Address, Content, UserAddress } from "../types.js";
+import type { AgentAddress, Content, UserAddress } from "../types.js";
 import { DAY_MS, sortable } from "../util/time.js";
-
-/** Whom an entry is for. */
-export type Destination = Address | UserAddress;
 
 /** Whose budget pays for a post. A user has a second budget, for the devices that others need not pay for. */
 export type Payer = Party | `devices of ${UserAddress}`;
 
-/** What an entry can be, in the order in which a device gets it. */
+/**
+ * What an entry can be, in the order in which a device gets it. A `message` is the reply of `onApproval`.
+ *
+ * A request goes to every device that the user has until it is removed. The others go only to the devices that they name.
+ */
 export const KINDS = ["request", "outcome", "message"] as const;
 export type Kind = (typeof KINDS)[number];
 
@@ -34,44 +34,33 @@ export interface StatementPayload {
 export interface MessagePayload {
   readonly kind: "message";
   readonly content: Content;
-  /** For a content with a context: its `after` in each conversation. A hash means nothing in another one. */
-  readonly after?: Readonly<Partial<Record<Address, string>>> | undefined;
+  /** The `after` of its context in each conversation. A hash means nothing in another one. */
+  readonly after?: Readonly<Partial<Record<AgentAddress, string>>> | undefined;
 }
 
 /** The post of a message for one device. */
-export function contentFor({ content, after }: MessagePayload, device: Address): Content {
+export function contentFor({ content, after }: MessagePayload, device: AgentAddress): Content {
   const context = after && readContext(content);
   return context ? withContext(content, { at: context.at, after: after[device] ?? null }) : content;
 }
 
-/**
- * Which of the user's devices get an entry.
- *
- * - `all`: every device that the user has until the entry is removed.
- * - `first`: the same until one device has it. The entry never expires before that, and is then `fixed`.
- * - `current`: those that the first lookup finds. It is then `fixed`.
- * - `fixed`: those that wait for it.
- */
-export type Audience = "all" | "first" | "current" | "fixed";
-
 /** What a caller gives to the outbox. */
 export interface NewEntry {
-  readonly to: Destination;
+  readonly to: Party;
   /** The key for `sendOnce` in each conversation. */
   readonly key: string;
   readonly payload: StatementPayload | MessagePayload;
   /** Nothing is posted after this time. */
   readonly until: number;
-  readonly audience: Audience;
   /** Whose budget pays for the posts. */
   readonly payer: Party;
   /** The devices that lack it, each with the payer of its post. */
-  readonly waiting?: Readonly<Partial<Record<Address, Payer>>>;
-  /** The devices that have it. */
-  readonly posted?: readonly Address[];
+  readonly waiting?: Readonly<Partial<Record<AgentAddress, Payer>>>;
 }
 
 export interface Entry extends Required<NewEntry> {
+  /** The devices that have it. */
+  readonly posted: readonly AgentAddress[];
   /** The name of its mailbox: a hash of `to`, which may be too long for a key. */
   readonly box: string;
   /** When it was made, on the local clock. It rises with each entry, and orders those of one kind. */
@@ -82,8 +71,6 @@ export interface Entry extends Required<NewEntry> {
    * - `settled`: its mailbox knows what is left to do.
    */
   readonly stage: "unassigned" | "assigned" | "settled";
-  /** Why no device will ever get a message whose audience was `first`. */
-  readonly refusal?: { readonly code: ErrorCode; readonly message: string };
 }
 
 /** The name of an entry in its table. */
@@ -95,44 +82,42 @@ export const newEntry = (given: NewEntry, box: string, order: number): Entry => 
   ...given,
   box,
   order,
-  stage: given.audience === "fixed" ? "assigned" : "unassigned",
+  stage: given.payload.kind === "request" ? "unassigned" : "assigned",
 });
 
-export const waitingDevices = ({ waiting }: Entry): Address[] => Object.keys(waiting) as Address[];
+export const waitingDevices = ({ waiting }: Entry): AgentAddress[] => Object.keys(waiting) as AgentAddress[];
 
-export const isExpired = ({ audience, until }: Entry, now: number): boolean => audience !== "first" && now > until;
+export const isExpired = ({ until }: Entry, now: number): boolean => now > until;
 
 /** Returns `undefined` for an entry that has nothing left to do. */
 function unlessDone(entry: Entry): Entry | undefined {
   if (waitingDevices(entry).length > 0) return entry;
-  return entry.audience === "fixed" ? undefined : { ...entry, stage: "settled" };
+  return entry.payload.kind === "request" ? { ...entry, stage: "settled" } : undefined;
 }
 
-/** Adds the devices that a lookup has found, up to `devicesMax` in all. `idle` are those of them that are not active. */
+/** Adds the devices that a lookup has found to a request, up to `devicesMax` in all. `idle` are those of them that are not active. */
 export function withDevices(
   entry: Entry,
-  devices: readonly Address[],
+  devices: readonly AgentAddress[],
   devicesMax: number,
-  idle: readonly Address[] = [],
+  idle: readonly AgentAddress[] = [],
 ): Entry | undefined {
-  const { to, payer, audience } = entry;
-  if (audience === "fixed" || entry.refusal !== undefined) return entry;
+  const { to, payer } = entry;
   const known = [...entry.posted, ...waitingDevices(entry)];
   const added = devices.filter((device) => !known.includes(device)).slice(0, Math.max(devicesMax - known.length, 0));
   // A causer pays for the active devices that the first lookup finds, so no addressee can use up her budget.
-  const isExtra = (device: Address) => audience === "all" && (known.length > 0 || idle.includes(device));
-  const payerOf = (device: Address): Payer =>
+  const isExtra = (device: AgentAddress) => known.length > 0 || idle.includes(device);
+  const payerOf = (device: AgentAddress): Payer =>
     isExtra(device) && isUser(to) && payer !== to ? `devices of ${to}` : payer;
   return unlessDone({
     ...entry,
     waiting: { ...entry.waiting, ...Object.fromEntries(added.map((device) => [device, payerOf(device)])) },
-    audience: audience === "current" ? "fixed" : audience,
     stage: entry.stage === "unassigned" ? "assigned" : entry.stage,
   });
 }
 
 /** The device will not get the entry. */
-export function withoutDevice(entry: Entry, device: Address): Entry | undefined {
+export function withoutDevice(entry: Entry, device: AgentAddress): Entry | undefined {
   const { [device]: _, ...waiting } = entry.waiting;
   return unlessDone({ ...entry, waiting });
 }
@@ -147,16 +132,9 @@ export function withOtherPayer(entry: Entry, party: Party, other: Party): Entry 
 }
 
 /** The device has the entry. */
-export function withPost(entry: Entry, device: Address, now: number): Entry | undefined {
+export function withPost(entry: Entry, device: AgentAddress): Entry | undefined {
   const posted = [...new Set([...entry.posted, device])];
-  const fixed = entry.audience === "first" && ({ audience: "fixed", until: now + KEEP_MS } as const);
-  return withoutDevice({ ...entry, posted, ...fixed }, device);
-}
-
-/** A post to the device has failed for good. If that leaves no device for an unsent message, its author must see why. */
-export function withRefusal(entry: Entry, device: Address, refusal: NonNullable<Entry["refusal"]>): Entry | undefined {
-  const rest = withoutDevice(entry, device);
-  return rest?.audience === "first" && waitingDevices(rest).length === 0 ? { ...rest, refusal } : rest;
+  return withoutDevice({ ...entry, posted }, device);
 }
 
 const SORTED = "delivery/sorted/";
@@ -164,7 +142,7 @@ const SORTED = "delivery/sorted/";
 /** The key prefixes of the outbox's indexes. */
 export const INDEX = {
   /** What waits for a device, by kind and order. */
-  queue: (box: string, device: Address) => `${SORTED}queue/${box}/${device.startsWith("group:") ? "" : device}/`,
+  queue: (box: string, device: AgentAddress) => `${SORTED}queue/${box}/${device}/`,
   /** The mailboxes that have a retry, by its time. Before them come the `unsettled` entries. */
   due: `${SORTED}due/`,
   /** A mailbox's entries that are not `settled`, by their order. They are overdue, so a crash loses none. */
@@ -173,19 +151,16 @@ export const INDEX = {
   review: `${SORTED}review/`,
   /** The mailboxes in which something waits for this reason. */
   waiting: (reason: string) => `${SORTED}waiting/${reason}/`,
-  /** The entries whose audience is `first`, by their order. */
-  unsent: `${SORTED}unsent/`,
 } as const;
 
 /** The part of a device's queue that has one kind. */
-export const queueOf = (box: string, device: Address, kind: Kind): string =>
+export const queueOf = (box: string, device: AgentAddress, kind: Kind): string =>
   `${INDEX.queue(box, device)}${KINDS.indexOf(kind)}/`;
 
 export function indexesOfEntry(entry: Entry): string[] {
-  const { box, payload, stage, audience } = entry;
+  const { box, payload, stage } = entry;
   return [
     ...waitingDevices(entry).map((device) => queueOf(box, device, payload.kind)),
     ...(stage === "settled" ? [] : [INDEX.unsettled(box)]),
-    ...(audience === "first" ? [INDEX.unsent] : []),
   ].map((index) => `${index}${sortable(entry.order)}/${entry.key}`);
 }

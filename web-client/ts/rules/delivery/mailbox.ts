@@ -3,20 +3,14 @@
  * 0079). The file has the record, its state transitions as pure functions, and its secondary indexes. Does no I/O.
  */
 import { isUser } from "../addresses.js";
-import type { Address } from "../types.js";
+import type { Party } from "../content/statement.js";
+import type { AgentAddress } from "../types.js";
 import type { Device } from "../users/device_list.js";
 import { backoffMs, DAY_MS, type Due, HOUR_MS, sortable } from "../util/time.js";
-import { type Destination, INDEX } from "./entry.js";
+import { INDEX } from "./entry.js";
 import type { WaitReason } from "./wait.js";
 
 const RETRY_MS = { first: 1_000, longest: DAY_MS };
-
-/** A user's first device tells nobody of itself, so a message that waits for it polls the Registry. */
-const POLL_MS_MAX = 60_000;
-/** The user may never come. So after twice this many polls, each delay is longer by this fraction: about an hour after a day. */
-const QUICK_POLLS = 24;
-/** With more polling mailboxes, the longest delay grows, so that their lookups stay within the Registry's limits. */
-const POLLERS_AT_FULL_PACE = 10;
 
 /** A device that is online answers within this time. An object stays awake for longer, so the report needs no wake. */
 const REPORT_AFTER_MS = 8_000;
@@ -24,16 +18,14 @@ const REPORT_AFTER_MS = 8_000;
 export type Obstacle = WaitReason | "no-device";
 
 export interface Mailbox {
-  readonly to: Destination;
+  readonly to: Party;
   readonly box: string;
-  /** The devices that get new entries, by the last lookup. */
-  readonly devices: readonly Address[];
-  /** Those of them that are idle. They get requests, but no new messages. */
-  readonly idle?: readonly Address[] | undefined;
+  /** The devices that get new requests, by the last lookup. */
+  readonly devices: readonly AgentAddress[];
   /** Why that lookup may have missed a device. */
   readonly lookup?: Obstacle | undefined;
   /** The devices for which something waits, and why. */
-  readonly waits: Readonly<Partial<Record<Address, WaitReason>>>;
+  readonly waits: Readonly<Partial<Record<AgentAddress, WaitReason>>>;
   readonly retry?: Due | undefined;
   /** When to look for devices that have not said hello, and to delete expired entries. */
   readonly reviewAt?: number | undefined;
@@ -41,7 +33,7 @@ export interface Mailbox {
   readonly stall?: { readonly since: number; readonly isReported: boolean } | undefined;
 }
 
-export const newMailbox = (to: Destination, box: string): Mailbox => ({
+export const newMailbox = (to: Party, box: string): Mailbox => ({
   to,
   box,
   devices: isUser(to) ? [] : [to],
@@ -52,22 +44,17 @@ export const newMailbox = (to: Destination, box: string): Mailbox => ({
 const nextMidnight = (now: number): number => (Math.floor(now / DAY_MS) + 1) * DAY_MS;
 
 /** The result of a lookup. */
-export type Found = Pick<Mailbox, "devices" | "idle" | "lookup">;
+export type Found = Pick<Mailbox, "devices" | "lookup">;
 
-/** The devices that get new entries of every kind. */
-export const activeIn = ({ devices, idle }: Found): Address[] => devices.filter((device) => !idle?.includes(device));
-
-/** The devices that may lack older entries: those that are newly chosen, or no longer idle. */
-export const joinedIn = (found: Found, before: Found): Address[] =>
-  found.devices.filter(
-    (device) => !(found.idle?.includes(device) ? before.devices : activeIn(before)).includes(device),
-  );
+/** The devices that are newly chosen. They may lack older requests. */
+export const joinedIn = (found: Found, before: Found): AgentAddress[] =>
+  found.devices.filter((device) => !before.devices.includes(device));
 
 /**
- * Chooses the devices that get new entries: the active ones, and the idle ones that have not stopped answering.
+ * Chooses the devices that get new requests: the active ones, and the idle ones that have not stopped answering.
  * `answering` has the devices that were chosen before, and those that have just been heard.
  */
-export function chooseDevices(listed: readonly Device[], answering: readonly Address[]): Found {
+export function chooseDevices(listed: readonly Device[], answering: readonly AgentAddress[]): Found {
   const inUse = listed.filter(({ state }) => state !== "retired");
   const open = inUse.filter(
     ({ agent, state }) => state === "active" || (state === "idle" && answering.includes(agent)),
@@ -78,14 +65,15 @@ export function chooseDevices(listed: readonly Device[], answering: readonly Add
   return { devices, lookup: devices.length > 0 ? undefined : inUse.length > 0 ? "away" : "no-device" };
 }
 
-/** Whether a lookup has failed. Entries that were made since may lack their devices. */
+/** Whether a lookup has failed. Requests that were made since may lack their devices. */
 export const hasFailed = ({ lookup }: Found): boolean => lookup === "network" || lookup === "refused";
 
 /** Records a lookup. A device that has joined is `pending`, so its entries are posted also after a crash. */
 export function withLookup(mailbox: Mailbox, found: Found, now: number): Mailbox {
-  const [{ devices, idle, lookup }, joined] = [found, joinedIn(found, mailbox)];
+  const { devices, lookup } = found;
+  const joined = joinedIn(found, mailbox);
   const waits = { ...mailbox.waits, ...Object.fromEntries(joined.map((device) => [device, "pending" as const])) };
-  return { ...mailbox, devices, idle, lookup, waits, reviewAt: nextMidnight(now) };
+  return { ...mailbox, devices, lookup, waits, reviewAt: nextMidnight(now) };
 }
 
 export const isReviewDue = ({ reviewAt = Infinity }: Mailbox, now: number): boolean => reviewAt <= now;
@@ -100,12 +88,12 @@ export function emptied(mailbox: Mailbox, now: number): Mailbox | undefined {
 
 /** What came of the attempt to post one device's queue. */
 export interface DeviceResult {
-  readonly device: Address;
+  readonly device: AgentAddress;
   /** Why something is left in the queue. */
   readonly wait: WaitReason | undefined;
   /** Whether the device has shown that it takes requests. */
   readonly isReached: boolean;
-  /** The device is retired, or is idle and does not answer. It gets no new entries until a lookup chooses it again. */
+  /** The device is retired, or is idle and does not answer. It gets no new requests until a lookup chooses it again. */
   readonly isGone: boolean;
 }
 
@@ -113,11 +101,7 @@ export interface DeviceResult {
 export interface Attempt {
   readonly results: readonly DeviceResult[];
   /** The most urgent thing that the mailbox still has. */
-  readonly has: "requests" | "messages-without-device" | "entries" | "nothing";
-  /** Whether an entry has had its first attempt. */
-  readonly hasNewEntries: boolean;
-  /** How many mailboxes wait for a first device. */
-  readonly pollers: number;
+  readonly has: "requests" | "entries" | "nothing";
   readonly isOnline: boolean;
   readonly now: number;
 }
@@ -166,30 +150,23 @@ export const reasonsIn = ({ waits, lookup }: Mailbox): Obstacle[] => [
   ...new Set([...Object.values(waits), lookup].filter((reason) => reason !== undefined)),
 ];
 
-function pollMsMax(polls: number, pollers: number): number {
-  const slowdown = Math.max(1, pollers / POLLERS_AT_FULL_PACE, (1 + 1 / QUICK_POLLS) ** (polls - 2 * QUICK_POLLS));
-  return Math.min(Math.round(POLL_MS_MAX * slowdown), RETRY_MS.longest);
-}
-
 /** The timer is for the obstacles whose end causes no event. */
 function retryAfter(mailbox: Mailbox, attempt: Attempt): Due | undefined {
-  const [{ retry, stall }, { now, has, pollers }] = [mailbox, attempt];
+  const { retry, stall } = mailbox;
+  const { now } = attempt;
   const reasons = reasonsIn(mailbox);
   // Only the timer's own attempts lengthen the backoff. Otherwise a burst of entries would.
   const isDue = retry === undefined || retry.at <= now;
-  const earlier = Math.min(retry?.attempts ?? 0, attempt.hasNewEntries ? QUICK_POLLS : Infinity);
-  const attempts = earlier + (isDue ? 1 : 0);
+  const attempts = (retry?.attempts ?? 0) + (isDue ? 1 : 0);
   const isFailing = reasons.includes("network") || reasons.includes("refused");
-  const isPolling = has === "messages-without-device";
-  const longest = isPolling ? pollMsMax(attempts, pollers) : RETRY_MS.longest;
   const at = Math.min(
-    isFailing || isPolling ? now + backoffMs({ ...RETRY_MS, longest }, Math.max(attempts, 1)) : Infinity,
+    isFailing ? now + backoffMs(RETRY_MS, Math.max(attempts, 1)) : Infinity,
     reasons.includes("suspended") ? now + HOUR_MS : Infinity,
     reasons.includes("budget") ? nextMidnight(now) : Infinity,
     stall?.isReported === false && isStalled(mailbox, attempt) ? stall.since + REPORT_AFTER_MS : Infinity,
   );
   if (at === Infinity) return undefined;
-  return { at: isDue ? at : Math.min(at, retry.at), attempts: isFailing || isPolling ? attempts : 0 };
+  return { at: isDue ? at : Math.min(at, retry.at), attempts: isFailing ? attempts : 0 };
 }
 
 export function indexesOfMailbox(mailbox: Mailbox): string[] {

@@ -32,11 +32,8 @@ export interface DeviceFacts {
 const awayRequestWindow = (capacity: number): number => Math.min(capacity / 4, AWAY_REQUESTS_MAX);
 const awayOutcomeWindow = (capacity: number): number => (3 * capacity) / 4;
 
-/** A device with this many uncertified posts gets no more messages from the outbox. `capacity` is `Limits.unfinishedPosts`. */
-export const messageWindow = (capacity: number): number => awayOutcomeWindow(capacity) - awayRequestWindow(capacity);
-
 function windowOf(kind: Kind, { state, isPresent }: DeviceFacts, capacity: number): number {
-  if (kind === "message") return messageWindow(capacity);
+  if (kind === "message") return awayOutcomeWindow(capacity) - awayRequestWindow(capacity);
   if (kind === "outcome") return isPresent ? capacity : awayOutcomeWindow(capacity);
   if (isPresent) return (7 * capacity) / 8;
   // A tab may still be open although five other devices were opened since. One request finds that out.

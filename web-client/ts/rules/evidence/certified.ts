@@ -117,9 +117,6 @@ export interface TimestampLine {
   readonly time: string;
 }
 
-/** How a thread's export begins. It has another format than an exported history. */
-export const THREAD_START = '{"kind":"thread_header"';
-
 const utf8 = new TextDecoder();
 
 /** Parses the JSON payload of a JWS. */

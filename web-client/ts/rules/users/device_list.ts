@@ -17,17 +17,14 @@ export interface Device {
   readonly openedAt?: number;
   /** Absent unless the device is retired. */
   readonly retiredAt?: number;
-  /** Whether it appeared after this store had first seen devices of its user. Show that to the people in the thread. */
+  /** Whether it appeared after this store had first seen devices of its user. Show that to the people in the conversation. */
   readonly isNew: boolean;
   /** `false` for a new device that waits for {@link app!acceptDevice acceptDevice}, which happens only with `newDevices: "ask"`. */
   readonly isAccepted: boolean;
 }
 
-/** The age up to which a stored device list will do for a message. A request needs one that is younger than itself. */
+/** The age up to which a stored device list will do for most uses. A new request needs one that is younger than itself. */
 export const LIST_AGE_MS_MAX = 60_000;
-
-/** Whether a device gets new messages. */
-export const isListed = ({ state, isAccepted }: Device): boolean => state === "active" && isAccepted;
 
 /** A device as the Registry lists it. */
 export type Listed = Omit<Device, "user" | "isNew" | "isAccepted">;

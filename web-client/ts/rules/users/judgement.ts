@@ -9,7 +9,7 @@ import type { AgentAddress, Content, UserAddress } from "../types.js";
 import type { Device } from "./device_list.js";
 
 /**
- * - `message`: anything that is none of the others. One from the own user was written on another device: do not reply to it.
+ * - `message`: anything that is none of the others.
  * - `approval`: a step of an approval. Never act on it: only `requestApproval` says which decision counts.
  * - `signal`: a post between programs, such as the hello of a new device. Nobody needs to see it.
  */

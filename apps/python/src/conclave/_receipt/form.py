@@ -31,8 +31,6 @@ def parse_receipt(data: bytes) -> JsonObject:
         InvalidReceiptError: With the problem `malformed` or `newer-format`.
     """
     try:
-        is_thread = data.lstrip().startswith(b'{"kind":"thread_header"')
-        _require(not is_thread, "it is the export of a thread, which `conclave verify` checks")
         _require(len(data) <= MAX_RECEIPT_BYTES, f"it has more than {MAX_RECEIPT_BYTES} bytes")
         receipt: JsonObject = parse_canonical(data.strip(b" \t\n\r"), _MAX_STATEMENT_DEPTH + 2)
         match receipt:
