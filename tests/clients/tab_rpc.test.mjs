@@ -12,7 +12,6 @@ const { RpcServer } = await import(`${dist}endpoint/tabs/rpc_server.js`);
 const { OPERATIONS } = await import(`${dist}endpoint/owner/local_endpoint.js`);
 const { VALUE_MIGRATIONS } = await import(`${dist}rules/value_migrations.js`);
 const { OWNER_ENDED } = await import(`${dist}endpoint/owner/messages.js`);
-const { HandedOut } = await import(`${dist}endpoint/posts/handed_out.js`);
 const { Messages } = await import(`${dist}endpoint/posts/messages.js`);
 const { Log } = await import(`${dist}rules/log/log.js`);
 const { Broadcast } = await import(`${dist}rules/util/broadcast.js`);
@@ -458,9 +457,9 @@ describe("a subscription over several owners", () => {
   test("an iteration that is ended while it begins is not in the way of the next", async () => {
     const client = clientOver(() => delivery("a"));
     const controller = new AbortController();
-    const first = new Messages(client, new HandedOut(), controller).next();
+    const first = new Messages(client, controller).next();
     controller.abort();
-    const { value } = await new Messages(client, new HandedOut()).next();
+    const { value } = await new Messages(client).next();
     assert.equal(value.message.postId, "a");
     assert.deepEqual(await first, { done: true, value: undefined });
   });
@@ -470,14 +469,14 @@ describe("a subscription over several owners", () => {
       if (subscription === 1) throw new ConclaveError("unknown", "a stored message does not decode");
       return delivery("a");
     });
-    await assert.rejects(new Messages(client, new HandedOut()).next(), { code: "unknown" });
-    assert.equal((await new Messages(client, new HandedOut()).next()).value.message.postId, "a");
+    await assert.rejects(new Messages(client).next(), { code: "unknown" });
+    assert.equal((await new Messages(client).next()).value.message.postId, "a");
   });
 
   test("what has ended listens to its signal no longer", async () => {
     const { signal } = new AbortController();
     await new Broadcast().subscribe([], signal).return();
-    await new Messages(clientOver(), new HandedOut(), { signal }).return();
+    await new Messages(clientOver(), { signal }).return();
     assert.deepEqual(getEventListeners(signal, "abort"), []);
   });
 });
