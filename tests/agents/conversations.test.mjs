@@ -1,10 +1,17 @@
-// Tests `@conclave/client/app` on real endpoints. Two endpoints of one name are two tabs of one store.
+// Tests the view of a conversation, and the list, on real endpoints. Two endpoints of one name are two tabs of one store.
 
 import assert from "node:assert/strict";
 import path from "node:path";
 import { after, afterEach, before, test } from "node:test";
 import { Endpoint, readContent, withContext } from "../../target/client-package/dist/node.js";
-import { listDevices, retireDevice, thread, threads } from "../../target/client-package/dist/app.js";
+import {
+  addressWith,
+  conversation,
+  conversations,
+  listDevices,
+  retireDevice,
+} from "../../target/client-package/dist/app.js";
+import { checkFile } from "../../target/client-package/dist/verify.js";
 import { DELAYED, Deployment, temporaryFolder } from "../support/deployment.mjs";
 import { until } from "../support/until.mjs";
 import { loginOf, PROGRAM_KEY, WITH_USERS } from "../support/users.mjs";
@@ -46,6 +53,11 @@ const device = async (user, browser, options) =>
 /** Stands for the minute after which a list of devices is looked up again. */
 const lookUp = (endpoint, user) => listDevices(endpoint, user, { maxAgeMs: 0 });
 
+const groupOf = (...members) => `group:${members.map(({ name }) => name).sort()}`;
+
+const withoutLookups = async (url, init) =>
+  url.endsWith("/LookupUser") ? new Response(null, { status: 503 }) : fetch(url, init);
+
 /** Subscribes, as a page does. Nothing calls `load`, so a missing notification fails the test. */
 function watched(live) {
   const history = [];
@@ -56,10 +68,10 @@ function watched(live) {
   return Object.assign(Object.create(live), { history, when, shows });
 }
 
-test("a message has one row from its send to its certificate, and is read once for all tabs", async () => {
+test("a post has one row from its send to its certificate, and is read once for all tabs", async () => {
   const [alice, bob, bobsTab] = [await open("alice"), await open("bob"), await open("bob")];
-  const [writer, reader] = [watched(thread(alice, "agent:bob")), watched(thread(bobsTab, "group:alice"))];
-  const list = watched(threads(bob));
+  const [writer, reader] = [watched(conversation(alice, "agent:bob")), watched(conversation(bobsTab, "group:alice"))];
+  const list = watched(conversations(bob));
   await Promise.all([writer.send("one"), writer.send("two", { files: [new File(["%PDF"], "order.pdf")] })]);
   await writer.shows("one certified", "two certified");
   const keys = writer.history.map(({ rows }) => rows.map(({ key }) => key));
@@ -84,12 +96,12 @@ test("a notice that was read stays read when it is certified", async () => {
   const [carol, dave] = [await open("carol"), await open("dave")];
   await carol.send("agent:dave", "hello");
   await dave.close();
-  await thread(carol, "agent:dave").send("call me");
+  await conversation(carol, "agent:dave").send("call me");
   await carol.settled({ quietMs: 0 });
   await carol.close();
 
   const back = await open("dave");
-  const reader = watched(thread(back, "agent:carol"));
+  const reader = watched(conversation(back, "agent:carol"));
   await reader.shows("hello certified", "call me sent");
   assert.equal(reader.get().unread, 2);
   await reader.markRead();
@@ -104,12 +116,12 @@ test("a notice that was read stays read when it is certified", async () => {
 test("the list is newest first, whatever is marked as read and whatever time a post claims", async () => {
   const [nora, vera, tina, pete] = [await open("nora"), await open("vera"), await open("tina"), await open("pete")];
   for (const { address } of [vera, tina, pete]) await nora.accept(address);
-  const order = async (endpoint) => (await threads(endpoint).load()).map(({ last }) => last.text);
-  /** Nobody watches the list meanwhile, as on a phone that shows one thread. */
+  const order = async (endpoint) => (await conversations(endpoint).load()).map(({ last }) => last.text);
   const receive = async (from, content, count) => {
-    const reader = watched(thread(nora, from.address));
+    const reader = watched(conversation(nora, from.address));
     await from.send(nora.address, content);
     await reader.when("the post", ({ rows }) => rows.filter(({ entry }) => entry).length === count);
+    await conversations(nora).load();
     return reader;
   };
   await receive(vera, withContext("from the future", { at: vera.now() + 240_000, after: null }), 1);
@@ -118,29 +130,28 @@ test("the list is newest first, whatever is marked as read and whatever time a p
   assert.deepEqual(await order(nora), ["plain, read", "plain, unread", "from the future"]);
 
   await nora.send(vera.address, "own and plain");
-  await thread(nora, pete.address).markRead((await thread(nora, pete.address).load()).rows);
+  await conversation(nora, pete.address).markRead((await conversation(nora, pete.address).load()).rows);
   const expected = ["own and plain", "plain, read", "plain, unread"];
   assert.deepEqual(await order(nora), expected);
   await nora.close();
   assert.deepEqual(await order(await open("nora")), expected);
 });
 
-test("an invalid message leaves no row, and one that the deployment refuses is a failed row", async () => {
+test("a post that is invalid, or for nobody, is refused and leaves no row", async () => {
   const erin = await open("erin");
-  const nobody = watched(thread(erin, "agent:nobody"));
-  for (const content of ["x".repeat(32_700), [], [{ type: "text" }]])
+  const nobody = conversation(erin, "agent:nobody");
+  for (const content of ["x".repeat(32_768), [], [{ type: "text" }]])
     await assert.rejects(nobody.send(content), { name: "ConclaveError", code: "content-invalid" });
   await assert.rejects(nobody.send("hello", { file: 1 }), { code: "invalid-options" });
+  await assert.rejects(nobody.send("hello"), { code: "unknown-agent", message: /nobody/ });
   assert.deepEqual((await nobody.load()).rows, []);
-  await nobody.send("hello");
-  await nobody.discard((await nobody.shows("hello failed")).rows[0]);
-  assert.deepEqual(await threads(erin).load(), []);
+  assert.deepEqual(await conversations(erin).load(), []);
 });
 
 test("a stranger's invitation can be previewed, accepted and blocked", async () => {
   const [frank, grace] = [await open("frank"), await open("grace", { accept: "none" })];
-  const [list, reader] = [watched(threads(grace)), watched(thread(grace, "agent:frank"))];
-  await thread(frank, "agent:grace").send("may I?");
+  const [list, reader] = [watched(conversations(grace)), watched(conversation(grace, "agent:frank"))];
+  await conversation(frank, "agent:grace").send("may I?");
   await list.when("the invitation", ([first]) => first?.isInvitation);
   const { invitation } = await reader.when("the preview", ({ invitation }) => invitation?.preview);
   assert.deepEqual(invitation, { from: "agent:frank", isWaiting: true, preview: "may I?" });
@@ -151,122 +162,196 @@ test("a stranger's invitation can be previewed, accepted and blocked", async () 
   await reader.when("the block", ({ isBlocked }) => isBlocked);
 });
 
-test("a thread says that a stranger's quota is used up, and reads on when it is accepted", async () => {
+test("a view says that a stranger's quota is used up, and reads on when it is accepted", async () => {
   const [verbose, thrifty] = [await open("verbose"), await open("thrifty", { quotaBytes: { stranger: 60_000 } })];
-  const reader = watched(thread(thrifty, "agent:verbose"));
-  for (const letter of "abcd") await thread(verbose, "agent:thrifty").send(letter.repeat(20_000));
+  const reader = watched(conversation(thrifty, "agent:verbose"));
+  for (const letter of "abcd") await conversation(verbose, "agent:thrifty").send(letter.repeat(20_000));
   await reader.when("the used-up quota", ({ isFull }) => isFull);
   await reader.accept();
   await reader.when("all posts", ({ isFull, rows }) => !isFull && rows.filter(({ entry }) => entry).length === 4);
 });
 
-test("a group has one thread, however its address is written", async () => {
+test("a group has one view, however its address is written", async () => {
   const [hank, iris] = [await open("hank"), await open("iris"), await open("jane")];
-  await thread(hank, "group:jane,iris").send("hello all");
-  await watched(thread(iris, "group:jane,iris,hank")).shows("hello all certified");
-  const [{ address, members }] = await threads(iris).load();
+  await conversation(hank, "group:jane,iris").send("hello all");
+  await watched(conversation(iris, "group:jane,iris,hank")).shows("hello all certified");
+  assert.equal(conversation(hank, "group:iris,jane"), conversation(hank, "group:jane,hank,iris"));
+  const [{ address, members }] = await conversations(iris).load();
   assert.deepEqual([address, members], ["group:hank,iris,jane", ["agent:hank", "agent:jane"]]);
 });
 
-test("a message waits through a restart for a user who has never opened the app", async () => {
-  const shop = await open("shop");
-  await thread(shop, "user:kim").send("welcome");
-  assert.deepEqual((await thread(shop, "user:kim").load()).waitingFor, ["user:kim"]);
-  await shop.close();
+test("`addressWith` takes the device that a user has opened last, and gives every member the same address", async () => {
+  const [dana, desk, tablet] = [await device("dana", "pc"), await device("lee", "desk"), await device("lee", "tablet")];
+  const chooses = (lee) =>
+    until("the report of the opening", async () => (await addressWith(dana, ["user:lee"])) === groupOf(dana, lee));
+  await chooses(tablet);
+  await desk.close();
+  const back = await device("lee", "desk");
+  await chooses(back);
+  const address = await addressWith(dana, ["user:dana", "user:lee", "user:lee"]);
+  assert.equal(await addressWith(back, ["user:lee", "user:dana"]), address);
+  assert.equal(await addressWith(dana, [tablet.address, "agent:clerk"]), groupOf(dana, tablet, { name: "clerk" }));
+  assert.deepEqual(await dana.conversations(), [], "it is only a lookup");
 
-  const writer = watched(thread(await open("shop"), "user:kim"));
-  await writer.shows("welcome waiting");
-  const kim = await device("kim", "laptop");
-  await writer.shows("welcome certified");
-  await watched(thread(kim, "agent:shop")).shows("welcome certified");
+  await conversation(dana, address).send("lunch?");
+  const reader = watched(conversation(back, address));
+  const { rows, members } = await reader.shows("lunch? certified");
+  assert.equal(rows[0].from, "user:dana");
+  assert.deepEqual(members.map(({ user }) => user).sort(), ["user:dana", "user:lee"]);
+  const [line] = await conversations(back).load();
+  assert.deepEqual([line.address, line.sharedAddress, line.members], [dana.address, address, ["user:dana"]]);
+  assert.deepEqual(await conversations(tablet).load(), []);
 });
 
-test("a message reaches every device of both users, and is one row on each", async () => {
-  const [laptop, phone] = [await device("dana", "laptop"), await device("dana", "phone")];
-  const [desk, tablet] = [await device("lee", "desk"), await device("lee", "tablet")];
-  const isMessage = ({ content }) => readContent(content).message !== undefined;
-  const writer = watched(thread(laptop, "user:lee"));
-  await writer.send("lunch?");
-  await writer.shows("lunch? certified");
-  for (const reader of [desk, tablet]) await watched(thread(reader, "user:dana")).shows("lunch? certified");
-  const [own, ...others] = await watched(threads(phone)).when("the message", ([first]) => first?.last);
-  assert.deepEqual([own.address, own.last.mine, own.last.status, own.unread], ["user:lee", true, "sent", 0]);
-  assert.deepEqual(others, []);
-  await until("its certified post", async () => (await phone.history(laptop.address)).entries.some(isMessage));
-  await until("the acknowledgment", async () => (await Array.fromAsync(phone.inbox())).length === 0);
+test("`addressWith` names a user without a device, and refuses too few and too many members", async () => {
+  const [kim, phone, gone] = [await device("kim", "pc"), await device("kim", "phone"), await device("gone", "pc")];
+  await retireDevice(gone);
+  const many = Array.from({ length: 32 }, (_, at) => `user:${at}`);
+  for (const [members, code, message] of [
+    [["user:kim", "user:never"], "unknown-agent", /user:never has never opened the app/],
+    [["user:gone"], "unknown-agent", /user:gone has only devices that are retired/],
+    [["user:kim"], "invalid-address", /besides yourself/],
+    [[phone.address], "invalid-address", /besides the devices of user:kim/],
+    [many, "invalid-address", /not 33/],
+    [["kim"], "invalid-address", /"kim"/],
+  ])
+    await assert.rejects(addressWith(kim, members), { name: "ConclaveError", code, message });
 });
 
-test("a new device is announced, and is held until it is accepted; a retired device's later post is marked", async () => {
+test("a phone that opens its laptop's link is no member, and begins no group", async () => {
+  const [laptop, other] = [await device("sam", "laptop"), await device("tom", "pc")];
+  const link = await addressWith(laptop, ["user:tom"]);
+  await conversation(laptop, link).send("from the laptop");
+  const phone = await device("sam", "phone");
+  const view = conversation(phone, link);
+  const refusal = { code: "not-a-member", message: new RegExp(laptop.name) };
+  await assert.rejects(view.send("from the phone"), refusal);
+  await assert.rejects(view.accept(), refusal);
+  await assert.rejects(view.export(), refusal);
+  const { error, isLoading, rows } = await view.load();
+  assert.deepEqual([error.code, isLoading, rows], ["not-a-member", false, []]);
+  await assert.rejects(conversation(phone, laptop.address).send("to myself"), { code: "invalid-address" });
+  assert.deepEqual([await phone.conversations(), await phone.contacts()], [[], []]);
+
+  // `Endpoint.send` keeps the specification's rule.
+  await phone.send(link, "all three");
+  await watched(conversation(phone, groupOf(laptop, other, phone))).shows("all three certified");
+  assert.equal((await view.load()).error.code, "not-a-member");
+});
+
+test("a device that cannot tell whose link it has opened sends nothing", async () => {
+  const [laptop, other] = [await device("val", "laptop"), await device("wes", "pc")];
+  const phone = await device("val", "phone", { fetch: withoutLookups });
+  await assert.rejects(conversation(phone, groupOf(laptop, other)).send("hello"), { code: "network-unavailable" });
+  assert.deepEqual(await phone.conversations(), []);
+});
+
+test("a new device's posts are held until it is accepted, and a retired device's later post is marked", async () => {
   const [bank, laptop] = [await open("bank", { newDevices: "ask" }), await device("max", "laptop")];
-  const reader = watched(thread(bank, "user:max"));
-  await thread(laptop, "agent:bank").send("first");
-  await reader.shows("first certified");
+  await conversation(laptop, "agent:bank").send("first");
+  await watched(conversation(bank, laptop.address)).shows("first certified");
 
   const phone = await device("max", "phone");
   await phone.send("agent:bank", "it is me");
-  await reader.when("the news", ({ rows }) => rows.some(({ text }) => text === "max signed in on a new device"));
-  const held = await reader.load();
-  assert.deepEqual([held.rows.length, held.unread, held.heldDevices], [2, 1, [phone.address]]);
+  const reader = watched(conversation(bank, phone.address));
+  const held = await reader.when("the new device", ({ members }) => members[1]?.user);
+  assert.deepEqual([held.rows, held.unread, held.members[1].device], [[], 0, "unaccepted"]);
   await reader.acceptDevice(phone.address);
-  await reader.when("the held post", ({ rows, unread }) => rows.length === 3 && unread === 2);
+  assert.equal((await reader.shows("it is me certified")).unread, 1);
   await bank.close();
 
-  // Nobody looks at the thread while this post comes, so it is not known to be from before the retirement.
+  // Nobody looks at the conversation while this post comes, so it is not known to be from before the retirement.
   const back = await open("bank", { newDevices: "ask" });
   await laptop.send("agent:bank", "later");
   await retireDevice(phone, laptop.address);
   await lookUp(back, "user:max");
-  await watched(thread(back, "user:max")).when("only the later post to be marked", ({ rows }) => {
-    const marked = rows.filter(({ isRetired }) => isRetired);
-    return rows.length === 4 && marked.length === 1 && marked[0].text === "later" && marked[0].entry;
-  });
+  const { rows } = await watched(conversation(back, laptop.address)).shows("first certified", "later certified");
+  assert.deepEqual([rows[0].isRetired, rows[1].isRetired], [false, true]);
 });
 
 test("with `newDevices: ask`, a device's post in a group stays hidden while its user cannot be looked up", async () => {
-  const failing = async (url, init) =>
-    url.endsWith("/LookupUser") ? new Response(null, { status: 503 }) : fetch(url, init);
-  const wary = await open("wary", { newDevices: "ask", fetch: failing });
+  const wary = await open("wary", { newDevices: "ask", fetch: withoutLookups });
   const [host, unknown] = [await open("host"), await device("uma", "laptop")];
   await host.send(`group:wary,${unknown.name}`, "welcome");
   await unknown.send("group:host,wary", "it is me");
   const group = `group:host,${unknown.name}`;
   await until("both posts", async () => (await wary.history(group)).total === 2);
-  const { rows, unread } = await thread(wary, group).load();
+  const { rows, unread } = await conversation(wary, group).load();
   assert.deepEqual([rows.map(({ text }) => text), unread], [["welcome"], 1]);
 });
 
-test("a group ends when a retired member leaves no quorum, and names the group of the present devices", async () => {
+test("a view names the member that it waits for, and fails the post when that device is retired", async () => {
   const [nia, ola, lost] = [await device("nia", "pc"), await device("ola", "pc"), await device("pat", "lost")];
-  const groupOf = (...members) => `group:${members.map(({ name }) => name).sort()}`;
-  const talk = watched(thread(nia, groupOf(nia, ola, lost)));
+  const talk = watched(conversation(nia, groupOf(nia, ola, lost)));
   await talk.send("one");
   assert.equal((await talk.shows("one certified")).isEnded, false);
   await lost.close();
+  // An old time spares the five seconds.
+  await nia.send(talk.address, withContext("two", { at: nia.now() - 5_000, after: null }), { until: "stored" });
+  const awaited = ({ members }) => members.flatMap(({ user, isAwaited }) => (isAwaited ? [user] : []));
+  await talk.when("the absent member", (snapshot) => awaited(snapshot).join() === "user:pat");
+
   const next = await device("pat", "next");
   await retireDevice(next, lost.address);
   await lookUp(nia, next.user);
-  const { continuesAt, waitingFor } = await talk.when("the end", ({ isEnded }) => isEnded);
-  assert.deepEqual([continuesAt, waitingFor], [groupOf(nia, ola, next), []]);
-  await assert.rejects(talk.send("two"), { code: "certification-unavailable", retryable: false });
-  assert.equal((await thread(nia, lost.address).load()).continuesAt, next.user);
-  assert.equal((await thread(nia, next.user).load()).isEnded, false);
+  const ended = await talk.shows("one certified", "two failed");
+  assert.deepEqual([ended.isEnded, awaited(ended)], [true, []]);
+  assert.match(ended.rows[1].error, /user:pat is retired/);
+  assert.equal(await addressWith(nia, ["user:ola", "user:pat"]), groupOf(nia, ola, next));
 });
 
-test("a message that no device has certified goes to the user's next device, under its old id", async () => {
-  const [quinn, lost] = [await device("quinn", "pc"), await device("ray", "lost")];
-  const talk = watched(thread(quinn, lost.user));
-  await talk.send("one");
-  await talk.shows("one certified");
-  await lost.close();
-  await talk.send("two");
-  const { key } = (await talk.shows("one certified", "two sent")).rows[1];
-  const next = await device("ray", "next");
-  await lookUp(quinn, next.user);
-  await watched(thread(next, quinn.user)).shows("two certified");
-  const isCertified = ({ text, status }) => text === "two" && status === "certified";
-  const { rows } = await talk.when("the certificate", ({ rows }) => rows.some(isCertified));
+test("a post to a group whose quorum is retired is refused straight after the view opens", async () => {
+  const [quinn, ray, sue] = [await device("quinn", "pc"), await device("ray", "pc"), await device("sue", "pc")];
+  const address = await addressWith(quinn, [ray.user, sue.user]);
+  await conversation(quinn, address).send("one");
+  await until("the post", async () => (await quinn.history(address)).total === 1);
+  await retireDevice(sue);
+  const refusal = { code: "certification-unavailable", retryable: false, message: /user:sue is retired/ };
+  await assert.rejects(conversation(quinn, address).send("two"), refusal);
+  await assert.rejects(conversation(ray, address).send("", { files: [new Blob(["x"])] }), refusal);
+  await assert.rejects(conversation(sue, address).send("three"), { code: "device-retired" });
+  for (const member of [quinn, ray]) assert.equal((await member.conversations())[0].unfinished, 0);
+});
+
+test("a sign-out waits until the stored posts have left, and the other member sees that they have failed", async () => {
+  let unsent;
+  const watchingFetch = (url, init) => {
+    if (url.endsWith("/RetireDevice")) unsent = leaver.state.posts.filter(({ stage }) => stage === "recorded");
+    return fetch(url, init);
+  };
+  const [leaver, first] = [await device("xia", "pc", { fetch: watchingFetch }), await device("yan", "pc")];
+  await leaver.send(first.address, "hello");
+  await first.close();
+  await conversation(leaver, first.address).send("goodbye");
+  await retireDevice(leaver);
+  assert.deepEqual(unsent, []);
+  const reader = watched(conversation(await device("yan", "pc"), leaver.address));
+  await reader.when("the last post", ({ rows }) => rows[1]?.text === "goodbye" && rows[1].status === "failed");
+});
+
+test("a reply that was written after the last row gives a green export, whose lines are the rows", async () => {
+  const [ann, ben] = [await open("ann"), await open("ben")];
+  const [asker, answerer] = [watched(conversation(ann, ben.address)), watched(conversation(ben, ann.address))];
+  await asker.send("5 million?");
+  await answerer.shows("5 million? certified");
+  await answerer.send("yes");
+  const { rows } = await asker.shows("5 million? certified", "yes certified");
+  const { verdict, messages } = await checkFile(await asker.export(), { key: await ann.registryKey() });
+  assert.equal(verdict, "verified");
   assert.deepEqual(
-    rows.filter(({ text }) => text === "two").map((row) => row.key),
-    [key],
+    messages.map(({ parts }) => parts),
+    rows.map(({ parts }) => parts),
   );
+});
+
+test("a forgotten conversation leaves the view, the list and the values", async () => {
+  const [keeper, other] = [await open("keeper"), await open("other")];
+  const [view, list] = [watched(conversation(keeper, other.address)), watched(conversations(keeper))];
+  await other.send(keeper.address, "forget me");
+  await view.shows("forget me certified");
+  await list.when("the line", ([first]) => first?.last?.entry);
+  await keeper.forget(other.address);
+  await view.when("no rows", ({ rows, unread }) => rows.length === 0 && unread === 0);
+  await list.when("no line", ({ length }) => length === 0);
+  assert.deepEqual(await keeper.values.list("conversations/"), []);
 });

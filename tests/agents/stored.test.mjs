@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { approvals, requestApproval, thread } from "../../target/client-package/dist/app.js";
+import { approvals, conversation, requestApproval } from "../../target/client-package/dist/app.js";
 import { Endpoint } from "../../target/client-package/dist/node.js";
 import { Deployment } from "../support/deployment.mjs";
 import { texts } from "../support/machine.mjs";
@@ -102,28 +102,24 @@ test("a decision is stored without the network right after a start, and counts l
 
 const lines = async (opened) => (await opened.load()).rows.map(({ text, status }) => `${text} ${status}`);
 
-test("a thread's send resolves while the network is held, also for a first message", async (context) => {
+test("a view's send resolves while the network is held, and the post has its row at once", async (context) => {
   const link = await startLink(context);
   const [iris, hank] = [await open(context, "iris"), await open(context, "hank", link)];
-  const writer = thread(hank, iris.address);
+  await iris.send(hank.address, "hello");
+  await until("the first post", async () => (await texts(hank, iris.address)).length === 1);
+  const writer = conversation(hank, iris.address);
   const release = link.hold();
-  await writer.send("one");
-  await writer.send("two");
-  assert.deepEqual(await lines(writer), ["one waiting", "two waiting"]);
+  await Promise.all([writer.send("one"), writer.send("two")]);
+  assert.deepEqual(await lines(writer), ["hello certified", "one waiting", "two waiting"]);
   release();
-  await hank.settled({ quietMs: 0 });
-  assert.ok(
-    (await lines(writer)).every((line) => !line.endsWith("waiting")),
-    "`settled` waits for the messages",
-  );
-  await until("both posts", async () => (await texts(iris, hank.address)).join() === "one,two");
+  await until("both posts", async () => (await texts(iris, hank.address)).join() === "hello,one,two");
 });
 
 test("a text that is sent during an upload has its row at once, and survives a restart", async (context) => {
   const link = await startLink(context);
   const [kate, first] = [await open(context, "kate"), await open(context, "jack", link)];
   await first.send(kate.address, "hello");
-  const [writer, release, upload] = [thread(first, kate.address), link.hold(), new AbortController()];
+  const [writer, release, upload] = [conversation(first, kate.address), link.hold(), new AbortController()];
   const uploading = writer.send("the file", { files: [new File(["%PDF"], "order.pdf")], signal: upload.signal });
   await writer.send("the text");
   assert.deepEqual(await lines(writer), ["hello certified", "the text waiting"]);
@@ -132,6 +128,6 @@ test("a text that is sent during an upload has its row at once, and survives a r
   await first.close();
 
   release();
-  const reader = thread(await open(context, "jack", link), kate.address);
+  const reader = conversation(await open(context, "jack", link), kate.address);
   await until("the text", async () => (await lines(reader)).join() === "hello certified,the text certified");
 });

@@ -1,0 +1,118 @@
+// Tests long conversations, long lists, and how much a view reads. There is no delayed link, because the store does the work.
+
+import assert from "node:assert/strict";
+import { after, before, test } from "node:test";
+import { conversation, conversations } from "../../target/client-package/dist/app.js";
+import { Endpoint } from "../../target/client-package/dist/node.js";
+import { Deployment } from "../support/deployment.mjs";
+import { until } from "../support/until.mjs";
+
+const PAGE = 4;
+
+let deployment;
+before(async () => (deployment = await Deployment.start({ shards: 1 })));
+after(() => deployment?.stop());
+
+/** `reads` has each page that the endpoint has read of a history: its address, and the positions in it. */
+async function open(t, name) {
+  const endpoint = await Endpoint.open({ url: deployment.url, name, store: ":memory:" });
+  t.after(endpoint.close);
+  const { history } = endpoint;
+  const reads = [];
+  async function recordedHistory(address, options) {
+    const page = await history(address, options);
+    reads.push({ address, positions: page.entries.map(({ position }) => position) });
+    return page;
+  }
+  return Object.assign(endpoint, {
+    reads,
+    history: recordedHistory,
+    limits: { ...endpoint.limits, rowsPerPage: PAGE },
+  });
+}
+
+const numbers = (first, last) => Array.from({ length: last - first + 1 }, (_, at) => String(first + at));
+const textsIn = ({ rows }) => rows.map(({ text }) => text);
+const positionsRead = ({ reads }) => reads.splice(0).flatMap(({ positions }) => positions);
+
+async function fill(author, reader, count) {
+  await Promise.all(numbers(0, count - 1).map((text) => author.send(reader.address, text)));
+  const isComplete = ({ address, posts }) => address === author.address && posts === count;
+  await until("all posts", async () => (await reader.conversations()).some(isComplete));
+}
+
+test("a view opens at a post, loads in both directions, and returns to its end with a send", async (t) => {
+  const ann = await open(t, "ann");
+  await fill(await open(t, "ben"), ann, 45);
+  const view = conversation(ann, "agent:ben");
+  const ends = ({ hasOlder, hasNewer } = view.get()) => ({ hasOlder, hasNewer });
+  assert.deepEqual(textsIn(await view.load()), numbers(41, 44));
+  assert.deepEqual([view.get().unread, positionsRead(ann)], [45, [41, 42, 43, 44]]);
+  await view.loadOlder();
+  assert.deepEqual([textsIn(view.get()), positionsRead(ann)], [numbers(37, 44), [37, 38, 39, 40]]);
+
+  const all = await Array.fromAsync(view.scan());
+  assert.deepEqual(textsIn({ rows: all }), numbers(0, 44).reverse());
+  assert.deepEqual(textsIn(await view.load()), numbers(37, 44), "a scan leaves the rows as they are");
+
+  await view.openAt(all.find(({ text }) => text === "5").key);
+  assert.deepEqual([textsIn(view.get()), ends()], [numbers(3, 6), { hasOlder: true, hasNewer: true }]);
+  await view.loadOlder();
+  await view.loadNewer();
+  assert.deepEqual([textsIn(view.get()), ends()], [numbers(0, 10), { hasOlder: false, hasNewer: true }]);
+  await view.markRead();
+  assert.equal((await view.load()).unread, 34, "the newer posts stay unread");
+  for (const key of ["nonsense", `agent:ben pst_${"A".repeat(43)}`])
+    await assert.rejects(view.openAt(key), { code: "not-found" });
+  assert.deepEqual(textsIn(await view.load()), numbers(0, 10));
+
+  await view.send("mine");
+  assert.deepEqual([textsIn(view.get()).at(-1), ends()], ["mine", { hasOlder: true, hasNewer: false }]);
+  await view.markRead();
+  assert.equal((await view.load()).unread, 0, "the pages before the shown rows are read too");
+});
+
+test("a post is read once for its view and once for its line, and touches no other view or line", async (t) => {
+  const cem = await open(t, "cem");
+  const busy = await open(t, "busy");
+  for (const author of [await open(t, "quiet"), busy]) {
+    await cem.accept(author.address);
+    await fill(author, cem, 2);
+  }
+  const [quietView, busyView, list] = [
+    conversation(cem, "agent:quiet"),
+    conversation(cem, busy.address),
+    conversations(cem),
+  ];
+  for (const live of [quietView, busyView, list]) t.after(live.subscribe(() => undefined));
+  await cem.settled();
+  for (const live of [quietView, busyView, list]) await live.load();
+  const quietSnapshot = quietView.get();
+  const quietLine = list.get().find(({ address }) => address === "agent:quiet");
+  cem.reads.length = 0;
+
+  await busy.send(cem.address, "news");
+  await until("the post", () => busyView.get().rows[2]?.entry && list.get()[0].last.entry?.position === 2);
+  assert.deepEqual([...new Set(cem.reads.map(({ address }) => address))], [busy.address]);
+  assert.deepEqual(positionsRead(cem), [2, 2]);
+  assert.equal(quietView.get(), quietSnapshot);
+  assert.equal(list.get()[1], quietLine);
+});
+
+test("a list with a limit reads only its own lines after a restart, and a longer one begins with them", async (t) => {
+  const first = await open(t, "dora");
+  for (const name of ["one", "two", "three"]) {
+    await fill(await open(t, name), first, 1);
+    await conversations(first).load();
+  }
+  await first.close();
+
+  const dora = await open(t, "dora");
+  const addressesIn = (lines) => lines.map(({ address }) => address);
+  assert.deepEqual(addressesIn(await conversations(dora, { limit: 1 }).load()), ["agent:three"]);
+  assert.deepEqual([...new Set(addressesIn(dora.reads))], ["agent:three"]);
+  const longer = conversations(dora, { limit: 5 });
+  assert.deepEqual(addressesIn(longer.get()), ["agent:three"]);
+  assert.deepEqual(addressesIn(await longer.load()), ["agent:three", "agent:two", "agent:one"]);
+  assert.throws(() => conversations(dora, { limit: 0 }), { code: "invalid-options" });
+});

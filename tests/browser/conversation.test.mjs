@@ -1,0 +1,105 @@
+// Logins talk through the view of a conversation, each in a browser profile of her own. An outsider checks their export on the site.
+
+import assert from "node:assert/strict";
+import { describe, test } from "node:test";
+import { DELAYED } from "../support/deployment.mjs";
+import { inBrowser } from "../support/suite.mjs";
+import { tabsOf } from "../support/tabs.mjs";
+import { until } from "../support/until.mjs";
+import { loginOf, WITH_USERS } from "../support/users.mjs";
+
+const CONTRACT = "The seller delivers in May.";
+
+describe("the view of a conversation", () => {
+  const suite = inBrowser({ ...DELAYED, shards: 1, variables: { ...WITH_USERS, CONCLAVE_FILES_ENABLED: "true" } });
+  const { tab, open } = tabsOf(suite);
+
+  async function logIn(page, user) {
+    assert.equal(await open(page, undefined, { url: "/", credential: await loginOf(user) }), undefined);
+    return page;
+  }
+
+  const visit = async (user) => logIn(await tab(await suite.browser.newContext()), user);
+
+  const addressWith = (page, members) =>
+    page.evaluate(async (given) => (await import("/client/app.js")).addressWith(window.endpoint, given), members);
+
+  /** Only the subscription changes `window.lines`, so a missing notification fails the test. */
+  const show = (page, address) =>
+    page.evaluate(async (given) => {
+      window.view = (await import("/client/app.js")).conversation(window.endpoint, given);
+      window.view.subscribe(
+        ({ rows }) => (window.lines = rows.map((row) => `${row.from}: ${row.text} (${row.status})`)),
+      );
+    }, address);
+
+  const send = (page, text) => page.evaluate(async (given) => void (await window.view.send(given)), text);
+
+  async function allShow(pages, lines) {
+    for (const page of pages)
+      await until(lines.join(), async () => (await page.evaluate(() => window.lines.join())) === lines.join());
+  }
+
+  /** Gives a member's export to the page at `/verify/` in another profile, and returns the text of its green report. */
+  async function greenReport(member, ...attachments) {
+    const { text, fingerprint } = await member.evaluate(async () => ({
+      text: await (await window.view.export()).text(),
+      fingerprint: await (await import("/client/verify.js")).fingerprintOf(await window.endpoint.registryKey()),
+    }));
+    const outsider = await suite.browser.newPage();
+    await outsider.goto(`${suite.deployment.url}/verify/`);
+    const files = [["deal.jsonl", text], ...attachments];
+    await outsider
+      .getByTestId("file")
+      .setInputFiles(files.map(([name, bytes]) => ({ name, mimeType: "text/plain", buffer: Buffer.from(bytes) })));
+    await outsider.getByTestId("key").fill(fingerprint);
+    await outsider.keyboard.press("Enter");
+    await outsider.locator('[data-verdict="verified"]').waitFor();
+    return outsider.locator("main").innerText();
+  }
+
+  test("three logins talk, with a file and a reload, and an outsider gets a green export", async () => {
+    const all = await Promise.all(["ann", "ben", "cem"].map(visit));
+    const [ann, ben, cem] = all;
+    const address = await addressWith(ann, ["user:ben", "user:cem"]);
+    for (const page of all) await show(page, address);
+    await ann.evaluate(async (bytes) => {
+      await window.view.send("Will you sell?", { files: [new File([bytes], "contract.txt", { type: "text/plain" })] });
+    }, CONTRACT);
+    const lines = ["user:ann: Will you sell? (certified)"];
+    await allShow(all, lines);
+
+    await ben.reload();
+    await show(await logIn(ben, "ben"), address);
+    await allShow([ben], lines);
+    const download = async () => (await window.endpoint.download(window.view.get().rows[0].files[0])).text();
+    assert.equal(await ben.evaluate(download), CONTRACT);
+    for (const [page, user] of [
+      [ben, "ben"],
+      [cem, "cem"],
+    ]) {
+      await send(page, `${user} agrees`);
+      lines.push(`user:${user}: ${user} agrees (certified)`);
+      await allShow(all, lines);
+    }
+    assert.match(await greenReport(cem, ["contract.txt", CONTRACT]), /Will you sell\?.*ben agrees.*cem agrees/s);
+  });
+
+  test("two logins get a green export too, with a post that a second tab has written offline", async () => {
+    const [dana, erin] = await Promise.all(["dana", "erin"].map(visit));
+    const second = await logIn(await tab(erin.context()), "erin");
+    const all = [dana, erin, second];
+    const address = await addressWith(dana, ["user:erin"]);
+    for (const page of all) await show(page, address);
+    await send(dana, "Deal?");
+    const question = "user:dana: Deal? (certified)";
+    await allShow(all, [question]);
+
+    await erin.context().setOffline(true);
+    await send(second, "Deal.");
+    await until("the row in the other tab", () => erin.evaluate(() => window.lines.length === 2));
+    await erin.context().setOffline(false);
+    await allShow(all, [question, "user:erin: Deal. (certified)"]);
+    assert.match(await greenReport(dana), /two devices/);
+  });
+});

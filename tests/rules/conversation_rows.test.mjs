@@ -1,0 +1,154 @@
+// What a view shows of a conversation: its rows, its window, and its place in the list.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { keepUnchanged } from "../../target/client-package/dist/app/live/live.js";
+import { reportMessages } from "../../target/client-package/dist/app/report/messages.js";
+import { withContext } from "../../target/client-package/dist/rules/content/context.js";
+import { latestAfter, sortingTime } from "../../target/client-package/dist/rules/conversations/order.js";
+import { inOrder, parseKey, rowsOf } from "../../target/client-package/dist/rules/conversations/rows.js";
+import { moved } from "../../target/client-package/dist/rules/conversations/window.js";
+
+const OWN = "agent:own";
+const BOB = "agent:bob";
+const hashOf = (text) => `pit_${String(text).padStart(43, "0")}`;
+const textPart = (text) => [{ type: "text", text }];
+
+const post = (postId, more) => ({ author: BOB, postId, hash: hashOf(postId), content: textPart(postId), ...more });
+const history = (...posts) =>
+  posts.map((one, position) => ({ ...one, position, actionSigners: [], durabilitySigners: [] }));
+
+function rows(entries, pending = [], more = {}) {
+  const members = [
+    { agent: BOB, user: "user:bob", device: more.device ?? "ok" },
+    { agent: OWN, user: "user:ann", device: "ok" },
+    { agent: "agent:phone", user: "user:ann", device: "ok" },
+  ];
+  const facts = { viewer: { address: OWN, user: "user:ann" }, members, checks: new Map(), unread: new Set(), ...more };
+  return rowsOf(inOrder(entries, pending), facts);
+}
+
+const lines = (all) => all.map(({ text, status }) => `${text} ${status}`);
+
+test("the rows keep the certified order, whatever times the posts claim, and the uncertified posts follow", () => {
+  const dated = (text, at, more) => post(text, { content: withContext(text, { at, after: null }), ...more });
+  const pending = [dated("c", 1, { stage: "sent" }), dated("d", 0, { stage: "recorded", author: OWN })];
+  const shown = rows(history(dated("a", 4e12), dated("b", 5)), pending);
+  assert.deepEqual(lines(shown), ["a certified", "b certified", "c sent", "d waiting"]);
+  assert.deepEqual(
+    shown.map(({ at }) => at),
+    [4e12, 5, 1, 0],
+  );
+});
+
+test("a row has every field that the report shows of its post", () => {
+  const entries = history(
+    post("a", { content: [...textPart("pay\u202e 01"), { type: "data", value: { sum: 10 } }] }),
+    post("b", { content: [{ type: "data", value: { conclave: "hello" } }] }),
+    post("c", { author: OWN, content: withContext("yes", { at: 7e11, after: hashOf("b"), replyTo: hashOf("a") }) }),
+  );
+  const report = reportMessages({ verified: true, members: [], posts: entries });
+  const shown = rows(entries);
+  assert.deepEqual(
+    shown.map(({ parts }) => parts),
+    report.map(({ parts }) => parts),
+  );
+  assert.deepEqual(
+    shown.map(({ kind, at, replyTo }) => [kind, at, replyTo]),
+    [
+      ["message", undefined, undefined],
+      ["signal", undefined, undefined],
+      ["message", 7e11, hashOf("a")],
+    ],
+  );
+  assert.match(shown[0].text, /U\+202E/);
+});
+
+test("an announced post gives way to the one that is certified under its id, and keeps its key", () => {
+  const announced = post("a", { stage: "sent", hash: hashOf("lie"), content: textPart("a lie") });
+  const [before] = rows([], [announced]);
+  const after = rows(history(post("a")), [announced]);
+  assert.deepEqual(lines(after), ["a certified"]);
+  assert.equal(after[0].key, before.key);
+});
+
+test("nobody hides a row by repeating a post's id, and each key leads to its post", () => {
+  const shown = rows(history(post("a"), post("a", { content: textPart("again") }), post("a", { author: OWN })));
+  assert.deepEqual(
+    shown.map(({ key }) => parseKey(key)),
+    [
+      { author: BOB, postId: "a" },
+      { author: BOB, postId: "a", position: 1 },
+      { author: OWN, postId: "a" },
+    ],
+  );
+  assert.equal(parseKey("anything"), undefined);
+});
+
+test("a post that cannot be certified any more is failed, and never shown as a wait", () => {
+  const pending = [
+    post("b", { stage: "proposed" }),
+    post("c", { stage: "sent" }),
+    post("d", { stage: "recorded", author: OWN }),
+  ];
+  const ended = rows(history(post("a")), pending, { ending: "it has ended" });
+  assert.deepEqual(lines(ended), ["a certified", "b failed", "c failed", "d failed"]);
+  assert.equal(ended[3].error, "it has ended");
+  assert.deepEqual(lines(rows([], pending, { device: "retired" })), ["b sent", "c failed", "d waiting"]);
+});
+
+test("a row names its author's user, marks a retired device, and hides one that is not accepted", () => {
+  const entries = history(post("a", { author: "agent:phone" }), post("b"), post("c"), post("d"));
+  const checks = new Map([
+    [entries[2], "retired"],
+    [entries[3], "unaccepted"],
+  ]);
+  assert.deepEqual(
+    rows(entries, [], { checks }).map(({ from, mine, isRetired }) => [from, mine, isRetired]),
+    [
+      ["user:ann", true, false],
+      ["user:bob", false, false],
+      ["user:bob", false, true],
+    ],
+  );
+});
+
+test("a window follows the end of the history, except after a jump, and stays inside the history", () => {
+  const after = (...moves) => Object.values(moves.reduce((window, move) => moved(window, move, 100, 10), undefined));
+  assert.deepEqual(after("stay"), [90, Infinity]);
+  assert.deepEqual(after("older", "older"), [70, Infinity]);
+  assert.deepEqual(after({ at: 2 }), [0, 7]);
+  assert.deepEqual(after({ at: 80 }, "newer", "older"), [65, 95]);
+  assert.deepEqual(after({ at: 80 }, "newer", "newer"), [75, Infinity]);
+  assert.deepEqual(after({ at: 20 }, "newest"), [90, Infinity]);
+  assert.deepEqual(after("newest", "previous"), [80, 90]);
+  assert.deepEqual(moved(undefined, "older", 0, 10), { start: 0, end: Infinity });
+});
+
+test("no author stays on top of the list by a false time, or sinks a conversation by one", () => {
+  const first = latestAfter(undefined, { hash: "a", at: 9_000 }, 1, 100);
+  assert.deepEqual(first, { posts: 1, hash: "a", time: 100 });
+  assert.equal(latestAfter(first, { hash: "a", at: 9_000 }, 1, 500).time, 100);
+  assert.equal(latestAfter(first, undefined, 2, 500).time, 100);
+  assert.equal(latestAfter(first, { hash: "b", at: 1 }, 2, 500).time, 100);
+  assert.equal(latestAfter(first, { hash: "b", at: 300 }, 2, 500).time, 300);
+  assert.equal(latestAfter(first, { hash: "b", at: undefined }, 2, 500).time, 500);
+  assert.deepEqual([sortingTime(first, true), sortingTime(undefined, false)], [100, 0]);
+  assert.ok(sortingTime(undefined, true) > Date.now());
+});
+
+test("a snapshot keeps every object that has not changed, also one that has moved", () => {
+  const before = {
+    rows: [
+      { key: "a", files: [] },
+      { key: "b", files: [] },
+    ],
+    unread: 1,
+  };
+  assert.equal(keepUnchanged(before, structuredClone(before)), before);
+  const next = { rows: [{ key: "new" }, { key: "a", files: [] }, { key: "b", files: [], text: "" }], unread: 1 };
+  const kept = keepUnchanged(before, next);
+  assert.deepEqual(kept, next);
+  assert.equal(kept.rows[1], before.rows[0]);
+  assert.equal(kept.rows[2].files, before.rows[1].files);
+});
