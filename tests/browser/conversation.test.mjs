@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { DELAYED } from "../support/deployment.mjs";
+import { Relay } from "../support/relay.mjs";
 import { inBrowser } from "../support/suite.mjs";
 import { tabsOf } from "../support/tabs.mjs";
 import { until } from "../support/until.mjs";
@@ -20,6 +21,12 @@ describe("the view of a conversation", () => {
   }
 
   const visit = async (user) => logIn(await tab(await suite.browser.newContext()), user);
+
+  async function tabAt(context, { url }, user) {
+    const page = await tab(context);
+    await page.goto(`${url}/favicon.svg`);
+    return logIn(page, user);
+  }
 
   const addressWith = (page, members) =>
     page.evaluate(async (given) => (await import("/client/app.js")).addressWith(window.endpoint, given), members);
@@ -85,9 +92,13 @@ describe("the view of a conversation", () => {
     assert.match(await greenReport(cem, ["contract.txt", CONTRACT]), /Will you sell\?.*ben agrees.*cem agrees/s);
   });
 
-  test("two logins get a green export too, with a post that a second tab has written offline", async () => {
-    const [dana, erin] = await Promise.all(["dana", "erin"].map(visit));
-    const second = await logIn(await tab(erin.context()), "erin");
+  test("two logins get a green export too, with a post that a second tab has written offline", async (t) => {
+    const link = await Relay.start(suite.deployment.url);
+    t.after(() => link.stop());
+    const profile = await suite.browser.newContext();
+    const dana = await visit("dana");
+    const erin = await tabAt(profile, link, "erin");
+    const second = await tabAt(profile, link, "erin");
     const all = [dana, erin, second];
     const address = await addressWith(dana, ["user:erin"]);
     for (const page of all) await show(page, address);
@@ -95,10 +106,10 @@ describe("the view of a conversation", () => {
     const question = "user:dana: Deal? (certified)";
     await allShow(all, [question]);
 
-    await erin.context().setOffline(true);
+    const release = link.hold();
     await send(second, "Deal.");
-    await until("the row in the other tab", () => erin.evaluate(() => window.lines.length === 2));
-    await erin.context().setOffline(false);
+    await allShow([erin, second], [question, "user:erin: Deal. (waiting)"]);
+    release();
     await allShow(all, [question, "user:erin: Deal. (certified)"]);
     assert.match(await greenReport(dana), /two devices/);
   });
