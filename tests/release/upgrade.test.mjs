@@ -130,7 +130,7 @@ for (const fixture of fixtures) {
           text,
           status,
         }));
-      const posts = await device.run(hashes, "agent:shop");
+      const posts = await device.run((endpoint) => Array.fromAsync(endpoint.history("agent:shop"), ({ hash }) => hash));
       const rows = await device.run(shown);
       assert.deepEqual(
         rows.slice(0, posts.length).map(({ hash }) => hash),
