@@ -81,12 +81,16 @@ test("every public function that takes options refuses unknown ones, before it l
     ["endpoint/endpoint_base.d.ts", Object.getPrototypeOf(Endpoint.prototype)],
     ["endpoint/backend/backend.d.ts", Backend, Backend.prototype],
     ["endpoint/verify.d.ts", await import(new URL("verify.js", DIST))],
-    ...["ask", "approvals", "list", "request"].map((name) => [`app/approvals/${name}.d.ts`, approvals, list]),
+    ...["approvals", "list", "request"].map((name) => [`app/approvals/${name}.d.ts`, approvals, list]),
     ["app/evidence/verify_approval.d.ts", await import(new URL("verify.js", DIST))],
-    ...["users/devices", "users/judge", "retirement/retire_device", "serve/serve"].map((name) => [
-      `app/${name}.d.ts`,
-      approvals,
-    ]),
+    ...[
+      "conversations/address_with",
+      "conversations/conversations",
+      "users/devices",
+      "users/judge",
+      "retirement/retire_device",
+      "serve/serve",
+    ].map((name) => [`app/${name}.d.ts`, approvals]),
     ["app/evidence/check.d.ts", await import(new URL("verify.js", DIST))],
   ]) {
     for (const [name, position] of takingOptions(file)) {
