@@ -19,9 +19,9 @@ const MAIN_PATHS: &[&str] = &[
     "clients/subscribe",
     "browser/demo",
     "browser/verify_page",
-    "agents/approvals",
     "agents/evidence",
     "agents/readme",
+    "agents/serve",
 ];
 
 /// The long files of the last layer start first, so that none of them runs alone at the end.

@@ -10,11 +10,11 @@ import type { FilePart, PostContext } from "../content/read.js";
 import type { Statement } from "../content/statement.js";
 import type { Content, ContentPart } from "../types.js";
 
-/** Leaves out the fields that are `undefined`, which `send` would refuse. */
-export function partOf(conclave: string, fields: object): ContentPart {
-  const present = Object.entries(fields).filter(([, value]) => value !== undefined);
-  return { type: "data", value: { conclave, ...Object.fromEntries(present) } };
-}
+/** A data part of the kind that `conclave` names. */
+export const partOf = (conclave: string, fields: object): ContentPart => ({
+  type: "data",
+  value: { conclave, ...fields },
+});
 
 /** The content of a request with its files, of a decision, or of an outcome followed by its decisions. */
 export function approvalContent(
