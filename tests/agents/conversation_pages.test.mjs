@@ -43,7 +43,11 @@ async function fill(author, reader, count) {
 
 test("a view opens at a post, loads in both directions, and returns to its end with a send", async (t) => {
   const ann = await open(t, "ann");
+  const tab = await open(t, "ann");
+  const leftBehind = conversation(tab, "agent:ben");
+  await leftBehind.load();
   await fill(await open(t, "ben"), ann, 45);
+  assert.deepEqual(textsIn(await leftBehind.load()), numbers(41, 44), "a view that is far behind begins again");
   const view = conversation(ann, "agent:ben");
   const ends = ({ hasOlder, hasNewer } = view.get()) => ({ hasOlder, hasNewer });
   assert.deepEqual(textsIn(await view.load()), numbers(41, 44));
@@ -54,6 +58,10 @@ test("a view opens at a post, loads in both directions, and returns to its end w
   const all = await Array.fromAsync(view.scan());
   assert.deepEqual(textsIn({ rows: all }), numbers(0, 44).reverse());
   assert.deepEqual(textsIn(await view.load()), numbers(37, 44), "a scan leaves the rows as they are");
+
+  await view.openAt(all.find(({ text }) => text === "20").key);
+  await Promise.all([view.openAt(), view.loadOlder()]);
+  assert.deepEqual(textsIn(view.get()), numbers(41, 44), "scrolling does not cancel a jump");
 
   await view.openAt(all.find(({ text }) => text === "5").key);
   assert.deepEqual([textsIn(view.get()), ends()], [numbers(3, 6), { hasOlder: true, hasNewer: true }]);
@@ -115,4 +123,21 @@ test("a list with a limit reads only its own lines after a restart, and a longer
   assert.deepEqual(addressesIn(longer.get()), ["agent:three"]);
   assert.deepEqual(addressesIn(await longer.load()), ["agent:three", "agent:two", "agent:one"]);
   assert.throws(() => conversations(dora, { limit: 0 }), { code: "invalid-options" });
+});
+
+test("each post is acknowledged once, although a page marks its rows as read at every snapshot", async (t) => {
+  const eve = await open(t, "eve");
+  await fill(await open(t, "fred"), eve, 8);
+  const { inbox } = eve;
+  const acknowledged = [];
+  eve.inbox = async function* recordedInbox(options) {
+    for await (const delivery of inbox(options))
+      yield { ...delivery, acknowledge: () => (acknowledged.push(delivery.id), delivery.acknowledge()) };
+  };
+  const view = conversation(eve, "agent:fred");
+  const marks = [];
+  t.after(view.subscribe(() => marks.push(view.markRead(), view.markRead())));
+  await until("the end of the marking", () => acknowledged.length >= 8 && view.get().unread === 0);
+  await Promise.all(marks);
+  assert.equal(acknowledged.length, 8);
 });

@@ -13,6 +13,7 @@ import {
 } from "../../target/client-package/dist/app.js";
 import { checkFile } from "../../target/client-package/dist/verify.js";
 import { DELAYED, Deployment, temporaryFolder } from "../support/deployment.mjs";
+import { Relay } from "../support/relay.mjs";
 import { until } from "../support/until.mjs";
 import { loginOf, PROGRAM_KEY, WITH_USERS } from "../support/users.mjs";
 
@@ -160,6 +161,24 @@ test("a stranger's invitation can be previewed, accepted and blocked", async () 
   await reader.block();
   await list.when("an empty list", ({ length }) => length === 0);
   await reader.when("the block", ({ isBlocked }) => isBlocked);
+  await reader.accept();
+  await reader.when("the end of the block", ({ isBlocked }) => !isBlocked);
+  await list.when("the line", ({ length }) => length === 1);
+});
+
+test("blocking in a group blocks the stranger who has invited, and nobody else", async () => {
+  const [pushy, picky] = [await open("pushy"), await open("picky", { accept: "none" }), await open("third")];
+  const group = "group:picky,pushy,third";
+  await assert.rejects(conversation(picky, group).block(), { code: "invalid-address" });
+  await conversation(pushy, group).send("join us");
+  const view = watched(conversation(picky, group));
+  await view.when("the invitation", ({ invitation }) => invitation);
+  await view.block();
+  assert.deepEqual(
+    (await picky.contacts()).map(({ agent, standing }) => [agent, standing]),
+    [["agent:pushy", "blocked"]],
+  );
+  await view.when("the end of the invitation", ({ invitation }) => !invitation);
 });
 
 test("a view says that a stranger's quota is used up, and reads on when it is accepted", async () => {
@@ -239,10 +258,11 @@ test("a phone that opens its laptop's link is no member, and begins no group", a
   assert.equal((await view.load()).error.code, "not-a-member");
 });
 
-test("a device that cannot tell whose link it has opened sends nothing", async () => {
+test("a device knows its user's other devices by their cards, while no user can be looked up", async () => {
   const [laptop, other] = [await device("val", "laptop"), await device("wes", "pc")];
   const phone = await device("val", "phone", { fetch: withoutLookups });
-  await assert.rejects(conversation(phone, groupOf(laptop, other)).send("hello"), { code: "network-unavailable" });
+  await assert.rejects(conversation(phone, groupOf(laptop, other)).send("hello"), { code: "not-a-member" });
+  await assert.rejects(conversation(phone, groupOf(laptop, phone)).send("hello"), { code: "invalid-address" });
   assert.deepEqual(await phone.conversations(), []);
 });
 
@@ -313,6 +333,27 @@ test("a post to a group whose quorum is retired is refused straight after the vi
   for (const member of [quinn, ray]) assert.equal((await member.conversations())[0].unfinished, 0);
 });
 
+test("a view that was opened offline looks its members up before its first post on the next connection", async (t) => {
+  const link = await Relay.start(deployment.url);
+  t.after(() => link.stop());
+  const [first, other] = [await device("abe", "pc", { url: link.url }), await device("bea", "pc")];
+  await conversation(first, other.address).send("hello");
+  await watched(conversation(first, other.address)).shows("hello certified");
+  await first.close();
+  await retireDevice(other);
+
+  let isCut = true;
+  const cutFetch = (url, init) => (isCut ? Promise.reject(new TypeError("no network")) : fetch(url, init));
+  const release = link.hold();
+  const back = await device("abe", "pc", { url: link.url, user: first.user, fetch: cutFetch });
+  const view = watched(conversation(back, other.address));
+  assert.equal((await view.shows("hello certified")).isEnded, false);
+  isCut = false;
+  release();
+  await until("the connection", () => back.state.connection.state === "online");
+  await assert.rejects(view.send("still there?"), { code: "certification-unavailable" });
+});
+
 test("a sign-out waits until the stored posts have left, and the other member sees that they have failed", async () => {
   let unsent;
   const watchingFetch = (url, init) => {
@@ -322,8 +363,7 @@ test("a sign-out waits until the stored posts have left, and the other member se
   const [leaver, first] = [await device("xia", "pc", { fetch: watchingFetch }), await device("yan", "pc")];
   await leaver.send(first.address, "hello");
   await first.close();
-  await conversation(leaver, first.address).send("goodbye");
-  await retireDevice(leaver);
+  await Promise.all([conversation(leaver, first.address).send("goodbye"), retireDevice(leaver)]);
   assert.deepEqual(unsent, []);
   const reader = watched(conversation(await device("yan", "pc"), leaver.address));
   await reader.when("the last post", ({ rows }) => rows[1]?.text === "goodbye" && rows[1].status === "failed");

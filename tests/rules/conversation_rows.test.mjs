@@ -5,8 +5,14 @@ import { test } from "node:test";
 import { keepUnchanged } from "../../target/client-package/dist/app/live/live.js";
 import { reportMessages } from "../../target/client-package/dist/app/report/messages.js";
 import { withContext } from "../../target/client-package/dist/rules/content/context.js";
-import { latestAfter, sortingTime } from "../../target/client-package/dist/rules/conversations/order.js";
-import { inOrder, parseKey, rowsOf } from "../../target/client-package/dist/rules/conversations/rows.js";
+import {
+  hasOnlySignals,
+  lastOf,
+  latestAfter,
+  sortingTime,
+} from "../../target/client-package/dist/rules/conversations/list.js";
+import { afterOf, inOrder, parseKey, rowsOf } from "../../target/client-package/dist/rules/conversations/rows.js";
+import { marksFor, unreadOf } from "../../target/client-package/dist/rules/conversations/unread.js";
 import { moved } from "../../target/client-package/dist/rules/conversations/window.js";
 
 const OWN = "agent:own";
@@ -15,6 +21,8 @@ const hashOf = (text) => `pit_${String(text).padStart(43, "0")}`;
 const textPart = (text) => [{ type: "text", text }];
 
 const post = (postId, more) => ({ author: BOB, postId, hash: hashOf(postId), content: textPart(postId), ...more });
+const dated = (text, at, more) => post(text, { content: withContext(text, { at, after: null }), ...more });
+const hello = (postId) => post(postId, { content: [{ type: "data", value: { conclave: "hello" } }] });
 const history = (...posts) =>
   posts.map((one, position) => ({ ...one, position, actionSigners: [], durabilitySigners: [] }));
 
@@ -31,7 +39,6 @@ function rows(entries, pending = [], more = {}) {
 const lines = (all) => all.map(({ text, status }) => `${text} ${status}`);
 
 test("the rows keep the certified order, whatever times the posts claim, and the uncertified posts follow", () => {
-  const dated = (text, at, more) => post(text, { content: withContext(text, { at, after: null }), ...more });
   const pending = [dated("c", 1, { stage: "sent" }), dated("d", 0, { stage: "recorded", author: OWN })];
   const shown = rows(history(dated("a", 4e12), dated("b", 5)), pending);
   assert.deepEqual(lines(shown), ["a certified", "b certified", "c sent", "d waiting"]);
@@ -44,7 +51,7 @@ test("the rows keep the certified order, whatever times the posts claim, and the
 test("a row has every field that the report shows of its post", () => {
   const entries = history(
     post("a", { content: [...textPart("pay\u202e 01"), { type: "data", value: { sum: 10 } }] }),
-    post("b", { content: [{ type: "data", value: { conclave: "hello" } }] }),
+    hello("b"),
     post("c", { author: OWN, content: withContext("yes", { at: 7e11, after: hashOf("b"), replyTo: hashOf("a") }) }),
   );
   const report = reportMessages({ verified: true, members: [], posts: entries });
@@ -111,6 +118,66 @@ test("a row names its author's user, marks a retired device, and hides one that 
       ["user:bob", false, true],
     ],
   );
+});
+
+test("a new post names the last post of another member that was shown, also an announced one, but no failed one", () => {
+  const entries = history(post("a"), post("mine", { author: OWN }));
+  const pending = [post("b", { stage: "sent" })];
+  assert.equal(afterOf([], OWN), null);
+  assert.equal(afterOf(rows(entries), OWN), hashOf("a"));
+  assert.equal(afterOf(rows(entries, pending), OWN), hashOf("b"));
+  const later = post("later", { author: OWN, content: withContext("more", { at: 1, after: hashOf("a") }) });
+  assert.equal(afterOf(rows(history(later)), OWN), hashOf("a"), "on a page of own posts");
+  assert.equal(afterOf(rows(entries, pending, { device: "retired" }), OWN), hashOf("a"));
+});
+
+test("the others' posts are unread until they are acknowledged or seen, except signals and those of a held device", () => {
+  const members = [
+    { agent: BOB, user: undefined, device: "ok" },
+    { agent: "agent:held", user: "user:bob", device: "unaccepted" },
+    { agent: "agent:phone", user: "user:ann", device: "ok" },
+  ];
+  const delivery = (id, more) => ({ author: BOB, hash: hashOf(id), kind: "message", ...more });
+  const deliveries = [
+    delivery("a"),
+    delivery("seen"),
+    delivery("signal", { kind: "signal" }),
+    delivery("held", { author: "agent:held" }),
+    delivery("mine", { author: "agent:phone" }),
+  ];
+  const marks = { deliveries, seen: new Set([hashOf("seen")]) };
+  const unread = unreadOf(marks, [post("a"), post("b")], members, { address: OWN, user: "user:ann" });
+  assert.deepEqual([...unread], [hashOf("a"), hashOf("b")]);
+});
+
+test("reading rows finishes the pages before them, and no row that was not shown", () => {
+  const unread = new Set(["a", "b", "c", "announced"].map(hashOf));
+  const loaded = rows(
+    history(post("a"), hello("signal"), post("b"), post("c")),
+    [post("announced", { stage: "sent" })],
+    { unread },
+  );
+  const marks = (read, hasNewer, more = []) => {
+    const deliveries = ["older", "a", "signal", "b", "c", ...more].map((id) => ({ id, hash: hashOf(id) }));
+    const { see, acknowledge } = marksFor(new Set(read.map(hashOf)), { rows: loaded, hasNewer, deliveries });
+    return [see, acknowledge.map(({ id }) => id)];
+  };
+  assert.deepEqual(marks(["a", "c"], false), [[], ["older", "a", "signal", "c"]]);
+  assert.deepEqual(marks(["announced"], false), [[hashOf("announced")], ["older", "signal"]]);
+  assert.deepEqual(marks(["a", "b"], true, ["newer"]), [[], ["older", "a", "signal", "b"]]);
+});
+
+test("a line shows the newest post, and neither a signal nor an announced post that later ones have passed", () => {
+  const last = (entries, at) => lastOf(rows(entries, [dated("announced", at, { stage: "sent" })]), 100)?.text;
+  const entries = history(dated("certified", 50), hello("signal"));
+  assert.deepEqual(
+    [40, 60, 200].map((at) => last(entries, at)),
+    ["certified", "announced", "certified"],
+  );
+  assert.equal(last([], 200), "announced");
+  assert.ok(hasOnlySignals({ rows: rows(history(hello("a"))), hasOlder: false }));
+  assert.ok(!hasOnlySignals({ rows: rows(history(hello("a"))), hasOlder: true }));
+  assert.ok(!hasOnlySignals({ rows: rows(entries), hasOlder: false }));
 });
 
 test("a window follows the end of the history, except after a jump, and stays inside the history", () => {

@@ -157,7 +157,7 @@ export class ApprovalApp {
  * What "Clear site data" does in the browser's settings.
  * @param {BrowserContext} device @param {string} origin
  */
-export async function clearSiteData(device, origin) {
+async function clearSiteData(device, origin) {
   const blank = await device.newPage();
   await (await device.newCDPSession(blank)).send("Storage.clearDataForOrigin", { origin, storageTypes: "all" });
   await blank.close();

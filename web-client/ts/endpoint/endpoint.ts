@@ -373,6 +373,15 @@ export class Endpoint extends EndpointBase {
   }
 
   /**
+   * Resolves when the parts have given this endpoint every post that they can give now.
+   *
+   * @internal
+   */
+  flushParts(): Promise<unknown> {
+    return this.#parts.flush();
+  }
+
+  /**
    * Says how far the direct conversation with an agent is read, after the events of all that was read. A Durable Object loads it.
    *
    * @throws `corrupt` if the conversation is damaged.

@@ -1,4 +1,4 @@
-/** The limits for sending to users. They are in one place because they meet, and so that a simulation can make them small. */
+/** The limits of views and of the outbox. They are in one place because they meet, and so that a simulation can make them small. */
 
 export interface Limits {
   /** The posts that a view loads at first, and at each `loadOlder`. */

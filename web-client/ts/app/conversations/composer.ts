@@ -1,16 +1,16 @@
 /** Turns what a person sends into a post with a context, and gives it to the engine, whose outbox survives a crash. */
-import type { Endpoint } from "../../endpoint/index.js";
 import { withContext } from "../../rules/content/context.js";
 import { parseContent } from "../../rules/content/parse.js";
 import { readContext } from "../../rules/content/read.js";
+import { afterOf } from "../../rules/conversations/rows.js";
 import type { Row } from "../../rules/conversations/types.js";
 import { ConclaveError, invalidOptions } from "../../rules/errors.js";
 import type { Address, Content, SentPost } from "../../rules/types.js";
 import { abortable } from "../../rules/util/abort.js";
 import { isBlob } from "../../rules/util/kinds.js";
 import { optionCheck } from "../../rules/util/options.js";
-import { settlementOf } from "../../rules/util/settlement.js";
 import type { Roster } from "./roster.js";
+import type { Services } from "./services.js";
 import type { ConversationSendOptions } from "./types.js";
 
 const checkOptions = /* @__PURE__ */ optionCheck<ConversationSendOptions>({
@@ -30,14 +30,12 @@ function bodyOf(content: string | Content, hasFiles: boolean): Content {
 }
 
 export class Composer {
-  readonly #endpoint: Endpoint;
+  readonly #services: Services;
   readonly #address: Address;
   readonly #roster: Roster;
-  /** Settles when the endpoint has got the latest post, which then need not be stored yet. */
-  #queue: Promise<unknown> = Promise.resolve();
 
-  constructor(endpoint: Endpoint, address: Address, roster: Roster) {
-    this.#endpoint = endpoint;
+  constructor(services: Services, address: Address, roster: Roster) {
+    this.#services = services;
     this.#address = address;
     this.#roster = roster;
   }
@@ -49,32 +47,24 @@ export class Composer {
     lastShown: readonly Row[],
   ): Promise<SentPost> {
     checkOptions(options);
-    const endpoint = this.#endpoint;
+    const { endpoint, unsent } = this.#services;
     const { shown = lastShown, replyTo, signal, onProgress } = options;
     if (isBlob(options.files)) throw invalidOptions("`files` is a list, such as `[file]`");
     if (!Array.isArray(shown)) throw invalidOptions("`shown` is a list of rows");
     const files = Array.from(options.files ?? []);
     const body = [...bodyOf(content, files.length > 0)];
-    const after = shown.findLast(({ author }: Row) => author !== endpoint.address)?.hash ?? null;
+    const after = afterOf(shown, endpoint.address);
     // Only this post waits for its files. Without files nothing is awaited, so posts keep the order of their calls.
     if (files.length > 0) {
       await abortable(this.#roster.checkPosting(), signal);
       body.push(...(await Promise.all(files.map((file) => endpoint.attach(file, { signal, onProgress })))));
     }
-    const handOver = async () => {
+    return unsent.run(this.#address, async () => {
       await abortable(this.#roster.checkPosting(), signal);
       signal?.throwIfAborted();
       const post = withContext(body, { at: endpoint.now(), after, ...(replyTo && { replyTo: replyTo.hash }) });
       // Without the signal: a post that is stored after its `send` has rejected would be sent twice.
-      return { stored: endpoint.send(this.#address, post, { until: "stored" }) };
-    };
-    const handedOver = this.#queue.then(handOver);
-    this.#queue = settlementOf(handedOver);
-    return (await handedOver).stored;
-  }
-
-  /** Resolves when the endpoint has got every post that has no upload left. */
-  flush(): Promise<unknown> {
-    return this.#queue;
+      return endpoint.send(this.#address, post, { until: "stored" });
+    });
   }
 }

@@ -43,9 +43,9 @@ class Views {
     this.#services.changes.watch((affected) => this.#lines.invalidate(affected));
   }
 
-  /** Lets `Endpoint.settled` and `close` wait for the posts whose members are still being looked up. */
+  /** Lets `Endpoint.settled`, `close` and a sign-out wait for the posts that are not stored yet. */
   flush(): Promise<unknown> {
-    return Promise.all([...this.#views.values()].map((view) => view.flush()));
+    return this.#services.unsent.idle();
   }
 
   list(limit: number): Live<Summaries> {
@@ -117,7 +117,8 @@ export function conversations(
 
 /**
  * Returns the view of the conversation at `agent:NAME` or `group:NAME,NAME`. It is empty if nobody has written yet, and opening it
- * sends nothing. For users, {@link addressWith} finds the address.
+ * sends nothing. For users, {@link addressWith} finds the address. Keep the view while you use it, because each opening looks the
+ * members' devices up.
  *
  * A conversation belongs to its members' devices. If a `group:` names another device of the own user and not this one, the snapshot's
  * `error` has the code `not-a-member`, and every action that would store something throws it.
@@ -126,6 +127,7 @@ export function conversations(
  * ```ts
  * const deal = conversation(endpoint, await addressWith(endpoint, ["user:ann", "user:ben"]));
  * deal.subscribe(({ rows }) => console.table(rows, ["from", "text", "status"]));
+ * await deal.load(); // a post says which rows its author has seen
  * await deal.send("Will you sell for 5 million?");
  * ```
  *

@@ -4,11 +4,12 @@
  */
 import { addressesOf, isGroup, membersOf } from "../../rules/conversations/address.js";
 import { LATEST, latestKey } from "../../rules/conversations/keys.js";
+import { hasOnlySignals, lastOf, type Latest, latestAfter, sortingTime } from "../../rules/conversations/list.js";
 import { isOwn, partyOfMember } from "../../rules/conversations/membership.js";
-import { type Latest, latestAfter, sortingTime } from "../../rules/conversations/order.js";
 import type { ConversationSummary, Row } from "../../rules/conversations/types.js";
 import type { Address } from "../../rules/types.js";
 import { CoalescingTask } from "../../rules/util/coalescing_task.js";
+import { inParallel } from "../../rules/util/in_parallel.js";
 import { Directory } from "../users/directory.js";
 import type { Listing } from "./catalog.js";
 import type { Affected } from "./changes.js";
@@ -17,12 +18,6 @@ import { type Reading, Timeline } from "./timeline.js";
 
 /** How many posts are read to find the last one that is no signal. */
 const LAST_POSTS = 4;
-
-const lastIn = ({ rows }: Reading): Row | undefined => rows.findLast(({ kind }) => kind !== "signal");
-
-/** Two programs can exchange signals without anybody having written. */
-const hasOnlySignals = (reading: Reading): boolean =>
-  reading.rows.length > 0 && !reading.hasOlder && lastIn(reading) === undefined;
 
 export class Lines {
   readonly #services: Services;
@@ -42,11 +37,14 @@ export class Lines {
   async *read(): AsyncGenerator<ConversationSummary, undefined> {
     const listing = await this.#services.catalog.get();
     const timed: { line: Line; time: number }[] = [];
-    for (const line of await this.#linesOf(listing))
+    const lines = await this.#linesOf(listing);
+    // A new line may wait for the Registry, and strangers choose how many there are.
+    await inParallel(lines.values(), async (line) => {
       timed.push({ line, time: sortingTime(await line.latest(), listing.invitations.has(line.address)) });
+    });
     timed.sort((one, other) => other.time - one.time || (one.line.address < other.line.address ? -1 : 1));
     for (const { line } of timed) {
-      const summary = await line.summary(listing);
+      const summary = await line.summary();
       if (summary !== undefined) yield summary;
     }
   }
@@ -77,11 +75,11 @@ class Line {
   readonly #reads = new CoalescingTask(() => this.#read());
   #latest: Latest | undefined;
   /**
-   * - `unread`: the history was not read, and the stored position is current.
-   * - `stale`: the conversation has changed since both were computed.
-   * - A promise has the last reading, or `undefined` if that has failed.
+   * - `placed`: the stored position is current, and the history has not been read.
+   * - `stale`: the conversation has changed, or the last read has failed.
+   * - A promise has the current summary.
    */
-  #state: "unread" | "stale" | Promise<Reading | undefined> = "unread";
+  #state: "placed" | "stale" | Promise<ConversationSummary | undefined> = "placed";
 
   constructor(services: Services, address: Address, latest: Latest | undefined) {
     this.address = address;
@@ -95,50 +93,57 @@ class Line {
   }
 
   async latest(): Promise<Latest | undefined> {
-    if (this.#state !== "unread") await this.#reading();
+    if (this.#state !== "placed") await this.summary();
     return this.#latest;
   }
 
   /** `undefined` if the list leaves the conversation out. */
-  async summary({ invitations, blocked }: Listing): Promise<ConversationSummary | undefined> {
-    const { endpoint, people } = this.#services;
+  summary(): Promise<ConversationSummary | undefined> {
+    if (typeof this.#state === "string") {
+      this.#state = this.#reads.run();
+      // Expected: the error that the caller gets.
+      this.#state.catch(() => this.invalidate());
+    }
+    return this.#state;
+  }
+
+  async #read(): Promise<ConversationSummary | undefined> {
+    const { endpoint, catalog, people } = this.#services;
     const { address } = this;
+    const { invitations, blocked } = await catalog.get();
     if (!isGroup(address) && (await people.isBlocked(address, blocked))) return undefined;
-    const reading = await this.#reading();
+    // One damaged history must not hide the other conversations. Its own view reports the error.
+    const reading = await this.#timeline
+      .read("newest")
+      .catch(endpoint.log.onFailure("reading a conversation", { conversation: address }));
+    const last = reading && lastOf(reading.rows, endpoint.now());
+    if (reading !== undefined) await this.#place(reading, last);
     const members = reading?.members ?? (await people.membersOf(address));
-    if (members.every((member) => isOwn(member, endpoint)) || (reading && hasOnlySignals(reading))) return undefined;
+    const others = members.filter((member) => !isOwn(member, endpoint));
+    if (others.length === 0 || (reading !== undefined && hasOnlySignals(reading))) return undefined;
     return {
       ...addressesOf(membersOf(address, endpoint.address), endpoint.address),
-      members: [...new Set(members.filter((member) => !isOwn(member, endpoint)).map(partyOfMember))],
-      last: reading && lastIn(reading),
+      members: [...new Set(others.map(partyOfMember))],
+      last,
       unread: reading?.unread ?? 0,
       isInvitation: invitations.has(address),
     };
   }
 
-  #reading(): Promise<Reading | undefined> {
-    const { log } = this.#services.endpoint;
-    // One damaged history must not hide the other conversations. Its own view reports the error.
-    if (typeof this.#state === "string")
-      this.#state = this.#reads.run().catch(log.onFailure("reading a conversation", { conversation: this.address }));
-    return this.#state;
-  }
-
-  async #read(): Promise<Reading> {
-    const reading = await this.#timeline.read("newest");
+  /** Computes the line's position, and stores it if it has changed. */
+  async #place({ rows, total }: Reading, last: Row | undefined): Promise<void> {
     const { endpoint } = this.#services;
-    const after = (before: Latest | undefined) => latestAfter(before, lastIn(reading), reading.total, endpoint.now());
+    const after = (before: Latest | undefined) => latestAfter(before, last, total, endpoint.now());
     const latest = after(this.#latest);
     const isChanged = latest.hash !== (this.#latest?.hash ?? null) || latest.posts !== (this.#latest?.posts ?? 0);
     this.#latest = latest;
     // The conversation may have been forgotten, or its user erased, while it was read.
-    const isGone = reading.rows.length === 0 || Directory.of(endpoint).isOfErased(this.address);
-    if (!isChanged || isGone || endpoint.state.connection.isReadOnly) return reading;
+    const isGone = rows.length === 0 || Directory.of(endpoint).isOfErased(this.address);
+    if (!isChanged || isGone || endpoint.state.connection.isReadOnly) return;
     // Another tab may have had the post first.
     const stored = await endpoint.values
       .update<Latest>(latestKey(this.address), after)
       .catch(endpoint.log.onFailure("storing the order of the list"));
     this.#latest = stored ?? latest;
-    return reading;
   }
 }

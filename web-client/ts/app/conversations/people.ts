@@ -58,12 +58,12 @@ export class People {
 
   /**
    * Asks the Registry about these agents, unless the stored answers are younger than `maxAgeMs`. Resolves after three seconds at the
-   * latest, and at once offline. It never rejects: a failure leaves the stored lists as they are.
+   * latest. It never rejects: a failure leaves the stored lists as they are.
    */
   async lookUp(agents: readonly AgentAddress[], maxAgeMs: number): Promise<void> {
-    const { address, clock, log, state } = this.#endpoint;
+    const { address, clock, log } = this.#endpoint;
     const devices = agents.filter((agent) => agent !== address && looksLikeDevice(agent));
-    if (devices.length === 0 || state.connection.state === "offline") return;
+    if (devices.length === 0) return;
     const lookUp = async (agent: AgentAddress): Promise<void> => {
       await this.#read(agent, maxAgeMs).catch(log.onFailure("looking up a device", { device: agent }));
       // The event about the stored list may come after the caller's next read.

@@ -2,22 +2,31 @@
  * A post to a conversation that has ended would wait for ever, and one from the wrong device would begin another conversation. So a
  * view keeps its members' device lists fresh, and checks them before it stores anything.
  */
+import type { Endpoint } from "../../endpoint/index.js";
 import { looksLikeDevice } from "../../rules/addresses.js";
 import { agentsIn } from "../../rules/conversations/address.js";
 import { checkMembership, endingOf, type Member, omitsDevice } from "../../rules/conversations/membership.js";
+import type { ConclaveError } from "../../rules/errors.js";
 import type { Address } from "../../rules/types.js";
-import { userOf } from "../users/devices.js";
+import { HOUR_MS } from "../../rules/util/time.js";
+import { Directory } from "../users/directory.js";
 import { lengthOf } from "./page_cache.js";
 import type { Services } from "./services.js";
 
 /** The age up to which an open view uses its last lookup. */
-export const ROSTER_AGE_MS_MAX = 60_000;
+const AGE_MS_MAX = 60_000;
+
+/** Whether the Registry has not named a device's user. */
+const isUnknown = ({ agent, user, device }: Member): boolean =>
+  looksLikeDevice(agent) && user === undefined && device !== "retired";
 
 export class Roster {
   readonly #services: Services;
   readonly #written: Address;
   /** `undefined` until the view is used after its opening. */
-  #lookup: { readonly at: number; readonly done: Promise<void> } | undefined;
+  #lookup: { readonly at: number; readonly connectedAt: number; readonly done: Promise<void> } | undefined;
+  /** Since when a device is awaited, if one is. */
+  #waitingSince: number | undefined;
 
   /** `written` is the address as the app gave it. */
   constructor(services: Services, written: Address) {
@@ -30,27 +39,37 @@ export class Roster {
     this.#lookup = undefined;
   }
 
-  /** Looks the members up, if that is due. It waits three seconds at most, and never rejects. */
-  refresh(): Promise<void> {
+  /** An awaited device may get retired, and no event says so. The pause between the lookups grows with the wait, up to an hour. */
+  nextLookupInMs(awaitsDevice: boolean): number {
+    const now = this.#services.endpoint.clock.monotonic();
+    this.#waitingSince = awaitsDevice ? (this.#waitingSince ?? now) : undefined;
+    if (this.#waitingSince === undefined) return Infinity;
+    return Math.min(Math.max(now - this.#waitingSince, AGE_MS_MAX), HOUR_MS);
+  }
+
+  /** Looks the members up, if that is due and possible. It waits three seconds at most, and never rejects. */
+  async refresh(): Promise<void> {
     const { endpoint, people } = this.#services;
+    const { state, since } = endpoint.state.connection;
+    if (state === "offline") return;
     const now = endpoint.clock.monotonic();
-    if (this.#lookup === undefined || now - this.#lookup.at >= ROSTER_AGE_MS_MAX) {
-      const maxAgeMs = this.#lookup === undefined ? 0 : ROSTER_AGE_MS_MAX / 2;
-      this.#lookup = { at: now, done: people.lookUp(agentsIn(this.#written), maxAgeMs) };
-    }
-    return this.#lookup.done;
+    // A lookup from before this connection may have failed.
+    const last = this.#lookup?.connectedAt === since ? this.#lookup : undefined;
+    if (last !== undefined && now - last.at < AGE_MS_MAX) return last.done;
+    const done = people.lookUp(agentsIn(this.#written), last === undefined ? 0 : AGE_MS_MAX / 2);
+    this.#lookup = { at: now, connectedAt: since, done };
+    return done;
   }
 
   /** @throws the errors of `checkMembership`, and those of a lookup that is needed to decide it. */
   async checkMembership(): Promise<readonly Member[]> {
     const { endpoint, people } = this.#services;
-    const members: Member[] = [];
-    for (const member of await people.membersOf(this.#written)) {
-      const isUnknown = looksLikeDevice(member.agent) && member.user === undefined && member.device !== "retired";
-      const mayBeOwn = isUnknown && omitsDevice(this.#written, endpoint);
-      members.push(mayBeOwn ? { ...member, user: await userOf(endpoint, member.agent) } : member);
-    }
-    checkMembership(this.#written, members, endpoint);
+    const written = this.#written;
+    let members = await people.membersOf(written);
+    // A conversation that has begun needs no card, so it works offline.
+    if (members.some(isUnknown) && (omitsDevice(written, endpoint) || (await lengthOf(endpoint, written)) === 0))
+      members = await Promise.all(members.map((member) => this.#byItsCard(member)));
+    checkMembership(written, members, endpoint);
     return members;
   }
 
@@ -58,9 +77,26 @@ export class Roster {
   async checkPosting(): Promise<void> {
     const { endpoint } = this.#services;
     await this.refresh();
-    const members = await this.checkMembership();
-    if (members.every(({ device }) => device !== "retired")) return;
-    const ending = endingOf(members, endpoint.address, await lengthOf(endpoint, this.#written));
+    const ending = await findEnding(endpoint, this.#written, await this.checkMembership());
     if (ending !== undefined) throw ending;
   }
+
+  /** An unknown device's card still shows whether it is the own user's. */
+  async #byItsCard(member: Member): Promise<Member> {
+    const { endpoint } = this.#services;
+    const { user } = endpoint;
+    const isOwn =
+      isUnknown(member) && user !== undefined && (await Directory.of(endpoint).isDeviceOf(user, member.agent));
+    return isOwn ? { ...member, user } : member;
+  }
+}
+
+/** Returns why a conversation has ended, if it has. It reads the history only if a member is retired. */
+export async function findEnding(
+  endpoint: Endpoint,
+  address: Address,
+  members: readonly Member[],
+): Promise<ConclaveError | undefined> {
+  if (members.every(({ device }) => device !== "retired")) return undefined;
+  return endingOf(members, endpoint.address, await lengthOf(endpoint, address));
 }

@@ -1,6 +1,8 @@
 /** Builds what all views and lists of one endpoint share, and passes the endpoint's events to it. */
 import type { Endpoint } from "../../endpoint/index.js";
 import type { EndpointEvent } from "../../rules/events.js";
+import type { Address } from "../../rules/types.js";
+import { KeyedQueue } from "../../rules/util/keyed_queue.js";
 import { Catalog } from "./catalog.js";
 import { type Affected, ALL, Changes, only } from "./changes.js";
 import { People } from "./people.js";
@@ -12,6 +14,8 @@ export interface Services {
   readonly catalog: Catalog;
   readonly people: People;
   readonly unread: Unread;
+  /** The posts that are not stored yet, in the order of their calls. */
+  readonly unsent: KeyedQueue<Address>;
   /** Aborts when the endpoint has ended. */
   readonly closed: AbortSignal;
 }
@@ -50,5 +54,5 @@ export function startServices(endpoint: Endpoint): Services {
   };
   people.start();
   void follow();
-  return { endpoint, changes, catalog, people, unread, closed: closing.signal };
+  return { endpoint, changes, catalog, people, unread, unsent: new KeyedQueue(), closed: closing.signal };
 }

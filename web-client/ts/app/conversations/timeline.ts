@@ -1,10 +1,11 @@
 /** Gathers the facts about one conversation, from which `rules/conversations/rows.ts` makes the rows. The view and the list both use it. */
-import { endingOf, isOwn, type Member } from "../../rules/conversations/membership.js";
-import { inOrder, rowsOf, wordsOf } from "../../rules/conversations/rows.js";
+import { endingOf, type Member } from "../../rules/conversations/membership.js";
+import { inOrder, rowsOf } from "../../rules/conversations/rows.js";
 import type { Row } from "../../rules/conversations/types.js";
+import { readable, unreadOf } from "../../rules/conversations/unread.js";
 import type { Move } from "../../rules/conversations/window.js";
 import type { PostEvent } from "../../rules/events.js";
-import type { Address, AgentAddress } from "../../rules/types.js";
+import type { Address } from "../../rules/types.js";
 import { PageCache } from "./page_cache.js";
 import type { Services } from "./services.js";
 import type { Unacknowledged } from "./unread.js";
@@ -48,19 +49,9 @@ export class Timeline {
     const posts = inOrder(entries, hasNewer ? [] : pending);
     const members = await people.membersOf(address);
     const checks = await people.check(address, posts);
-
-    const isBy = (author: AgentAddress, holds: (member: Member) => boolean): boolean =>
-      members.some((member) => member.agent === author && holds(member));
-    const isShown = ({ author }: { author: AgentAddress }) => !isBy(author, ({ device }) => device === "unaccepted");
     // `Endpoint.forget` deletes deliveries without an event for each.
-    const deliveries = total === 0 ? [] : marks.deliveries.filter(isShown);
-    const announced = pending.filter(isShown).map((post) => ({ ...post, kind: wordsOf(post.content).kind }));
-    const unread = new Set(
-      [...deliveries, ...announced]
-        .filter(({ kind, hash }) => kind !== "signal" && !marks.seen.has(hash))
-        .filter(({ author }) => !isBy(author, (member) => isOwn(member, endpoint)))
-        .map(({ hash }) => hash),
-    );
+    const deliveries = total === 0 ? [] : readable(marks.deliveries, members);
+    const unread = unreadOf({ ...marks, deliveries }, pending, members, endpoint);
     const ending = endingOf(members, endpoint.address, total)?.message;
     return {
       rows: rowsOf(posts, { viewer: endpoint, members, ending, checks, unread }),

@@ -10,7 +10,7 @@ export interface ConversationSendOptions extends Omit<AttachOptions, "name"> {
   readonly files?: Iterable<Blob> | ArrayLike<Blob> | undefined;
   /** The row that this post answers. */
   readonly replyTo?: Row | undefined;
-  /** The rows that the author was shown. The default is those that `get`, `load` or `subscribe` gave last. */
+  /** The rows that the author was shown. The default is all that `get`, `load` or `subscribe` gave last, so pass it if you hide some. */
   readonly shown?: readonly Row[] | undefined;
 }
 
@@ -25,6 +25,8 @@ export interface ConversationActions {
   /**
    * Sends a post, with its time and the last post that its author was shown. Resolves when the post is stored. From then on it is sent
    * once, also after a crash. That needs no network, **except for a conversation's first post**.
+   *
+   * Let the view load first. Until then no row counts as shown, and an export marks the post as written before the earlier ones.
    *
    * Among users, it first waits up to three seconds for the view's lookup of the members, which is repeated after a minute.
    * A post with files is stored when they are uploaded. Until then it has no row, and a reload loses it. Later posts do not wait for it.
@@ -65,7 +67,8 @@ export interface ConversationActions {
   /** Shows the posts of a member whose `device` is `unaccepted`. That happens only with `newDevices: "ask"`. */
   acceptDevice(device: AgentAddress): Promise<void>;
   /**
-   * Blocks the other member of two. In a larger group, blocks the stranger who sent the invitation.
+   * Blocks the other member of two. In a larger group, blocks the stranger who sent the invitation. A group that has begun
+   * goes on, and still shows that member's posts.
    *
    * @throws {@link client!ConclaveError ConclaveError} `invalid-address` if there is nobody to block.
    */

@@ -1,6 +1,5 @@
 /**
- * Tracks which posts are unread, with an index of the inbox by conversation. A certified post is unread until its delivery is
- * acknowledged, so all tabs agree.
+ * Stores which posts were read, so that all tabs agree: it acknowledges their deliveries, and keeps an index of the others by conversation.
  *
  * A person can also read a post before it is certified, when it has no delivery yet. The hashes of such posts are stored, and their
  * deliveries are acknowledged when they arrive.
@@ -8,11 +7,12 @@
 import type { Endpoint } from "../../endpoint/index.js";
 import { SEEN, seenKey } from "../../rules/conversations/keys.js";
 import { wordsOf } from "../../rules/conversations/rows.js";
+import type { Arrival, ReadMarks } from "../../rules/conversations/unread.js";
 import { hasCode } from "../../rules/errors.js";
 import type { EndpointEvent } from "../../rules/events.js";
-import type { Address, AgentAddress } from "../../rules/types.js";
-import type { PostKind } from "../../rules/users/judgement.js";
+import type { Address } from "../../rules/types.js";
 import { CoalescingTask } from "../../rules/util/coalescing_task.js";
+import { KeyedQueue } from "../../rules/util/keyed_queue.js";
 import { type Changes, only } from "./changes.js";
 
 /** The most hashes that are stored for one conversation. */
@@ -21,27 +21,18 @@ const SEEN_MAX = 2_048;
 const SEEN_KEPT = 8;
 
 /** A delivery without its content. */
-export interface Unacknowledged {
+export interface Unacknowledged extends Arrival {
   readonly id: string;
   readonly address: Address;
-  readonly author: AgentAddress;
-  readonly hash: string;
-  readonly kind: PostKind;
   acknowledge(): Promise<void>;
-}
-
-/** What is known about the reading of one conversation. */
-export interface ReadMarks {
-  /** Oldest first. */
-  readonly deliveries: readonly Unacknowledged[];
-  /** The hashes of the posts that were read before they were certified. */
-  readonly seen: ReadonlySet<string>;
 }
 
 export class Unread {
   readonly #endpoint: Endpoint;
   readonly #changes: Changes;
   readonly #reads = new CoalescingTask(() => this.#readInbox());
+  /** Each acknowledgment causes a read, and a read may acknowledge. Side by side, those loops would repeat each other's calls. */
+  readonly #acknowledgments = new KeyedQueue<Address>();
   #index = new InboxIndex();
 
   constructor(endpoint: Endpoint, changes: Changes) {
@@ -57,26 +48,22 @@ export class Unread {
   }
 
   /** Reads the deliveries that have arrived since the last call, and returns those of one conversation. */
-  async marksOf(address: Address): Promise<ReadMarks> {
+  async marksOf(address: Address): Promise<ReadMarks<Unacknowledged>> {
     const index = await this.#reads.run();
     const deliveries = index.of(address);
-    const { state, conversationCache, log, values } = this.#endpoint;
-    const seen = new Set(await values.get<string[]>(seenKey(address)));
+    const { state, conversationCache, log } = this.#endpoint;
+    const seen = await this.#seenIn(address);
+    const isDue = deliveries.some(({ hash }) => seen.has(hash));
     // If this fails, the next read tries again. An object's inbox belongs to its `Server`.
-    if (!state.connection.isReadOnly && conversationCache === undefined)
-      this.acknowledge(deliveries.filter(({ hash }) => seen.has(hash))).catch(log.onFailure("acknowledging posts"));
+    if (isDue && !state.connection.isReadOnly && conversationCache === undefined)
+      this.#acknowledgments
+        .join(address, () => this.#acknowledgeSeen(address))
+        .catch(log.onFailure("acknowledging posts"));
     return { deliveries, seen };
   }
 
-  /** Acknowledges deliveries one by one, because a tab may have only so many calls open. */
-  async acknowledge(deliveries: readonly Unacknowledged[]): Promise<void> {
-    for (const { id, acknowledge } of deliveries) {
-      await acknowledge().catch((thrown: unknown) => {
-        // Expected: another tab came first.
-        if (!hasCode(thrown, "not-found")) throw thrown;
-      });
-      this.#remove(id);
-    }
+  acknowledge(address: Address, deliveries: readonly Unacknowledged[]): Promise<void> {
+    return this.#acknowledgments.run(address, () => this.#acknowledge(deliveries));
   }
 
   /** Marks posts as read that may not be certified yet. */
@@ -90,6 +77,30 @@ export class Unread {
       return [...new Set([...needed, ...hashes])].slice(-SEEN_MAX);
     });
     this.#changes.report(only(address));
+  }
+
+  async #seenIn(address: Address): Promise<ReadonlySet<string>> {
+    return new Set(await this.#endpoint.values.get<string[]>(seenKey(address)));
+  }
+
+  async #acknowledgeSeen(address: Address): Promise<void> {
+    const seen = await this.#seenIn(address);
+    await this.#acknowledge(this.#index.of(address).filter(({ hash }) => seen.has(hash)));
+  }
+
+  /** One by one, because a tab may have only so many calls open. */
+  async #acknowledge(deliveries: readonly Unacknowledged[]): Promise<void> {
+    if (deliveries.length === 0) return;
+    // After missed events the index is empty until it is read again.
+    const index = await this.#reads.run();
+    for (const { id, acknowledge } of deliveries) {
+      if (!index.has(id)) continue;
+      await acknowledge().catch((thrown: unknown) => {
+        // Expected: another tab came first.
+        if (!hasCode(thrown, "not-found")) throw thrown;
+      });
+      this.#remove(id);
+    }
   }
 
   #remove(id: string): void {
@@ -115,6 +126,10 @@ class InboxIndex {
 
   get nextSequence(): number {
     return this.#nextSequence;
+  }
+
+  has(id: string): boolean {
+    return this.#addresses.has(id);
   }
 
   of(address: Address): Unacknowledged[] {

@@ -10,6 +10,7 @@ import { LOADING } from "../../rules/conversations/loading.js";
 import { checkMembership } from "../../rules/conversations/membership.js";
 import { keyOf, parseKey } from "../../rules/conversations/rows.js";
 import type { ConversationInvitation, ConversationSnapshot, Row } from "../../rules/conversations/types.js";
+import { marksFor } from "../../rules/conversations/unread.js";
 import type { Move } from "../../rules/conversations/window.js";
 import { ConclaveError } from "../../rules/errors.js";
 import type { Address, AgentAddress, Content, GroupAddress, Invitation, SentPost } from "../../rules/types.js";
@@ -19,7 +20,7 @@ import { bindMembers } from "../../rules/util/proxy.js";
 import { LiveValue } from "../live/live.js";
 import { acceptDevice } from "../users/devices.js";
 import { Composer } from "./composer.js";
-import { Roster, ROSTER_AGE_MS_MAX } from "./roster.js";
+import { Roster } from "./roster.js";
 import type { Services } from "./services.js";
 import { type Reading, Timeline } from "./timeline.js";
 import type { ConversationSendOptions, ConversationView } from "./types.js";
@@ -57,7 +58,7 @@ export class View implements ConversationView {
     this.#services = services;
     this.#timeline = new Timeline(services, address, endpoint.limits.rowsPerPage);
     this.#roster = new Roster(services, written);
-    this.#composer = new Composer(endpoint, address, this.#roster);
+    this.#composer = new Composer(services, address, this.#roster);
     this.#live = new LiveValue(
       endpoint.log,
       LOADING,
@@ -74,11 +75,6 @@ export class View implements ConversationView {
   /** The app has asked for this view again. Unless it is on a page, its members may have changed unnoticed. */
   reopen(): void {
     if (!this.isWatched) this.#roster.expire();
-  }
-
-  /** Resolves when the endpoint has got the posts that were sent. */
-  flush(): Promise<unknown> {
-    return this.#composer.flush();
   }
 
   get(): ConversationSnapshot {
@@ -106,16 +102,9 @@ export class View implements ConversationView {
     // `onClick={markRead}` passes an event.
     const read = new Set((Array.isArray(shown) ? shown : this.#shown).map(({ hash }: Row) => hash));
     if (this.#reading === undefined || read.size === 0) return;
-    const { rows, hasNewer, deliveries } = this.#reading;
-    const { unread } = this.#services;
-    const announced = rows.filter(({ hash, isUnread, entry }) => isUnread && entry === undefined && read.has(hash));
-    await unread.see(
-      this.address,
-      announced.map(({ hash }) => hash),
-    );
-    const skipped = new Set(rows.flatMap(({ hash, kind }) => (read.has(hash) || kind === "signal" ? [] : [hash])));
-    const end = hasNewer ? deliveries.findLastIndex(({ hash }) => read.has(hash)) + 1 : deliveries.length;
-    await unread.acknowledge(deliveries.slice(0, end).filter(({ hash }) => !skipped.has(hash)));
+    const { see, acknowledge } = marksFor(read, this.#reading);
+    await this.#services.unread.see(this.address, see);
+    await this.#services.unread.acknowledge(this.address, acknowledge);
   }
 
   async loadOlder(): Promise<void> {
@@ -229,7 +218,7 @@ export class View implements ConversationView {
     };
   }
 
-  /** Also sets the timer for the next read. An awaited member may be retired by then, and no event says so. */
+  /** Also sets the timer for the next read, because time alone can change the result. */
   #awaitedIn({ members, pending, isEnded }: Reading): readonly AgentAddress[] {
     const { endpoint, closed } = this.#services;
     this.#cancelTimer?.();
@@ -239,7 +228,7 @@ export class View implements ConversationView {
     const missing = waits.flatMap((event) => event.waits?.missing ?? []);
     const { awaited, changesInMs } = waitOf({ own: endpoint.address, members, pending, missing, now: endpoint.now() });
     const awaitsDevice = members.some(({ agent, user }) => user !== undefined && awaited.includes(agent));
-    const delayMs = Math.min(changesInMs, awaitsDevice ? ROSTER_AGE_MS_MAX : Infinity);
+    const delayMs = Math.min(changesInMs, this.#roster.nextLookupInMs(awaitsDevice));
     if (delayMs < Infinity && this.isWatched && !closed.aborted)
       this.#cancelTimer = endpoint.clock.startTimer(() => this.#live.refresh(), delayMs);
     return awaited;

@@ -105,7 +105,7 @@ export class LiveValue<T> implements Live<T> {
 
   /** Reads the store, for a caller that does not wait. */
   refresh(): void {
-    this.#reads.run().catch(this.#log.onFailure("refreshing a list"));
+    this.#reads.run().catch(this.#log.onFailure("refreshing a snapshot"));
   }
 
   /** Publishes a snapshot without a read. */

@@ -35,8 +35,8 @@ export async function retireDevice(
   // The deployment serves no call of a retired device, so it could not send its posts or end its pushes afterwards.
   const { push, connection } = endpoint.state;
   if (agent === endpoint.address && !connection.isRetired) {
-    await endpoint.part(ReceivedRequests).untilSent(options.signal);
-    await untilPostsHaveLeft(endpoint, options.signal);
+    const { signal } = options;
+    await Promise.all([endpoint.part(ReceivedRequests).untilSent(signal), untilPostsHaveLeft(endpoint, signal)]);
     if (push !== undefined) await endpoint.disablePush();
   }
   await Directory.of(endpoint).retire(user, agent, options.signal);

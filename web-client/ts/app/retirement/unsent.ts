@@ -1,21 +1,24 @@
 /** The deployment serves no call of a retired device, so a post that has not left by then is lost. This file waits for such posts. */
 import type { Endpoint } from "../../endpoint/index.js";
 import { membersOf } from "../../rules/conversations/address.js";
-import { lacksQuorum } from "../../rules/conversations/membership.js";
+import type { Member } from "../../rules/conversations/membership.js";
 import { ConclaveError } from "../../rules/errors.js";
-import type { Address } from "../../rules/types.js";
-import { lengthOf } from "../conversations/page_cache.js";
+import type { Address, AgentAddress } from "../../rules/types.js";
+import { abortable } from "../../rules/util/abort.js";
+import { findEnding } from "../conversations/roster.js";
 import { Directory } from "../users/directory.js";
 
 const WAIT_MS = 10_000;
 const POLL_MS = 50;
 
-/** Whether the stored device lists show that no post can be certified again. */
+/** It goes by the stored device lists, and makes no lookup. */
 async function hasEnded(endpoint: Endpoint, address: Address): Promise<boolean> {
-  const members = membersOf(address, endpoint.address);
-  const found = await Promise.all(members.map((agent) => Directory.of(endpoint).findRetired(agent)));
-  const retired = found.filter((device) => device !== undefined).length;
-  return retired > 0 && lacksQuorum(members.length, retired, await lengthOf(endpoint, address));
+  const memberOf = async (agent: AgentAddress): Promise<Member> => {
+    const retired = await Directory.of(endpoint).findRetired(agent);
+    return { agent, user: retired?.user, device: retired ? "retired" : "ok" };
+  };
+  const members = await Promise.all(membersOf(address, endpoint.address).map(memberOf));
+  return (await findEnding(endpoint, address, members)) !== undefined;
 }
 
 /**
@@ -27,10 +30,11 @@ export async function untilPostsHaveLeft(endpoint: Endpoint, outer: AbortSignal 
   const ended = new Set<Address>();
   const unsent = () => endpoint.state.posts.find(({ stage, address }) => stage === "recorded" && !ended.has(address));
   const late = () =>
-    new ConclaveError("delivery-pending", `a post to ${unsent()?.address} has not left this device yet`, {
+    new ConclaveError("delivery-pending", `a post to ${unsent()?.address ?? "somebody"} has not left this device yet`, {
       retryable: true,
     });
   await endpoint.clock.withDeadline({ ms: WAIT_MS, late }, outer, async (signal) => {
+    await abortable(endpoint.flushParts(), signal);
     for (let post = unsent(); post !== undefined; post = unsent()) {
       if (await hasEnded(endpoint, post.address)) ended.add(post.address);
       else await endpoint.clock.sleepOrThrow(POLL_MS, signal);

@@ -1,24 +1,11 @@
 /** Runs stored work when it is due. The work is in indexes whose sort keys begin with a time on the deployment's clock. */
 import type { Endpoint } from "../../endpoint/index.js";
 import { CoalescingTask } from "../../rules/util/coalescing_task.js";
+import { inParallel } from "../../rules/util/in_parallel.js";
 import { firstTime, scan, timeIn } from "./table.js";
-
-/** How many targets are worked on at once. */
-const AT_ONCE = 8;
 
 /** The delay for overdue work. It is usually running already, here or in another tab, and a failing store must not cause a busy loop. */
 const OVERDUE_WAIT_MS = 2_000;
-
-/** Calls `work` for each item, for a few at once. `work` must not reject. */
-export async function inParallel<T>(
-  items: AsyncIterableIterator<T>,
-  work: (item: T) => Promise<unknown>,
-): Promise<void> {
-  const worker = async (): Promise<void> => {
-    for await (const item of items) await work(item);
-  };
-  await Promise.all(Array.from({ length: AT_ONCE }, worker));
-}
 
 export class DueTimer {
   readonly #endpoint: Endpoint;

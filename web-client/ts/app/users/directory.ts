@@ -137,10 +137,15 @@ export class Directory {
     return this.#isErased(user, [{ agent }]) ? user : this.#values.putIfAbsent(userKey(agent), user);
   }
 
+  /** Whether an agent's signed card names this user. */
+  async isDeviceOf(user: UserAddress, agent: AgentAddress): Promise<boolean> {
+    return (await this.#registry.principalOf(agent)) === (await principalOf(idOf(user)));
+  }
+
   /** Throws unless a listed agent's signed card names this user. */
   async requireDeviceOf(user: UserAddress, agent: AgentAddress): Promise<void> {
     if ((await this.#values.get(userKey(agent))) === user) return;
-    if ((await this.#registry.principalOf(agent)) !== (await principalOf(idOf(user)))) throw untrusted(agent);
+    if (!(await this.isDeviceOf(user, agent))) throw untrusted(agent);
     if (!this.#isErased(user, [{ agent }])) await this.#values.put(userKey(agent), user);
   }
 

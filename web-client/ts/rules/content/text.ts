@@ -81,7 +81,8 @@ export function shownParts({ body, text, signal, approval }: ContentReading): Sh
  * becomes JSON, hidden characters are marked, and the context is left out.
  */
 export function contentText(content: Content): string {
-  const texts = shownParts(readContent(content)).map(({ text }) => text);
-  // Blank parts can add up to a gap that none of them has.
-  return markHidden(texts.join("\n"));
+  return joinedText(shownParts(readContent(content)));
 }
+
+/** Blank parts can add up to a gap that none of them has, so the whole is marked again. */
+export const joinedText = (parts: readonly ShownPart[]): string => markHidden(parts.map(({ text }) => text).join("\n"));

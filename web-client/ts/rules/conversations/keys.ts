@@ -6,7 +6,7 @@ export const SEEN = "conversations/seen/";
 /** The conversation's position in the list: a `Latest`. */
 export const LATEST = "conversations/latest/";
 
-/** The address of a large group is longer than a key may be. Two groups that share a key only share their position in the list. */
+/** The address of a large group is longer than a key may be. Two groups that share a key share both values, which can only misplace them in the list. */
 const shortened = (address: Address): string => address.slice(0, 1_000);
 
 export const seenKey = (address: Address): string => SEEN + shortened(address);

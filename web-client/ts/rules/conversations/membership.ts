@@ -45,7 +45,7 @@ export function checkMembership(written: Address, members: readonly Member[], vi
 }
 
 /** Whether too few members are left to certify a post. The first post needs all of them, and each later one a quorum. */
-export const lacksQuorum = (members: number, retired: number, posts: number): boolean =>
+const lacksQuorum = (members: number, retired: number, posts: number): boolean =>
   retired > (posts === 0 ? 0 : Math.floor((members - 1) / 3));
 
 const describe = ({ agent, user }: Member): string => (user === undefined ? agent : `${agent} of ${user}`);
@@ -53,7 +53,8 @@ const describe = ({ agent, user }: Member): string => (user === undefined ? agen
 /** Returns why this agent will never see another post certified, or `undefined`. `posts` is the number of certified posts. */
 export function endingOf(members: readonly Member[], own: AgentAddress, posts: number): ConclaveError | undefined {
   const retired = members.filter(({ device }) => device === "retired");
-  if (retired.some(({ agent }) => agent === own)) return new ConclaveError("device-retired", "this device is retired");
+  if (retired.some(({ agent }) => agent === own))
+    return new ConclaveError("device-retired", "this device is retired, and cannot see what the others certify");
   if (!lacksQuorum(members.length, retired.length, posts)) return undefined;
   const who = `${retired.map(describe).join(" and ")} ${retired.length > 1 ? "are" : "is"}`;
   return new ConclaveError("certification-unavailable", `the conversation has ended, because ${who} retired`);

@@ -2,9 +2,8 @@
  * What a page shows must be what an export proves. So each post becomes one row, in the certified order, and its text comes from
  * `shownParts`, as in the report. Does no I/O. Start at `rowsOf`.
  */
-import { markHidden } from "../content/hidden.js";
-import { readContent } from "../content/read.js";
-import { shownParts } from "../content/text.js";
+import { readContent, readContext } from "../content/read.js";
+import { joinedText, shownParts } from "../content/text.js";
 import type { PostEvent } from "../events.js";
 import type { AgentAddress, Content, HistoryEntry, Post } from "../types.js";
 import { type DeviceCheck, kindOf } from "../users/judgement.js";
@@ -18,7 +17,7 @@ export type ShownPost = HistoryEntry | PostEvent;
 export interface RowFacts {
   readonly viewer: Viewer;
   readonly members: readonly Member[];
-  /** Why no further post can be certified, if that is so. */
+  /** Why this agent will see no further post certified, if that is so. */
   readonly ending: string | undefined;
   /** The posts whose device did not count. */
   readonly checks: ReadonlyMap<ShownPost, DeviceCheck>;
@@ -38,8 +37,7 @@ export function wordsOf(content: Content): Words {
   const reading = readContent(content);
   const { context, files } = reading;
   const parts = shownParts(reading).filter(({ kind }) => kind !== "file");
-  // Blank parts can add up to a gap that none of them has.
-  const text = markHidden(parts.map((part) => part.text).join("\n"));
+  const text = joinedText(parts);
   const words = { kind: kindOf(reading), at: context?.at, replyTo: context?.replyTo, text, parts, files };
   parsed.set(content, words);
   return words;
@@ -102,4 +100,16 @@ export function rowsOf(posts: readonly ShownPost[], facts: RowFacts): Row[] {
     rows.push(rowOf(post, key, facts));
   }
   return rows;
+}
+
+/**
+ * The `after` of a new post's context: the last post of another member that its author was shown. An announced post counts, or its
+ * author could withhold it, and a "yes" would seem to answer the post before it.
+ */
+export function afterOf(shown: readonly Row[], own: AgentAddress): string | null {
+  const theirs = shown.findLast(({ author, status }) => author !== own && status !== "failed");
+  if (theirs !== undefined) return theirs.hash;
+  // The page has only own posts, and the last of them says what was shown before.
+  const mine = shown.findLast(({ author }) => author === own);
+  return (mine && readContext(mine.content)?.after) ?? null;
 }

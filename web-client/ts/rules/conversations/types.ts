@@ -14,14 +14,14 @@ export type RowStatus =
   | "sent"
   /** Signed and stored by a quorum. Only such posts are in an export. */
   | "certified"
-  /** It cannot be certified, because a device that must sign it is retired. `error` names that device. */
+  /** This device will not get it certified, because it is retired itself, or a device that must sign is. `error` says which. */
   | "failed";
 
 /** One post, ready to show. It has every field that the report of an export shows of that post. */
 export interface Row {
   /** Unique among the rows, and the same from `waiting` to `certified`. Use it as a list's key. */
   readonly key: string;
-  /** A page that shows approvals elsewhere can keep only the rows of the kind `message`. */
+  /** Any member can write a post of any kind. So if a page leaves rows out, it must pass the others to `send` as `shown`. */
   readonly kind: PostKind;
   /** The author's user, or the author if it has none. A user id can be any text: show it with {@link client!markHidden markHidden}. */
   readonly from: Party;
@@ -42,7 +42,7 @@ export interface Row {
   /** The content as it was signed. Until the post is certified, a dishonest author can still change it. */
   readonly content: Content;
   readonly status: RowStatus;
-  /** Why a `failed` post cannot be certified. */
+  /** Why the post has `failed`. */
   readonly error: string | undefined;
   readonly isUnread: boolean;
   /** The author is a retired or suspended device, and the post arrived after the device was last seen in use. Warn the reader. */
@@ -63,7 +63,7 @@ export interface ConversationMember {
   readonly user: UserAddress | undefined;
   /** Whether its word counts now. The posts of an `unaccepted` device are hidden until {@link ConversationActions.acceptDevice}. */
   readonly device: DeviceCheck;
-  /** A post has waited five seconds for this member. In a group of four or more, not every awaited member is needed. */
+  /** A post that is five seconds old waits for this member. In a group of four or more, not every awaited member is needed. */
   readonly isAwaited: boolean;
 }
 

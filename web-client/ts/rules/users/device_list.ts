@@ -17,7 +17,7 @@ export interface Device {
   readonly openedAt?: number;
   /** Absent unless the device is retired. */
   readonly retiredAt?: number;
-  /** Whether it appeared after this store had first seen devices of its user. Show that to the people in the conversation. */
+  /** Whether it appeared after this store had first seen devices of its user. */
   readonly isNew: boolean;
   /** `false` for a new device that waits for {@link app!acceptDevice acceptDevice}, which happens only with `newDevices: "ask"`. */
   readonly isAccepted: boolean;

@@ -1,6 +1,6 @@
 // A chat between two agents. The address names them: /?name=alice&to=bob
 
-import { Endpoint } from "@conclave/client";
+import { Endpoint, markHidden } from "@conclave/client";
 import { conversation, valueElement } from "@conclave/client/app";
 
 const { name, to } = Object.fromEntries(new URLSearchParams(location.search));
@@ -56,8 +56,14 @@ function chat(endpoint) {
   element("send").onsubmit = (event) => {
     event.preventDefault();
     element("problem").textContent = "";
-    talk.send(event.target.elements.text.value, { shown }).catch(showProblem);
-    event.target.reset();
+    const field = event.target.elements.text;
+    const text = field.value;
+    field.value = "";
+    talk.send(text, { shown }).catch((error) => {
+      // Nothing was stored, so the text goes back.
+      field.value ||= text;
+      showProblem(error);
+    });
   };
   element("older").onclick = () => talk.loadOlder().catch(showProblem);
   element("export").onclick = () => save(talk).catch(showProblem);
@@ -66,11 +72,15 @@ function chat(endpoint) {
 
 /** Until a post is certified, a dishonest author can still change it. Show it, but never act on it. */
 function show(rows) {
-  const items = rows.map(({ text, parts, kind, mine, at, status }) => {
+  const items = rows.map(({ text, parts, kind, files, replyTo, mine, at, status }, index) => {
     const [item, note] = [document.createElement("li"), document.createElement("small")];
     const time = at && new Date(at).toLocaleString([], { dateStyle: "short", timeStyle: "short" });
     const state = status === "certified" ? status : `${status}, not final`;
-    note.textContent = [mine ? name : to, time, state].filter(Boolean).join(" · ");
+    // An export shows a post's files, and the post that it answers. So the page must too.
+    const attached = files.map((file) => `file ${markHidden(file.name)}`);
+    const answered = rows.find(({ hash }) => hash === replyTo)?.text.slice(0, 40) ?? "an earlier post";
+    const reply = replyTo && replyTo !== rows[index - 1]?.hash && `in reply to: ${answered}`;
+    note.textContent = [mine ? name : to, time, state, ...attached, reply].filter(Boolean).join(" · ");
     item.className = `${mine ? "mine" : "theirs"} ${status}`;
     item.append(...(kind === "approval" ? parts.map(showPart) : [text]), note);
     return item;

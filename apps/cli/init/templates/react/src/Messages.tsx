@@ -1,10 +1,10 @@
-import type { Address } from "@conclave/client";
+import { type Address, markHidden } from "@conclave/client";
 import { useConversation } from "@conclave/client/react";
 import { useState } from "react";
 import { nameOf } from "./names.ts";
 import { Action, Time, useAction } from "./parts.tsx";
 
-const STATUS = { waiting: " · sending", sent: "", certified: "", failed: " · not sent" };
+const STATUS = { waiting: " · sending", sent: "", certified: "", failed: " · not certified" };
 
 /** This device's chat with the agent. Its requests and your decisions are in the same conversation, but have cards of their own. */
 export function Messages({ address }: { address: Address }) {
@@ -14,7 +14,8 @@ export function Messages({ address }: { address: Address }) {
   const sending = useAction(async () => {
     // Cleared first, because the user may type again before the message is stored.
     setText("");
-    await send(text).catch((error: unknown) => {
+    // An export must not claim that the user has seen the rows which this chat leaves out.
+    await send(text, { shown: messages }).catch((error: unknown) => {
       setText((typed) => typed || text);
       throw error;
     });
@@ -37,9 +38,12 @@ export function Messages({ address }: { address: Address }) {
               <Action run={loadOlder}>Show older messages</Action>
             </li>
           )}
-          {messages.map((row) => (
+          {messages.map((row, index) => (
             <li key={row.key} className={row.mine ? "mine" : undefined} data-status={row.status}>
-              <p>{row.text}</p>
+              {row.replyTo && row.replyTo !== messages[index - 1]?.hash && (
+                <small>In reply to: {rows.find(({ hash }) => hash === row.replyTo)?.text ?? "an earlier post"}</small>
+              )}
+              <p>{[row.text, ...row.files.map((file) => `File: ${markHidden(file.name)}`)].join("\n").trim()}</p>
               <small>
                 {row.mine ? "you" : nameOf(row.from)}
                 {row.isRetired ? " · retired or suspended device" : STATUS[row.status]} <Time at={row.at} />

@@ -1,0 +1,48 @@
+/**
+ * What the list shows of a conversation, and where. It is sorted without reading every history, from one stored `Latest` for each
+ * conversation. Does no I/O.
+ *
+ * A conversation is placed at the time that the author gave its newest post, but not later than the moment when the list first had
+ * that post. So no author can stay on top, and marking a post as read moves nothing.
+ */
+import type { ConversationSnapshot, Row } from "./types.js";
+
+/**
+ * The row that a line shows. An announced post stands last for as long as its author is away, also while a larger group certifies
+ * later posts. So it must be dated between the last certified post and now.
+ */
+export function lastOf(rows: readonly Row[], now: number): Row | undefined {
+  const spoken = rows.filter(({ kind }) => kind !== "signal");
+  const certified = spoken.findLast(({ status }) => status === "certified");
+  const since = certified?.at;
+  const isLater = ({ at = -Infinity }: Row): boolean => since === undefined || (at >= since && at <= now);
+  return spoken.findLast((row) => row === certified || isLater(row));
+}
+
+/** Two programs can exchange signals without anybody having written. The list leaves such a conversation out. */
+export const hasOnlySignals = ({ rows, hasOlder }: Pick<ConversationSnapshot, "rows" | "hasOlder">): boolean =>
+  rows.length > 0 && !hasOlder && rows.every(({ kind }) => kind === "signal");
+
+export interface Latest {
+  /** How many posts were certified when this was computed. With another number, it is out of date. */
+  readonly posts: number;
+  /** The hash of the post that {@link lastOf} has chosen; `null` if none was found. */
+  readonly hash: string | null;
+  /** In milliseconds since the epoch; 0 without such a post. */
+  readonly time: number;
+}
+
+export function latestAfter(
+  before: Latest | undefined,
+  last: Pick<Row, "hash" | "at"> | undefined,
+  posts: number,
+  now: number,
+): Latest {
+  const { hash = null, time = 0 } = before ?? {};
+  if (last === undefined || last.hash === hash) return { posts, hash, time };
+  return { posts, hash: last.hash, time: Math.max(time, Math.min(last.at ?? now, now)) };
+}
+
+/** A conversation without a post comes first while it is an invitation, and last otherwise. */
+export const sortingTime = (latest: Latest | undefined, isInvitation: boolean): number =>
+  latest?.time || (isInvitation ? Number.MAX_SAFE_INTEGER : 0);
