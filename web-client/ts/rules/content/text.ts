@@ -25,10 +25,14 @@ const SIGNAL_TEXTS: Readonly<Record<PostSignal["kind"], string>> = {
   obsolete: "Has only data for Conclave 0.4.0 or earlier, which is not shown.",
 };
 
+/** Making a formatter takes far longer than using it, and a view formats the times of every approval in its rows. */
+let dateFormat: Intl.DateTimeFormat | undefined;
+
 /** Formats a time as "21 October 2026, 12:00:00 UTC", so that readers in all time zones see the same. */
 export function timeText(time: string | number): string {
   const date = new Date(time);
-  return `${date.toLocaleDateString("en-GB", { dateStyle: "long", timeZone: "UTC" })}, ${date.toISOString().slice(11, 19)} UTC`;
+  dateFormat ??= new Intl.DateTimeFormat("en-GB", { dateStyle: "long", timeZone: "UTC" });
+  return `${dateFormat.format(date)}, ${date.toISOString().slice(11, 19)} UTC`;
 }
 
 /** Everything in a statement that its author can choose freely is shown, so that no reader of the post misses any of its words. */
