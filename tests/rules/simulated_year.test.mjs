@@ -2,22 +2,20 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { LIMITS } from "../../target/client-package/dist/rules/limits.js";
+import { SMALL_LIMITS } from "../support/year/limits.mjs";
 import { MISTAKES, sourceWith } from "../support/year/mistakes.mjs";
-import { liveYears, QUICK } from "../support/year/run.mjs";
+import { liveYears, QUICK_YEARS } from "../support/year/run.mjs";
 
 test("an app keeps its promises through a few simulated years, in which requests end in every way", async ({
   signal,
 }) => {
-  const outcomes = await liveYears(1, QUICK.years, { signal });
+  const { outcomes } = await liveYears(1, QUICK_YEARS, { signal });
   assert.deepEqual(Object.keys(outcomes).sort(), ["approved", "expired", "rejected", "withdrawn"]);
 });
 
-test("threads keep their promises through a few simulated lives, whose exports have both colours", async ({
-  signal,
-}) => {
-  const counts = await liveYears(1, QUICK.lives, { threads: true, signal });
-  for (const name of ["same devices/green", "with a liar/green", "with a liar/yellow"])
-    assert.ok(counts[name] > 0, name);
+test("the year shrinks every limit of an endpoint", () => {
+  for (const [name, limit] of Object.entries(LIMITS)) assert.ok(SMALL_LIMITS[name] < limit, name);
 });
 
 // Only the nightly run searches for them, so without this test a commit could remove one unnoticed.

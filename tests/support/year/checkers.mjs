@@ -11,15 +11,16 @@ export const SOON = 30 * SECOND;
 export const QUIET_MS = 7 * DAY;
 
 /** The faults that may delay a post, and those that may delay a decision. Full values must not. */
-const DELAY_POSTS = ["suspension", "quota", "registry", "full"];
-const DELAY_DECISIONS = ["quota", "registry"];
+const DELAY_POSTS = ["suspension", "unread", "registry", "full"];
+const DELAY_DECISIONS = ["unread", "registry"];
 
 export const isOverdue = ({ time }, ...since) => time.now > Math.max(...since) + SOON;
 
 /** Since when nothing keeps the shop's posts from a device; `Infinity` if something does. */
 function reachableSince(world, device) {
   const recoveredAt = world.recoveredAt(DELAY_POSTS, [device.user]);
-  return Math.max(world.shop.steadySince, device.engine.onlineSince, device.acceptedAt, recoveredAt);
+  const readSince = device.engine.sides.get(world.shop.address)?.readSince ?? 0;
+  return Math.max(world.shop.steadySince, device.engine.onlineSince, device.acceptedAt, readSince, recoveredAt);
 }
 
 const mayBeAsked = (world, device) => world.registry.stateOf(device.address) === "active" && world.shop.accepts(device);
@@ -128,39 +129,32 @@ export const CHECKERS = {
         if (error.code === "quota-exceeded" && at <= world.recoveredAt(["full"]) && !name.includes("withdrawal"))
           continue;
         if (error.code === "network-unavailable" && at <= world.recoveredAt(["outage", "registry"]) + SOON) continue;
-        if (error.code === "resource-exhausted" && isAtOwnLimit(world, request, at)) continue;
-        yield `${name} is refused: ${error.message}`;
+        const limit = error.code === "resource-exhausted" ? limitReached(world, request, at) : undefined;
+        if (limit !== undefined) world.noteLimit(limit);
+        else yield `${name} is refused: ${error.message}`;
       }
     },
 
   "a message arrives at most once, and in order": (world) =>
     function* () {
-      for (const { label, texts, shownTexts } of world.devices) {
-        if (new Set(texts).size < texts.length) yield `${label} gets a message twice`;
-        for (const text of outOfOrder(shownTexts)) yield `${label} shows "${text}"`;
-      }
+      for (const names of world.messages.values()) for (const name of outOfOrder(names)) yield `"${name}" is posted`;
       for (const text of outOfOrder(new Set(world.shop.handled))) yield `the handler gets "${text}"`;
     },
 
   "a message is answered": (world) =>
     function* () {
-      for (const device of onlineDevices(world)) {
+      for (const { name, side, at } of world.posts) {
+        const { topic, engine, others } = side;
+        const device = world.deviceAt(engine.address);
         // The messages of a suspended device are dropped.
-        if (!world.shop.accepts(device) || device.barredTicks.length > 0) continue;
-        for (const { text, at } of device.messages)
-          if (isOverdue(world, at, reachableSince(world, device)) && !device.texts.includes(`re ${text}`))
-            yield `"${text}" has no reply`;
-      }
-    },
-
-  "a user gets the shop's message": (world) =>
-    function* () {
-      for (const { user, text, at } of world.shop.notes) {
-        const devices = world.devicesOf(user);
-        if (devices.some(({ address }) => world.shop.engine.sides.get(address)?.has(text))) continue;
-        for (const device of devices)
-          if (mayBeAsked(world, device) && isOverdue(world, at, reachableSince(world, device)))
-            yield `${device.label} is online, and no device has "${text}"`;
+        if (!others.includes(world.shop.address) || !world.shop.accepts(device) || device.barredTicks.length > 0)
+          continue;
+        const since = topic.sides.flatMap(({ engine, readSince }) => [engine.onlineSince, readSince]);
+        if (
+          isOverdue(world, at, reachableSince(world, device), ...since) &&
+          !world.messages.get(topic)?.includes(`re ${name}`)
+        )
+          yield `"${name}" has no reply`;
       }
     },
 
@@ -169,7 +163,10 @@ export const CHECKERS = {
     const reportedAt = new Map();
     return function* () {
       for (const { slot, message, fields, line, at } of world.reports.splice(0)) {
-        if (ABOUT_ONE_POST.includes(message) || at <= world.recoveredAt(["outage", "quota", "registry", "full"]) + SOON)
+        if (
+          ABOUT_ONE_POST.includes(message) ||
+          at <= world.recoveredAt(["outage", "unread", "registry", "full"]) + SOON
+        )
           continue;
         // A process that ends reports the work that was cut off.
         if (fields.code === "device-retired" || fields.code === "closed") continue;
@@ -209,8 +206,7 @@ export const CHECKERS = {
       if (time.now > Math.max(world.lastEventAt, shop.steadySince) + KEPT_MS)
         for (const key of shop.engine.database.keys()) {
           const entry = key.startsWith("delivery/entries/") && shop.engine.database.peek(key);
-          // A message that no device has is kept, and its thread shows it.
-          if (entry && entry.audience !== "first") yield `the outbox still has a ${entry.payload.kind} for ${entry.to}`;
+          if (entry) yield `the outbox still has a ${entry.payload.kind} for ${entry.to}`;
         }
       for (const { timers } of shop.running)
         if (timers.size > TIMERS_MAX + world.calls.size && isOverdue(world, world.lastEventAt))
@@ -222,7 +218,7 @@ export const CHECKERS = {
 const LOOKUP_MS = 2 * SECOND;
 
 /** These warnings are each caused by one post of a device that may not speak. */
-const ABOUT_ONE_POST = ["decision ignored", "delivery dropped", "delivery held", "post of a thread ignored"];
+const ABOUT_ONE_POST = ["decision ignored", "delivery dropped", "delivery held"];
 
 /** The shop's calls of its engine, for each user and each open request. Polling every five minutes would take far more. */
 const CALLS_A_DAY = 500;
@@ -230,11 +226,17 @@ const TIMERS_MAX = 20;
 /** The longest life of a request, the 30 days that its outcome waits for a device, and a daily review. */
 const KEPT_MS = (45 + 30 + 2) * DAY;
 
-/** Whether a request's causer had as many open as it may. Without `causedBy`, a single addressee is the causer, and else the shop. */
-function isAtOwnLimit({ shop, limits }, request, at) {
+/**
+ * The name of the limit that a request's causer or addressee had reached, or `undefined`.
+ * Without `causedBy`, a single addressee is the causer, and else the shop.
+ */
+function limitReached({ shop, limits }, request, at) {
   const causerOf = ({ causedBy, to }) => causedBy ?? (to.length === 1 ? to[0] : shop);
   const overlaps = ({ calledAt, refusedAt = Infinity, endings }) =>
     calledAt <= at && Math.min(refusedAt, endings[0]?.at ?? Infinity) >= request.calledAt;
   const open = [...shop.requests.values()].filter((other) => other !== request && overlaps(other));
-  return open.filter((other) => causerOf(other) === causerOf(request)).length >= limits.openPerCauser;
+  if (open.filter((other) => causerOf(other) === causerOf(request)).length >= limits.openPerCauser)
+    return "openPerCauser";
+  const isFull = (user) => open.filter(({ to }) => to.includes(user)).length >= limits.openPerAddressee;
+  return request.to.some(isFull) ? "openPerAddressee" : undefined;
 }

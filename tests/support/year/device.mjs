@@ -1,34 +1,35 @@
 // @ts-nocheck
-// One browser of a user. While it is open, its page shows the shop's requests.
+// One browser of a user. While it is open, its page shows the shop's requests, and the conversations that she looks at.
 
 import * as app from "../../../target/client-package/dist/app.js";
 import { Engine } from "./engine.mjs";
 import { identityOf } from "./identity.mjs";
+import { Page } from "./page.mjs";
 import { Process } from "./process.mjs";
+
+/** On her devices, a stranger's conversation waits until she accepts it. */
+const CAUTIOUS = "user:ben";
 
 export class Device {
   /** A browser whose storage is cleared never returns, and the Registry does not learn of that. */
   isCleared = false;
-  /** The texts of the messages that the shop has posted to it. */
-  texts = [];
-  /** The texts in its thread with the shop, from the top, when its user last looked. */
-  shownTexts = [];
-  /** Its own messages that `thread.send` has taken. */
-  messages = [];
   /** The `tick` of each time that it was retired or suspended. */
   barredTicks = [];
   acceptedAt = 0;
+  /** The keys of the requests that were posted to it. */
+  askedKeys = new Set();
   /** When this page got its history, and the `keys` of the receipts that its user had then. */
   history;
+  /** The conversations of its open or its last tab. */
+  page;
   #world;
   #process;
   #list;
-  #messageCount = 0;
 
   constructor(world, user, label) {
     [this.#world, this.user, this.label] = [world, user, label];
     this.registeredAt = world.time.now;
-    this.engine = new Engine(world, identityOf(label, user));
+    this.engine = new Engine(world, identityOf(label, user), { admitsAll: user !== CAUTIOUS });
     this.address = this.engine.address;
   }
 
@@ -50,11 +51,6 @@ export class Device {
     return { requests: this.state.requests.filter(({ asker }) => asker === this.#world.shop.address) };
   }
 
-  async readThread() {
-    const { rows } = await app.thread(this.#process.endpoint, this.#world.shop.address).load();
-    this.shownTexts = rows.flatMap(({ kind, isApproval, text }) => (kind === "post" && !isApproval ? text : []));
-  }
-
   open() {
     if (this.isOpen || this.isCleared) return;
     this.#world.trace?.(`${this.label} opens as ${this.address}`);
@@ -64,7 +60,11 @@ export class Device {
     this.history = undefined;
     this.#list = app.approvals(endpoint, { from: [address], formerly, history });
     this.#list.subscribe(() => {});
-    if (this.#messageCount > 0) app.threads(endpoint);
+    const before = this.page;
+    this.page = new Page(this.#world, this.#process, this.engine, this.label);
+    // The browser restores what she has looked at last.
+    if (before?.list) void this.page.showList();
+    for (const last of [...(before?.visits.keys() ?? [])].slice(-1)) this.page.open(last);
   }
 
   /** A tab gets no time to finish its work. */
@@ -87,26 +87,10 @@ export class Device {
 
   /** `verdict` is `approve` or `reject`. */
   decide(request, verdict) {
-    return this.#follow(`${verdict} ${request.key}`, request[verdict]());
-  }
-
-  /** With `isPlain`, it sends a post that is no signed message. `serve` replies to that without the outbox. */
-  async write({ isPlain = false } = {}) {
-    const [{ endpoint }, { address }] = [this.#process, this.#world.shop];
-    const text = `${this.label} ${(this.#messageCount += 1)}`;
-    const sending = isPlain
-      ? endpoint.send(address, text, { until: "stored" })
-      : app.thread(endpoint, address).send(text);
-    const { error } = await this.#follow(text, sending);
-    if (error === undefined) this.messages.push({ text, at: this.#world.time.now });
+    return this.#world.follow(this.#process, `${this.label}: ${verdict} ${request.key}`, request[verdict]());
   }
 
   async signOut() {
-    const { error } = await this.#follow("sign out", app.retireDevice(this.#process.endpoint));
-    if (error === undefined) this.clear();
-  }
-
-  #follow(name, promise) {
-    return this.#world.follow(this.#process, `${this.label}: ${name}`, promise);
+    if (await this.page.signOut()) this.clear();
   }
 }

@@ -10,18 +10,20 @@ import {
   writeValue,
 } from "../../../target/client-package/dist/endpoint/owner/value_rows.js";
 import { ConclaveError } from "../../../target/client-package/dist/rules/errors.js";
-import { Side } from "./conversation.mjs";
+import { Contacts } from "./contacts.mjs";
+import { Topic } from "./conversation.mjs";
 import { MemoryDatabase } from "./database.mjs";
 import { REGISTRY_KEY } from "./identity.mjs";
-import { DAY } from "./scheduler.mjs";
+import { DAY, SECOND } from "./scheduler.mjs";
 
-const VALUES_BYTES_MAX = 2 << 20;
+/** How long a first post waits for the deployment: the engine's `ATTACH_WAIT_MS`. */
+export const FIRST_POST_MS = 45 * SECOND;
 
 const noAnswer = () => new ConclaveError("network-unavailable", "no answer", { retryable: true });
 
 export class Engine {
   database = new MemoryDatabase();
-  /** By the other member's address. */
+  /** By the address that it reports. */
   sides = new Map();
   /** The agents whose conversations are deleted. */
   forgotten = new Set();
@@ -44,9 +46,17 @@ export class Engine {
   #sequence = 0;
   #waitingForDelivery = [];
   #cancelReport = () => {};
+  /** The agents whose cards it has stored. */
+  #pinned;
+  /** By address: the promise for which sends wait, because they need a card or the deployment. */
+  #queuedSends = new Map();
+  #waitingForConnection = [];
 
-  constructor(world, identity) {
-    Object.assign(this, { world, identity, address: identity.address });
+  /** Without `admitsAll`, a stranger's conversation waits for the owner. */
+  constructor(world, identity, { admitsAll = true } = {}) {
+    Object.assign(this, { world, identity, admitsAll, address: identity.address });
+    this.contacts = new Contacts(this);
+    this.#pinned = new Set([this.address]);
     world.registry.register(identity);
     world.engines.set(this.address, this);
   }
@@ -82,6 +92,8 @@ export class Engine {
     if (this.processes.size > 0) return;
     this.#setOnline(false);
     this.#waitingForDelivery = [];
+    this.#waitingForConnection = [];
+    this.#queuedSends = new Map();
     this.#cancelReport();
   }
 
@@ -104,6 +116,7 @@ export class Engine {
       side.refreshHead();
       side.syncSoon();
     }
+    if (this.isOnline) for (const resume of this.#waitingForConnection.splice(0)) resume();
   }
 
   /** Like `opened_reports.ts`. */
@@ -126,37 +139,116 @@ export class Engine {
     for (const process of this.processes) process.notify(events);
   }
 
-  sideWith(peer) {
-    if (!this.sides.has(peer)) {
-      const [other, published] = [this.world.engines.get(peer), []];
-      const [own, others] = [new Side(this, peer, published), new Side(other, this.address, published)];
-      [own.other, others.other] = [others, own];
-      this.sides.set(peer, own);
-      other.sides.set(this.address, others);
+  /** The other members at an address. Like the real engine, it adds itself to a group. */
+  #othersAt(address) {
+    const names = address.slice(address.indexOf(":") + 1).split(",");
+    return names.map((name) => `agent:${name}`).filter((agent) => agent !== this.address);
+  }
+
+  /** The address as it reports it. */
+  canonical(address) {
+    const others = this.#othersAt(address);
+    if (others.length === 1) return others[0];
+    return `group:${[this.address, ...others].map((agent) => agent.slice("agent:".length)).sort()}`;
+  }
+
+  /** Its side of a conversation that it has stored, or `undefined`. */
+  storedAt(address) {
+    const side = this.sides.get(this.canonical(address));
+    return side?.phase === "stored" ? side : undefined;
+  }
+
+  /** Its side of a conversation, which need not have begun. */
+  sideAt(address) {
+    if (!this.sides.has(this.canonical(address))) {
+      const engines = [this, ...this.#othersAt(address).map((agent) => this.world.engines.get(agent))];
+      if (engines.length > 3) throw new TypeError("the simulated engine has no group of more than three");
+      for (const side of new Topic(engines).sides) {
+        if (side.engine.forgotten.has(side.address)) side.phase = "forgotten";
+        else side.engine.sides.set(side.address, side);
+      }
     }
-    return this.sides.get(peer);
+    return this.sides.get(this.canonical(address));
+  }
+
+  /** Stores an agent's card. Resolves with its identity, or with `undefined` if there is no such agent. */
+  async pin(agent) {
+    const find = () => this.world.registry.identityOf(agent);
+    const identity = this.#pinned.has(agent) ? find() : await this.askRegistry(find);
+    if (identity !== undefined) this.#pinned.add(agent);
+    return identity;
+  }
+
+  /** Finds the members' cards, as a send or a choice does. A conversation or an invitation has them. */
+  async lookUp(address) {
+    const others = this.#othersAt(address);
+    const side = this.sides.get(this.canonical(address));
+    if (side !== undefined && side.phase !== "unknown") for (const agent of others) this.#pinned.add(agent);
+    if ((await Promise.all(others.map((agent) => this.pin(agent)))).includes(undefined))
+      throw new ConclaveError("unknown-agent", `a member of ${address} is not registered`);
+    if (this.forgotten.has(this.canonical(address)))
+      throw new ConclaveError("forgotten", "the conversation is deleted");
+    return this.sideAt(address);
+  }
+
+  /** Runs `store` when the conversation can take a post, in the order of the calls. A first post needs the deployment. */
+  whenReady(to, store) {
+    const address = this.canonical(to);
+    const queued = this.#queuedSends;
+    const stored = this.storedAt(address);
+    if (stored !== undefined && !queued.has(address)) {
+      for (const agent of stored.others) this.#pinned.add(agent);
+      return store(stored);
+    }
+    if (!queued.has(address)) {
+      const ready = this.lookUp(address).then((side) => this.#untilConnected().then(() => side));
+      queued.set(address, ready);
+      void Promise.allSettled([ready]).then(() => queued.delete(address));
+    }
+    // An engine that has stopped since then stores nothing.
+    return queued.get(address).then((side) => (queued === this.#queuedSends ? store(side) : new Promise(() => {})));
+  }
+
+  async #untilConnected() {
+    if (this.isOnline) return;
+    const { promise, resolve, reject } = Promise.withResolvers();
+    this.#waitingForConnection.push(resolve);
+    await promise.finally(this.world.time.after(FIRST_POST_MS, () => reject(noAnswer())));
   }
 
   forget(peer) {
-    if (!this.sides.delete(peer)) return;
+    const side = this.sides.get(peer);
+    this.#pinned.delete(peer);
+    if (side === undefined || (side.phase === "unknown" && !this.contacts.choices.has(peer))) return;
+    side.phase = "forgotten";
+    this.sides.delete(peer);
     this.forgotten.add(peer);
-    for (const [id, [, message]] of this.inbox) if (JSON.parse(message).address === peer) this.inbox.delete(id);
+    this.contacts.forget(peer, side);
+    this.world.noteVerdict(side);
+    for (const [id, delivery] of this.inbox) if (delivery.side === side) this.inbox.delete(id);
     const unloaded = { kind: "unloaded", address: peer };
     this.live.take(unloaded);
     for (const process of this.processes) process.notify([unloaded, { kind: "contacts" }]);
   }
 
-  deliver({ postId, hash, author, content }) {
-    const sequence = String((this.#sequence += 1));
-    const message = JSON.stringify({ kind: "direct", address: author, sender: author, postId, content });
-    this.inbox.set(sequence, [sequence, message, "known", sequence, hash]);
+  deliver(post, side) {
+    const id = String((this.#sequence += 1));
+    this.inbox.set(id, { id, post, side });
     for (const resume of this.#waitingForDelivery.splice(0)) resume();
   }
 
-  async peek(from, waits) {
+  /** `RawDelivery` of `owner/messages.ts`. */
+  #raw({ id, post: { postId, hash, author, content }, side }) {
+    const place = side.isDirect ? { kind: "direct" } : { kind: "group", members: side.topic.members };
+    const message = JSON.stringify({ ...place, address: side.address, sender: author, postId, content });
+    return [id, message, this.contacts.standingOf(author), id, hash];
+  }
+
+  async peek(from, waits, authors = []) {
+    const isWanted = ({ id, post }) => Number(id) >= from && (authors.length === 0 || authors.includes(post.author));
     for (;;) {
-      const delivery = this.inbox.values().find(([sequence]) => Number(sequence) >= from);
-      if (delivery !== undefined || !waits) return delivery;
+      const delivery = this.inbox.values().find(isWanted);
+      if (delivery !== undefined || !waits) return delivery && this.#raw(delivery);
       await new Promise((resume) => this.#waitingForDelivery.push(resume));
     }
   }
@@ -167,21 +259,21 @@ export class Engine {
       if (key.startsWith(prefix)) await OPERATIONS.writeValue(this, key, "", ANY, "[]");
   }
 
-  askRegistry(answer) {
-    return this.roundTrip(() => {
-      if (this.world.registry.isDown) throw noAnswer();
-      return answer();
-    });
+  /** A call without the agent's proof also works for a retired device. */
+  askRegistry(answer, { hasProof = true } = {}) {
+    const { registry } = this.world;
+    const reaches = () =>
+      hasProof ? this.reachesDeployment : this.#hasNetwork && !registry.suspended.has(this.identity.user);
+    return this.roundTrip(answer, () => reaches() && !registry.isDown);
   }
 
   /** Resolves with what `answer` returns at the deployment, one round trip later. */
-  async roundTrip(answer) {
+  async roundTrip(answer, isServed = () => this.reachesDeployment) {
     const { time } = this.world;
-    const trip = () => new Promise((resolve) => time.after(time.tripMs(), resolve));
-    await trip();
-    if (!this.reachesDeployment) throw noAnswer();
+    await time.sleep(time.tripMs());
+    if (!isServed()) throw noAnswer();
     const result = answer();
-    await trip();
+    await time.sleep(time.tripMs());
     return result;
   }
 }
@@ -189,19 +281,21 @@ export class Engine {
 function send(engine, to, json, postId, untilStored, key) {
   if (!untilStored) throw new TypeError("the simulated engine cannot wait for a post");
   if (engine.live.state().connection.isRetired) throw new ConclaveError("device-retired", "this device is retired");
-  if (engine.forgotten.has(to)) throw new ConclaveError("forgotten", "the conversation is deleted");
-  const post = engine.sideWith(to).send(JSON.parse(json), postId, key);
-  return { postId: post.postId, hash: post.hash };
+  return engine.whenReady(to, (side) => {
+    const post = side.send(JSON.parse(json), postId, key);
+    return { postId: post.postId, hash: post.hash };
+  });
 }
 
 export const OPERATIONS = {
   send,
   sendOnce: send,
-  findSent({ sides }, to, key) {
-    const post = sides.get(to)?.byKey.get(key);
-    return post && { postId: post.postId, content: post.content, isCertified: !sides.get(to).unfinished.has(post) };
+  findSent(engine, to, key) {
+    const side = engine.storedAt(to);
+    const post = side?.byKey.get(key);
+    return post && { postId: post.postId, content: post.content, isCertified: !side.unfinished.has(post) };
   },
-  peek: (engine, from, waits) => engine.peek(from, waits),
+  peek: (engine, ...query) => engine.peek(...query),
   acknowledge(engine, id) {
     if (!engine.inbox.delete(id)) throw new ConclaveError("not-found", "there is no such delivery");
     engine.emit({ kind: "acknowledgment", id });
@@ -210,33 +304,58 @@ export const OPERATIONS = {
   readValue: ({ database }, key) => readValue(database, key),
   listValues: ({ database }, ...page) => listValues(database, ...page),
   async writeValue(engine, key, json, expected, others, isExempt) {
-    const bytesMax = isExempt ? Infinity : VALUES_BYTES_MAX;
-    const values = await writeValue(engine.database, [key, json], expected, JSON.parse(others), bytesMax);
+    const bytesMax = isExempt ? Infinity : engine.world.limits.valuesBytes;
+    const values = await writeValue(engine.database, [key, json], expected, JSON.parse(others), bytesMax).catch(
+      (error) => {
+        if (error.code === "quota-exceeded") engine.world.noteLimit("valuesBytes");
+        throw error;
+      },
+    );
     if (values[0] === values[1]) return values;
     engine.onValue(key, values[1]);
     engine.emit({ kind: "value", key });
     return values;
   },
-  history({ sides }, address, query) {
-    if (!sides.has(address)) throw new ConclaveError("not-found", "there is no such conversation");
-    return sides.get(address).page(JSON.parse(query));
+  history(engine, address, query) {
+    const side = engine.storedAt(address);
+    if (side === undefined) throw new ConclaveError("not-found", "there is no such conversation");
+    return side.page(JSON.parse(query));
   },
-  conversations: (engine) =>
-    [...engine.sides.values()].map(({ peer, certified, unfinished }) => ({
-      address: peer,
-      members: [engine.address, peer].sort(),
-      posts: certified,
-      unfinished: unfinished.size,
-      state: "ready",
-      detail: null,
-    })),
-  contacts: ({ sides }) => [...sides.keys()].map((agent) => ({ agent, standing: "known" })),
-  invitations: () => [],
+  conversations: ({ sides }) =>
+    [...sides.values()]
+      .filter(({ phase }) => phase === "stored")
+      .map(({ address, topic, certified, unfinished }) => ({
+        address,
+        members: topic.members,
+        posts: certified,
+        unfinished: unfinished.size,
+        state: "ready",
+        detail: null,
+      })),
+  contacts({ sides, contacts }) {
+    const peers = [...sides.values()].filter(({ isDirect, phase }) => isDirect && phase !== "unknown");
+    return [...new Set([...contacts.choices.keys(), ...peers.map(({ address }) => address)])]
+      .map((agent) => ({ agent, standing: contacts.standingOf(agent) }))
+      .filter(({ standing }) => standing !== "stranger");
+  },
+  invitations: ({ sides, contacts }) =>
+    [...sides.values()]
+      .filter((side) => contacts.isInvitation(side) && side.verdict !== "blocked")
+      .map(({ invitation }) => invitation),
+  async preview(engine, address) {
+    const side = engine.sides.get(address);
+    if (side === undefined || !engine.contacts.isInvitation(side)) return null;
+    return engine.roundTrip(() => side.topic.published[0]?.content ?? null).catch(() => null);
+  },
+  async choose(engine, choice, address) {
+    engine.contacts.choose(choice, await engine.lookUp(address));
+    engine.emit({ kind: "contacts" });
+  },
   readState: ({ sides }, address) => sides.get(address)?.readState ?? "complete",
   refreshHeads: (engine, addresses) =>
     engine.roundTrip(() => addresses.forEach((address) => engine.sides.get(address)?.refreshHead())),
-  principal: ({ world }, agent) => world.registry.identityOf(agent)?.principalId,
-  isRegistered: ({ world }, agent) => world.registry.identityOf(agent) !== undefined,
+  principal: async (engine, agent) => (await engine.pin(agent))?.principalId,
+  isRegistered: async (engine, agent) => (await engine.pin(agent)) !== undefined,
   registryKey: () => REGISTRY_KEY,
   signStatement: ({ identity }) => [JSON.stringify(identity.card), identity.jws],
   isSigned: () => true,

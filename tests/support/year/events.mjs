@@ -31,7 +31,7 @@ export const terms = {
 const pauseMs = weighted([4, upTo(300)], [9, fc.constant(SOON + SECOND)], [2, upTo(DAY)], [1, upTo(45 * DAY)]);
 
 export const pick = (list, number) => list[number % list.length];
-const openDevices = ({ devices }) => devices.filter(({ isOpen, isRetired }) => isOpen && !isRetired);
+export const openDevices = ({ devices }) => devices.filter(({ isOpen, isRetired }) => isOpen && !isRetired);
 export const readyOn = ({ shown }) => shown.requests.filter(({ isReady }) => isReady);
 const deciders = (world) => openDevices(world).filter((device) => readyOn(device).length > 0);
 
@@ -65,7 +65,7 @@ function cutOffShop(world, ms) {
   world.time.after(ms, () => world.shop.engine.setNetwork(true));
 }
 
-/** After this fault and the next, exponential backoff may wait as long as the fault has lasted. */
+/** After this fault, exponential backoff may wait as long as the fault has lasted. */
 export function stopRegistry(world, ms) {
   if (world.registry.isDown) return;
   world.noteFault("registry", { ms, recoveryMs: ms + SOON });
@@ -74,14 +74,10 @@ export function stopRegistry(world, ms) {
 }
 
 function overQuota(world, device, ms) {
-  const side = world.shop.engine.sideWith(device.address);
-  if (side.isOverQuota) return;
-  world.noteFault("quota", { user: device.user, ms, recoveryMs: ms + SOON });
-  side.isOverQuota = true;
-  world.time.after(ms, () => {
-    side.isOverQuota = false;
-    side.syncSoon();
-  });
+  const side = world.shop.engine.sideAt(device.address);
+  if (side.verdict !== "read") return;
+  side.forceOverQuota(true);
+  world.time.after(ms, () => side.forceOverQuota(false));
 }
 
 /** Each has its weight, the arbitraries of its arguments, and what it does. */
@@ -161,16 +157,39 @@ export const EVENTS = {
     },
   ],
 
+  /** Three users cause more requests for one than she may have open. */
+  crowd: [
+    1,
+    { user, causers: fc.constant([ANN, BEN, CEM]) },
+    async (world, { user, causers }) => {
+      for (let which = 0; which <= world.limits.openPerAddressee; which++) {
+        ask(world, {
+          to: [user],
+          need: 1,
+          causedBy: pick(causers, which),
+          openMs: 20 * SECOND,
+          isAwaited: false,
+          which,
+        });
+        await world.pass(100);
+      }
+    },
+  ],
+
   shopWrites: [
     3,
     { user, which, count: fc.constantFrom(1, 1, 8) },
     ({ shop }, { user, which, count }) => {
       const process = pick(shop.running, which);
-      for (let index = 0; process && index < count; index++) void shop.write(process, user);
+      if (process) void shop.write(process, user, count);
     },
   ],
 
-  userWrites: [3, { which }, (world, { which }) => void pick(openDevices(world), which)?.write()],
+  userWrites: [
+    2,
+    { which },
+    (world, { which }) => void pick(openDevices(world), which)?.page.write(world.shop.address),
+  ],
 
   closeTab: [4, { which }, (world, { which }) => pick(openDevices(world), which)?.close()],
 
@@ -269,16 +288,27 @@ export const EVENTS = {
   /** One user causes more requests than she may, adds devices, writes more than a conversation takes, and leaves before the replies. */
   flood: [
     1,
-    { to: fc.constantFrom([MAL], [ANN, BEN]), devices: upTo(3), messages: fc.constantFrom(3, 18) },
+    {
+      to: fc.constantFrom([MAL], [ANN, BEN]),
+      devices: fc.constantFrom(0, 0, 3, 13, 13),
+      messages: fc.constantFrom(3, 18),
+    },
     async (world, { to, devices, messages }) => {
-      for (let which = 0; which < world.limits.openPerCauser + 2; which++)
-        ask(world, { to, need: 1, causedBy: MAL, openMs: DAY, isAwaited: false, which });
-      for (let count = 0; count < devices; count++) world.addDevice(MAL).clear();
+      const terms = { need: 1, causedBy: MAL, openMs: DAY, isAwaited: false };
+      // Her new devices must have a request to fetch.
+      if (devices > 0) ask(world, { ...terms, to: [MAL], which: 0 });
+      for (let which = 0; which < world.limits.openPerCauser + 2; which++) ask(world, { ...terms, to, which });
+      for (let count = 0; count < devices; count++) {
+        const device = world.addDevice(MAL);
+        await world.pass(SECOND);
+        device.clear();
+      }
+      const device = world.addDevice(MAL);
+      await world.pass(SECOND);
       // Her messages then pile up, because the shop cannot check who sends them.
       if (devices === 0) stopRegistry(world, 15 * SECOND);
-      const device = world.addDevice(MAL);
-      for (let count = 0; count < messages; count++) void device.write({ isPlain: devices === 0 && to.length === 1 });
-      const { unfinished } = device.engine.sideWith(world.shop.address);
+      for (let count = 0; count < messages; count++) void device.page.write(world.shop.address);
+      const { unfinished } = device.engine.sideAt(world.shop.address);
       for (let ms = 0; ms < SECOND || (unfinished.size > 0 && ms < SOON); ms += 100) await world.pass(100);
       device.clear();
     },

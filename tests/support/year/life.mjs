@@ -6,10 +6,12 @@ import { CHECKERS, SOON } from "./checkers.mjs";
 import { commandOf, EVENTS } from "./events.mjs";
 import { OBJECT_CHECKERS } from "./object_checkers.mjs";
 import { OBJECT_EVENTS } from "./object_events.mjs";
-import { DAY } from "./scheduler.mjs";
-import { SMALL_LIMITS, USERS, World } from "./world.mjs";
+import { DAY, MINUTE } from "./scheduler.mjs";
+import { TALK_CHECKERS } from "./talk_checkers.mjs";
+import { TALK_EVENTS } from "./talk_events.mjs";
+import { USERS, World } from "./world.mjs";
 
-const QUARTER = { eventsMax: 30, ms: 91 * DAY };
+const QUARTER = { eventsMax: 38, ms: 91 * DAY };
 
 /** After this time, the shortest failing year so far is good enough. */
 const SHRINKING_MS = 20_000;
@@ -37,42 +39,40 @@ async function live(world, { quarters }) {
   world.trace?.("> everybody returns");
   for (const device of world.devices) device.open();
   await world.pass(2 * SOON);
-  for (const device of world.devices) if (device.isOpen && device.texts.length > 0) void device.readThread();
-  await world.pass(SOON);
+  world.trace?.("> everybody reads");
+  for (const { page, engine } of world.devices.filter(({ isOpen }) => isOpen))
+    for (const { address, topic } of engine.sides.values())
+      if (world.posts.some(({ side }) => side.topic === topic)) void page.scan(address);
+  // The views of the authors must then explain each post that is still not certified.
+  for (let minute = 0; minute < 2; minute++) await world.pass(MINUTE);
+}
+
+function countsOf({ shop, limitsMet }) {
+  const outcomes = [...shop.requests.values()].flatMap(({ endings }) => endings[0]?.outcome ?? []);
+  return { outcomes, limits: [...limitsMet] };
 }
 
 /** An error of a checker begins with the checker's name. */
 const kindOf = ({ message }) => message.split(":")[0];
 
 /**
- * In every third year the shop is an `AgentObject`. With `only`, it is one if that checker needs it. The `counts` are the outcomes of
- * the year's requests.
+ * Lives a year, and returns the `error` if it has failed. Its `counts` have the `outcomes` of its requests, and the `limits` that it has met.
+ * In every third year the shop is an `AgentObject`. With `only`, that one checker looks, and the shop is an object if the checker needs one.
+ * With `explains`, fast-check shrinks a failing year, and `trace` has everything that happened in the shortest one that fails in the same way.
  */
-export function yearFor(seed, only) {
+export async function liveSeed(seed, { only, explains }) {
   const isObject = only === undefined ? seed % 3 === 0 : only in OBJECT_CHECKERS;
-  const options = { isObject, limits: SMALL_LIMITS, checkers: { ...CHECKERS, ...(isObject && OBJECT_CHECKERS) }, only };
-  return {
-    arbitrary: yearOf({ ...EVENTS, ...(isObject && OBJECT_EVENTS) }),
-    begin: (drawn, trace) => new World(drawn, { ...options, trace }),
-    live,
-    counts: ({ shop }) => [...shop.requests.values()].flatMap(({ endings }) => endings[0]?.outcome ?? []),
-  };
-}
-
-/**
- * Lives what `yearFor` or `threadsFor` has returned. Returns its `counts`, and the `error` if it has failed. With `explains`, fast-check
- * shrinks a failing life, and `trace` has everything that happened in the shortest one that fails in the same way.
- */
-export async function liveSeed(seed, { arbitrary, begin, live, counts }, explains) {
+  const checkers = { ...CHECKERS, ...TALK_CHECKERS, ...(isObject && OBJECT_CHECKERS) };
+  const arbitrary = yearOf({ ...EVENTS, ...TALK_EVENTS, ...(isObject && OBJECT_EVENTS) });
   const shrinksUntil = Date.now() + SHRINKING_MS;
   let last;
   const property = fc.asyncProperty(arbitrary, async (drawn) => {
     if (last !== undefined && Date.now() > shrinksUntil) return true;
     const trace = [];
-    const world = begin(drawn, explains ? (line) => trace.push(line) : undefined);
+    const world = new World(drawn, { isObject, checkers, only, trace: explains && ((line) => trace.push(line)) });
     const error = await live(world, drawn).catch((error) => error);
     if (last !== undefined && (error === undefined || kindOf(error) !== kindOf(last.error))) return true;
-    last = { error, trace, counts: counts(world) };
+    last = { error, trace, counts: countsOf(world) };
     return error === undefined;
   });
   await fc.assert(property, { seed, numRuns: 1, endOnFailure: !explains }).catch((error) => {

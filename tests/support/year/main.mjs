@@ -1,45 +1,37 @@
 // @ts-nocheck
 // The simulated year of an app (decision 0005). The real `app/` runs on stand-ins for the engine and the Registry, in virtual time.
-// Start at `events.mjs` and `checkers.mjs`. A year whose shop is an `AgentObject` also has `object_events.mjs` and `object_checkers.mjs`.
+// Start at `events.mjs` and `checkers.mjs`. Conversations have `talk_events.mjs` and `talk_checkers.mjs`. A year whose shop is an
+// `AgentObject` also has `object_events.mjs` and `object_checkers.mjs`.
 //
 //   node tests/support/year/main.mjs 1 200              # these seeds, until one fails
 //   node tests/support/year/main.mjs 42 --explain       # everything that happened, after shrinking if the year fails
 //   node tests/support/year/main.mjs 1 200 --mistake X  # with a mistake of `mistakes.mjs`
-//   node tests/support/year/main.mjs 1 500 --threads    # the lives of threads in `threads/`, and the colours of their exports
 //
 // It is a program of its own, because it replaces Web Crypto and may change the modules that it loads.
 
 import { parseArgs } from "node:util";
 import { MISTAKES, plant } from "./mistakes.mjs";
 
-const options = { explain: { type: "boolean" }, mistake: { type: "string" }, threads: { type: "boolean" } };
+const options = { explain: { type: "boolean" }, mistake: { type: "string" } };
 const { values, positionals } = parseArgs({ options, allowPositionals: true });
 const [first = 1, last = first] = positionals.map(Number);
 
 // The stacks of aborted signals would take a twentieth of the time.
 if (!values.explain) Error.stackTraceLimit = 0;
 if (values.mistake !== undefined) plant(values.mistake);
-const { liveSeed, yearFor } = await import("./life.mjs");
-const { threadsFor } = await import("./threads/life.mjs");
-const { tableOf } = await import("./threads/colours.mjs");
-const { THREAD_CHECKERS } = await import("./threads/checkers.mjs");
+const { liveSeed } = await import("./life.mjs");
 
 /** The one checker that looks. */
 const only = MISTAKES[values.mistake]?.foundBy;
-const isOfThreads = values.threads || only in THREAD_CHECKERS;
-const totals = {};
+const totals = { outcomes: {}, limits: {} };
 for (let seed = first; seed <= last && !process.exitCode; seed++) {
-  const { error, trace, counts } = await liveSeed(
-    seed,
-    (isOfThreads ? threadsFor : yearFor)(seed, only),
-    values.explain,
-  );
-  for (const name of counts) totals[name] = (totals[name] ?? 0) + 1;
+  const { error, trace, counts } = await liveSeed(seed, { only, explains: values.explain });
+  for (const [kind, total] of Object.entries(totals))
+    for (const name of counts[kind]) total[name] = (total[name] ?? 0) + 1;
   for (const line of trace) console.error(line);
   if (error === undefined) continue;
-  const command = `node tests/support/year/main.mjs ${seed}${isOfThreads ? " --threads" : ""} --explain`;
+  const command = `node tests/support/year/main.mjs ${seed} --explain`;
   console.error(`Seed ${seed} fails. To see why, run: ${command}\n${error.stack}`);
   process.exitCode = 1;
 }
-if (isOfThreads) console.error(tableOf(totals));
 console.log(JSON.stringify(totals));

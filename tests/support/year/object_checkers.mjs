@@ -69,13 +69,16 @@ export const OBJECT_CHECKERS = {
 
   "a device shows its user's receipts": (world) =>
     function* () {
-      for (const { label, state, history } of world.devices.filter(({ isOpen }) => isOpen)) {
+      for (const { label, engine, state, history } of world.devices.filter(({ isOpen }) => isOpen)) {
         for (const { key, asker, status } of state.requests)
           if (asker !== world.shop.address && ["open", "sending", "sent"].includes(status))
             yield `${label} shows a former agent's ${key} as ${status}`;
         if (state.historyError?.retryable === false)
           yield `${label} refuses its history: ${state.historyError.message}`;
         if (history === undefined || !isOverdue(world, history.at) || state.requests.length >= PAGE) continue;
+        // A block hides the asker's requests.
+        if ([world.shop.address, ...world.shop.formerly].some((one) => engine.contacts.standingOf(one) === "blocked"))
+          continue;
         const ended = new Set(state.requests.flatMap(({ key, decidedAt }) => (decidedAt ? key : [])));
         for (const key of history.keys) if (!ended.has(key)) yield `${label} lacks ${key}`;
       }

@@ -37,7 +37,7 @@ const BEFORE_ERASURE = {
 
   sheWrites(world, user) {
     const device = world.addDevice(user);
-    for (let count = 0; count < 3; count++) void device.write();
+    for (let count = 0; count < 3; count++) void device.page.write(world.shop.address);
   },
 
   /** The replies to her requests wait for another user's closed tab, and she pays for them. */

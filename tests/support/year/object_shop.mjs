@@ -58,7 +58,7 @@ export class ObjectShop extends Shop {
     });
   }
 
-  /** Deploys the next name. The former agent's requests, notes and conversations no longer count for the checkers. */
+  /** Deploys the next name. The former agent's requests and conversations no longer count for the checkers. */
   startSuccessor({ isLost }) {
     const [process] = this.processes;
     if (process.isRunning) process.crash();

@@ -47,7 +47,6 @@ export class Operator {
     const world = this.#world;
     const open = world.devices.filter(({ isOpen }) => isOpen);
     for (const device of open) device.close();
-    for (const device of world.devices) device.messages = [];
     world.decisions = [];
     this.#shop.startSuccessor({ isLost });
     for (const device of open) device.open();
@@ -80,7 +79,6 @@ export class Operator {
     this.#erasures.push(erasure);
     const devices = world.registry.lookUp(user).devices.map(({ agent }) => agent);
     for (const device of devices) world.retire(device);
-    shop.notes = shop.notes.filter((note) => note.user !== user);
     if (receipts) shop.model.erase(user);
     if (kill !== undefined && shop.running.length > 0) shop.running[0].writesLeft = kill;
     const giveUpAt = world.time.now + HOUR;

@@ -9,7 +9,7 @@ import { abortable } from "../../../target/client-package/dist/rules/util/abort.
 import { OPERATIONS } from "./engine.mjs";
 
 /** These wait for the disk. */
-const WRITES = new Set(["writeValue", "send", "sendOnce", "acknowledge", "forget"]);
+const WRITES = new Set(["writeValue", "send", "sendOnce", "acknowledge", "choose", "forget"]);
 /** These touch neither the store nor the network, so their order does not matter. */
 const PURE = new Set(["registryKey", "isSigned", "signStatement"]);
 
@@ -28,7 +28,7 @@ export class Process {
   /** When the last call runs. The store's owner takes a tab's calls in order. */
   #busyUntil = 0;
 
-  constructor(engine, { asksAboutNewDevices = false, isObject = false, sharesHistoryWithMembers = false } = {}) {
+  constructor(engine, { asksAboutNewDevices = false, isObject = false } = {}) {
     const { world, identity } = engine;
     [this.#engine, this.#time] = [engine, world.time];
     this.closed = this.#ended.promise;
@@ -38,12 +38,12 @@ export class Process {
     engine.attach(this);
 
     const { agentName: name, user } = identity;
-    const settings = { name, user, policy: { admitsAll: true }, asksAboutNewDevices, sharesHistoryWithMembers };
+    const settings = { name, user, policy: { admitsAll: engine.admitsAll }, asksAboutNewDevices };
     this.endpoint = new Endpoint(isObject ? { lazy: {} } : {}, settings, this, {});
     const now = () => world.time.now;
     const clock = new Clock({ now, monotonic: now, startTimer: (run, ms) => this.#startTimer(run, ms) });
     Object.assign(this.endpoint, { now, clock, limits: world.limits });
-    const ask = (answer, signal) => this.#answer(() => engine.askRegistry(answer), 0, signal);
+    const ask = (answer, signal) => this.#answer(() => engine.askRegistry(answer, { hasProof: false }), 0, signal);
     Object.assign(this.endpoint.userRegistry, {
       lookUp: (by, signal) => ask(() => world.registry.lookUp(by, identity.user), signal),
       retire: (agent, signal) => ask(() => world.retire(agent), signal),

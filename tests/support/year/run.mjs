@@ -8,23 +8,21 @@ import { until } from "../until.mjs";
 
 const MAIN = fileURLToPath(new URL("main.mjs", import.meta.url));
 
-/** The last seeds of the quick run. `agents/simulated_year` begins after them, because a whole run includes the quick one. */
-export const QUICK = { years: 5, lives: 12 };
+/** The last seed of the quick run. `agents/simulated_year` begins after it, because a whole run includes the quick one. */
+export const QUICK_YEARS = 5;
 
 /** Runs its arguments, and kills them when its input ends. The signal that ends the tests does not reach a detached process. */
 const WITH_WATCHDOG = `exec 3<&0; (read -r _ <&3; kill -KILL 0) >/dev/null 2>&1 & exec "$@"`;
 
 /**
- * Lives the years of these seeds, and returns how many requests had each outcome. The first year that fails makes it throw, with the
- * program's report as the message. With `threads`, it lives the lives of threads, and returns the counts of `threads/colours.mjs`.
- * In the `background`, it runs at the lowest priority.
+ * Lives the years of these seeds. Returns how many requests had each outcome, and how many years met each limit. The first year that
+ * fails makes it throw, with the program's report as the message. In the `background`, it runs at the lowest priority.
  * @param {number} first @param {number} last
- * @param {{ mistake?: string, threads?: boolean, background?: boolean, signal?: AbortSignal }} options
- * @returns {Promise<Record<string, number>>}
+ * @param {{ mistake?: string, background?: boolean, signal?: AbortSignal }} options
+ * @returns {Promise<{ outcomes: Record<string, number>, limits: Record<string, number> }>}
  */
-export async function liveYears(first, last, { mistake, threads, background, signal }) {
+export async function liveYears(first, last, { mistake, background, signal }) {
   const args = [MAIN, String(first), String(last), ...(mistake ? ["--mistake", mistake] : [])];
-  if (threads) args.push("--threads");
   const child = new Child(["sh", "-c", WITH_WATCHDOG, "sh", process.execPath, ...args], { signal, detached: true });
   const { pid } = child.process;
   const [status] = await Promise.all([child.ended, background && pid && lowerPriority(pid)]);

@@ -38,6 +38,10 @@ export class Scheduler {
     };
   }
 
+  sleep(ms) {
+    return new Promise((resolve) => this.after(ms, resolve));
+  }
+
   /** One way through the network. A few trips are slow, so that conversations overtake each other. */
   tripMs() {
     return this.draw(30) === 0 ? 300 + this.draw(1_200) : 10 + this.draw(90);

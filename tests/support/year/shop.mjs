@@ -1,11 +1,11 @@
 // @ts-nocheck
-// The app of the simulated year: an agent that asks for approvals, writes in threads and answers messages, in one or two processes.
+// The app of the simulated year: an agent that asks for approvals, writes to users and answers messages, in one or two processes.
 // It uses only the public API. The record of its requests comes from its store, so that the checkers need no call.
 
 import * as app from "../../../target/client-package/dist/app.js";
-import { readContent } from "../../../target/client-package/dist/rules/content/read.js";
 import { Engine } from "./engine.mjs";
 import { identityOf } from "./identity.mjs";
+import { nameOf, Page } from "./page.mjs";
 import { Process } from "./process.mjs";
 
 const ASKED = "approvals/asked/";
@@ -17,8 +17,6 @@ export class Shop {
   refusals = [];
   /** The texts that the handler has got, in order. It may get one again after a crash. */
   handled = [];
-  /** The messages that `thread.send` has taken. */
-  notes;
   /** The addresses of its former agents. */
   formerly = [];
   /** The first one runs `serve`. */
@@ -27,7 +25,6 @@ export class Shop {
   downMs = 0;
   #world;
   #changedAt = 0;
-  #noteCount = 0;
 
   constructor(world, options) {
     [this.#world, this.options] = [world, options];
@@ -36,7 +33,7 @@ export class Shop {
 
   /** Registers an agent with an empty store. */
   beginAgent(name) {
-    [this.requests, this.notes] = [new Map(), []];
+    this.requests = new Map();
     this.engine = new Engine(this.#world, identityOf(name));
     this.address = this.engine.address;
     this.engine.onValue = (key, json) => key.startsWith(ASKED) && json && this.noteStored(JSON.parse(json));
@@ -79,7 +76,6 @@ export class Shop {
       this.#changedAt = time.now;
       time.after(this.downMs, () => this.processes[slot] === process && this.start(slot));
     };
-    app.threads(process.endpoint);
     if (slot === 0) this.runApp(process);
     // The others must end without a call.
     for (const request of this.openRequests) if (request.isAwaited) this.#call(process, request);
@@ -89,10 +85,9 @@ export class Shop {
     app.serve(endpoint, (message) => this.answer(message)).catch((error) => this.#world.fail(error));
   }
 
-  answer({ content }) {
-    const { text } = readContent(content);
-    this.handled.push(text);
-    return `re ${text}`;
+  answer(message) {
+    this.handled.push(nameOf(message));
+    return `re ${nameOf(message)}`;
   }
 
   /** `terms` has `to`, `need`, `causedBy`, `openMs` and `isAwaited`. Returns the request's record. */
@@ -117,12 +112,14 @@ export class Shop {
     void this.#follow(process, `the withdrawal of ${key}`, app.withdrawApproval(process.endpoint, key), request);
   }
 
-  async write(process, user) {
-    const text = `note ${(this.#noteCount += 1)}`;
+  /** It also reads its list once, which stores values about its users. */
+  async write(process, user, count) {
     // Two processes have no common order.
-    const note = { user, text: `${this.processes.indexOf(process)} ${text}`, at: this.#world.time.now };
-    const { error } = await this.#follow(process, note.text, app.thread(process.endpoint, user).send(note.text));
-    if (error === undefined) this.notes.push(note);
+    process.page ??= new Page(this.#world, process, this.engine, `shop ${this.processes.indexOf(process)}`);
+    const address = await process.page.addressWith([user]);
+    if (address === undefined) return;
+    await Promise.all(Array.from({ length: count }, () => process.page.write(address)));
+    await this.#follow(process, "the shop's list", app.conversations(process.endpoint).load());
   }
 
   async accept(process, device) {

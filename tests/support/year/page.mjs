@@ -1,0 +1,173 @@
+// @ts-nocheck
+// The conversations on one page: a list, and the views that its user has opened. It uses only the public API, and records what
+// `talk_checkers.mjs` reads. A view stays subscribed and is never loaded again, so an update that it misses stays missing.
+
+import * as app from "../../../target/client-package/dist/app.js";
+import { FIRST_POST_MS } from "./engine.mjs";
+import { MINUTE } from "./scheduler.mjs";
+
+/** A view that waits for a device asks the Registry every minute. Its user leaves after this time, or a year would take hours. */
+const PATIENCE_MS = 3 * MINUTE;
+
+/** A few such posts use up a quota. */
+const PADDING = { type: "text", text: "spam ".repeat(1_500) };
+
+/** Every post of the year begins with a text that no other has: the name of a series, and a growing number. */
+export const nameOf = ({ content }) => content[0].text;
+
+/** The uncertified rows that a snapshot has lost, although it shows their place. */
+function vanished(before, { rows, hasNewer }) {
+  const startOf = ([first]) => first?.entry?.position ?? 0;
+  if (hasNewer || startOf(rows) > startOf(before.rows)) return [];
+  return before.rows.filter(({ key, status }) => status !== "certified" && !rows.some((row) => row.key === key));
+}
+
+export class Page {
+  /** By address: each open `view` with its `side` of the conversation, and when it was last `usedAt`. The user leaves one that waits. */
+  visits = new Map();
+  /** The list, once the user has looked at it, and `since` when. */
+  list;
+  #world;
+  #endpoint;
+
+  /** `label` names the author of its posts. */
+  constructor(world, process, engine, label) {
+    Object.assign(this, { process, engine, label });
+    this.#world = world;
+    this.#endpoint = process.endpoint;
+    world.pages.add(this);
+  }
+
+  /** Returns the lines. */
+  async showList() {
+    if (this.list === undefined) {
+      this.list = { live: app.conversations(this.#endpoint), since: this.#world.time.now };
+      const shown = Promise.withResolvers();
+      this.list.live.subscribe((lines) => lines && shown.resolve());
+      await shown.promise;
+    }
+    return this.list.live.get() ?? [];
+  }
+
+  /** Returns the address of a conversation with these users and agents, or `undefined`. */
+  async addressWith(parties) {
+    const call = () => app.addressWith(this.#endpoint, parties);
+    return (await this.#call(`finding ${parties}`, { parties }, call)).value;
+  }
+
+  open(address) {
+    const view = app.conversation(this.#endpoint, address);
+    const { time } = this.#world;
+    if (!this.visits.has(view.address)) {
+      this.#world.trace?.(`${this.label} opens the conversation with ${this.#world.labelOf(view.address)}`);
+      const visit = { view, side: this.engine.sideAt(address), shown: view.get() };
+      this.visits.set(view.address, visit);
+      visit.leave = view.subscribe((snapshot) => this.#show(visit, snapshot));
+    }
+    const visit = this.visits.get(view.address);
+    visit.usedAt = time.now;
+    this.#leaveLater(visit);
+    return visit;
+  }
+
+  #show(visit, snapshot) {
+    const world = this.#world;
+    if (visit.side.phase !== "forgotten")
+      for (const row of vanished(visit.shown, snapshot)) world.vanishedRows.push({ page: this, side: visit.side, row });
+    visit.shown = snapshot;
+    if (snapshot.hasOlder) world.noteLimit("rowsPerPage");
+    if (visit.cancelLeaving === undefined) this.#leaveLater(visit);
+  }
+
+  #leaveLater(visit) {
+    visit.cancelLeaving?.();
+    visit.cancelLeaving = this.#world.time.after(PATIENCE_MS, () => {
+      visit.cancelLeaving = undefined;
+      if (visit.side.open.size > 0 && this.visits.delete(visit.side.address)) visit.leave();
+    });
+  }
+
+  async write(address, { isLong = false } = {}) {
+    const world = this.#world;
+    const { view, side } = this.open(address);
+    const name = `${this.label} to ${world.labelOf(side.address)} ${world.time.tick()}`;
+    const content = [{ type: "text", text: name }, ...(isLong ? [PADDING] : [])];
+    const facts = { side, isFirst: side.phase !== "stored" };
+    const { value } = await this.#call(name, facts, () => view.send(content), facts.isFirst ? FIRST_POST_MS : 0);
+    if (value !== undefined) world.posts.push({ name, side, hash: value.hash, at: world.time.now });
+  }
+
+  /** Marks the rows as read that the view shows now. */
+  async markRead(address) {
+    const { view, side } = this.open(address);
+    const { rows } = view.get();
+    const marks = this.#world.readMarksOf(side);
+    const mark = (state) => {
+      for (const { hash } of rows) if (marks.get(hash) !== "read") marks.set(hash, state);
+    };
+    mark("reading");
+    const { error } = await this.#call("marking as read", { side }, () => view.markRead(rows));
+    if (error === undefined) mark("read");
+  }
+
+  /** `choice` is `accept` or `block`. */
+  async choose(address, choice) {
+    const { view, side } = this.open(address);
+    await this.#call(`${choice} ${this.#world.labelOf(side.address)}`, { side }, view[choice]);
+  }
+
+  /** Shows the page around the row with this key. */
+  async jump(address, key) {
+    const { view, side } = this.open(address);
+    await this.#call("jumping", { side }, () => view.openAt(key));
+  }
+
+  /** Scrolls to both ends, and records the rows. */
+  async scroll(address) {
+    const { view, side } = this.open(address);
+    const { certified } = side;
+    let snapshot = view.get();
+    // Each step brings at least one post, and a few may be undone by a jump.
+    for (let steps = 0; (snapshot.hasOlder || snapshot.hasNewer) && steps < side.certified + 5; steps++) {
+      const { error } = await this.#call("scrolling", { side }, snapshot.hasOlder ? view.loadOlder : view.loadNewer);
+      if (error !== undefined) return;
+      snapshot = view.get();
+      if (!snapshot.hasOlder && !snapshot.hasNewer) this.#noteReading(side, certified, snapshot.rows);
+    }
+    if (snapshot.hasOlder || snapshot.hasNewer) this.#noteReading(side, certified, snapshot.rows);
+  }
+
+  /** Records the rows of `scan`, and returns them from the top. */
+  async scan(address) {
+    const { view, side } = this.open(address);
+    const { certified } = side;
+    const { value: rows } = await this.#call("scanning", { side }, () => Array.fromAsync(view.scan()));
+    if (rows !== undefined) this.#noteReading(side, certified, rows.reverse());
+    return rows ?? [];
+  }
+
+  /** Resolves with whether the device is retired. */
+  async signOut() {
+    const { time, signOuts } = this.#world;
+    const calledAt = time.now;
+    const { error } = await this.#call("signing out", {}, () => app.retireDevice(this.#endpoint));
+    if (error === undefined) signOuts.push({ engine: this.engine, calledAt, at: time.now });
+    return error === undefined;
+  }
+
+  /** The rows must have at least the `certified` posts. */
+  #noteReading(side, certified, rows) {
+    this.#world.readings.push({ page: this, side, certified, rows });
+  }
+
+  /** `facts` go into the record of a refusal. The call may take `extraMs` longer than others. */
+  async #call(name, facts, call, extraMs = 0) {
+    const world = this.#world;
+    const calledAt = world.time.now;
+    const result = await world.follow(this.process, `${this.label}: ${name}`, call(), () => calledAt + extraMs);
+    if (result.error) world.noteRefusal({ ...facts, name, engine: this.engine, error: result.error, calledAt });
+    const visit = this.visits.get(facts.side?.address);
+    if (visit !== undefined) visit.usedAt = world.time.now;
+    return result;
+  }
+}

@@ -1,0 +1,232 @@
+// @ts-nocheck
+// The checkers of what pages show of their conversations. They have the form of those in `checkers.mjs`.
+//
+// They compare snapshots with the stand-in engine, and make no call. So they cannot mend a view that has missed an update.
+
+import { isDeepStrictEqual } from "node:util";
+import { reportMessages } from "../../../target/client-package/dist/app/report/messages.js";
+import { entryOf, readDescriptor } from "../../../target/client-package/dist/rules/evidence/certified.js";
+import { isOverdue, SOON } from "./checkers.mjs";
+import { nameOf } from "./page.mjs";
+import { MINUTE } from "./scheduler.mjs";
+
+/** An open view asks this often whether a device for which it waits is retired. */
+const LOOKUP_MS = MINUTE;
+
+/** The list looks for its last row among this many certified posts. */
+const LAST_POSTS = 4;
+
+export const TALK_CHECKERS = {
+  "a view shows what the export has": (world) =>
+    function* () {
+      for (const { page, side, certified, rows } of world.readings.splice(0))
+        for (const problem of differences(side, rows, { from: 0, to: certified }))
+          yield `${describe(page, side)}, read from the top, ${problem}`;
+      for (const { page, side, snapshot, isSettled } of visitsOf(world)) {
+        const { rows, hasOlder, hasNewer, isLoading, error } = snapshot;
+        const range = { from: hasOlder ? undefined : 0, to: isSettled && !hasNewer ? side.certified : 0 };
+        for (const problem of differences(side, rows, range)) yield `${describe(page, side)} ${problem}`;
+        if (!isSettled) continue;
+        if (isLoading || error) yield `${describe(page, side)} shows ${error ?? "nothing yet"}`;
+        const uncertified = rows.filter(({ status }) => status !== "certified").map(({ hash }) => hash);
+        if (!hasNewer && uncertified.join() !== [...side.open.keys()].map(({ hash }) => hash).join())
+          yield `${describe(page, side)} shows ${uncertified.length} uncertified posts, and has ${side.open.size}`;
+      }
+    },
+
+  "the list agrees with the conversations": (world) =>
+    function* () {
+      for (const { page, side, snapshot, isSettled } of visitsOf(world))
+        if (isSettled && page.engine !== world.shop.engine && !mayBeUnread(world, side, snapshot.unread))
+          yield `${describe(page, side)} counts ${snapshot.unread} unread posts`;
+      for (const page of pagesOf(world))
+        for (const side of page.list ? page.engine.sides.values() : []) {
+          if (!isSettled(world, side, page.list.since)) continue;
+          const line = page.list.live.get()?.find(({ address }) => address === side.address);
+          for (const problem of problemsOfLine(world, side, line))
+            yield `the line of ${describe(page, side)} ${problem}`;
+        }
+    },
+
+  "no post is lost in silence": (world) =>
+    function* () {
+      for (const { page, side, row } of world.vanishedRows.splice(0))
+        yield `${describe(page, side)} has lost the row of "${nameOf(row)}"`;
+      for (const { page, side, snapshot, isSettled } of visitsOf(world)) {
+        if (!isSettled || snapshot.hasNewer) continue;
+        for (const { name, hash } of world.posts.filter((post) => post.side === side)) {
+          if (side.history.some((post) => post.hash === hash)) continue;
+          const row = snapshot.rows.find((one) => one.hash === hash);
+          if (row === undefined) yield `${describe(page, side)} lacks "${name}"`;
+          else if (!isExplained(world, side, snapshot, row))
+            yield `${describe(page, side)} shows "${name}" as ${row.status}, and not why it is not certified`;
+        }
+      }
+    },
+
+  "a sign-out leaves no post unsent": (world) =>
+    function* () {
+      for (const { engine, calledAt, at } of world.signOuts.splice(0))
+        for (const { name, side, hash } of world.posts.filter((post) => post.at < calledAt)) {
+          const hasEnded = side.others.some((member) => world.registry.retiredAt(member) <= at);
+          if (side.engine === engine && !hasEnded && side.unsent.some((post) => post.hash === hash))
+            yield `"${name}" has not left`;
+        }
+    },
+
+  "one member's acts refuse nothing to another conversation": (world) =>
+    function* () {
+      for (const { name, error } of world.unfairRefusals.splice(0)) yield `${name} is refused: ${error.message}`;
+      for (const { page, side, snapshot, isSettled } of visitsOf(world)) {
+        const causes = {
+          isFull: side.verdict === "used-up",
+          isBlocked: side.verdict === "blocked" || side.engine.contacts.blocks(side),
+          isEnded: hasRetiredMember(world, side),
+        };
+        for (const [flag, hasCause] of Object.entries(causes))
+          if (isSettled && snapshot[flag] && !hasCause) yield `${describe(page, side)} has ${flag}`;
+        for (const { agent, isAwaited } of isSettled ? snapshot.members : [])
+          if (isAwaited && side.open.size === 0) yield `${describe(page, side)} waits for ${world.labelOf(agent)}`;
+      }
+    },
+};
+
+/** Whether the conversation itself, the own device or the deployment explains a refusal. Call it when the call has failed. */
+export function isFair(world, { error, engine, side, parties, isFirst, calledAt }) {
+  const { registry, limits } = world;
+  const wasCutOff = engine.onlineSince > calledAt || world.recoveredAt(["registry"]) >= calledAt;
+  switch (error.code) {
+    case "closed":
+      return true;
+    case "network-unavailable":
+      return wasCutOff && isFirst !== false;
+    case "device-retired":
+      return registry.isRetired(engine.address);
+    case "certification-unavailable":
+      return error.retryable ? side.unfinished.size >= limits.unfinishedPosts : hasRetiredMember(world, side);
+    case "blocked":
+      return engine.contacts.blocks(side);
+    case "forgotten":
+      return engine.forgotten.has(side.address);
+    case "delivery-pending":
+      return (
+        wasCutOff || engine.sides.values().some(({ unsent, verdict }) => unsent.length > 0 || verdict === "blocked")
+      );
+    case "quota-exceeded":
+      return engine === world.shop.engine && world.recoveredAt(["full"]) >= calledAt;
+    case "unknown-agent":
+      return parties?.some((party) => party.startsWith("user:") && !hadDevice(world, party, engine, calledAt));
+    default:
+      return false;
+  }
+}
+
+/** Whether a user has had a device that could be chosen, from a time until now. */
+function hadDevice(world, user, engine, since) {
+  const isAccepted = (device) =>
+    engine !== world.shop.engine || (world.shop.accepts(device) && device.acceptedAt < since - SOON);
+  const isUsable = (device) => device.registeredAt < since && !device.isRetired && isAccepted(device);
+  return world.recoveredAt(["suspension"], [user]) < since && world.devicesOf(user).some(isUsable);
+}
+
+const hasRetiredMember = ({ registry }, { topic }) => topic.members.some((member) => registry.isRetired(member));
+
+const describe = (page, side) => `${page.label}'s conversation with ${side.engine.world.labelOf(side.address)}`;
+
+function pagesOf({ pages }) {
+  for (const page of pages) if (!page.process.isRunning) pages.delete(page);
+  return pages;
+}
+
+/** Whether a page has had the time to show the last change of a conversation. */
+const isSettled = (world, side, since) => isOverdue(world, side.changedAt, side.engine.contacts.changedAt, since);
+
+function* visitsOf(world) {
+  for (const page of pagesOf(world))
+    for (const { view, side, usedAt } of page.visits.values())
+      if (side.phase !== "forgotten")
+        yield { page, side, snapshot: view.get(), isSettled: isSettled(world, side, usedAt) };
+}
+
+/** By topic: the lines of the report so far. A line's author and parts depend on no other post. */
+const reports = new WeakMap();
+
+/** The author and the parts of each certified post, as the report on an export shows them. */
+function reportOn(side) {
+  if (!reports.has(side.topic)) reports.set(side.topic, []);
+  const report = reports.get(side.topic);
+  if (report.length < side.certified) {
+    const [, descriptor, ...records] = side.page({ start: { position: report.length }, limit: Infinity }).split("\n");
+    const { members } = readDescriptor(descriptor);
+    const posts = records.map((line, position) => entryOf(JSON.parse(line), position, members));
+    for (const { author, parts } of reportMessages({ posts, members: [...members.values()] }))
+      report.push({ author: `agent:${author}`, parts });
+  }
+  return report.slice(0, side.certified);
+}
+
+/** The certified rows must come first, and be consecutive lines of the report. They begin at `from`, if that is given, and reach `to`. */
+function* differences(side, rows, { from, to }) {
+  const report = reportOn(side);
+  const certified = rows.filter(({ status }) => status === "certified");
+  const first = from ?? certified[0]?.entry.position ?? to;
+  for (const [index, row] of certified.entries()) {
+    const line = report[first + index];
+    const isSame = row.author === line?.author && isDeepStrictEqual(row.parts, line.parts);
+    if (!isSame || rows[index] !== row || row.text !== line.parts.map(({ text }) => text).join("\n"))
+      yield `has "${row.text.slice(0, 80)}" in place of line ${first + index + 1}`;
+  }
+  if (first + certified.length < to) yield `ends with line ${first + certified.length} of ${to}`;
+}
+
+const isSignal = ({ kind }) => kind === "signal";
+
+/** A page that has crashed in `markRead` may have marked a post or not, so this allows a range. */
+function mayBeUnread(world, side, count) {
+  const marks = world.readMarksOf(side);
+  const { history, engine } = side;
+  const delivered = [...engine.inbox.values()].flatMap((delivery) => (delivery.side === side ? delivery.post : []));
+  // Only `markRead` may take a message out of the inbox, and only up to the last row that it has got.
+  const posts = [...history, ...side.open.keys()];
+  const unshown = posts.slice(posts.findLastIndex(({ hash }) => marks.has(hash)) + 1);
+  const states = [...new Set([...delivered, ...unshown.filter(({ kind }) => kind === "message"), ...side.open.keys()])]
+    .filter((post) => post.author !== engine.address && !isSignal(post))
+    .map(({ hash }) => marks.get(hash));
+  const countOf = (...wanted) => states.filter((state) => wanted.includes(state)).length;
+  return count >= countOf(undefined) && count <= countOf(undefined, "reading");
+}
+
+function* problemsOfLine(world, side, line) {
+  const { contacts } = side.engine;
+  const posts = [...side.history.slice(-LAST_POSTS), ...side.open.keys()];
+  const last = posts.findLast((post) => !isSignal(post));
+  const isInvitation = contacts.isInvitation(side) && side.verdict !== "blocked";
+  if (side.isDirect && contacts.blocks(side)) {
+    if (line !== undefined) yield "is there, although it is blocked";
+  } else if (line === undefined) {
+    if (last !== undefined || (isInvitation && posts.length === 0)) yield "is missing";
+  } else {
+    if (line.last?.hash !== last?.hash) yield `ends with "${line.last?.text.slice(0, 80)}"`;
+    if (!mayBeUnread(world, side, line.unread)) yield `counts ${line.unread} unread posts`;
+    if (line.isInvitation !== isInvitation) yield `has isInvitation: ${line.isInvitation}`;
+  }
+}
+
+/** Whether a snapshot gives a true reason why a post is not certified. */
+function isExplained(world, side, { members, isFull, isBlocked }, row) {
+  const { engine } = side;
+  if (row.status === "failed") return Boolean(row.error) && hasRetiredMember(world, side);
+  if (isFull || isBlocked) return true;
+  // The page shows the state of its connection.
+  if (row.status === "waiting" && !isOverdue(world, engine.onlineSince + SOON)) return true;
+  const lookedUpSince = Math.max(engine.onlineSince, world.recoveredAt(["registry"]));
+  const mayComeBack = (agent) =>
+    !isOverdue(world, Math.max(world.registry.retiredAt(agent) ?? Infinity, lookedUpSince) + LOOKUP_MS);
+  const isAway = (agent) => {
+    const other = side.topic.sides.find((one) => one.engine.address === agent);
+    return (
+      other.phase === "forgotten" || !isOverdue(world, other.engine.onlineSince, other.readSince, engine.onlineSince)
+    );
+  };
+  return members.some(({ agent, isAwaited }) => isAwaited && isAway(agent) && mayComeBack(agent));
+}
