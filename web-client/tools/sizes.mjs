@@ -19,7 +19,7 @@ const ENDPOINT_KIB_MAX = 640;
  * The budgets of the entries that add code from `app/` to an endpoint. `/app` has all of it, with the check of a receipt.
  * @type {Record<string, number>}
  */
-const LAYERED_KIB_MAX = { "./app": 762, "./cloudflare": 731, "./react": 739, "./service-worker": 670 };
+const LAYERED_KIB_MAX = { "./app": 732, "./cloudflare": 711, "./react": 712, "./service-worker": 667 };
 /** The allowed difference between table and build, in KiB. Covers rounding and compiler versions. */
 const ROUNDING_KIB = 1;
 
