@@ -37,6 +37,7 @@ export class Roster {
   /** The view is opened again, so the next `refresh` takes no stored answer. */
   expire(): void {
     this.#lookup = undefined;
+    this.#waitingSince = undefined;
   }
 
   /** An awaited device may get retired, and no event says so. The pause between the lookups grows with the wait, up to an hour. */
