@@ -93,8 +93,9 @@ class Side {
     }
     const json = JSON.stringify(content);
     const hash = `pit_${digestOf(postId)}`;
-    const kind = kindOf(readContent(content));
-    const post = { postId, hash, author: engine.address, kind, content, json, signedBy: [], storedBy: [] };
+    const reading = readContent(content);
+    const words = { kind: kindOf(reading), at: reading.context?.at };
+    const post = { postId, hash, author: engine.address, ...words, content, json, signedBy: [], storedBy: [] };
     if (key !== undefined) this.byKey.set(key, post);
     this.phase = "stored";
     this.unfinished.add(post);

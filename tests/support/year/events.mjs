@@ -45,6 +45,23 @@ export function decide(world, { which, request, verdict }) {
   void device?.decide(pick(readyOn(device), request), verdict);
 }
 
+/** Asks users who are at their desks, and waits until they can decide. */
+async function askPresent(world, terms) {
+  for (const user of terms.to)
+    world
+      .devicesOf(user)
+      .findLast(({ isCleared }) => !isCleared)
+      ?.open();
+  ask(world, terms);
+  await world.pass(3 * SECOND);
+}
+
+/** For an event that needs a request, and finds none. The app asks no erased user. */
+async function askTeam(world) {
+  const to = [ANN, BEN, CEM].filter((user) => !world.operator.erasures.some((erasure) => erasure.user === user));
+  await askPresent(world, { to, need: 1, openMs: 10 * MINUTE, isAwaited: false, which: 0 });
+}
+
 function restart({ shop }, { downMs, isCrash }) {
   shop.downMs = downMs;
   for (const process of shop.running) void (isCrash ? process.crash() : process.close());
@@ -91,13 +108,7 @@ export const EVENTS = {
     6,
     { ...terms, which, verdict },
     async (world, { verdict, ...terms }) => {
-      for (const user of terms.to)
-        world
-          .devicesOf(user)
-          .findLast(({ isCleared }) => !isCleared)
-          ?.open();
-      ask(world, terms);
-      await world.pass(3 * SECOND);
+      await askPresent(world, terms);
       for (const device of deciders(world)) void device.decide(readyOn(device)[0], verdict);
     },
   ],
@@ -108,8 +119,9 @@ export const EVENTS = {
     { which, obstacle: fc.constantFrom("none", "restart", "quota"), signsOut: fc.boolean() },
     async (world, { which, obstacle, signsOut }) => {
       const showing = (key) => deciders(world).filter((device) => readyOn(device).some((one) => one.key === key));
-      const keys = world.shop.openRequests.map(({ key }) => key).filter((key) => showing(key).length > 1);
-      const key = pick(keys, which);
+      const keys = () => world.shop.openRequests.map(({ key }) => key).filter((key) => showing(key).length > 1);
+      if (keys().length === 0) await askTeam(world);
+      const key = pick(keys(), which);
       const [first, ...others] = showing(key).map((device) => [device, readyOn(device).find((one) => one.key === key)]);
       if (first === undefined) return;
       if (obstacle === "restart") restart(world, { downMs: 10 * SECOND, isCrash: true });
@@ -125,6 +137,7 @@ export const EVENTS = {
     2,
     { which, hidesRetiring: fc.boolean() },
     async (world, { which, hidesRetiring }) => {
+      if (deciders(world).length === 0) await askTeam(world);
       const device = pick(deciders(world), which);
       if (device === undefined) return;
       cutOffShop(world, 5 * SECOND);
@@ -223,8 +236,10 @@ export const EVENTS = {
         device.clear();
       }
       ask(world, { ...terms, to: [user] });
-      await world.pass(5 * SECOND);
+      // A tab that stays open is active again after its daily report.
+      await world.pass(closesOwnTab ? Math.min(terms.openMs / 2, HOUR) : DAY + SOON);
       own.open();
+      await world.pass(SOON + SECOND);
     },
   ],
 
@@ -276,6 +291,7 @@ export const EVENTS = {
     1,
     { ...choice, ms: fc.constantFrom(2 * MINUTE, 10 * MINUTE) },
     async (world, { ms, ...choice }) => {
+      if (deciders(world).length === 0) await askTeam(world);
       const [process] = world.shop.running;
       if (process === undefined) return;
       world.noteFault("full", { ms, recoveryMs: ms + SOON });

@@ -6,7 +6,7 @@ import * as app from "../../../target/client-package/dist/app.js";
 import { FIRST_POST_MS } from "./engine.mjs";
 import { MINUTE } from "./scheduler.mjs";
 
-/** A view that waits for a device asks the Registry every minute. Its user leaves after this time, or a year would take hours. */
+/** A view that waits for a device asks the Registry at least every hour. Its user leaves after this time, to keep a year short. */
 const PATIENCE_MS = 3 * MINUTE;
 
 /** A few such posts use up a quota. */
@@ -75,6 +75,8 @@ export class Page {
     if (visit.side.phase !== "forgotten")
       for (const row of vanished(visit.shown, snapshot)) world.vanishedRows.push({ page: this, side: visit.side, row });
     visit.shown = snapshot;
+    const isWaiting = snapshot.members.some(({ isAwaited }) => isAwaited);
+    visit.waitingSince = isWaiting ? (visit.waitingSince ?? world.time.now) : undefined;
     if (snapshot.hasOlder) world.noteLimit("rowsPerPage");
     if (visit.cancelLeaving === undefined) this.#leaveLater(visit);
   }

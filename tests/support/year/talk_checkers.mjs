@@ -10,9 +10,6 @@ import { isOverdue, SOON } from "./checkers.mjs";
 import { nameOf } from "./page.mjs";
 import { MINUTE } from "./scheduler.mjs";
 
-/** An open view asks this often whether a device for which it waits is retired. */
-const LOOKUP_MS = MINUTE;
-
 /** The list looks for its last row among this many certified posts. */
 const LAST_POSTS = 4;
 
@@ -52,13 +49,14 @@ export const TALK_CHECKERS = {
     function* () {
       for (const { page, side, row } of world.vanishedRows.splice(0))
         yield `${describe(page, side)} has lost the row of "${nameOf(row)}"`;
-      for (const { page, side, snapshot, isSettled } of visitsOf(world)) {
+      for (const visit of visitsOf(world)) {
+        const { page, side, snapshot, isSettled } = visit;
         if (!isSettled || snapshot.hasNewer) continue;
         for (const { name, hash } of world.posts.filter((post) => post.side === side)) {
           if (side.history.some((post) => post.hash === hash)) continue;
           const row = snapshot.rows.find((one) => one.hash === hash);
           if (row === undefined) yield `${describe(page, side)} lacks "${name}"`;
-          else if (!isExplained(world, side, snapshot, row))
+          else if (!isExplained(world, visit, row))
             yield `${describe(page, side)} shows "${name}" as ${row.status}, and not why it is not certified`;
         }
       }
@@ -143,9 +141,9 @@ const isSettled = (world, side, since) => isOverdue(world, side.changedAt, side.
 
 function* visitsOf(world) {
   for (const page of pagesOf(world))
-    for (const { view, side, usedAt } of page.visits.values())
+    for (const { view, side, usedAt, waitingSince } of page.visits.values())
       if (side.phase !== "forgotten")
-        yield { page, side, snapshot: view.get(), isSettled: isSettled(world, side, usedAt) };
+        yield { page, side, waitingSince, snapshot: view.get(), isSettled: isSettled(world, side, usedAt) };
 }
 
 /** By topic: the lines of the report so far. A line's author and parts depend on no other post. */
@@ -199,7 +197,10 @@ function mayBeUnread(world, side, count) {
 function* problemsOfLine(world, side, line) {
   const { contacts } = side.engine;
   const posts = [...side.history.slice(-LAST_POSTS), ...side.open.keys()];
-  const last = posts.findLast((post) => !isSignal(post));
+  // An uncertified post that was written before the last certified one is not the newest.
+  const certified = side.history.slice(-LAST_POSTS).findLast((post) => !isSignal(post));
+  const isNewest = (post) => post === certified || certified?.at === undefined || post.at >= certified.at;
+  const last = posts.findLast((post) => !isSignal(post) && isNewest(post));
   const isInvitation = contacts.isInvitation(side) && side.verdict !== "blocked";
   if (side.isDirect && contacts.blocks(side)) {
     if (line !== undefined) yield "is there, although it is blocked";
@@ -213,15 +214,19 @@ function* problemsOfLine(world, side, line) {
 }
 
 /** Whether a snapshot gives a true reason why a post is not certified. */
-function isExplained(world, side, { members, isFull, isBlocked }, row) {
+function isExplained(world, { side, snapshot, waitingSince }, row) {
+  const { members, isFull, isBlocked } = snapshot;
   const { engine } = side;
   if (row.status === "failed") return Boolean(row.error) && hasRetiredMember(world, side);
   if (isFull || isBlocked) return true;
   // The page shows the state of its connection.
   if (row.status === "waiting" && !isOverdue(world, engine.onlineSince + SOON)) return true;
   const lookedUpSince = Math.max(engine.onlineSince, world.recoveredAt(["registry"]));
-  const mayComeBack = (agent) =>
-    !isOverdue(world, Math.max(world.registry.retiredAt(agent) ?? Infinity, lookedUpSince) + LOOKUP_MS);
+  // The pause between a view's lookups is a minute, or as long as it has waited.
+  const mayComeBack = (agent) => {
+    const knowableAt = Math.max(world.registry.retiredAt(agent) ?? Infinity, lookedUpSince);
+    return !isOverdue(world, knowableAt + Math.max(MINUTE, knowableAt - waitingSince));
+  };
   const isAway = (agent) => {
     const other = side.topic.sides.find((one) => one.engine.address === agent);
     return (
