@@ -170,22 +170,27 @@ export const EVENTS = {
     },
   ],
 
-  /** Three users cause more requests for one than she may have open. */
+  /** While one user is away, three cause more requests for her than she may have open. Then she returns. */
   crowd: [
     1,
     { user, causers: fc.constant([ANN, BEN, CEM]) },
     async (world, { user, causers }) => {
+      const devices = world.devicesOf(user).filter(({ isOpen }) => isOpen);
+      for (const device of devices) device.close();
       for (let which = 0; which <= world.limits.openPerAddressee; which++) {
         ask(world, {
           to: [user],
           need: 1,
           causedBy: pick(causers, which),
-          openMs: 20 * SECOND,
+          openMs: 2 * MINUTE,
           isAwaited: false,
           which,
         });
         await world.pass(100);
       }
+      await world.pass(10 * SECOND);
+      for (const device of devices) device.open();
+      await world.pass(SOON + SECOND);
     },
   ],
 

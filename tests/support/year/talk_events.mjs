@@ -154,6 +154,8 @@ export const TALK_EVENTS = {
       void openLine(world, device, line, Boolean, async (page, address) => {
         await page.write(address);
         await world.time.sleep(1);
+        // A sign-out then meets a post that could leave, and has not.
+        if (next === "signOut" && offlineMs < MINUTE) device.engine.setNetwork(true);
         if (page.process.isRunning) await device[next]?.();
       });
     },
