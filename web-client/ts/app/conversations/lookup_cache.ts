@@ -2,7 +2,7 @@
  * A cache for Registry lookups, with a timeout, so that a slow or unreachable Registry cannot keep a conversation from rendering.
  *
  * Concurrent readers share one lookup. After the timeout they get `undefined`, and `onChange` fires when the late result arrives. A
- * timeout or a failure starts a cooldown.
+ * timeout or a failure starts a cooldown. A failed lookup is not repeated while the endpoint is offline, which a retired device is for good.
  */
 import type { Log } from "../../rules/log/log.js";
 import { Deferred } from "../../rules/util/deferred.js";
@@ -18,14 +18,18 @@ export class LookupCache {
   readonly #results = new Map<string, Promise<unknown>>();
   readonly #log: Log;
   readonly #clock: Clock;
+  readonly #isOffline: () => boolean;
   readonly #onChange: (key: string) => void;
   readonly #cooldowns = new Set<() => void>();
+  /** The retries whose cooldown has ended offline. */
+  readonly #postponed: (() => void)[] = [];
   #isClosed = false;
 
   /** `onChange` gets the key of a lookup whose readers got `undefined`, and should read again. */
-  constructor({ log, clock }: Pick<Endpoint, "log" | "clock">, onChange: (key: string) => void) {
-    this.#log = log;
-    this.#clock = clock;
+  constructor(endpoint: Pick<Endpoint, "log" | "clock" | "state">, onChange: (key: string) => void) {
+    this.#log = endpoint.log;
+    this.#clock = endpoint.clock;
+    this.#isOffline = () => endpoint.state.connection.state === "offline";
     this.#onChange = onChange;
   }
 
@@ -39,6 +43,11 @@ export class LookupCache {
   /** Invalidates the entries whose keys begin with `prefix`. */
   forget(prefix: string): void {
     for (const key of this.#results.keys()) if (key.startsWith(prefix)) this.#results.delete(key);
+  }
+
+  /** The endpoint is online again. */
+  resume(): void {
+    for (const retry of this.#postponed.splice(0)) retry();
   }
 
   close(): void {
@@ -68,7 +77,8 @@ export class LookupCache {
       (error: unknown) => {
         this.#log.failed("looking up a user", error);
         resolve(undefined);
-        this.#startCooldown(() => replace(undefined));
+        const retry = (): void => replace(undefined);
+        this.#startCooldown(() => (this.#isOffline() ? this.#postponed.push(retry) : retry()));
       },
     );
   }

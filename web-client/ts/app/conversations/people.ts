@@ -4,6 +4,7 @@ import { looksLikeDevice } from "../../rules/addresses.js";
 import { agentsIn, membersOf } from "../../rules/conversations/address.js";
 import { type Member, partyOfMember } from "../../rules/conversations/membership.js";
 import type { ShownPost } from "../../rules/conversations/rows.js";
+import type { EndpointEvent } from "../../rules/events.js";
 import { errorFields } from "../../rules/log/line.js";
 import type { Address, AgentAddress, UserAddress } from "../../rules/types.js";
 import { checkDevice, checkOf, type DeviceCheck } from "../../rules/users/judgement.js";
@@ -41,6 +42,10 @@ export class People {
       this.#report((agent) => devices.has(agent));
     });
     void this.#endpoint.closed.then(() => this.#cache.close());
+  }
+
+  take(event: EndpointEvent): void {
+    if (event.kind === "connection" && event.state === "online") this.#cache.resume();
   }
 
   /** The members of a conversation, by the stored lists. Only a device that is in none of them is looked up. */

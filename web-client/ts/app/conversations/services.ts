@@ -46,6 +46,7 @@ export function startServices(endpoint: Endpoint): Services {
   const follow = async (): Promise<void> => {
     for await (const event of endpoint.events()) {
       catalog.take(event);
+      people.take(event);
       unread.take(event);
       const affected = affectedBy(event);
       if (affected !== undefined) changes.report(affected);
