@@ -217,8 +217,8 @@ export const CHECKERS = {
 /** The longest time between the Registry's answer and the outcome that relies on it. */
 const LOOKUP_MS = 2 * SECOND;
 
-/** These warnings are each caused by one post of a device that may not speak. */
-const ABOUT_ONE_POST = ["decision ignored", "delivery dropped", "delivery held"];
+/** These warnings are each caused by one post: of a device that may not speak, or one that its conversation does not take. */
+const ABOUT_ONE_POST = ["decision ignored", "delivery dropped", "delivery held", "posting a decision failed"];
 
 /** The shop's calls of its engine, for each user and each open request. Polling every five minutes would take far more. */
 const CALLS_A_DAY = 500;

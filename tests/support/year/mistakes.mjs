@@ -236,7 +236,7 @@ export const MISTAKES = {
     right: " && !seen.has(hash)",
     wrong: "",
     foundBy: "the list agrees with the conversations",
-    seed: 9,
+    seed: 13,
   },
   "showing-a-post-marks-it-as-read": {
     file: "app/conversations/unread.ts",

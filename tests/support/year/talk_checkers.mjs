@@ -38,7 +38,8 @@ export const TALK_CHECKERS = {
           yield `${describe(page, side)} counts ${snapshot.unread} unread posts`;
       for (const page of pagesOf(world))
         for (const side of page.list ? page.engine.sides.values() : []) {
-          if (!isSettled(world, side, page.list.since)) continue;
+          const usedAt = page.visits.get(side.address)?.usedAt ?? 0;
+          if (!isSettled(world, side, Math.max(page.list.since, usedAt))) continue;
           const line = page.list.live.get()?.find(({ address }) => address === side.address);
           for (const problem of problemsOfLine(world, side, line))
             yield `the line of ${describe(page, side)} ${problem}`;
