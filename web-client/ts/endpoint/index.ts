@@ -9,7 +9,6 @@ export { Endpoint } from "./endpoint.js";
 export type { AttachOptions, DownloadOptions } from "./files/files.js";
 export type { ExportedHistory, ExportOptions } from "./history/ending.js";
 export { HISTORY_PAGE_MAX } from "./history/history.js";
-export type { UserAnswer } from "./user_registry.js";
 export type { Values } from "./values.js";
 export type { StoreOptions } from "./opening/store.js";
 export type { KeyedPost } from "./posts/sending.js";
@@ -26,3 +25,5 @@ export { openExisting, openInObject } from "./open_in.js";
 export { shrinkStore } from "./durable_object/host.js";
 /** @internal */
 export type { ConversationCache } from "./conversation_cache.js";
+/** @internal */
+export type { UserAnswer } from "./user_registry.js";
