@@ -46,8 +46,9 @@ export class Timeline {
     const marks = await this.#services.unread.marksOf(address);
     const { entries, total, window } = await this.#pages.read(move);
     const hasNewer = window.end < total;
-    const posts = inOrder(entries, hasNewer ? [] : pending);
     const members = await people.membersOf(address);
+    // A device may be accepted during this read. Its rows and their unread count must appear in the same snapshot.
+    const posts = readable(inOrder(entries, hasNewer ? [] : pending), members);
     const checks = await people.check(address, posts);
     // `Endpoint.forget` deletes deliveries without an event for each.
     const deliveries = total === 0 ? [] : readable(marks.deliveries, members);
