@@ -8,7 +8,7 @@ import { waitOf } from "../../target/client-package/dist/rules/conversations/awa
 import { checkMembership, endingOf } from "../../target/client-package/dist/rules/conversations/membership.js";
 
 const OWN = "agent:own";
-const formsOf = (address) => addressesOf(membersOf(parseAddress(address, OWN), OWN), OWN);
+const formsOf = (address) => addressesOf(parseAddress(address, OWN), OWN);
 const groupOf = (count) => `group:${Array.from({ length: count }, (_, at) => `name-${at}`)}`;
 const member = (name, user, device = "ok") => ({ agent: `agent:${name}`, user: user && `user:${user}`, device });
 

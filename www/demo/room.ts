@@ -116,7 +116,7 @@ export class Room {
   /** The conversations, after the opened ones that are empty or blocked. A waiting invitation is in the list of invitations. */
   #listed(): Listed[] {
     const waiting = this.#endpoint.state.invitations.map(({ address }) => address);
-    const stored = (this.#conversations.get() ?? []) as readonly Listed[];
+    const stored = this.#conversations.get() ?? [];
     const opened = [...this.#panes.keys()].filter((address) => !stored.some((one) => one.address === address));
     return [
       ...opened.map((address) => ({

@@ -424,7 +424,7 @@ export class Endpoint extends EndpointBase {
    */
   async settled(options: SettledOptions = {}): Promise<void> {
     checkOptions.settled(options);
-    await abortable(this.#parts.flush(), options.signal);
+    await abortable(this.flushParts(), options.signal);
     return settled(this.#client, options);
   }
 
@@ -485,7 +485,7 @@ export class Endpoint extends EndpointBase {
   }
 
   async #drain(signal: AbortSignal): Promise<void> {
-    await abortable(this.#parts.flush(), signal);
+    await abortable(this.flushParts(), signal);
     if (this.state.role === "owner") await this.#client.call("drain", [], signal);
   }
 

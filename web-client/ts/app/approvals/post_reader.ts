@@ -7,10 +7,10 @@
  */
 import type { Endpoint } from "../../endpoint/index.js";
 import { type ContentReading, readContent } from "../../rules/content/read.js";
-import { hasCode } from "../../rules/errors.js";
 import type { Address, AgentAddress, Post } from "../../rules/types.js";
 import { isAgent } from "../../rules/addresses.js";
 import { CoalescingTask } from "../../rules/util/coalescing_task.js";
+import { ensureAcknowledged } from "../posts/acknowledge.js";
 
 /** How many uncertified posts a reader remembers. An author can replace its notice without end, and none of those is ever certified. */
 const TAKEN_MAX = 4_096;
@@ -100,11 +100,7 @@ export class PostReader {
   async acknowledge(signal: AbortSignal): Promise<void> {
     if (this.#endpoint.state.connection.isReadOnly) return;
     for await (const { message, acknowledge } of this.#endpoint.inbox({ follow: true, signal })) {
-      if (!(await this.tryTake(message, true))) continue;
-      await acknowledge().catch((thrown: unknown) => {
-        // Another tab, a view or `serve` came first.
-        if (!hasCode(thrown, "not-found")) throw thrown;
-      });
+      if (await this.tryTake(message, true)) await ensureAcknowledged({ acknowledge });
     }
   }
 

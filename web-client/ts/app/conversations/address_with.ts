@@ -2,7 +2,7 @@
 import type { Endpoint } from "../../endpoint/index.js";
 import { isUser, partyOf, userIdOf } from "../../rules/addresses.js";
 import type { Party } from "../../rules/content/statement.js";
-import { addressesOf, checkSize, isAgentAddress, quoted } from "../../rules/conversations/address.js";
+import { addressesOf, checkSize, groupOf, isAgentAddress, quoted } from "../../rules/conversations/address.js";
 import { checkMembership, type Member } from "../../rules/conversations/membership.js";
 import { ConclaveError } from "../../rules/errors.js";
 import type { GroupAddress, UserAddress } from "../../rules/types.js";
@@ -40,8 +40,7 @@ export async function addressWith(
   const find = async (party: Party): Promise<Member> =>
     isUser(party) ? lastOpened(directory, party) : { agent: party, user: await directory.userOf(party), device: "ok" };
   const found = await abortable(Promise.all(others.map(find)), options.signal);
-  const agents = [...new Set([endpoint.address, ...found.map(({ agent }) => agent)])].sort();
-  const { sharedAddress } = addressesOf(agents, endpoint.address);
+  const { sharedAddress } = addressesOf(groupOf(found.map(({ agent }) => agent)), endpoint.address);
   checkMembership(sharedAddress, found, endpoint);
   return sharedAddress;
 }

@@ -5,7 +5,7 @@
  * every tab, and needs no framework.
  */
 import type { Endpoint } from "../../endpoint/index.js";
-import { addressesOf, membersOf, parseAddress } from "../../rules/conversations/address.js";
+import { addressesOf, parseAddress } from "../../rules/conversations/address.js";
 import { omitsDevice } from "../../rules/conversations/membership.js";
 import type { ConversationSummary } from "../../rules/conversations/types.js";
 import { invalidOptions } from "../../rules/errors.js";
@@ -58,7 +58,7 @@ class Views {
 
   view(written: Address): View {
     const { endpoint } = this.#services;
-    const { address } = addressesOf(membersOf(written, endpoint.address), endpoint.address);
+    const { address } = addressesOf(written, endpoint.address);
     // A group that omits this device may be refused, so it shares no view with the group that names it.
     const key = omitsDevice(written, endpoint) ? written : address;
     const view = this.#views.get(key) ?? new View(this.#services, key);

@@ -2,7 +2,7 @@
  * The lines behind `conversations`: a summary of each conversation, the newest first. A line is cached until an event concerns its
  * conversation, and one that the list's limit leaves out is sorted without reading its history. Start at `Lines.read`.
  */
-import { addressesOf, isGroup, membersOf } from "../../rules/conversations/address.js";
+import { addressesOf } from "../../rules/conversations/address.js";
 import { LATEST, latestKey } from "../../rules/conversations/keys.js";
 import { hasOnlySignals, lastOf, type Latest, latestAfter, sortingTime } from "../../rules/conversations/list.js";
 import { isOwn, partyOfMember } from "../../rules/conversations/membership.js";
@@ -111,7 +111,7 @@ class Line {
     const { endpoint, catalog, people } = this.#services;
     const { address } = this;
     const { invitations, blocked } = await catalog.get();
-    if (!isGroup(address) && (await people.isBlocked(address, blocked))) return undefined;
+    if (await people.isBlocked(address, blocked)) return undefined;
     // One damaged history must not hide the other conversations. Its own view reports the error.
     const reading = await this.#timeline
       .read("newest")
@@ -122,7 +122,7 @@ class Line {
     const others = members.filter((member) => !isOwn(member, endpoint));
     if (others.length === 0 || (reading !== undefined && hasOnlySignals(reading))) return undefined;
     return {
-      ...addressesOf(membersOf(address, endpoint.address), endpoint.address),
+      ...addressesOf(address, endpoint.address),
       members: [...new Set(others.map(partyOfMember))],
       last,
       unread: reading?.unread ?? 0,

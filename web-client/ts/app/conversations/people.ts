@@ -1,7 +1,7 @@
 /** Tells views whose device each member is, and whether it counts. It wraps `../users/` in a cache, so that no row waits long for the Registry. */
 import type { Endpoint } from "../../endpoint/index.js";
 import { looksLikeDevice } from "../../rules/addresses.js";
-import { agentsIn, membersOf } from "../../rules/conversations/address.js";
+import { agentsIn, isGroup, membersOf } from "../../rules/conversations/address.js";
 import { type Member, partyOfMember } from "../../rules/conversations/membership.js";
 import type { ShownPost } from "../../rules/conversations/rows.js";
 import type { EndpointEvent } from "../../rules/events.js";
@@ -53,10 +53,12 @@ export class People {
     return Promise.all(membersOf(address, this.#endpoint.address).map((agent) => this.#member(agent)));
   }
 
-  /** Whether one of the `blocked` agents is this agent, or another device of its user. */
-  async isBlocked(agent: AgentAddress, blocked: readonly AgentAddress[]): Promise<boolean> {
-    if (blocked.includes(agent) || !looksLikeDevice(agent)) return blocked.includes(agent);
-    const party = partyOfMember(await this.#member(agent));
+  /** Whether the other member of two is one of the `blocked` agents, or another device of its user. A larger group is never blocked. */
+  async isBlocked(address: Address, blocked: readonly AgentAddress[]): Promise<boolean> {
+    if (isGroup(address)) return false;
+    if (blocked.includes(address)) return true;
+    if (!looksLikeDevice(address)) return false;
+    const party = partyOfMember(await this.#member(address));
     for (const other of blocked) if (partyOfMember(await this.#member(other)) === party) return true;
     return false;
   }

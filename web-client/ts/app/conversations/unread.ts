@@ -5,14 +5,15 @@
  * deliveries are acknowledged when they arrive.
  */
 import type { Endpoint } from "../../endpoint/index.js";
+import { readContent } from "../../rules/content/read.js";
 import { SEEN, seenKey } from "../../rules/conversations/keys.js";
-import { wordsOf } from "../../rules/conversations/rows.js";
 import type { Arrival, ReadMarks } from "../../rules/conversations/unread.js";
-import { hasCode } from "../../rules/errors.js";
 import type { EndpointEvent } from "../../rules/events.js";
 import type { Address } from "../../rules/types.js";
+import { kindOf } from "../../rules/users/judgement.js";
 import { CoalescingTask } from "../../rules/util/coalescing_task.js";
 import { KeyedQueue } from "../../rules/util/keyed_queue.js";
+import { ensureAcknowledged } from "../posts/acknowledge.js";
 import { type Changes, only } from "./changes.js";
 
 /** The most hashes that are stored for one conversation. */
@@ -95,10 +96,7 @@ export class Unread {
     const index = await this.#reads.run();
     for (const { id, acknowledge } of deliveries) {
       if (!index.has(id)) continue;
-      await acknowledge().catch((thrown: unknown) => {
-        // Expected: another tab came first.
-        if (!hasCode(thrown, "not-found")) throw thrown;
-      });
+      await ensureAcknowledged({ acknowledge });
       this.#remove(id);
     }
   }
@@ -112,7 +110,7 @@ export class Unread {
     const index = this.#index;
     for await (const { id, sequence, message, acknowledge } of this.#endpoint.inbox({ from: index.nextSequence })) {
       const { address, author, hash, content } = message;
-      index.add({ id, address, author, hash, kind: wordsOf(content).kind, acknowledge }, sequence);
+      index.add({ id, address, author, hash, kind: kindOf(readContent(content)), acknowledge }, sequence);
     }
     return index;
   }

@@ -4,7 +4,7 @@
  */
 import type { ExportedHistory, ExportOptions } from "../../endpoint/index.js";
 import { contentText } from "../../rules/content/text.js";
-import { addressesOf, isGroup, membersOf } from "../../rules/conversations/address.js";
+import { addressesOf, isGroup } from "../../rules/conversations/address.js";
 import { waitOf } from "../../rules/conversations/awaited.js";
 import { LOADING } from "../../rules/conversations/loading.js";
 import { checkMembership } from "../../rules/conversations/membership.js";
@@ -51,7 +51,7 @@ export class View implements ConversationView {
   constructor(services: Services, written: Address) {
     bindMembers(this);
     const { endpoint, catalog } = services;
-    const { address, sharedAddress } = addressesOf(membersOf(written, endpoint.address), endpoint.address);
+    const { address, sharedAddress } = addressesOf(written, endpoint.address);
     this.address = address;
     this.sharedAddress = sharedAddress;
     this.#written = written;
@@ -213,7 +213,7 @@ export class View implements ConversationView {
       members: members.map((member) => ({ ...member, isAwaited: awaited.includes(member.agent) })),
       invitation: invitation && this.#shownInvitation(invitation, reading),
       isFull: endpoint.state.quotas.some((event) => event.kind === "quota" && event.address === address),
-      isBlocked: !isGroup(address) && (await people.isBlocked(address, blocked)),
+      isBlocked: await people.isBlocked(address, blocked),
       isEnded,
     };
   }

@@ -7,7 +7,6 @@
  */
 import type { Endpoint } from "../../endpoint/index.js";
 import { failureReason } from "../../rules/delivery/wait.js";
-import { hasCode } from "../../rules/errors.js";
 import { errorFields, type Fields } from "../../rules/log/line.js";
 import type { Level } from "../../rules/log/logger.js";
 import { type Job, type Rank, type Step, FairScheduler } from "../../rules/serve/fair_scheduler.js";
@@ -16,6 +15,7 @@ import { userKey } from "../../rules/users/principal.js";
 import { isUser, looksLikeDevice } from "../../rules/addresses.js";
 import { linkedController } from "../../rules/util/abort.js";
 import { Asker } from "../approvals/asker.js";
+import { ensureAcknowledged } from "../posts/acknowledge.js";
 import { userOfKey } from "../users/directory.js";
 import { judgePost } from "../users/judge.js";
 import { HANDLING_MS_MAX, withTimeout } from "./timeout.js";
@@ -240,10 +240,7 @@ export class Server {
         "hold-for-device",
       );
     }
-    await ending?.acknowledge().catch((thrown: unknown) => {
-      // Another process has already acknowledged it.
-      if (!hasCode(thrown, "not-found")) throw thrown;
-    });
+    if (ending !== undefined) await ensureAcknowledged(ending);
     return "done";
   }
 

@@ -20,9 +20,12 @@ export const agentsIn = (address: Address): AgentAddress[] => namesIn(address).m
 export const membersOf = (address: Address, own: AgentAddress): AgentAddress[] =>
   [...new Set([own, ...agentsIn(address)])].sort();
 
-/** `members` are sorted, and include `own`. */
-export function addressesOf(members: readonly AgentAddress[], own: AgentAddress): ConversationAddresses {
-  const sharedAddress: GroupAddress = `group:${members.flatMap(namesIn).join()}`;
+export const groupOf = (agents: readonly AgentAddress[]): GroupAddress => `group:${agents.flatMap(namesIn).join()}`;
+
+/** Both forms of the conversation at an address, however that is written. */
+export function addressesOf(written: Address, own: AgentAddress): ConversationAddresses {
+  const members = membersOf(written, own);
+  const sharedAddress = groupOf(members);
   const other = members.length === 2 ? members.find((member) => member !== own) : undefined;
   return { address: other ?? sharedAddress, sharedAddress };
 }
