@@ -87,3 +87,26 @@ test("a post that the app cannot word keeps the plain notification, and hides no
   await tray.tidy();
   assert.deepEqual(titles(), ["hello", "News"]);
 });
+
+test("one push does not list the notifications while another shows one, because Chromium would forget that one", async () => {
+  const [first, second] = [await push(HOME), await push(HOME)];
+  const { showNotification, getNotifications } = registration;
+  const [begun, drawn] = [Promise.withResolvers(), Promise.withResolvers()];
+  const calls = [];
+  registration.showNotification = async (...given) => {
+    begun.resolve();
+    await drawn.promise;
+    calls.push("shown");
+    return showNotification(...given);
+  };
+  registration.getNotifications = () => {
+    calls.push("listed");
+    return getNotifications();
+  };
+  const adding = first.add([post("a", "hello")], careless, false);
+  await begun.promise;
+  const tidying = second.tidy();
+  drawn.resolve();
+  await Promise.all([adding, tidying]);
+  assert.deepEqual([calls, titles()], [["shown", "listed", "listed"], ["hello"]]);
+});

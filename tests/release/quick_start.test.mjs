@@ -306,11 +306,21 @@ describe("the quick start", () => {
     await page.close();
 
     const [worker] = device.serviceWorkers();
+    // Chromium forgets a notification that is listed while it is being shown. So the test looks only when every push has ended.
+    await worker.evaluate(() => {
+      const { waitUntil } = ExtendableEvent.prototype;
+      self.endedPushes = 0;
+      PushEvent.prototype.waitUntil = function (work) {
+        const count = () => (self.endedPushes += 1);
+        waitUntil.call(this, work.finally(count));
+      };
+    });
     const shown = () =>
       worker.evaluate(async () =>
         (await self.registration.getNotifications()).map((one) => `${one.title}: ${one.body}`),
       );
-    let delivered = subscription.payloads.length;
+    const earlier = subscription.payloads.length;
+    let delivered = earlier;
     async function pushUntil(what, isDone) {
       const deliver = (payload) =>
         devtools.send("ServiceWorker.deliverPushMessage", {
@@ -320,7 +330,8 @@ describe("the quick start", () => {
         });
       const probe = async () => {
         while (delivered < subscription.payloads.length) await deliver(subscription.payloads[delivered++]);
-        return isDone(await shown());
+        const ended = await worker.evaluate(() => self.endedPushes);
+        return earlier + ended === delivered && isDone(await shown());
       };
       await until(what, probe, 2 * SOON_MS, 200);
     }

@@ -5,6 +5,7 @@
  * when the posts have their own.
  */
 import { readContent } from "../../rules/content/read.js";
+import { KeyedQueue } from "../../rules/util/keyed_queue.js";
 import type { DescribePost, PushMessageEvent } from "./push.js";
 import { firstWithApp, scope, windows } from "./scope.js";
 
@@ -21,6 +22,17 @@ const BODY_LENGTH_MAX = 500;
 const ANSWER_MS = { push: 2_000, click: 600 };
 
 const isOfPost = ({ tag }: Notification): boolean => tag.startsWith(`${TAG} `);
+
+/**
+ * Chromium forgets a notification that is listed while it is being shown: it stays on the screen, and can never be closed. Two
+ * pushes can overlap, so their calls take turns.
+ */
+const turns = /* @__PURE__ */ new KeyedQueue<ServiceWorkerRegistration>();
+
+const inTurn = <T>(call: (registration: ServiceWorkerRegistration) => Promise<T>): Promise<T> =>
+  turns.run(scope.registration, () => call(scope.registration));
+
+const listShowing = (): Promise<Notification[]> => inTurn((registration) => registration.getNotifications());
 
 /** The plain notification, as the payload declares it. */
 interface Plain {
@@ -87,7 +99,7 @@ export class Tray {
    */
   async closeEnded(open: ReadonlySet<string>, hasSilent: boolean): Promise<void> {
     let isExplained = hasSilent;
-    const showing = await scope.registration.getNotifications();
+    const showing = await listShowing();
     for (const notification of showing.filter(isOfPost)) {
       const { request } = notification.data as { request?: string };
       if (request === undefined || open.has(request)) continue;
@@ -100,7 +112,7 @@ export class Tray {
   /** Closes the plain notification if a post's is showing. A push may come for a post that the previous push has already found. */
   async tidy(): Promise<void> {
     if (this.#state === "hidden" || this.#state === "wanted") return;
-    const showing = await scope.registration.getNotifications();
+    const showing = await listShowing();
     if (showing.some(isOfPost)) showing.find(({ tag }) => tag === TAG)?.close();
   }
 
@@ -112,11 +124,8 @@ export class Tray {
   #show(title: string, options: NotificationOptions & { renotify?: boolean }): Promise<void> {
     const { navigate } = this.#plain;
     // Safari opens `navigate` by itself, and refuses to replace its own notification by one without it.
-    return scope.registration.showNotification(title, {
-      ...options,
-      navigate,
-      data: { navigate, ...(options.data as object) },
-    } as NotificationOptions);
+    const details = { ...options, navigate, data: { navigate, ...(options.data as object) } };
+    return inTurn((registration) => registration.showNotification(title, details));
   }
 }
 
