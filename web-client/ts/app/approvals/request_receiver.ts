@@ -84,7 +84,10 @@ export class RequestReceiver {
     for await (const event of endpoint.events({ signal })) {
       if (event.kind === "post" && this.includes(event.address)) {
         void this.#reader.tryTake(event, event.stage === "certified");
-        if (event.author === endpoint.address) refresh();
+        const isOwn = event.author === endpoint.address;
+        if (isOwn) refresh();
+        // A conversation takes only so many uncertified posts, and may have refused a decision.
+        if (isOwn && event.stage === "certified") this.#postDecisions();
       }
       const isOnline = event.kind === "connection" && event.state === "online";
       if (isOnline) greeter.greet();
@@ -100,9 +103,13 @@ export class RequestReceiver {
     greeter.stop();
   }
 
+  #postDecisions(): void {
+    this.#receivedRequests.postAll().catch(this.#endpoint.log.onFailure("posting a decision"));
+  }
+
   /** Takes the posts that arrived while `watch` was not running. */
   #scanStore(): Promise<void> {
-    this.#receivedRequests.postAll().catch(this.#endpoint.log.onFailure("posting a decision"));
+    this.#postDecisions();
     const scan = this.#reader.catchUp().finally(() => {
       if (this.#scan === scan) this.#scan = undefined;
     });
