@@ -335,4 +335,8 @@ test("two logins get a green export, whose first lines say that the same people 
   const scope = /It is the conversation of these two devices, and the same people may have others\./;
   assert.match(reportText(report).split("\n")[1], scope);
   assert.match((await checkExport(file)).summary, scope);
+
+  await ann.close();
+  const { missing } = await laptop.export(ann.address, { confirm: true, within: 0 });
+  assert.deepEqual(missing, [`user:ann@example.org (on ${ann.address}) did not confirm in time.`]);
 });

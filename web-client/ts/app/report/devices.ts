@@ -18,8 +18,11 @@ function deviceText(member: Member): string {
 export function scopeText(members: readonly Member[]): string | undefined {
   const { length } = members.filter(isDevice);
   if (length === 0) return undefined;
-  if (length === 1) return "It is the conversation of one device, and the same person may have others.";
-  return `It is the conversation of these ${length === 2 ? "two" : length} devices, and the same people may have others.`;
+  const whose =
+    length === 1
+      ? "one device, and the same person"
+      : `these ${length === 2 ? "two" : length} devices, and the same people`;
+  return `It is the conversation of ${whose} may have others. What was said on another phone or browser is not in this file.`;
 }
 
 /** Returns nothing for a file without devices. */

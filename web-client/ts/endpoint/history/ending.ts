@@ -1,4 +1,5 @@
 /** Exports a history with the lines that say where it ends and when it existed. Start at `exportConversation`. */
+import { markHidden } from "../../rules/content/hidden.js";
 import { ConclaveError, invalidOptions } from "../../rules/errors.js";
 import type { EndpointClient } from "../tabs/endpoint_client.js";
 import type { Address, AgentAddress } from "../../rules/types.js";
@@ -103,18 +104,17 @@ export async function exportConversation(
   );
   const confirmedBy = heads.confirmations.map((line) => addressOf(members, parseHead(line).member));
   const missing = lacking(heads).map(({ agent, agentId }) => {
-    if (heads.differing.includes(agentId)) return `${agent} names a last post that this agent does not have.`;
-    return confirmedBy.includes(agent)
-      ? `${agent} confirmed only an earlier post.`
-      : `${agent} did not confirm in time.`;
+    const userId = users.get(agent);
+    const who = userId === undefined ? agent : `user:${markHidden(userId)} (on ${agent})`;
+    if (heads.differing.includes(agentId)) return `${who} names a last post that this agent does not have.`;
+    return confirmedBy.includes(agent) ? `${who} confirmed only an earlier post.` : `${who} did not confirm in time.`;
   });
-
   missing.push(...unnamed);
 
   const history = await exportHistory(client, address, signal, heads);
   const { x: registryKey, rotations = "" } = await client.call("registryKey", [], signal);
   const fileOf = (timestamped: boolean, ...more: string[]): Blob => {
-    const format = { ...(users.length > 0 && { users }), version: 3 };
+    const format = { ...(users.size > 0 && { users: [...new Set(users.values())] }), version: 3 };
     const header = JSON.stringify({ kind: "export_header", registryKey, rotations, timestamped, ...format });
     return new Blob([`${header}\n`, history, [...heads.confirmations, heads.ending, ...more, ""].join("\n")], {
       type: history.type,

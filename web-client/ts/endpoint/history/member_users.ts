@@ -1,6 +1,6 @@
 /** Finds the user ids for an export's header. A device's card has only the hash of its user's id. */
 import type { EndpointClient } from "../tabs/endpoint_client.js";
-import type { UserAddress } from "../../rules/types.js";
+import type { AgentAddress, UserAddress } from "../../rules/types.js";
 import { abortable } from "../../rules/util/abort.js";
 import type { Member } from "../../rules/evidence/certified.js";
 import { isDevice, isDeviceOf, userKey } from "../../rules/users/principal.js";
@@ -14,13 +14,13 @@ export interface Exporter {
   readonly values: { get(key: string): Promise<unknown> };
 }
 
-/** Returns the ids, each once, and a sentence for each device whose user could not be found. */
+/** Returns the user id of each device, and a sentence for each device whose user could not be found. */
 export async function usersOf(
   client: EndpointClient,
   members: Iterable<Member>,
   own: Exporter,
   signal: AbortSignal | undefined,
-): Promise<{ users: string[]; missing: string[] }> {
+): Promise<{ users: Map<AgentAddress, string>; missing: string[] }> {
   const find = async (member: Member): Promise<string | undefined> => {
     for (const user of [own.user, await own.values.get(userKey(member.agent))]) {
       const userId = userIdOf(user);
@@ -33,10 +33,12 @@ export async function usersOf(
   };
   const devices = [...members].filter(isDevice);
   const found = await abortable(Promise.all(devices.map(find)), signal);
-  return {
-    users: [...new Set(found.filter((userId) => userId !== undefined))],
-    missing: devices.flatMap(({ agent }, index) =>
-      found[index] ? [] : `The Registry did not name the user of ${agent}.`,
-    ),
-  };
+  const users = new Map<AgentAddress, string>();
+  const missing: string[] = [];
+  for (const [index, { agent }] of devices.entries()) {
+    const userId = found[index];
+    if (userId === undefined) missing.push(`The Registry did not name the user of ${agent}.`);
+    else users.set(agent, userId);
+  }
+  return { users, missing };
 }
