@@ -152,7 +152,7 @@ export type ErrorCode =
    * webhook is registered again by itself. An open page makes a new subscription, if notifications are still allowed.
    */
   | "target-gone"
-  /** The deployment, or another server that answered, had an internal error. Final: report the bug. */
+  /** The deployment, another server that answered, or this package had an internal error. Final: report the bug. */
   | "internal"
   /**
    * The server does not answer like a deployment, or failed for a reason that has no code here. Final: check that `url`

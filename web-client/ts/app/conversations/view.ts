@@ -15,7 +15,6 @@ import type { Move } from "../../rules/conversations/window.js";
 import { ConclaveError } from "../../rules/errors.js";
 import type { Address, AgentAddress, Content, GroupAddress, Invitation, SentPost } from "../../rules/types.js";
 import { describeError } from "../../rules/util/foreign_error.js";
-import { isError } from "../../rules/util/kinds.js";
 import { bindMembers } from "../../rules/util/proxy.js";
 import { LiveValue } from "../live/live.js";
 import { acceptDevice } from "../users/devices.js";
@@ -237,7 +236,11 @@ export class View implements ConversationView {
   #failed(thrown: unknown): ConversationSnapshot {
     const snapshot = this.#live.get();
     if (this.#services.closed.aborted && !snapshot.isLoading) return snapshot;
-    return { ...snapshot, isLoading: false, error: isError(thrown) ? thrown : new Error(describeError(thrown)) };
+    const error =
+      thrown instanceof ConclaveError
+        ? thrown
+        : new ConclaveError("internal", describeError(thrown), { cause: thrown });
+    return { ...snapshot, isLoading: false, error };
   }
 
   #shownInvitation(invitation: Invitation, { members }: Reading): ConversationInvitation {

@@ -2,6 +2,7 @@
 import type { FilePart } from "../content/read.js";
 import type { Party } from "../content/statement.js";
 import type { ShownPart } from "../content/text.js";
+import type { ConclaveError } from "../errors.js";
 import type { PostEvent } from "../events.js";
 import type { Address, AgentAddress, Content, GroupAddress, HistoryEntry, UserAddress } from "../types.js";
 import type { DeviceCheck, PostKind } from "../users/judgement.js";
@@ -84,7 +85,7 @@ export interface ConversationSnapshot {
    * Why the last read failed. The other fields are then those of the read before. The code `not-a-member` means that the conversation
    * is on another device of the own user.
    */
-  readonly error: Error | undefined;
+  readonly error: ConclaveError | undefined;
   /** The certified posts in their certified order, and then the posts that are announced or unsent. */
   readonly rows: readonly Row[];
   /** Whether {@link ConversationActions.loadOlder} finds more rows. */
@@ -119,7 +120,7 @@ export interface ConversationAddresses {
 export interface ConversationSummary extends ConversationAddresses {
   /** The other members: the user of each device, and each other agent. */
   readonly members: readonly Party[];
-  /** The newest row that is no signal. */
+  /** The newest row that is no signal, if one of the last four certified posts or an uncertified one is such a row. */
   readonly last: Row | undefined;
   /** As in {@link ConversationSnapshot.unread}. */
   readonly unread: number;
