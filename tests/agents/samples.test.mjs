@@ -320,6 +320,7 @@ const SCRIPTS = {
   },
   "docs/react.md": {
     "function Inbox": ["browser/shown_code", "the guide's app works in StrictMode"],
+    "function WriteTo": ["browser/shown_code", "the guide's button finds the address of a conversation"],
     "console.table": async (code, scope) => {
       await stage.run(code, scope);
       await stage.prints(/The contract.*certified/);

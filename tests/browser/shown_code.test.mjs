@@ -64,6 +64,17 @@ describe("the code that we show", () => {
       const page = <ConclaveProvider url="${suite.deployment.url}" name="approver"><Lists /></ConclaveProvider>;
       createRoot(document.getElementById("root")).render(page);`,
     );
+    project.write("write_to.html", html("/write_to.jsx"));
+    project.write("WriteTo.jsx", sampleWith("docs/react.md", "function WriteTo"));
+    project.write(
+      "write_to.jsx",
+      `import { ConclaveProvider } from "@conclave/client/react";
+      import { createRoot } from "react-dom/client";
+      import { WriteTo } from "./WriteTo.jsx";
+      const button = <WriteTo user="agent:bob" onOpen={(address) => (window.address = address)} />;
+      const page = <ConclaveProvider url="${suite.deployment.url}" name="writer">{button}</ConclaveProvider>;
+      createRoot(document.getElementById("root")).render(page);`,
+    );
     const [{ createServer }, { default: react }] = await Promise.all([import("vite"), import("@vitejs/plugin-react")]);
     vite = await createServer({
       root: project.path,
@@ -191,6 +202,13 @@ describe("the code that we show", () => {
     await write(second, "still here");
     await shows(second, ...posts, "You: still here (certified)");
     assert.deepEqual([...first.said, ...second.said], []);
+  });
+
+  test("the guide's button finds the address of a conversation", async () => {
+    await using context = await suite.browser.newContext();
+    const page = await visit(context, "write_to.html");
+    await page.getByRole("button", { name: "Write to" }).click();
+    assert.equal(await (await page.waitForFunction(() => window.address)).jsonValue(), "group:bob,writer");
   });
 
   test("the README's and the guide's lists show a request, and approve it", async () => {
