@@ -332,11 +332,12 @@ test("two logins get a green export, whose first lines say that the same people 
   const file = await laptop.export(ann.address, { confirm: true, within: SOON_MS });
   const report = await checkExport(file, { key: await ann.registryKey() });
   assert.deepEqual([report.verdict, report.headline], ["verified", "The signatures are valid"]);
-  const scope = /It is the conversation of these two devices, and the same people may have others\./;
+  const scope =
+    /It is the conversation of these two devices, and the same people may have others\. What was said on another/;
   assert.match(reportText(report).split("\n")[1], scope);
   assert.match((await checkExport(file)).summary, scope);
 
   await ann.close();
   const { missing } = await laptop.export(ann.address, { confirm: true, within: 0 });
-  assert.deepEqual(missing, [`user:ann@example.org (on ${ann.address}) did not confirm in time.`]);
+  assert.deepEqual(missing, [`ann@example.org (on ${ann.address}) did not confirm in time.`]);
 });

@@ -4,7 +4,8 @@
  */
 import type { Edit, Party, RequestPayload } from "../../rules/content/statement.js";
 import { idOf, isUser } from "../../rules/addresses.js";
-import { listText, userText } from "../report/names.js";
+import { userText } from "../../rules/users/user_text.js";
+import { listText } from "../report/names.js";
 
 /**
  * One short line of Latin letters, without anything that could close our quotation marks or reorder the sentence. It lists ranges,

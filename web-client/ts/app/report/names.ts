@@ -1,20 +1,8 @@
-/** Formats members' names for a report, escapes unusual characters in them, and detects names that look alike. */
+/** Formats members' names for a report, and detects names that look alike. */
 import type { Member } from "../../rules/evidence/certified.js";
 import { idOf } from "../../rules/addresses.js";
 import type { AgentAddress } from "../../rules/types.js";
-
-/** Nothing else in a sentence looks like this: it has no space, and a name has no `@`. */
-const MAIL_ADDRESS = /^[\w.+-]+@[a-z\d.-]+$/i;
-
-/** Whether a user id has spaces, or characters outside ASCII. Either can make it look like another id. */
-export const isUnusual = (userId: string): boolean => /[^!-~]/.test(userId);
-
-/** Such as `dana@example.org` or `user "auth0|5f7c"`. Every character outside ASCII is written as its code. */
-export function userText(userId: string): string {
-  if (MAIL_ADDRESS.test(userId)) return userId;
-  const code = (unit: string): string => `\\u${unit.charCodeAt(0).toString(16).padStart(4, "0")}`;
-  return `user ${JSON.stringify(userId).replace(/[^ -~]|(?<= ) /g, code)}`;
-}
+import { userText } from "../../rules/users/user_text.js";
 
 /** A device goes by its user. Its own name is added only where two members have that user. */
 function nameIn(members: readonly Member[], agent: AgentAddress): string {

@@ -1,8 +1,8 @@
 /** Exports a history with the lines that say where it ends and when it existed. Start at `exportConversation`. */
-import { markHidden } from "../../rules/content/hidden.js";
 import { ConclaveError, invalidOptions } from "../../rules/errors.js";
 import type { EndpointClient } from "../tabs/endpoint_client.js";
 import type { Address, AgentAddress } from "../../rules/types.js";
+import { userText } from "../../rules/users/user_text.js";
 import { abortable } from "../../rules/util/abort.js";
 import { toBase64url } from "../../rules/util/base64url.js";
 import { describeError } from "../../rules/util/foreign_error.js";
@@ -105,7 +105,7 @@ export async function exportConversation(
   const confirmedBy = heads.confirmations.map((line) => addressOf(members, parseHead(line).member));
   const missing = lacking(heads).map(({ agent, agentId }) => {
     const userId = users.get(agent);
-    const who = userId === undefined ? agent : `user:${markHidden(userId)} (on ${agent})`;
+    const who = userId === undefined ? agent : `${userText(userId)} (on ${agent})`;
     if (heads.differing.includes(agentId)) return `${who} names a last post that this agent does not have.`;
     return confirmedBy.includes(agent) ? `${who} confirmed only an earlier post.` : `${who} did not confirm in time.`;
   });

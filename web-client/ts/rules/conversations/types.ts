@@ -120,7 +120,7 @@ export interface ConversationAddresses {
 export interface ConversationSummary extends ConversationAddresses {
   /** The other members: the user of each device, and each other agent. */
   readonly members: readonly Party[];
-  /** The newest row that is no signal, if one of the last four certified posts or an uncertified one is such a row. */
+  /** The newest row that is no signal. Only the uncertified posts and the last four certified ones are searched. */
   readonly last: Row | undefined;
   /** As in {@link ConversationSnapshot.unread}. */
   readonly unread: number;
