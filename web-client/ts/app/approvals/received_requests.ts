@@ -176,9 +176,9 @@ export class ReceivedRequests {
     await this.#post(stored).catch(endpoint.log.onFailure("posting a decision", { approval: request.hash }));
   }
 
-  /** Posts the decisions that a crash or a failure has left without a post. */
-  postAll(): Promise<void> {
-    return this.#posting.run();
+  /** Posts the decisions that a crash or a failure has left without a post. It works in the background, and logs a failure. */
+  postAll(): void {
+    this.#posting.run().catch(this.#endpoint.log.onFailure("posting a decision"));
   }
 
   /**
@@ -187,7 +187,7 @@ export class ReceivedRequests {
    * @throws `delivery-pending`, or the signal's reason.
    */
   untilSent(outer: AbortSignal | undefined): Promise<void> {
-    void this.postAll().catch(this.#endpoint.log.onFailure("posting a decision"));
+    this.postAll();
     return this.#endpoint.clock.withDeadline(SENDING_LIMIT, outer, async (signal) => {
       for await (const entry of scan(this.#endpoint, RECEIVED_INDEX.byEnd)) {
         if (END_OF_TIME - timeIn(entry) < this.#endpoint.now()) return;

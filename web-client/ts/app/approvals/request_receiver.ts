@@ -87,7 +87,7 @@ export class RequestReceiver {
         const isOwn = event.author === endpoint.address;
         if (isOwn) refresh();
         // A conversation takes only so many uncertified posts, and may have refused a decision.
-        if (isOwn && event.stage === "certified") this.#postDecisions();
+        if (isOwn && event.stage === "certified") this.#receivedRequests.postAll();
       }
       const isOnline = event.kind === "connection" && event.state === "online";
       if (isOnline) greeter.greet();
@@ -103,13 +103,9 @@ export class RequestReceiver {
     greeter.stop();
   }
 
-  #postDecisions(): void {
-    this.#receivedRequests.postAll().catch(this.#endpoint.log.onFailure("posting a decision"));
-  }
-
   /** Takes the posts that arrived while `watch` was not running. */
   #scanStore(): Promise<void> {
-    this.#postDecisions();
+    this.#receivedRequests.postAll();
     const scan = this.#reader.catchUp().finally(() => {
       if (this.#scan === scan) this.#scan = undefined;
     });
