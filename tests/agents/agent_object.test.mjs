@@ -13,7 +13,7 @@ import { Deployment } from "../support/deployment.mjs";
 import { makeProject, root, tool } from "../support/project.mjs";
 import { SOON_MS, until } from "../support/until.mjs";
 
-const EXAMPLE = "docs/examples/cloudflare-agent";
+const EXAMPLE = "examples/cloudflare-agent";
 const HOUR_MS = 3_600_000;
 
 /** Waits through at least one quiet time of an agent. */

@@ -1,4 +1,4 @@
-// The examples in docs/examples/approval-hooks, each with its real SDK and a scripted model.
+// The examples in examples/approval-hooks, each with its real SDK and a scripted model.
 
 import assert from "node:assert/strict";
 import { once } from "node:events";
@@ -15,7 +15,7 @@ import { root, tool } from "../support/project.mjs";
 import { until } from "../support/until.mjs";
 import { loginOf, PROGRAM_KEY, WITH_USERS } from "../support/users.mjs";
 
-const EXAMPLES = "docs/examples/approval-hooks";
+const EXAMPLES = "examples/approval-hooks";
 const read = (file) => fs.readFileSync(path.join(root, file), "utf8");
 
 const payment = (euros) => ({ to: "Ann", euros });
@@ -163,7 +163,7 @@ const paidBy = ({ lines }) => lines.flatMap((line) => line.match(/^Paying (\d+) 
 test("the examples have the types of the SDKs that they name", async () => {
   const { dependencies } = JSON.parse(read(`${EXAMPLES}/package.json`));
   assert.partialDeepStrictEqual(JSON.parse(read("tests/sdks/package.json")).devDependencies, dependencies);
-  machine.project.write("tsconfig.json", read("docs/examples/tsconfig.json"));
+  machine.project.write("tsconfig.json", read("examples/tsconfig.json"));
   fs.symlinkSync(path.join(root, "node_modules/@types"), machine.file("node_modules/@types"));
   const compiler = machine.spawn([tool("tsc"), "--project", "hooks"]);
   assert.equal(await compiler.ended, 0, compiler.lines.join("\n"));

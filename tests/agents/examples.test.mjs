@@ -41,8 +41,8 @@ test("a page, a Node agent and a Python program hold one conversation, which npx
   // With its own cache, npx cannot reuse an earlier build of the archive.
   const options = { cwd: empty.path, env: { CONCLAVE_NAME: "mirror", npm_config_cache: machine.file("cache") } };
   const npx = ["npx", "--yes", `file:${TARBALL}`];
-  machine.project.write("agent.ts", read("docs/examples/node-agent/agent.ts"));
-  machine.project.write("agent.py", read("docs/examples/python-agent/agent.py"));
+  machine.project.write("agent.ts", read("examples/node-agent/agent.ts"));
+  machine.project.write("agent.py", read("examples/python-agent/agent.py"));
   const run = async (...args) => {
     const child = machine.spawn([...npx, ...args, "--json"], options);
     assert.equal(await child.ended, 0, child.stderr);
@@ -73,7 +73,7 @@ test("a page, a Node agent and a Python program hold one conversation, which npx
 });
 
 test("two coding agents find the server through their hosts' files, and a message wakes each", async (t) => {
-  const file = (name) => read(`docs/examples/coding-agents/${name}`);
+  const file = (name) => read(`examples/coding-agents/${name}`);
   const setting = (name) => JSON.parse(file("codex/.codex/config.toml").match(new RegExp(`^${name} = (.*)$`, "m"))[1]);
   const { env } = machine;
   const reviewer = await connect(

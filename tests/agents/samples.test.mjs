@@ -18,15 +18,15 @@ import { LOCAL, read, samplesOf, sampleWith, startProgram } from "../support/sam
 import { SOON_MS, until } from "../support/until.mjs";
 import { loginOf, PROGRAM_KEY } from "../support/users.mjs";
 
-const PAGES = fs.globSync(["README.md", "docs/*.md", "{web-client,apps/*,docs/examples}/README.md"], { cwd: root });
+const PAGES = fs.globSync(["README.md", "docs/*.md", "{web-client,apps/*,examples}/README.md"], { cwd: root });
 
 /** The folders that blocks are cut from, each with the test that runs it. */
 const EXAMPLES = {
   "apps/cli/init/templates/react": "release/quick_start",
-  "docs/examples/logins": "release/logins",
-  "docs/examples/refund-desk": "release/refund_desk",
-  "docs/examples/cloudflare-agent": "agents/agent_object",
-  "docs/examples/xmtp-hello": "xmtp/guide",
+  "examples/logins": "release/logins",
+  "examples/refund-desk": "release/refund_desk",
+  "examples/cloudflare-agent": "agents/agent_object",
+  "examples/xmtp-hello": "xmtp/guide",
 };
 
 /** Who `endpoint` is, on the pages where it is not Alice. */
@@ -387,7 +387,7 @@ test("each script has one block, and each example has its test", () => {
   for (const page in SCRIPTS) for (const words in SCRIPTS[page]) sampleWith(page, words);
   for (const [folder, file] of Object.entries(EXAMPLES)) {
     // The starter's test gets its files from `conclave init`.
-    assert.ok(read(`tests/${file}.test.mjs`).includes(folder.startsWith("docs/") ? folder : '"init"'), file);
+    assert.ok(read(`tests/${file}.test.mjs`).includes(folder.startsWith("examples/") ? folder : '"init"'), file);
   }
 });
 

@@ -1,4 +1,4 @@
-// Type-checks each program in docs/examples/ with strict settings, and runs it.
+// Type-checks each program in examples/ with strict settings, and runs it.
 
 import assert from "node:assert/strict";
 import { spawn, spawnSync } from "node:child_process";
@@ -12,7 +12,7 @@ import { makeProject, root, serve, tool } from "../support/project.mjs";
 import { inBrowser } from "../support/suite.mjs";
 import { SOON_MS } from "../support/until.mjs";
 
-const examples = path.join(root, "docs/examples");
+const examples = path.join(root, "examples");
 
 describe("the examples", () => {
   const suite = inBrowser();

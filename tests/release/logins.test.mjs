@@ -1,5 +1,5 @@
 // Runs the starter with real logins, in Chromium, over a delayed link, and with lifetimes of seconds. The logins are the files of
-// docs/examples/logins, set up as docs/login.md says. Each group has one app, and its tests continue one story.
+// examples/logins, set up as docs/login.md says. Each group has one app, and its tests continue one story.
 
 import assert from "node:assert/strict";
 import fs from "node:fs";
@@ -14,7 +14,7 @@ import { Relay } from "../support/relay.mjs";
 import { UserMachine, finished, ready, serving } from "../support/release.mjs";
 import { SOON_MS, until } from "../support/until.mjs";
 
-const EXAMPLES = path.join(root, "docs/examples/logins");
+const EXAMPLES = path.join(root, "examples/logins");
 const LIFETIME_SECONDS = 7;
 const TRIP_MS = 50;
 const [DANA, ERIN] = ["dana@example.org", "erin@example.org"];

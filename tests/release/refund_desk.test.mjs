@@ -1,4 +1,4 @@
-// Runs docs/examples/refund-desk on the packed release. Every approver reaches it over a delayed link.
+// Runs examples/refund-desk on the packed release. Every approver reaches it over a delayed link.
 
 import assert from "node:assert/strict";
 import fs from "node:fs";
@@ -13,7 +13,7 @@ import { Relay } from "../support/relay.mjs";
 import { finished, UserMachine } from "../support/release.mjs";
 import { SOON_MS, until } from "../support/until.mjs";
 
-const EXAMPLE = path.join(root, "docs/examples/refund-desk");
+const EXAMPLE = path.join(root, "examples/refund-desk");
 const TEAM = ["ann", "ben", "cem"];
 const TRIP_MS = 50;
 

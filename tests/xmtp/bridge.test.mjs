@@ -5,7 +5,7 @@ import { randomBytes } from "node:crypto";
 import net from "node:net";
 import { text } from "node:stream/consumers";
 import { after, before, describe, test } from "node:test";
-import { Memory, networkOf } from "../../docs/examples/xmtp-bridge/memory.ts";
+import { Memory, networkOf } from "../../examples/xmtp-bridge/memory.ts";
 import { Code, connect } from "../support/clients.mjs";
 import { Deployment } from "../support/deployment.mjs";
 import { commit, groupId, groupMessage, installationKey, privateMessage, welcomeTopic } from "../support/envelopes.mjs";

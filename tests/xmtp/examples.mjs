@@ -9,7 +9,7 @@ import { root } from "../support/project.mjs";
 
 /** Copies the examples into `folder`, without any packages that a developer has installed in them. */
 export function copyExamples(folder) {
-  const examples = path.join(root, "docs/examples");
+  const examples = path.join(root, "examples");
   const filter = (file) => !/node_modules|package-lock/.test(path.relative(examples, file));
   fs.cpSync(examples, folder, { recursive: true, filter });
 }

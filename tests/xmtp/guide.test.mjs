@@ -51,7 +51,7 @@ test("both examples have the right types, with the packages that those commands 
 test("the examples pin the versions that the other tests run", () => {
   const packageIn = (folder) => JSON.parse(read(`${folder}/package.json`));
   const tested = packageIn("tests/xmtp").devDependencies;
-  assert.equal(packageIn("docs/examples/xmtp-bridge").dependencies.protobufjs, tested.protobufjs);
-  assert.equal(packageIn("docs/examples/xmtp-hello").dependencies["@xmtp/node-sdk"], tested["@xmtp/node-sdk"]);
+  assert.equal(packageIn("examples/xmtp-bridge").dependencies.protobufjs, tested.protobufjs);
+  assert.equal(packageIn("examples/xmtp-hello").dependencies["@xmtp/node-sdk"], tested["@xmtp/node-sdk"]);
   assert.ok(guide.includes(tested["@xmtp/node-sdk"]));
 });

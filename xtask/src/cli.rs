@@ -134,7 +134,7 @@ pub(crate) enum Layer {
     Browser,
     /// Endpoints in Node, Bun and Deno, the command conclave-agent, and MCP clients: tests/agents.
     Agents,
-    /// XMTP's own SDK, through the bridge in docs/examples: tests/xmtp.
+    /// XMTP's own SDK, through the bridge in examples: tests/xmtp.
     Xmtp,
     /// The packed release without Rust: the quick start, deploying and upgrading: tests/release.
     Release,

@@ -14,6 +14,7 @@ const SCRIPT: &str = "www/build/main.mjs";
 pub(crate) const SOURCES: &[&str] = &[
     "www",
     "docs",
+    "examples",
     "apps/cli/monitoring",
     "README.md",
     "ARCHITECTURE.md",
