@@ -43,7 +43,8 @@ export class CallSocket {
     ours.addEventListener("message", keep, { signal });
     ours.addEventListener("close", giveUp, { signal });
     ours.addEventListener("error", giveUp, { signal });
-    const [timer, watch] = [setTimeout(giveUp, ADMISSION_MS), new InstanceWatch()];
+    const timer = setTimeout(giveUp, ADMISSION_MS);
+    const watch = new InstanceWatch();
     watch.lost.then(giveUp);
     signal.addEventListener("abort", () => {
       clearTimeout(timer);

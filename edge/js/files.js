@@ -61,7 +61,8 @@ export class FileBody {
  */
 export function fileResponse(headers, length, source) {
   const { readable, writable } = new FixedLengthStream(length);
-  const [writer, watch] = [writable.getWriter(), new InstanceWatch()];
+  const writer = writable.getWriter();
+  const watch = new InstanceWatch();
   const send = async () => {
     for (let bytes; (bytes = await source.next()); ) {
       const written = writer.write(bytes).then(() => true);

@@ -25,7 +25,9 @@ const hasText = (endpoint, name, text) =>
 
 describe("an agent in a Durable Object", { concurrency: true, timeout: 12 * SOON_MS }, () => {
   /** Three runtimes: one for most tests, one that is killed, and one for the example. */
-  const [objects, killed, example] = [new AgentObjects(), new AgentObjects(), new AgentObjects()];
+  const objects = new AgentObjects();
+  const killed = new AgentObjects();
+  const example = new AgentObjects();
   let deployment;
 
   before(async () => {
@@ -84,7 +86,8 @@ describe("an agent in a Durable Object", { concurrency: true, timeout: 12 * SOON
       const signature = new Webhook(Buffer.from(key).toString("base64")).sign("id", time, body);
       return { "webhook-id": "id", "webhook-timestamp": Math.floor(time / 1000), "webhook-signature": signature };
     };
-    const [key, long] = [before.signingKey, "x".repeat(5_000)];
+    const key = before.signingKey;
+    const long = "x".repeat(5_000);
     for (const [headers, body] of [
       [{}],
       [signed(key.toReversed())],
@@ -101,7 +104,8 @@ describe("an agent in a Durable Object", { concurrency: true, timeout: 12 * SOON
   });
 
   test("replies once to each post, whichever commit a reset follows", async (t) => {
-    const [bob, expected] = [await person(t, "bob"), []];
+    const bob = await person(t, "bob");
+    const expected = [];
     await objects.call("fragile", "start");
     // A reset in a slice of maintenance sets the alarm ten minutes ahead, and `asleep` waits for the daily one.
     await eventually("its first maintenance", async () => (await objects.call("fragile", "stored")).scrubbedAt > 0);
@@ -110,7 +114,8 @@ describe("an agent in a Durable Object", { concurrency: true, timeout: 12 * SOON
       await objects.call("fragile", "resetAfter", 1 + round, round % 2 === 0);
       // Both post at once. If the object's proposal left before its store had the post, it would end with `key-used-elsewhere`.
       for (let turn = 0; (await resets()) === round; turn += 1) {
-        const [own, theirs] = [`own ${round}.${turn}`, `post ${round}.${turn}`];
+        const own = `own ${round}.${turn}`;
+        const theirs = `post ${round}.${turn}`;
         expected.push(own, theirs, `re: ${theirs}`);
         const said = eventually("its own post", () =>
           objects.call("fragile", "say", "agent:bob", own).then(() => true),
@@ -131,7 +136,8 @@ describe("an agent in a Durable Object", { concurrency: true, timeout: 12 * SOON
   });
 
   test("is not held up by a neighbour that is reset inside a commit", async (t) => {
-    const [carol, names] = [await person(t, "carol"), ["left", "middle", "right"]];
+    const carol = await person(t, "carol");
+    const names = ["left", "middle", "right"];
     for (const name of names) await objects.call(name, "start");
     await objects.call("middle", "resetAfter", 3, true);
     await Promise.all(names.flatMap((name) => ["one", "two"].map((text) => carol.send(`agent:${name}`, text))));
@@ -159,7 +165,8 @@ describe("an agent in a Durable Object", { concurrency: true, timeout: 12 * SOON
   });
 
   test("keeps a message whose handler fails, goes on with other conversations, and tries again by itself", async (t) => {
-    const [erin, frank] = [await person(t, "erin"), await person(t, "frank")];
+    const erin = await person(t, "erin");
+    const frank = await person(t, "frank");
     await objects.call("picky", "start");
     await erin.send("agent:picky", "refused");
     await erin.send("agent:picky", "behind it");

@@ -51,9 +51,12 @@ const hasRead = (endpoint, author) =>
   });
 
 test("no decision counts that edits a fixed key, is dated late, is too long, or comes from anybody but its signer", async (t) => {
-  const [shop, stranger] = [await program(t, "shop"), await program(t, "stranger")];
-  const [ann, ben] = [await device(t, "ann"), await device(t, "ben")];
-  const [team, order] = [["user:ann", "user:ben"], { ...ORDER, editable: { total: { maximum: 1240 } } }];
+  const shop = await program(t, "shop");
+  const stranger = await program(t, "stranger");
+  const ann = await device(t, "ann");
+  const ben = await device(t, "ben");
+  const team = ["user:ann", "user:ben"];
+  const order = { ...ORDER, editable: { total: { maximum: 1240 } } };
   await submitApproval(shop, team, order);
   const { id } = await findApproval(shop, order.key);
   const honest = await decision(ann, id);
@@ -83,7 +86,8 @@ test("no decision counts that edits a fixed key, is dated late, is too long, or 
 test("the approval of a device that is retired while the team decides does not count, and its user decides again", async (t) => {
   const wary = await program(t, "wary");
   const devices = await Promise.all([["cem", "stolen"], ["cem", "phone"], ["dana"]].map((one) => device(t, ...one)));
-  const [team, order] = [["user:cem", "user:dana"], { ...ORDER, need: 2 }];
+  const team = ["user:cem", "user:dana"];
+  const order = { ...ORDER, need: 2 };
   const asked = requestApproval(wary, team, order);
   const [stolen, phone, dana] = await Promise.all(devices.map((one) => requestOn(one, wary)));
   const deciders = async () => (await findApproval(wary, order.key)).decisions.map((one) => one.device).join();
@@ -103,7 +107,9 @@ test("the approval of a device that is retired while the team decides does not c
 });
 
 test("a device ignores a false outcome, keeps the request that it has read, and shows two outcomes as disputed", async (t) => {
-  const [liar, friend, eve] = [await program(t, "liar"), await program(t, "friend"), await device(t, "eve")];
+  const liar = await program(t, "liar");
+  const friend = await program(t, "friend");
+  const eve = await device(t, "eve");
   const files = readFiles([await liar.attach(new File(["3 chairs"], "quote.txt"))]);
   const [other] = readFiles([await liar.attach(new File(["9 chairs"], "quote.txt"))]);
   const named = files.map(({ digest: _digest, key: _key, ...facts }) => facts);
@@ -112,7 +118,8 @@ test("a device ignores a false outcome, keeps the request that it has read, and 
   t.after(list.subscribe(() => undefined));
   await liar.send(eve.address, contentOf([asking], files));
   await liar.send(eve.address, contentOf([asking], [{ ...other, ...named[0] }]));
-  const [no, friendly] = [await decision(eve, asking.hash, { verdict: "reject" }), await decision(friend, asking.hash)];
+  const no = await decision(eve, asking.hash, { verdict: "reject" });
+  const friendly = await decision(friend, asking.hash);
   await post(liar, eve, await outcome(liar, asking.hash, "approved", no), no);
   await post(liar, eve, await outcome(liar, asking.hash, "approved", friendly), friendly);
   await post(liar, eve, await outcome(liar, asking.hash, "expired"));
@@ -128,7 +135,9 @@ test("a device ignores a false outcome, keeps the request that it has read, and 
 });
 
 test("a person is warned of tricks, and sees no request that is for another, passed on, padded, in a group or blocked", async (t) => {
-  const [sly, third, laptop] = [await program(t, "sly"), await program(t, "third"), await device(t, "jo")];
+  const sly = await program(t, "sly");
+  const third = await program(t, "third");
+  const laptop = await device(t, "jo");
   const input = { "a\u200b\u200b": 1, "a\u200b\u200c": 2 };
   await submitApproval(sly, "user:jo", { key: "k", text: "P\u0430y\u202e?", input });
   const second = await request(sly, "user:jo");
@@ -148,7 +157,8 @@ test("a person is warned of tricks, and sees no request that is for another, pas
 });
 
 test("an asker whose clock steps back still makes a receipt without a warning", async (t) => {
-  const [shop, eva] = [await program(t, "stepping-shop"), await device(t, "eva")];
+  const shop = await program(t, "stepping-shop");
+  const eva = await device(t, "eva");
   await submitApproval(shop, eva.user, ORDER);
   const { id } = await findApproval(shop, ORDER.key);
   t.mock.method(shop, "now", () => Date.now() - 30 * DAY_MS);

@@ -41,7 +41,8 @@ test("a request to a mistyped user has no device at once, and the log says so", 
 test("an addressee's state follows its furthest device, and the list filters by addressee", async (t) => {
   const desk = await program(t, "desk");
   const team = /** @type {const} */ (["user:ann", "user:ben", "user:cem", "user:dev"]);
-  const [ann, dev] = [await device(t, "ann"), await device(t, "dev")];
+  const ann = await device(t, "ann");
+  const dev = await device(t, "dev");
   await leave(await device(t, "ben"));
   await desk.block(dev.address);
   await submitApproval(desk, team, { ...ORDER, need: 2 });
@@ -108,7 +109,7 @@ test("an asker whose values are full refuses new requests, and still ends an ope
   const shop = await program(t, "full");
   const asked = requestApproval(shop, "user:fay", ORDER);
   await until("the request", () => findApproval(shop, ORDER.key));
-  for (let [size, count] = [131_000, 0]; size > 0; count += 1)
+  for (let size = 131_000, count = 0; size > 0; count += 1)
     await shop.values.put(`${count}`, "x".repeat(size)).catch((error) => {
       assert.equal(error.code, "quota-exceeded");
       size >>= 1;

@@ -33,7 +33,9 @@ after(async () => {
 
 /** Opens a device of `user`, and a route whose `answer` gets the cursor and the response. It returns a page, or answers itself. */
 async function deviceOf(t, user, answer) {
-  const [calls, warnings, credential] = [[], [], await loginOf(user)];
+  const calls = [];
+  const warnings = [];
+  const credential = await loginOf(user);
   const server = http.createServer(async (request, response) => {
     const after = new URL(request.url, "http://route").searchParams.get("after");
     calls.push(after);
@@ -82,7 +84,8 @@ test("a new device is catching up until its history has come, never shows it as 
   const entry = await entryOf(shop, "ann", "order-1", await attach("three chairs"));
   const page = Promise.withResolvers();
   const { list, endpoint, options } = await deviceOf(t, "ann", () => page.promise);
-  const [shown, plain] = [new Set(), approvals(endpoint, { from: options.from })];
+  const shown = new Set();
+  const plain = approvals(endpoint, { from: options.from });
   list.subscribe(() => list.get().requests.map(({ status }) => shown.add(status)));
   plain.subscribe(() => {});
   await until("a list without a history", () => !plain.get().isCatchingUp);
@@ -99,7 +102,8 @@ test("a new device is catching up until its history has come, never shows it as 
 
 test("a changed, a foreign and another user's receipt and a swapped file are refused, and the honest entry is kept", async (t) => {
   const files = await attach("three chairs");
-  const [honest, other] = [await entryOf(shop, "ben", "honest"), await entryOf(shop, "ben", "other", files)];
+  const honest = await entryOf(shop, "ben", "honest");
+  const other = await entryOf(shop, "ben", "other", files);
   const lies = [
     [/does not verify: signature/, { ...other, receipt: other.receipt.replace("Buy?", "Pay?") }],
     [/does not verify: timestamp/, { ...other, receipt: other.receipt.replace(/"time":"\d+/, '"time":"2020') }],
@@ -118,7 +122,8 @@ test("a changed, a foreign and another user's receipt and a swapped file are ref
 
 test("a second outcome is disputed, and neither it nor a later date replaces a receipt", async (t) => {
   const request = await signed(shop, "cem", "order-1");
-  const [first, second] = [await request.withdraw(), await request.withdraw("No, like this")];
+  const first = await request.withdraw();
+  const second = await request.withdraw("No, like this");
   await untilLaterThan(first.receipt);
   const later = await request.withdraw();
   assert.notEqual(later.receipt, first.receipt);
@@ -129,7 +134,8 @@ test("a second outcome is disputed, and neither it nor a later date replaces a r
 });
 
 test("a failed page is reported and read again, and a chain of cursors ends with the last new receipt", async (t) => {
-  const [one, two] = [await entryOf(shop, "dana", "one"), await entryOf(shop, "dana", "two")];
+  const one = await entryOf(shop, "dana", "one");
+  const two = await entryOf(shop, "dana", "two");
   const answers = [
     (response) => response.writeHead(503).end(),
     () => ({ entries: [one], next: "a" }),

@@ -18,7 +18,8 @@ test("a notification shows the question alone, and goes when the request ends", 
     showNotification: async (title, options) =>
       showing.set(options.tag, { title, ...options, close: () => showing.delete(options.tag) }),
   };
-  const [shop, laptop] = [await program(t, "shop"), await device(t, "dana")];
+  const shop = await program(t, "shop");
+  const laptop = await device(t, "dana");
   await laptop.accept(shop.address);
   const afterPush = async () => {
     await shop.settled({ quietMs: 0 });

@@ -43,11 +43,9 @@ for (const [name, open, ...command] of [
   ["clerk", program, "suspend-caller", "program:clerk"],
 ]) {
   test(`the earlier half of a team's approval does not count after ${command.join(" ")}`, async (t) => {
-    const [shop, first, second] = [
-      await program(t, `shop-of-${name}`),
-      await open(t, name),
-      await device(t, `mate-of-${name}`),
-    ];
+    const shop = await program(t, `shop-of-${name}`);
+    const first = await open(t, name);
+    const second = await device(t, `mate-of-${name}`);
     const order = { ...ORDER, need: 2 };
     const [team, earlier, later] = await askBoth(shop, [first, second], order);
     await earlier.approve();
@@ -74,7 +72,8 @@ test("a suspended user cannot approve by publishing under another login", async 
     }
     return fetch(url, { ...init, headers });
   });
-  const [shop, ida] = [await program(t, "wary", { logger }), await device(t, "ida", "laptop", modified)];
+  const shop = await program(t, "wary", { logger });
+  const ida = await device(t, "ida", "laptop", modified);
   await submitApproval(shop, ida.user, ORDER);
   const request = await requestOn(ida, shop);
   otherLogin = await loginOf("accomplice");
@@ -86,7 +85,8 @@ test("a suspended user cannot approve by publishing under another login", async 
 
 test("a published rejection counts although the asker's stream has stalled without an error", async (t) => {
   const { logger, warned } = warnings();
-  let [lookupsToFail, stall] = [0, undefined];
+  let lookupsToFail = 0;
+  let stall = undefined;
   const network = await through(t, async (url, init) => {
     if (/Lookup/.test(url) && lookupsToFail-- > 0) throw new TypeError("fetch failed");
     const response = await fetch(url, init);
@@ -100,7 +100,8 @@ test("a published rejection counts although the asker's stream has stalled witho
     return new Response(response.body.pipeThrough(new TransformStream({ transform })), response);
   });
   const shop = await program(t, "stalled", { logger, ...network });
-  const [jan, kim] = [await device(t, "jan"), await device(t, "kim")];
+  const jan = await device(t, "jan");
+  const kim = await device(t, "kim");
   const [team, his, hers] = await askBoth(shop, [jan, kim]);
   await shop.settled({ quietMs: 0 });
   lookupsToFail = Infinity;
@@ -115,7 +116,9 @@ test("a published rejection counts although the asker's stream has stalled witho
 });
 
 test("a rejection counts although its user signs out at once, while the asker is away", async (t) => {
-  const [shop, cem, dana] = [await program(t, "away"), await device(t, "cem"), await device(t, "dana")];
+  const shop = await program(t, "away");
+  const cem = await device(t, "cem");
+  const dana = await device(t, "dana");
   const [team, his, hers] = await askBoth(shop, [cem, dana]);
   await leave(shop);
   // The rejection must wait behind these.
@@ -130,11 +133,9 @@ test("a rejection counts although its user signs out at once, while the asker is
 
 test("a blocked conversation keeps its request open until it is read, and no later request", async (t) => {
   const { logger, warned } = warnings();
-  const [shop, erin, finn] = [
-    await program(t, "blocking", { logger }),
-    await device(t, "erin"),
-    await device(t, "finn"),
-  ];
+  const shop = await program(t, "blocking", { logger });
+  const erin = await device(t, "erin");
+  const finn = await device(t, "finn");
   const [team, hers, his] = await askBoth(shop, [erin, finn]);
   await shop.block(erin.address);
   await hers.reject();
@@ -152,7 +153,9 @@ test("a blocked conversation keeps its request open until it is read, and no lat
 test("a device whose notices or posts fill its quota keeps the request open", async (t) => {
   const { logger, warned } = warnings();
   const open = () => program(t, "small", { logger, quotaBytes: { known: 200_000 } });
-  let [shop, gita, hugo] = [await open(), await device(t, "gita"), await device(t, "hugo")];
+  let shop = await open();
+  let gita = await device(t, "gita");
+  let hugo = await device(t, "hugo");
   const [team, hers, his] = await askBoth(shop, [gita, hugo]);
   await leave(shop);
   await sendLongPosts(gita, shop, 8);

@@ -92,7 +92,8 @@ test("a program decides by command, and its edit gives 0 to no command that has 
 });
 
 test("the commands ask a team, withdraw and list, and show nothing of addressees outside the allowlist", async (t) => {
-  const [ann, ben] = [await device(t, "ann"), await device(t, "ben")];
+  const ann = await device(t, "ann");
+  const ben = await device(t, "ben");
   const desk = (...words) => machine.command("desk", ...words);
   const ask = (key, ...more) =>
     desk("request-approval", "user:ann", "Refund?", "--also", "user:ben", "--need", "2", "--key", key, ...more);
@@ -199,7 +200,8 @@ test("a model asks only the users on its allowlist, shows only the files of its 
 });
 
 test("a model decides the requests of the agents on its allowlist, and gets none of their posts as a message", async (t) => {
-  const [friend, stranger] = [await program(t, "friend"), await program(t, "stranger")];
+  const friend = await program(t, "friend");
+  const stranger = await program(t, "stranger");
   const start = (...words) => {
     const args = [AGENT, "mcp", "--name", "judge", "--files", machine.file("outbox"), ...words];
     return connect(t, { command: process.execPath, args, env: machine.env }, REVISIONS["2026-07-28"]);
@@ -256,7 +258,8 @@ test("a served program gets no hello, request, decision or outcome, and its agen
 });
 
 test("neither a reader nor a served program gets a retired device's message", async (t) => {
-  const [stolen, phone] = [await device(t, "hana"), await device(t, "hana", machine.file("phone.db"))];
+  const stolen = await device(t, "hana");
+  const phone = await device(t, "hana", machine.file("phone.db"));
   // These endpoints only certify the posts.
   for (const name of ["reader", "follower", "server"]) {
     const store = machine.file(`${name}.db`);

@@ -62,7 +62,8 @@ test("a user who has never opened the app gets the request on the first device, 
 });
 
 test("two of three approve, and a user with two devices counts once", async (t) => {
-  const [desk, to] = [await program(t, "desk"), usersOf("ann", "ben", "cem")];
+  const desk = await program(t, "desk");
+  const to = usersOf("ann", "ben", "cem");
   const devices = await Promise.all([["ann"], ["ann", "phone"], ["ben"], ["cem"]].map((one) => device(t, ...one)));
   const asked = requestApproval(desk, to.toReversed(), { ...ORDER, need: 2 });
   const [laptop, phone, ben] = await Promise.all(devices.map((one) => requestOn(one, desk)));
@@ -80,7 +81,8 @@ test("two of three approve, and a user with two devices counts once", async (t) 
 });
 
 test("an approver lowers an amount within its schema, and that is an outcome of its own", async (t) => {
-  const [till, laptop] = [await program(t, "till"), await device(t, "eve")];
+  const till = await program(t, "till");
+  const laptop = await device(t, "eve");
   const refund = { text: "Refund?", input: { euros: 400, order: 7 }, editable: { euros: { maximum: 400 } } };
   const asked = requestApproval(till, "user:eve", { ...refund, key: "lowered" });
   const { approve, editable } = await requestOn(laptop, till);
@@ -98,7 +100,8 @@ test("an approver lowers an amount within its schema, and that is an outcome of 
 });
 
 test("a form that sends back a text with its marks for hidden characters has not edited it", async (t) => {
-  const [mailer, laptop] = [await program(t, "mailer"), await device(t, "uma")];
+  const mailer = await program(t, "mailer");
+  const laptop = await device(t, "uma");
   const mail = { key: "mail", text: "Send?", input: { body: "co\u00adoperate" }, editable: { body: {} } };
   const asked = requestApproval(mailer, "user:uma", mail);
   const { approve, input } = await requestOn(laptop, mailer);
@@ -117,7 +120,8 @@ test("a withdrawal ends a request that is still uploading its file", async (t) =
 });
 
 test("a withdrawn request cannot be approved, a stored outcome stands, and the list has both", async (t) => {
-  const [kiosk, boss] = [await program(t, "kiosk"), await program(t, "boss")];
+  const kiosk = await program(t, "kiosk");
+  const boss = await program(t, "boss");
   const asked = requestApproval(kiosk, boss.address, { ...ORDER, key: "cancelled" });
   const { approve } = await requestOn(boss, kiosk);
   const withdrawn = { outcome: "withdrawn", note: "The customer has cancelled.", decisions: [], wasStored: false };
@@ -142,7 +146,8 @@ test("a withdrawn request cannot be approved, a stored outcome stands, and the l
 });
 
 test("a request expires by itself, and its device then signs no decision", async (t) => {
-  const [hasty, laptop] = [await program(t, "hasty"), await device(t, "gita")];
+  const hasty = await program(t, "hasty");
+  const laptop = await device(t, "gita");
   const result = await requestApproval(hasty, "user:gita", { ...ORDER, expiresAt: new Date(Date.now() + 4_000) });
   assert.deepEqual([result.outcome, result.decisions], ["expired", []]);
   const { approve } = await shows(laptop, { status: "expired", decidedAt: result.decidedAt });
@@ -153,7 +158,8 @@ test("a request expires by itself, and its device then signs no decision", async
 
 test("a deadline that passes during an upload gives a valid receipt, whose request is not dated after it", async (t) => {
   const uploader = await program(t, "uploader");
-  const [{ now }, attach] = [Date, uploader.attach.bind(uploader)];
+  const { now } = Date;
+  const attach = uploader.attach.bind(uploader);
   const expiresAt = now() + 1;
   // The clock stands still until the upload begins, however slow this machine is.
   const clock = t.mock.method(Date, "now", () => expiresAt - 1);
@@ -186,8 +192,10 @@ test("ten minutes are ten minutes on a machine whose clock is 20 minutes off", a
 });
 
 test("on a page, a button works only when its request has stood still", async (t) => {
-  const [sudden, laptop] = [await program(t, "sudden"), await device(t, "ida")];
-  const [list, clicks] = [approvals(laptop, { from: [sudden.address] }), new Map()];
+  const sudden = await program(t, "sudden");
+  const laptop = await device(t, "ida");
+  const list = approvals(laptop, { from: [sudden.address] });
+  const clicks = new Map();
   // The finger is on the oldest request whenever the number of requests changes.
   const click = ({ requests }) => {
     const oldest = requests.at(-1);
@@ -205,7 +213,8 @@ test("on a page, a button works only when its request has stood still", async (t
 });
 
 test("a key is refused for another request, before and after the decision", async (t) => {
-  const [clerk, chief] = [await program(t, "clerk"), await program(t, "chief")];
+  const clerk = await program(t, "clerk");
+  const chief = await program(t, "chief");
   const to = [chief.address, "user:zoe"];
   const order = { ...ORDER, input: { total: 1240, unit: "EUR" }, files: [quote()] };
   const refusesOthers = async () => {
@@ -261,7 +270,8 @@ test("the largest request and the largest outcome fit their posts", async (t) =>
 });
 
 test("an invalid request is refused and leaves its key free, and closing ends every wait", async (t) => {
-  const [careless, laptop] = [await program(t, "careless"), await device(t, "kim")];
+  const careless = await program(t, "careless");
+  const laptop = await device(t, "kim");
   const deep = Array.from({ length: 55 }).reduce((inner) => [inner], 0);
   const team = usersOf("kim", "lee");
   for (const [code, change, to = "user:kim"] of [

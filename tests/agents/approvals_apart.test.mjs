@@ -22,7 +22,8 @@ const uncertified = (endpoint) =>
   endpoint.state.posts.flatMap(({ content }) => readContent(content).approval?.statement.payload.kind ?? []);
 
 test("a device that is killed as soon as its decision is sent has approved, and gets its receipt at the next visit", async (t) => {
-  const [shop, laptop] = [await program(t, "shop"), await mortalDevice("dana")];
+  const shop = await program(t, "shop");
+  const laptop = await mortalDevice("dana");
   const asked = requestApproval(shop, "user:dana", ORDER);
   laptop.run(async (endpoint, _, { approvals }) => {
     const list = approvals(endpoint, { from: ["agent:shop"] });
@@ -36,7 +37,8 @@ test("a device that is killed as soon as its decision is sent has approved, and 
 });
 
 test("an asker that is killed resumes all its approvals at any call, and asks only once", async (t) => {
-  const [first, laptop] = [await mortalProgram("mortal"), await device(t, "erin")];
+  const first = await mortalProgram("mortal");
+  const laptop = await device(t, "erin");
   first.run((endpoint, order, { requestApproval }) => requestApproval(endpoint, "user:erin", order), ORDER);
   const request = await requestOn(laptop, { address: "agent:mortal" });
   await first.kill();
@@ -66,7 +68,8 @@ test("two sides that are never online together finish one approval after the oth
 });
 
 test("right after a start without network, a device lists its request and stores its decision", async (t) => {
-  const [link, patient] = [await ownLink(t), await program(t, "patient")];
+  const link = await ownLink(t);
+  const patient = await program(t, "patient");
   const open = () => device(t, "gita", "laptop", { url: link.url, user: "user:gita" });
   let laptop = await open();
   const asked = requestApproval(patient, "user:gita", ORDER);
@@ -112,9 +115,11 @@ test("an asker that returns reads a rejection behind long posts before it counts
 });
 
 test("a decision that was read stays, also when a block hides its notice", async (t) => {
-  const [team, order] = [["user:ida", "user:jan"], { ...ORDER, need: 2 }];
+  const team = ["user:ida", "user:jan"];
+  const order = { ...ORDER, need: 2 };
   let shop = await program(t, "blocking");
-  const [ida, jan] = [await device(t, "ida"), await device(t, "jan")];
+  const ida = await device(t, "ida");
+  const jan = await device(t, "jan");
   await submitApproval(shop, team, order);
   const requests = await Promise.all([ida, jan].map((one) => requestOn(one, shop)));
   await leave(shop);
@@ -149,7 +154,8 @@ test("on a new device, a click counts before the 100 requests ahead of it are ce
   t.after(list.subscribe(() => undefined));
   await until("all requests", () => list.get().requests.length === 100, 3 * SOON_MS);
   const { key, approve } = await list.next();
-  const [asked, begin] = [requestApproval(busy, "user:kim", { ...ORDER, key }), performance.now()];
+  const asked = requestApproval(busy, "user:kim", { ...ORDER, key });
+  const begin = performance.now();
   await approve();
   assert.partialDeepStrictEqual(await asked, { key: "order 0", outcome: "approved" });
   const ahead = uncertified(busy).filter((kind) => kind === "request").length;
@@ -165,7 +171,8 @@ test("on a new device, a click counts before the 100 requests ahead of it are ce
 });
 
 test("an asker that is offline withdraws a request without waiting for its conversations", async (t) => {
-  const [link, lines] = [await ownLink(t), []];
+  const link = await ownLink(t);
+  const lines = [];
   const shop = await program(t, "cut-off", { url: link.url, logger: { info: (line) => lines.push(line) } });
   await submitApproval(shop, (await program(t, "far-away")).address, ORDER);
   await link.stop();

@@ -68,7 +68,8 @@ test("five posts are read at the second visit and the reply at the third, and no
 
 test("an attached endpoint learns from the owner when it may leave, and the notices outlast a reopening", async (t) => {
   await introduce(t, "carl", "dora");
-  const [owner, attached] = [await open(t, "carl"), await open(t, "carl")];
+  const owner = await open(t, "carl");
+  const attached = await open(t, "carl");
   assert.equal(attached.state.role, "attached");
   write(attached, "agent:dora", ["c1", "c2"]);
   await settled(attached);
@@ -84,7 +85,8 @@ test("an attached endpoint learns from the owner when it may leave, and the noti
 });
 
 test("a post leaves although its author closes before it has connected", async (t) => {
-  const [hal, ida] = [await open(t, "hal"), await open(t, "ida")];
+  const hal = await open(t, "hal");
+  const ida = await open(t, "ida");
   await hal.send("agent:ida", "first");
   await Promise.all([hal, ida].map(settled));
   await Promise.all([hal.close(), ida.close()]);

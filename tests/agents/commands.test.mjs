@@ -149,7 +149,8 @@ test("a program that hangs is stopped, and its message stays until its sender is
 
 test("a webhook is signed as Standard Webhooks says, and only a 2xx status acknowledges it", async (t) => {
   const secret = `whsec_${Buffer.alloc(32, 7).toString("base64")}`;
-  const [statuses, calls] = [[500, 307, 202], []];
+  const statuses = [500, 307, 202];
+  const calls = [];
   const receiver = http.createServer(async (request, response) => {
     const { data } = new Webhook(secret).verify(await readText(request), request.headers);
     calls.push([request.url, request.headers["webhook-id"], data.text, data.known]);
@@ -189,7 +190,8 @@ test("--verbose follows a post on standard error, without its text or the creden
     assert.equal(await child.ended, 0, child.stderr);
     return { result: JSON.parse(child.lines.join("\n")), stderr: child.stderr };
   };
-  const [verbose, quiet] = [await send("--verbose"), await send()];
+  const verbose = await send("--verbose");
+  const quiet = await send();
   assert.deepEqual(Object.keys(verbose.result), Object.keys(quiet.result));
   assert.equal(quiet.stderr, "");
   assert.doesNotMatch(verbose.stderr, /planted/);

@@ -29,7 +29,8 @@ async function component(t, source) {
 }
 
 test("a conversation, the list of conversations and the list of approvals are stores of Svelte", async (t) => {
-  const [shop, dana] = [await program(t, "shop"), await device(t, "dana")];
+  const shop = await program(t, "shop");
+  const dana = await device(t, "dana");
   const stores = { talk: conversation(dana, shop.address), list: conversations(dana), asked: approvals(dana) };
   const render = await component(
     t,
@@ -51,7 +52,8 @@ test("a conversation, the list of conversations and the list of approvals are st
 });
 
 test("a conversation's states drive a `shallowRef` of Vue", async (t) => {
-  const [ann, ben] = [await program(t, "ann"), await program(t, "ben")];
+  const ann = await program(t, "ann");
+  const ben = await program(t, "ben");
   const state = shallowRef();
   t.after(conversation(ben, ann.address).subscribe((next) => (state.value = next)));
   const texts = computed(() => state.value.rows.map(({ text }) => text).join());

@@ -87,11 +87,9 @@ test("a post is read once for its view and once for its line, and touches no oth
     await cem.accept(author.address);
     await fill(author, cem, 2);
   }
-  const [quietView, busyView, list] = [
-    conversation(cem, "agent:quiet"),
-    conversation(cem, busy.address),
-    conversations(cem),
-  ];
+  const quietView = conversation(cem, "agent:quiet");
+  const busyView = conversation(cem, busy.address);
+  const list = conversations(cem);
   for (const live of [quietView, busyView, list]) t.after(live.subscribe(() => undefined));
   await cem.settled();
   for (const live of [quietView, busyView, list]) await live.load();

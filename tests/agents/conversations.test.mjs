@@ -70,8 +70,11 @@ function watched(live) {
 }
 
 test("a post has one row from its send to its certificate, and is read once for all tabs", async () => {
-  const [alice, bob, bobsTab] = [await open("alice"), await open("bob"), await open("bob")];
-  const [writer, reader] = [watched(conversation(alice, "agent:bob")), watched(conversation(bobsTab, "group:alice"))];
+  const alice = await open("alice");
+  const bob = await open("bob");
+  const bobsTab = await open("bob");
+  const writer = watched(conversation(alice, "agent:bob"));
+  const reader = watched(conversation(bobsTab, "group:alice"));
   const list = watched(conversations(bob));
   await Promise.all([writer.send("one"), writer.send("two", { files: [new File(["%PDF"], "order.pdf")] })]);
   await writer.shows("one certified", "two certified");
@@ -94,7 +97,8 @@ test("a post has one row from its send to its certificate, and is read once for 
 });
 
 test("a notice that was read stays read when it is certified", async () => {
-  const [carol, dave] = [await open("carol"), await open("dave")];
+  const carol = await open("carol");
+  const dave = await open("dave");
   await carol.send("agent:dave", "hello");
   await dave.close();
   await conversation(carol, "agent:dave").send("call me");
@@ -115,7 +119,10 @@ test("a notice that was read stays read when it is certified", async () => {
 });
 
 test("the list is newest first, whatever is marked as read and whatever time a post claims", async () => {
-  const [nora, vera, tina, pete] = [await open("nora"), await open("vera"), await open("tina"), await open("pete")];
+  const nora = await open("nora");
+  const vera = await open("vera");
+  const tina = await open("tina");
+  const pete = await open("pete");
   for (const { address } of [vera, tina, pete]) await nora.accept(address);
   const order = async (endpoint) => (await conversations(endpoint).load()).map(({ last }) => last.text);
   const receive = async (from, content, count) => {
@@ -150,8 +157,10 @@ test("a post that is invalid, or for nobody, is refused and leaves no row", asyn
 });
 
 test("a stranger's invitation can be previewed, accepted and blocked", async () => {
-  const [frank, grace] = [await open("frank"), await open("grace", { accept: "none" })];
-  const [list, reader] = [watched(conversations(grace)), watched(conversation(grace, "agent:frank"))];
+  const frank = await open("frank");
+  const grace = await open("grace", { accept: "none" });
+  const list = watched(conversations(grace));
+  const reader = watched(conversation(grace, "agent:frank"));
   await conversation(frank, "agent:grace").send("may I?");
   await list.when("the invitation", ([first]) => first?.isInvitation);
   const { invitation } = await reader.when("the preview", ({ invitation }) => invitation?.preview);
@@ -167,7 +176,9 @@ test("a stranger's invitation can be previewed, accepted and blocked", async () 
 });
 
 test("blocking in a group blocks the stranger who has invited, and nobody else", async () => {
-  const [pushy, picky] = [await open("pushy"), await open("picky", { accept: "none" }), await open("third")];
+  const pushy = await open("pushy");
+  const picky = await open("picky", { accept: "none" });
+  await open("third");
   const group = "group:picky,pushy,third";
   await assert.rejects(conversation(picky, group).block(), { code: "invalid-address" });
   await conversation(pushy, group).send("join us");
@@ -182,7 +193,8 @@ test("blocking in a group blocks the stranger who has invited, and nobody else",
 });
 
 test("a view says that a stranger's quota is used up, and reads on when it is accepted", async () => {
-  const [verbose, thrifty] = [await open("verbose"), await open("thrifty", { quotaBytes: { stranger: 60_000 } })];
+  const verbose = await open("verbose");
+  const thrifty = await open("thrifty", { quotaBytes: { stranger: 60_000 } });
   const reader = watched(conversation(thrifty, "agent:verbose"));
   for (const letter of "abcd") await conversation(verbose, "agent:thrifty").send(letter.repeat(20_000));
   await reader.when("the used-up quota", ({ isFull }) => isFull);
@@ -191,7 +203,9 @@ test("a view says that a stranger's quota is used up, and reads on when it is ac
 });
 
 test("a group has one view, however its address is written", async () => {
-  const [hank, iris] = [await open("hank"), await open("iris"), await open("jane")];
+  const hank = await open("hank");
+  const iris = await open("iris");
+  await open("jane");
   await conversation(hank, "group:jane,iris").send("hello all");
   await watched(conversation(iris, "group:jane,iris,hank")).shows("hello all certified");
   assert.equal(conversation(hank, "group:iris,jane"), conversation(hank, "group:jane,hank,iris"));
@@ -200,7 +214,9 @@ test("a group has one view, however its address is written", async () => {
 });
 
 test("`addressWith` takes the device that a user has opened last, and gives every member the same address", async () => {
-  const [dana, desk, tablet] = [await device("dana", "pc"), await device("lee", "desk"), await device("lee", "tablet")];
+  const dana = await device("dana", "pc");
+  const desk = await device("lee", "desk");
+  const tablet = await device("lee", "tablet");
   const chooses = (lee) =>
     until("the report of the opening", async () => (await addressWith(dana, ["user:lee"])) === groupOf(dana, lee));
   await chooses(tablet);
@@ -223,7 +239,9 @@ test("`addressWith` takes the device that a user has opened last, and gives ever
 });
 
 test("`addressWith` names a user without a device, and refuses too few and too many members", async () => {
-  const [kim, phone, gone] = [await device("kim", "pc"), await device("kim", "phone"), await device("gone", "pc")];
+  const kim = await device("kim", "pc");
+  const phone = await device("kim", "phone");
+  const gone = await device("gone", "pc");
   await retireDevice(gone);
   const many = Array.from({ length: 32 }, (_, at) => `user:${at}`);
   for (const [members, code, message] of [
@@ -238,7 +256,8 @@ test("`addressWith` names a user without a device, and refuses too few and too m
 });
 
 test("a phone that opens its laptop's link is no member, and begins no group", async () => {
-  const [laptop, other] = [await device("sam", "laptop"), await device("tom", "pc")];
+  const laptop = await device("sam", "laptop");
+  const other = await device("tom", "pc");
   const link = await addressWith(laptop, ["user:tom"]);
   await conversation(laptop, link).send("from the laptop");
   const phone = await device("sam", "phone");
@@ -259,7 +278,8 @@ test("a phone that opens its laptop's link is no member, and begins no group", a
 });
 
 test("a device knows its user's other devices by their cards, while no user can be looked up", async () => {
-  const [laptop, other] = [await device("val", "laptop"), await device("wes", "pc")];
+  const laptop = await device("val", "laptop");
+  const other = await device("wes", "pc");
   const phone = await device("val", "phone", { fetch: withoutLookups });
   await assert.rejects(conversation(phone, groupOf(laptop, other)).send("hello"), { code: "not-a-member" });
   await assert.rejects(conversation(phone, groupOf(laptop, phone)).send("hello"), { code: "invalid-address" });
@@ -267,7 +287,8 @@ test("a device knows its user's other devices by their cards, while no user can 
 });
 
 test("a new device's posts are held until it is accepted, and a retired device's later post is marked", async () => {
-  const [bank, laptop] = [await open("bank", { newDevices: "ask" }), await device("max", "laptop")];
+  const bank = await open("bank", { newDevices: "ask" });
+  const laptop = await device("max", "laptop");
   await conversation(laptop, "agent:bank").send("first");
   await watched(conversation(bank, laptop.address)).shows("first certified");
 
@@ -291,7 +312,8 @@ test("a new device's posts are held until it is accepted, and a retired device's
 
 test("with `newDevices: ask`, a device's post in a group stays hidden while its user cannot be looked up", async () => {
   const wary = await open("wary", { newDevices: "ask", fetch: withoutLookups });
-  const [host, unknown] = [await open("host"), await device("uma", "laptop")];
+  const host = await open("host");
+  const unknown = await device("uma", "laptop");
   await host.send(`group:wary,${unknown.name}`, "welcome");
   await unknown.send("group:host,wary", "it is me");
   const group = `group:host,${unknown.name}`;
@@ -301,7 +323,9 @@ test("with `newDevices: ask`, a device's post in a group stays hidden while its 
 });
 
 test("a view names the member that it waits for, and fails the post when that device is retired", async () => {
-  const [nia, ola, lost] = [await device("nia", "pc"), await device("ola", "pc"), await device("pat", "lost")];
+  const nia = await device("nia", "pc");
+  const ola = await device("ola", "pc");
+  const lost = await device("pat", "lost");
   const talk = watched(conversation(nia, groupOf(nia, ola, lost)));
   await talk.send("one");
   assert.equal((await talk.shows("one certified")).isEnded, false);
@@ -321,7 +345,9 @@ test("a view names the member that it waits for, and fails the post when that de
 });
 
 test("a post to a group whose quorum is retired is refused straight after the view opens", async () => {
-  const [quinn, ray, sue] = [await device("quinn", "pc"), await device("ray", "pc"), await device("sue", "pc")];
+  const quinn = await device("quinn", "pc");
+  const ray = await device("ray", "pc");
+  const sue = await device("sue", "pc");
   const address = await addressWith(quinn, [ray.user, sue.user]);
   await conversation(quinn, address).send("one");
   await until("the post", async () => (await quinn.history(address)).total === 1);
@@ -336,7 +362,8 @@ test("a post to a group whose quorum is retired is refused straight after the vi
 test("a view that was opened offline looks its members up before its first post on the next connection", async (t) => {
   const link = await Relay.start(deployment.url);
   t.after(() => link.stop());
-  const [first, other] = [await device("abe", "pc", { url: link.url }), await device("bea", "pc")];
+  const first = await device("abe", "pc", { url: link.url });
+  const other = await device("bea", "pc");
   await conversation(first, other.address).send("hello");
   await watched(conversation(first, other.address)).shows("hello certified");
   await first.close();
@@ -360,7 +387,8 @@ test("a sign-out waits until the stored posts have left, and the other member se
     if (url.endsWith("/RetireDevice")) unsent = leaver.state.posts.filter(({ stage }) => stage === "recorded");
     return fetch(url, init);
   };
-  const [leaver, first] = [await device("xia", "pc", { fetch: watchingFetch }), await device("yan", "pc")];
+  const leaver = await device("xia", "pc", { fetch: watchingFetch });
+  const first = await device("yan", "pc");
   await leaver.send(first.address, "hello");
   await first.close();
   await Promise.all([conversation(leaver, first.address).send("goodbye"), retireDevice(leaver)]);
@@ -370,8 +398,10 @@ test("a sign-out waits until the stored posts have left, and the other member se
 });
 
 test("a reply that was written after the last row gives a green export, whose lines are the rows", async () => {
-  const [ann, ben] = [await open("ann"), await open("ben")];
-  const [asker, answerer] = [watched(conversation(ann, ben.address)), watched(conversation(ben, ann.address))];
+  const ann = await open("ann");
+  const ben = await open("ben");
+  const asker = watched(conversation(ann, ben.address));
+  const answerer = watched(conversation(ben, ann.address));
   await asker.send("5 million?");
   await answerer.shows("5 million? certified");
   await answerer.send("yes");
@@ -385,8 +415,10 @@ test("a reply that was written after the last row gives a green export, whose li
 });
 
 test("a forgotten conversation leaves the view, the list and the values", async () => {
-  const [keeper, other] = [await open("keeper"), await open("other")];
-  const [view, list] = [watched(conversation(keeper, other.address)), watched(conversations(keeper))];
+  const keeper = await open("keeper");
+  const other = await open("other");
+  const view = watched(conversation(keeper, other.address));
+  const list = watched(conversations(keeper));
   await other.send(keeper.address, "forget me");
   await view.shows("forget me certified");
   await list.when("the line", ([first]) => first?.last?.entry);

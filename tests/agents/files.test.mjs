@@ -47,9 +47,11 @@ function failsWith(promise, code, retryable = false) {
 }
 
 test("a file reaches a member with progress, the server sees only ciphertext, and the store keeps it", async (t) => {
-  const [alice, bob] = [await open(t, "alice"), await open(t, "bob")];
+  const alice = await open(t, "alice");
+  const bob = await open(t, "bob");
   const bytes = Buffer.from("a secret ".repeat(300_000));
-  const [up, down] = [[], []];
+  const up = [];
+  const down = [];
   const file = new File([bytes], "secret.txt", { type: "text/plain;charset=utf-8" });
   await alice.send(bob.address, [await alice.attach(file, { onProgress: (progress) => up.push(progress) })]);
   const { message } = (await bob.inbox({ follow: true }).next()).value;
@@ -78,7 +80,8 @@ test("a file reaches a member with progress, the server sees only ciphertext, an
 
 test("a server that changes a file, and an author who lies about one, cause typed errors and no bytes", async (t) => {
   const author = await open(t, "author");
-  const [file, other] = [await attached(author, "pay 5", "text/html"), await attached(author, "")];
+  const file = await attached(author, "pay 5", "text/html");
+  const other = await attached(author, "");
   let change;
   const changing = async (url, init) => {
     const response = await fetch(url, init);
@@ -105,7 +108,8 @@ test("a server that changes a file, and an author who lies about one, cause type
 });
 
 test("an upload whose answer is lost is repeated, and a signal or closing ends a transfer", async (t) => {
-  let [puts, onStall] = [0, undefined];
+  let puts = 0;
+  let onStall = undefined;
   const unreliable = async (url, init) => {
     if (isFile(url) && onStall) return new Promise(() => onStall(init.signal));
     const response = await fetch(url, init);
@@ -116,7 +120,8 @@ test("an upload whose answer is lost is repeated, and a signal or closing ends a
   const file = await attached(endpoint, "twice");
   assert.equal(puts, 2);
 
-  const [stop, requests] = [new AbortController(), []];
+  const stop = new AbortController();
+  const requests = [];
   onStall = (signal) => requests.push(signal) && stop.abort(new RangeError("enough"));
   await assert.rejects(endpoint.attach(new Blob(["never"]), { signal: stop.signal }), RangeError);
   onStall = (signal) => requests.push(signal) && void endpoint.close();
@@ -128,9 +133,12 @@ test("an upload whose answer is lost is repeated, and a signal or closing ends a
 });
 
 test("four transfers run at once, and one that is given up while it waits is never sent", async (t) => {
-  const [held, stop] = [Promise.withResolvers(), new AbortController()];
+  const held = Promise.withResolvers();
+  const stop = new AbortController();
   t.after(() => held.resolve());
-  let [puts, running, most] = [0, 0, 0];
+  let puts = 0;
+  let running = 0;
+  let most = 0;
   const counting = async (url, init) => {
     if (!isFile(url)) return fetch(url, init);
     [puts, most] = [puts + 1, Math.max(most, ++running)];
@@ -245,7 +253,8 @@ test("a model sends only what lies in its folder, and a received name chooses no
 });
 
 test("the commands send and save a file, and both checkers are green only with the right one", async (t) => {
-  const [buyer, seller] = [await open(t, "buyer"), await open(t, "seller")];
+  const buyer = await open(t, "buyer");
+  const seller = await open(t, "seller");
   fs.writeFileSync(machine.file("contract.pdf"), "pay 5");
   fs.writeFileSync(machine.file("forged.pdf"), "pay 9");
   assert.equal((await machine.command("seller", "send", "buyer", "--file", "contract.pdf")).status, "certified");

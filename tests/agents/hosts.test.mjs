@@ -53,7 +53,8 @@ test("everything works when the globals are those of another realm, as under Vit
   machine.project.write(
     "realm.mjs",
     `import vm from "node:vm";
-    const [NativeBlob, NativeUrl] = [Blob, URL];
+    const NativeBlob = Blob;
+    const NativeUrl = URL;
     // Node's own modules keep making values of the first realm.
     await (await fetch(process.env.CONCLAVE_URL)).arrayBuffer();
     for (const name of ["Uint8Array", "ArrayBuffer"]) globalThis[name] = vm.runInNewContext(name);
@@ -65,11 +66,13 @@ test("everything works when the globals are those of another realm, as under Vit
     const { checkExport, verify } = await import("@conclave/client/verify");
     const url = process.env.CONCLAVE_URL;
     const open = (name) => Endpoint.open({ url, name, store: new NativeUrl(name + ".db", import.meta.url) });
-    const [first, bob] = [await open("realm-a"), await open("realm-b")];
+    const first = await open("realm-a");
+    const bob = await open("realm-b");
     await first.send(bob.address, "hello");
     await first.close();
     const alice = await open("realm-a");
-    const [file, key] = [await alice.export(bob.address), await alice.registryKey()];
+    const file = await alice.export(bob.address);
+    const key = await alice.registryKey();
     const bytes = await file.arrayBuffer();
     for (const form of [new NativeBlob([bytes]), bytes, Buffer.from(bytes)]) console.log((await verify(form, key)).verified);
     console.log((await checkExport(file, { key })).result.verified);

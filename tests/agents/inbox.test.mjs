@@ -7,7 +7,9 @@ import { parties } from "../support/approval_parties.mjs";
 const { program } = parties();
 
 test("readers that follow the inbox let their owner close, and an attached one continues at the next owner", async (t) => {
-  const [owner, attached, ben] = [await program(t, "ann"), await program(t, "ann"), await program(t, "ben")];
+  const owner = await program(t, "ann");
+  const attached = await program(t, "ann");
+  const ben = await program(t, "ben");
   const [own, other] = [owner, attached].map((endpoint) => endpoint.inbox({ follow: true }).next());
   // The owner takes a tab's calls in order, so both readers wait there after this.
   await attached.conversations();

@@ -47,14 +47,17 @@ for (let round = 0; round < ROUNDS; round += 1) {
   test(`${KILLS_PER_ROUND} kills lose and repeat nothing (round ${round + 1})`, async (t) => {
     const names = [`left-${round}`, `right-${round}`];
     const draw = seededRandom(chooseSeed());
-    let [killsLeft, startMs] = [KILLS_PER_ROUND, 300];
+    let killsLeft = KILLS_PER_ROUND;
+    let startMs = 300;
     const members = await Promise.all(
       names.map(async (name, side) => {
         while (killsLeft-- > 0) {
-          const [begin, member] = [performance.now(), machine.startMember(name)];
+          const begin = performance.now();
+          const member = machine.startMember(name);
           void member.run(talk, names[1 - side]);
           // A quarter of the kills hit the start. The rest come later, in proportion to how fast this machine is.
-          const [hitsStart, fraction] = [draw(4) === 0, draw(1_000) / 1_000];
+          const hitsStart = draw(4) === 0;
+          const fraction = draw(1_000) / 1_000;
           if (!hitsStart) startMs = await member.opened.then(() => performance.now() - begin);
           await setTimeout(fraction * startMs * (hitsStart ? 1 : 3));
           assert.equal(await member.kill(), null, member.stderr);
@@ -83,7 +86,8 @@ for (let round = 0; round < ROUNDS; round += 1) {
         .trim()
         .split("\n")
         .map((line) => line.split(" "));
-      const [heard, acknowledged] = [new Map(), new Set()];
+      const heard = new Map();
+      const acknowledged = new Set();
       for (const [event, text, id] of journal) {
         if (event === "heard") {
           assert.ok(!acknowledged.has(text), `${text} came again after its acknowledgment`);

@@ -38,9 +38,11 @@ const storedSeed = ({ storeFile }) =>
   Buffer.from(/"seed":"([\w-]{43})"/.exec(fs.readFileSync(storeFile, "latin1"))[1], "base64url");
 
 test("a post can be followed from its call to its acknowledgment, through another endpoint that owns the store", async (t) => {
-  const [anns, bens] = [new RecordingLogger(), new RecordingLogger()];
+  const anns = new RecordingLogger();
+  const bens = new RecordingLogger();
   await program(t, "ann");
-  const [ann, ben] = [await program(t, "ann", { logger: anns }), await program(t, "ben", { logger: bens })];
+  const ann = await program(t, "ann", { logger: anns });
+  const ben = await program(t, "ben", { logger: bens });
   assert.equal(ann.state.role, "attached");
   // This reply cannot be sent, and its error names the key.
   void serve(ben, () => [{ type: "data", value: { PLANTED: 2 ** 60 } }]);
@@ -70,7 +72,9 @@ test("a post can be followed from its call to its acknowledgment, through anothe
 });
 
 test("an approval can be followed on both sides, with no warning, and no content, key or token in any line", async (t) => {
-  const [shops, danas, credential] = [new RecordingLogger(), new RecordingLogger(), await loginOf("dana")];
+  const shops = new RecordingLogger();
+  const danas = new RecordingLogger();
+  const credential = await loginOf("dana");
   const shop = await program(t, "shop", { logger: shops });
   const asked = requestApproval(shop, "user:dana", {
     key: "order-7",
@@ -107,10 +111,12 @@ test("an approval can be followed on both sides, with no warning, and no content
 test("the engine says why it ignores a message, without the topic's secret, and junk fills neither the log nor the console", async (t) => {
   const machine = new Machine();
   await machine.start({ CONCLAVE_LIMITS_FACTOR: 100 });
-  const [{ url }, logger] = [machine, new RecordingLogger()];
+  const { url } = machine;
+  const logger = new RecordingLogger();
   const endpoint = await program(t, "victim", { url, logger, credential: undefined });
   t.after(() => machine.stop());
-  const [mallory, impersonated] = [await registerAgent(url, "mallory"), await registerAgent(url, "trent")];
+  const mallory = await registerAgent(url, "mallory");
+  const impersonated = await registerAgent(url, "trent");
   const victim = await lookUp(url, "victim");
 
   await forgery.attack({ url, stranger: mallory, victim, impersonated, forgery: "a wrong signature", count: 1 });

@@ -21,7 +21,8 @@ const server = (name, ...more) => ({
 
 for (const [revision, options] of Object.entries(REVISIONS)) {
   test(`a client of revision ${revision} lists every tool and uses those for messages`, async (t) => {
-    const [me, other] = [`agent:model-${revision}`, `agent:peer-${revision}`];
+    const me = `agent:model-${revision}`;
+    const other = `agent:peer-${revision}`;
     const { client, call } = await connect(t, server(`model-${revision}`), options);
     assert.equal(client.getNegotiatedProtocolVersion(), revision);
     const { tools } = await client.listTools();

@@ -146,7 +146,8 @@ test("a post that is slipped in after a third member's question is not green", a
 
 test("a confirmation says that its signer's last post was not signed", async (t) => {
   const [bob] = await open(t, "bob-4");
-  const [name, store] = ["mallory-4", machine.file("mallory.db")];
+  const name = "mallory-4";
+  const store = machine.file("mallory.db");
   const mallory = await Endpoint.open({ url: machine.url, name, store });
   await bob.send(mallory.address, "I order 40 chairs");
   await take(mallory);

@@ -16,7 +16,9 @@ import { loginOf, PROGRAM_KEY, WITH_USERS } from "../support/users.mjs";
 const eventually = (what, probe) => until(what, probe, 4 * SOON_MS, 250);
 
 describe("approvals in a Durable Object", { concurrency: true, timeout: 8 * SOON_MS }, () => {
-  const [objects, killed, restored] = [new AgentObjects(), new AgentObjects(), new AgentObjects()];
+  const objects = new AgentObjects();
+  const killed = new AgentObjects();
+  const restored = new AgentObjects();
   const folder = temporaryFolder();
   let deployment, link;
 
@@ -59,7 +61,8 @@ describe("approvals in a Durable Object", { concurrency: true, timeout: 8 * SOON
   });
 
   test("an object that is put back in time finds its own later post, stops, and signs no second outcome", async (t) => {
-    const [jo, copy] = [await open(t, { credential: await loginOf("jo") }), path.join(folder.path, "older copy")];
+    const jo = await open(t, { credential: await loginOf("jo") });
+    const copy = path.join(folder.path, "older copy");
     await restored.call("relic", "order", jo.user, "chairs");
     const request = await approvals(jo, { from: ["agent:relic"] }).next();
     await restored.restart((state) => fs.cpSync(state, copy, { recursive: true }));
@@ -110,7 +113,8 @@ describe("approvals in a Durable Object", { concurrency: true, timeout: 8 * SOON
     const device = async (name) => open(t, { credential: await loginOf("erin"), store: path.join(folder.path, name) });
     const laptop = await device("laptop");
     await objects.call("wary", "lookUp", "user:erin");
-    const [phone, stolen] = [await device("phone"), await device("stolen")];
+    const phone = await device("phone");
+    const stolen = await device("stolen");
     await Promise.all([phone.send("agent:wary", "quiet phone"), stolen.send("agent:wary", "quiet thief")]);
     const log = () => objects.call("wary", "log");
     await eventually("both to be held", async () => new Set((await log()).errors).size === 2);

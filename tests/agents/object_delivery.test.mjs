@@ -121,7 +121,8 @@ describe("an object's outbox", { concurrency: true, timeout: 10 * SOON_MS }, () 
   });
 
   test("keeps to a user's daily budget when he adds devices after his large requests", async (t) => {
-    const [requests, room] = [keys("large", 4), 10];
+    const requests = keys("large", 4);
+    const room = 10;
     await objects.call("bank", "start");
     await objects.call("bank", "setUsage", "user:max", DAILY_BYTES - room * LARGE_POST_BYTES);
     const devices = [await device(t, "max", "bank")];

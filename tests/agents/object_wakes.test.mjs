@@ -56,7 +56,8 @@ function replied(endpoint, name, text) {
 /** Waits until the agent has been opened more than `openings` times, and has closed with nothing due soon. Returns its log. */
 function asleep(name, openings = 0) {
   const logIfAsleep = async () => {
-    const [log, { unclosed, alarm }] = [await objects.call(name, "log"), await objects.call(name, "stored")];
+    const log = await objects.call(name, "log");
+    const { unclosed, alarm } = await objects.call(name, "stored");
     const isLater = alarm > Date.now() + 60_000 || alarm % 3_600_000 === 0;
     return log.openings > openings && unclosed === 0 && isLater && objects.call(name, "log");
   };
@@ -105,7 +106,8 @@ describe("a wake", { concurrency: true, timeout: 12 * SOON_MS }, () => {
 
   test("forgets a conversation that is not loaded, leaves only its tombstone, and serves the others", async (t) => {
     await objects.call("clerk", "start");
-    const [gone, other] = [await device(t, "fay"), await device(t, "gus")];
+    const gone = await device(t, "fay");
+    const other = await device(t, "gus");
     await talk(other, "clerk", "hello");
     await talk(gone, "clerk", "a diagnosis");
     await Promise.all(Array.from({ length: 70 }, (_, number) => gone.send("agent:clerk", `quiet ${number}`)));
@@ -141,7 +143,8 @@ describe("a wake", { concurrency: true, timeout: 12 * SOON_MS }, () => {
   });
 
   test("reads a rejection whose webhook was lost before it counts an approval", async (t) => {
-    const [phone, stolen] = [await device(t, "bea", "phone"), await device(t, "bea", "stolen")];
+    const phone = await device(t, "bea", "phone");
+    const stolen = await device(t, "bea", "stolen");
     await objects.call("bank", "order", "user:bea", "loan");
     const [rejected, approved] = await Promise.all([phone, stolen].map((one) => approvals(one).next()));
     await asleep("bank");
@@ -188,7 +191,8 @@ describe("a wake", { concurrency: true, timeout: 12 * SOON_MS }, () => {
   });
 
   test("does not touch an idle damaged conversation, and then names it and serves the others", async (t) => {
-    const [cem, dana] = [await device(t, "cem"), await device(t, "dana")];
+    const cem = await device(t, "cem");
+    const dana = await device(t, "dana");
     await objects.call("worn", "start");
     await Promise.all([cem, dana].map((one) => talk(one, "worn", "first")));
     await asleep("worn");

@@ -7,7 +7,8 @@ import { ObjectDatabase } from "../../target/client-package/dist/endpoint/durabl
 import { writeTable } from "../../target/client-package/dist/endpoint/host/sql_tables.js";
 import { chooseSeed, seededRandom } from "../support/random.mjs";
 
-const [PACKED, PLAIN] = ["certified_records", "plain"];
+const PACKED = "certified_records";
+const PLAIN = "plain";
 const PACKED_IN_SQL = `conclave/agent/${PACKED}`;
 
 /** The bytes of the records of a request, its decision, its outcome and a reply. */
@@ -43,7 +44,8 @@ test("packs answer every lookup as a plain table does, also among rows from befo
   for (let step = 1; step <= 1_000; step += 1) {
     const change = step % 400 === 0 ? [] : [anyKey(), random(3) ? anyValue() : undefined];
     for (const table of [PACKED, PLAIN]) await write(table, ...change);
-    const [start, limit] = [anyKey().slice(0, random(3)), 1 + random(50)];
+    const start = anyKey().slice(0, random(3));
+    const limit = 1 + random(50);
     for (const lookup of [
       ["at", anyKey(), 1],
       ["below", start, limit],
@@ -56,7 +58,8 @@ test("packs answer every lookup as a plain table does, also among rows from befo
 
 test("the records of an approval take at most 10 KB, and each changes one row", async () => {
   const { number, write } = open();
-  const [users, rounds] = [10, 30];
+  const users = 10;
+  const rounds = 30;
   for (let round = 0; round < rounds; round += 1)
     for (let user = 0; user < users; user += 1)
       for (const [index, bytes] of APPROVAL.entries())

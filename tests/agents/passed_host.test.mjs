@@ -73,7 +73,9 @@ test("an opening that fails at its last step frees the store", async () => {
 });
 
 test("an agent moves from one passed host to another", async () => {
-  const [from, to, passphrase] = [newHost(), newHost(), "a long passphrase"];
+  const from = newHost();
+  const to = newHost();
+  const passphrase = "a long passphrase";
   const file = await (await open("erin", from)).move(passphrase);
   assert.equal(await Endpoint.inspect({ wasm, [HOST]: from }), "moved");
   await using erin = await Endpoint.arrive(file, passphrase, { wasm, [HOST]: to });

@@ -20,7 +20,8 @@ const role = (endpoint) => endpoint.state.role;
 
 for (const [index, [title, runtime]] of Object.entries(RUNTIMES).entries()) {
   test(`${title} holds a conversation, shares its agent with Node in both directions, and exits after close`, async () => {
-    const [name, friend] = [`runtime-${index}`, `friend-${index}`];
+    const name = `runtime-${index}`;
+    const friend = `friend-${index}`;
     const [first, other] = await Promise.all([machine.member(name, {}, runtime), machine.member(friend)]);
     await first.run(send, [`agent:${friend}`, "one"]);
     assert.equal(await other.run(take), "one");

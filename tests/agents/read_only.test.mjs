@@ -26,7 +26,8 @@ async function read(t, store, options) {
 }
 
 test("a person who has signed out reads her conversations, approvals, receipts and files, and her store stays as it is", async (t) => {
-  const [shop, ann] = [await program(t, "shop"), await device(t, "ann")];
+  const shop = await program(t, "shop");
+  const ann = await device(t, "ann");
   const result = requestApproval(shop, ann.user, { ...ORDER, files: [new File(["3 chairs"], "order.txt")] });
   const request = await requestOn(ann, shop);
   await request.files[0].blob();
@@ -72,7 +73,9 @@ test("a person who has signed out reads her conversations, approvals, receipts a
 });
 
 test("a retired device is read beside its open endpoint, without a call, and whatever would write or sign is refused", async (t) => {
-  const [desk, ben, phone] = [await program(t, "desk"), await device(t, "ben"), await device(t, "ben", "phone")];
+  const desk = await program(t, "desk");
+  const ben = await device(t, "ben");
+  const phone = await device(t, "ben", "phone");
   await desk.send(ben.address, "hello");
   await until("the post", async () => (await ben.history(desk.address)).total === 1);
   await retireDevice(phone, ben.address);

@@ -69,7 +69,8 @@ describe("the receipt store", { timeout: 16 * SOON_MS }, () => {
   }
 
   test("an ended approval leaves the values, keeps its dated bytes and its key, and is read without the agent", async (t) => {
-    const [shop, ann] = [callerOf("shop"), await deviceOf(t, "ann")];
+    const shop = callerOf("shop");
+    const ann = await deviceOf(t, "ann");
     await approve(ann, "shop", "chairs");
     assert.deepEqual(await shop("valueKeys", "approvals/"), []);
     assert.equal(await shop("fileOf", "chairs"), "an offer");
@@ -118,7 +119,8 @@ describe("the receipt store", { timeout: 16 * SOON_MS }, () => {
   });
 
   test("a successor inherits receipts and keys, reports what is unfinished once, and its predecessor never opens again", async (t) => {
-    const [till, cem] = [callerOf("till"), await deviceOf(t, "cem")];
+    const till = callerOf("till");
+    const cem = await deviceOf(t, "cem");
     await approve(cem, "till", "paid");
     for (const key of ["open", "unhandled"]) await till("order", "user:cem", key);
     await till("cancel", "unhandled");
@@ -196,7 +198,9 @@ describe("the receipt store", { timeout: 16 * SOON_MS }, () => {
   });
 
   test("erasing a user withdraws her requests, keeps her keys used, and leaves no row with her id or her words", async (t) => {
-    const [desk, erin, finn] = [callerOf("desk"), await deviceOf(t, "erin@example.org"), await deviceOf(t, "finn")];
+    const desk = callerOf("desk");
+    const erin = await deviceOf(t, "erin@example.org");
+    const finn = await deviceOf(t, "finn");
     await approve(erin, "desk", "hers");
     await approve(finn, "desk", "his");
     await erin.send("agent:desk", "hello");

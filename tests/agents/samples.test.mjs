@@ -69,7 +69,8 @@ const printsMessages = (code, scope) =>
 
 /** A class for a block that has only methods. Two days have passed for it, and its mails are noted. */
 const withMethods = (methods) => `import { AgentObject } from "@conclave/client/cloudflare";
-  const [Date, sendMail] = [{ now: () => globalThis.Date.now() + 2 * 86_400_000 }, note];
+  const Date = { now: () => globalThis.Date.now() + 2 * 86_400_000 };
+  const sendMail = note;
   class Sample extends AgentObject {
     ask(to, request) { return this.requestApproval(to, request); }
     ${methods}
@@ -113,7 +114,7 @@ const SCRIPTS = {
       await stage.prints(/^Too late: it is edited.\napproved\n[^]*^refund-8 \{/m);
     },
     "class Desk": async (code) => {
-      const call = await stage.startObject("till", `${code}; const [Sample, pay] = [Desk, note];`);
+      const call = await stage.startObject("till", `${code}; const Sample = Desk; const pay = note;`);
       await call("refund", "user:kim", "7", 80);
       await approve("user:ann", "agent:till", { edit: { euros: 50 } });
       await hasText(await stage.partner("user:ann"), "agent:till", "I have refunded 50 EUR.");
@@ -279,7 +280,8 @@ const SCRIPTS = {
   },
   "docs/push.md": {
     handleNotificationClick: async (code, { alice }) => {
-      const [listeners, shown] = [{}, []];
+      const listeners = {};
+      const shown = [];
       await alice.accept("agent:bob");
       await alice.close();
       await bob.send("agent:alice", "Wake up", { until: "stored" });
@@ -297,7 +299,8 @@ const SCRIPTS = {
       assert.equal(typeof listeners.notificationclick, "function");
     },
     "function onClick": async (code) => {
-      const [endpoint, target] = [await stage.open("subscriber"), stage.receiver.subscription()];
+      const endpoint = await stage.open("subscriber");
+      const target = stage.receiver.subscription();
       const subscribe = async () => ({ endpoint: target.endpoint, getKey: (name) => target[name] });
       const ready = { scope: "https://app.example/", pushManager: { getSubscription: async () => null, subscribe } };
       const navigator = { serviceWorker: { register() {}, ready } };

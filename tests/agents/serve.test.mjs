@@ -46,7 +46,10 @@ const texts = async (reader, author) => (await posts(reader, author)).map(({ con
 const hasText = (reader, author, text) => until(`"${text}"`, async () => (await texts(reader, author)).includes(text));
 
 test("a bad reply is reported once, and the next message is handled", async (t) => {
-  const [bot, ann, handled, dropped] = [await program(t, "bot"), await program(t, "ann"), [], []];
+  const bot = await program(t, "bot");
+  const ann = await program(t, "ann");
+  const handled = [];
+  const dropped = [];
   const replies = { long: "x".repeat(40_000), null: null, number: 7, parts: [{ type: "x" }], none: [], next: "done" };
   const stop = new AbortController();
   const serving = serve(bot, ({ content }) => (handled.push(readContent(content).text), replies[handled.at(-1)]), {
@@ -142,7 +145,9 @@ test("after a crash before the acknowledgment, the stored reply arrives, and the
 });
 
 test("requests and outcomes that `serve` has acknowledged are still listed", async (t) => {
-  const [clerk, desk, acknowledged] = [await program(t, "clerk"), await program(t, "front"), []];
+  const clerk = await program(t, "clerk");
+  const desk = await program(t, "front");
+  const acknowledged = [];
   const serving = serve(clerk, () => assert.fail("it is no message"), {
     onEvent: ({ kind }) => acknowledged.push(kind),
   });
@@ -160,13 +165,16 @@ test("requests and outcomes that `serve` has acknowledged are still listed", asy
 });
 
 test("a known sender is served while the lookup of a stranger's device hangs", async (t) => {
-  const [asked, answer] = [Promise.withResolvers(), Promise.withResolvers()];
+  const asked = Promise.withResolvers();
+  const answer = Promise.withResolvers();
   const slow = async (url, init) => {
     if (url.endsWith("/LookupUser")) await (asked.resolve(), answer.promise);
     return fetch(url, init);
   };
-  const [host, friend] = [await program(t, "host", { fetch: slow }), await program(t, "friend")];
-  const [stranger, handled] = [await device(t, "erin", "laptop"), []];
+  const host = await program(t, "host", { fetch: slow });
+  const friend = await program(t, "friend");
+  const stranger = await device(t, "erin", "laptop");
+  const handled = [];
   await host.accept(friend.address);
   await friend.send(host.address, "first");
   void serve(host, (_, { from }) => void handled.push(from));
@@ -179,11 +187,9 @@ test("a known sender is served while the lookup of a stranger's device hangs", a
 });
 
 test("the tool and the command `history` mark a retired device's later post, which is not `known`", async (t) => {
-  const [reader, stolen, phone] = [
-    await program(t, "reader"),
-    await device(t, "fay", "laptop"),
-    await device(t, "fay", "phone"),
-  ];
+  const reader = await program(t, "reader");
+  const stolen = await device(t, "fay", "laptop");
+  const phone = await device(t, "fay", "phone");
   const options = ["--name", "reader", "--store", reader.storeFile];
   const mcp = { command: process.execPath, args: [AGENT, "mcp", ...options], env: machine.env };
   const { call } = await connect(t, mcp, REVISIONS["2026-07-28"]);
@@ -215,7 +221,9 @@ test("the tool and the command `history` mark a retired device's later post, whi
 });
 
 test("`serve` drops the message of a suspended user", async (t) => {
-  const [desk, sam, seen] = [await program(t, "strict"), await device(t, "sam", "laptop"), []];
+  const desk = await program(t, "strict");
+  const sam = await device(t, "sam", "laptop");
+  const seen = [];
   await sam.send(desk.address, "pay me");
   await operate(machine.url, "suspend-caller", sam.user);
   const stop = new AbortController();
@@ -229,7 +237,8 @@ test("`serve` drops the message of a suspended user", async (t) => {
 });
 
 test("a device that was seen retired stays so after the backend is restored from before its registration", async (t) => {
-  const [keeper, phone] = [await program(t, "keeper"), await device(t, "hana", "phone")];
+  const keeper = await program(t, "keeper");
+  const phone = await device(t, "hana", "phone");
   await operate(machine.url, "backup", machine.file("backup"));
   const stolen = await device(t, "hana", "laptop");
   await retireDevice(phone, stolen.address);

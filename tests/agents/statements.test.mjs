@@ -56,7 +56,8 @@ test("a second tab signs without the network right after a start, and a closed e
   const options = { name: "offline", url: link.url };
   await (await open(context, options)).close();
   await link.stop();
-  const [owner, tab] = [await open(context, options), await open(context, options)];
+  const owner = await open(context, options);
+  const tab = await open(context, options);
   const { statement } = await request(tab, "user:dana");
   assert.equal((await checkStatement(owner, statement)).agent, "agent:offline");
   await assert.rejects(request(tab, "user:dana", { need: 2 }), { code: "content-invalid", message: /`need`/ });

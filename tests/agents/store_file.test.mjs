@@ -214,10 +214,8 @@ test("a connection cannot write after another has written, or after its file is 
   const file = machine.file("fenced.db");
   const write = (database) =>
     database.transact(true, ["rows"], [], () => [["rows", [crypto.randomUUID()], Uint8Array.of()]]);
-  const [first, second] = [
-    SqliteDatabase.upgrade(inFile(file), 1, ["rows"], []),
-    SqliteDatabase.existing(inFile(file)),
-  ];
+  const first = SqliteDatabase.upgrade(inFile(file), 1, ["rows"], []);
+  const second = SqliteDatabase.existing(inFile(file));
   await write(second);
   await assert.rejects(write(first), { code: "closed" });
   await write(second);

@@ -45,7 +45,8 @@ describe("in a file", () => {
   const openAndDie = async ([entry, options, fatalCommit]) => {
     const { prototype } = process.getBuiltinModule("node:sqlite").DatabaseSync;
     const { exec } = prototype;
-    let [commits, isWrite] = [0, false];
+    let commits = 0;
+    let isWrite = false;
     prototype.exec = function (sql) {
       if (sql.startsWith("BEGIN")) isWrite = sql === "BEGIN IMMEDIATE";
       if (sql === "COMMIT" && isWrite && ++commits === fatalCommit) process.kill(process.pid, "SIGKILL");

@@ -106,7 +106,8 @@ for (const [index, title] of ["Node", "Bun"].entries()) {
     const member = await machine.member(`brief-${index}`, { store: ":memory:" }, RUNTIMES[title]);
     const seen = await member.run(async (first, url, { Endpoint }) => {
       const options = { url, name: `${first.name}-too`, store: ":memory:" };
-      const [owner, attached] = [await Endpoint.open(options), await Endpoint.open(options)];
+      const owner = await Endpoint.open(options);
+      const attached = await Endpoint.open(options);
       await attached.send(first.address, "one");
       await owner.close();
       await attached.send(first.address, "two");

@@ -30,7 +30,8 @@ async function startLink(context) {
 
 test("a post is stored without the network right after a start, and is sent after the next one", async (context) => {
   const link = await startLink(context);
-  const [bob, first] = [await open(context, "bob"), await open(context, "alice", link)];
+  const bob = await open(context, "bob");
+  const first = await open(context, "alice", link);
   await bob.send(first.address, "hello");
   await first.close();
 
@@ -58,7 +59,8 @@ test("a post is stored without the network right after a start, and is sent afte
 
 test("a tab stores its posts once and in order while the store's owner changes", async (context) => {
   const link = await startLink(context);
-  const [dave, owner] = [await open(context, "dave"), await open(context, "carol", link)];
+  const dave = await open(context, "dave");
+  const owner = await open(context, "carol", link);
   const tab = await open(context, "carol", link);
   await dave.send(owner.address, "hello");
   const release = link.hold();
@@ -74,7 +76,8 @@ test("a tab stores its posts once and in order while the store's owner changes",
 
 test("a first post fails without the network, and stores nothing", async (context) => {
   const link = await startLink(context);
-  const [frank, erin] = [await open(context, "frank"), await open(context, "erin", link)];
+  const frank = await open(context, "frank");
+  const erin = await open(context, "erin", link);
   link.stop();
   await assert.rejects(erin.sendOnce(frank.address, "key", "hello", STORED), {
     code: "network-unavailable",
@@ -85,7 +88,8 @@ test("a first post fails without the network, and stores nothing", async (contex
 
 test("a decision is stored without the network right after a start, and counts later", async (context) => {
   const link = await startLink(context);
-  const [shop, first] = [await open(context, "shop"), await open(context, "grace", link)];
+  const shop = await open(context, "shop");
+  const first = await open(context, "grace", link);
   const result = requestApproval(shop, first.address, { key: "order 7", text: "Buy 3 chairs?" });
   await approvals(first).next();
   await first.close();
@@ -104,7 +108,8 @@ const lines = async (opened) => (await opened.load()).rows.map(({ text, status }
 
 test("a view's send resolves while the network is held, and the post has its row at once", async (context) => {
   const link = await startLink(context);
-  const [iris, hank] = [await open(context, "iris"), await open(context, "hank", link)];
+  const iris = await open(context, "iris");
+  const hank = await open(context, "hank", link);
   await iris.send(hank.address, "hello");
   await until("the first post", async () => (await texts(hank, iris.address)).length === 1);
   const writer = conversation(hank, iris.address);
@@ -117,9 +122,12 @@ test("a view's send resolves while the network is held, and the post has its row
 
 test("a text that is sent during an upload has its row at once, and survives a restart", async (context) => {
   const link = await startLink(context);
-  const [kate, first] = [await open(context, "kate"), await open(context, "jack", link)];
+  const kate = await open(context, "kate");
+  const first = await open(context, "jack", link);
   await first.send(kate.address, "hello");
-  const [writer, release, upload] = [conversation(first, kate.address), link.hold(), new AbortController()];
+  const writer = conversation(first, kate.address);
+  const release = link.hold();
+  const upload = new AbortController();
   const uploading = writer.send("the file", { files: [new File(["%PDF"], "order.pdf")], signal: upload.signal });
   await writer.send("the text");
   assert.deepEqual(await lines(writer), ["hello certified", "the text waiting"]);

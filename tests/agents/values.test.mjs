@@ -32,7 +32,8 @@ async function open(name, store = ":memory:") {
 }
 
 test("two tabs agree on a value, hear of each other's writes, and keep them when the owner leaves", async () => {
-  const [owner, attached] = [await open("alice"), await open("alice")];
+  const owner = await open("alice");
+  const attached = await open("alice");
   const changes = [];
   void (async () => {
     for await (const event of attached.events()) if (["value", "missed"].includes(event.kind)) changes.push(event);
@@ -79,7 +80,8 @@ test("a list has exactly the keys with its prefix, over several pages", async ()
 });
 
 test("values move with their agent, and a reset deletes them", async () => {
-  const [store, passphrase] = [path.join(folder.path, "agent.db"), "a passphrase that is long enough"];
+  const store = path.join(folder.path, "agent.db");
+  const passphrase = "a passphrase that is long enough";
   const carol = await open("carol", store);
   await carol.values.put("secret", { n: 1 });
   const arrived = await Endpoint.arrive(await carol.move(passphrase), passphrase, { store: ":memory:" });

@@ -44,7 +44,8 @@ function firstResult(asked) {
       const results = requests.map((request) => requestApproval(endpoint, to, request));
       const result = await Promise.race([...results, new Promise((resolve) => setTimeout(resolve, waitMs))]);
       if (!result) return undefined;
-      const [atMs, receipt] = [Date.now(), await result.receipt()];
+      const atMs = Date.now();
+      const receipt = await result.receipt();
       const expect = { asker: endpoint.address, to, ...requests.find(({ key }) => key === result.key) };
       await verifyApproval(receipt, { registryKey: await endpoint.registryKey(), expect });
       return { atMs, receiptBytes: receipt.size };

@@ -67,7 +67,8 @@ function fill(database, count, isArchived) {
 /** The baseline. Returns the seconds that SQLite alone takes to copy a quarter of the envelopes into each of three new files. */
 function copySeconds(database) {
   const schema = database.prepare("SELECT sql FROM sqlite_schema WHERE tbl_name = 'envelope' AND type != 'trigger'");
-  const [folder, startMs] = [temporaryFolder(), performance.now()];
+  const folder = temporaryFolder();
+  const startMs = performance.now();
   try {
     for (let shard = 1; shard < SHARDS; shard += 1) {
       database.exec(`ATTACH '${folder.path}/${shard}' AS child; PRAGMA child.cache_size = -500000`);
@@ -92,7 +93,8 @@ async function measure(state, count, isArchived) {
   }
   await running(state, async (url) => {
     const megabytes = async () => (await shardReport(url)).bytes / 1e6;
-    const [before, startMs] = [await megabytes(), performance.now()];
+    const before = await megabytes();
+    const startMs = performance.now();
     const { pausedMs } = await operate(url, "reshard", String(SHARDS));
     const cleanUpMs = performance.now() - startMs - pausedMs;
     const what = `${count.toLocaleString("en")} ${isArchived ? "archived envelopes" : "envelopes of 1 KiB"}`;

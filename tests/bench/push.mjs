@@ -37,10 +37,13 @@ async function fetchRate({ url }) {
 async function measure(receiver, url) {
   const client = connect(url);
   const otherCaller = connect(url, { interceptors: [fromAnotherAddress] });
-  const [crowd, group, arrivals] = [groupId(), groupId(), []];
+  const crowd = groupId();
+  const group = groupId();
+  const arrivals = [];
   for (let count = 0; count < BROWSERS; count += 1)
     await subscribeTo(client, slow(receiver.subscription(), arrivals), [crowd]);
-  const [webhook, browser] = [slow(receiver.webhook()), slow(receiver.subscription())];
+  const webhook = slow(receiver.webhook());
+  const browser = slow(receiver.subscription());
   await subscribeTo(client, webhook, [group]);
   await subscribeTo(otherCaller, browser, [group]);
   const baseline = await fetchRate(slow(receiver.subscription()));

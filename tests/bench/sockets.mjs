@@ -108,7 +108,8 @@ async function conclaveMember(deployment, groups, headers = {}) {
 
 /** Posts for `milliseconds`. Returns the CPU time of the process `pid` for a post. */
 async function post(members, pid, milliseconds) {
-  const [end, before] = [performance.now() + milliseconds, cpuMs(pid)];
+  const end = performance.now() + milliseconds;
+  const before = cpuMs(pid);
   let posts = 0;
   for (; performance.now() < end; posts += 1)
     for (const trip of POST) await Promise.all(trip.map((count, at) => count > 0 && members[at].publish(count)));
@@ -117,7 +118,10 @@ async function post(members, pid, milliseconds) {
 
 /** Returns the CPU time of a post, on sockets and over HTTP. */
 async function measurePosts(deployment, baseline) {
-  const [what, group, ours, theirs] = ["a post of four; the clients offer compression", groupId(), [], []];
+  const what = "a post of four; the clients offer compression";
+  const group = groupId();
+  const ours = [];
+  const theirs = [];
   const { pid } = addressOf(deployment);
   for (const name of ["alice", "bob", "carol", "dave"]) {
     ours.push(await conclaveMember(deployment, [group], (await registerAgent(deployment.url, name)).headers));
@@ -150,7 +154,8 @@ async function measurePosts(deployment, baseline) {
 
 async function measureWaking(deployment) {
   const open = () => conclaveMember(deployment, Array.from({ length: TOPICS_A_STREAM }, groupId));
-  const [author, ...idle] = [await open()];
+  const author = await open();
+  const idle = [];
   while (idle.length < IDLE_STREAMS) idle.push(await open());
   const publishAfter = async (ms) => {
     await sleep(ms);

@@ -71,7 +71,8 @@ class Scene {
   }
 
   async run(milliseconds) {
-    const [begin, cpuBegin] = [performance.now(), cpuMs(this.pid)];
+    const begin = performance.now();
+    const cpuBegin = cpuMs(this.pid);
     const latencies = [];
     do latencies.push(...(await this.round()));
     while (performance.now() - begin < milliseconds);
@@ -194,7 +195,8 @@ async function idle() {
       };
     }
     const busy = await activity();
-    const [begin, wanted] = [nonces, IDLE_STREAMS * IDLE_KEEPALIVES];
+    const begin = nonces;
+    const wanted = IDLE_STREAMS * IDLE_KEEPALIVES;
     while (nonces - begin < wanted) {
       if (listeners.some((listener) => listener.isClosed)) throw new Error("an idle stream has ended");
       await new Promise((resolve) => setTimeout(resolve, 200));

@@ -155,7 +155,8 @@ async function firstPost(size, authorPlace) {
 
 /** Opens a new agent. A neighbour without delay invites it as soon as its name is registered. */
 async function opening(neighbour) {
-  const [{ page }, name] = [await openApp(0), newName()];
+  const { page } = await openApp(0);
+  const name = newName();
   const open = () =>
     page.evaluate(
       async (options) => {

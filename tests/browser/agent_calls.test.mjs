@@ -28,7 +28,8 @@ describe("endpoints whose proof is their only credential", () => {
       const text = await page.evaluate(async (where) => {
         const { Backend } = await import("/client/backend.js");
         const { Endpoint } = await import("/client/index.js");
-        const [url, { now }] = [location.origin, Date];
+        const url = location.origin;
+        const { now } = Date;
         if (where === "shared") Date.now = () => now() - 86_400_000;
         const options = {
           shared: { backend: await Backend.connect({ url }) },

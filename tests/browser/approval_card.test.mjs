@@ -108,7 +108,10 @@ async function assertRandomRequestsVisible() {
     const list = (depth) => some(() => value(depth));
     const fields = (depth) => Object.fromEntries(some(() => [words(), value(depth)]));
     const value = (depth) => pick([words, words, literal, ...(depth < 2 ? [list, fields] : [])])(depth + 1);
-    const [input, text, name, key] = [fields(0), words(), words(), words()];
+    const input = fields(0);
+    const text = words();
+    const name = words();
+    const key = words();
     const editable = Object.fromEntries(
       Object.keys(input).flatMap((key) => (random(2) ? [[key, { title: "Harmless" }]] : [])),
     );
@@ -160,7 +163,9 @@ test("right-to-left letters do not reorder a command", async () => {
   for (const input of ["א; rm ;א # echo", "אב\u200f; rm ;א # echo", "echo א ; # א rm", "ls ١ | # ٢ rm"]) {
     await show({ input });
     const drawn = await page.locator(".conclave-input").evaluate((element) => {
-      const [walker, range, signs] = [document.createTreeWalker(element, NodeFilter.SHOW_TEXT), new Range(), []];
+      const walker = document.createTreeWalker(element, NodeFilter.SHOW_TEXT);
+      const range = new Range();
+      const signs = [];
       while (walker.nextNode())
         for (const { 0: sign, index } of walker.currentNode.data.matchAll(/[a-z;|#]/g)) {
           range.setStart(walker.currentNode, index);

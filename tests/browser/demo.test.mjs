@@ -113,7 +113,8 @@ describe("the demo", () => {
       await page.route("**/files/**", (route) => promise.then(() => route.continue()).catch(() => undefined));
       return resolve;
     };
-    const [releaseUpload, releaseDownload] = [await hold(alice), await hold(bob)];
+    const releaseUpload = await hold(alice);
+    const releaseDownload = await hold(bob);
     const downloads = [];
     bob.page.on("request", (request) => isTransfer(request) && downloads.push(request));
 

@@ -25,7 +25,9 @@ describe("a post in the demo", () => {
     const store = path.join(folder.path, "mallory.db");
     const mallory = await Endpoint.open({ url: suite.deployment.url, name: "mallory", store });
     t.after(() => mallory.close());
-    const [address, input, texts] = [`agent:${bob.name}`, bob.page.getByTestId("post-input"), []];
+    const address = `agent:${bob.name}`;
+    const input = bob.page.getByTestId("post-input");
+    const texts = [];
     const arrives = (text) => bob.holds([...texts, text]).then(() => texts.push(text));
     const post = (text) => mallory.send(address, text).then(() => arrives(text));
     const finish = (text) => input.press("Enter").then(() => arrives(text));

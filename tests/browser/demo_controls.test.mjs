@@ -33,7 +33,8 @@ describe("the demo's controls", () => {
   });
 
   test("a sentence or an unknown agent is refused before a post can be written, in the field and in a link", async () => {
-    const [alice, bob] = [await agent("alice"), await registerAgent(suite.deployment.url, named("bob"))];
+    const alice = await agent("alice");
+    const bob = await registerAgent(suite.deployment.url, named("bob"));
     const isRefused = async (message) => {
       await alice.page.getByRole("alert").filter({ hasText: message }).waitFor();
       assert.equal(await alice.page.getByTestId("post-input").count(), 0);
@@ -101,7 +102,8 @@ describe("the demo's controls", () => {
     await alice.holds(["first", ...texts]);
     await alice.reload();
     await alice.holds(texts);
-    const [older, oldest] = [alice.page.getByTestId("older"), alice.page.getByText("post 0", { exact: true })];
+    const older = alice.page.getByTestId("older");
+    const oldest = alice.page.getByText("post 0", { exact: true });
     await older.scrollIntoViewIfNeeded();
     const { y } = await oldest.boundingBox();
     await older.click();

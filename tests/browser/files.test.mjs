@@ -38,7 +38,8 @@ describe("files", () => {
     const [owner, other] = await tabs(2, "sender", { url });
     await other.route("**/files/*", () => other.evaluate(() => window.giveUp()), { times: 1 });
     const { part, progress, cancelled } = await other.evaluate(async () => {
-      const [file, progress] = [new File([new Uint8Array(3 << 20).fill(7)], "sevens.png", { type: "image/png" }), []];
+      const file = new File([new Uint8Array(3 << 20).fill(7)], "sevens.png", { type: "image/png" });
+      const progress = [];
       const stop = new AbortController();
       window.giveUp = () => stop.abort(new RangeError("enough"));
       const cancelled = await window.endpoint.attach(new Blob(["held"]), { signal: stop.signal }).catch(String);
@@ -77,7 +78,8 @@ describe("files", () => {
   });
 
   test("the page that checks a history is green only when the right file is supplied", async () => {
-    const [buyer, seller] = [await program("buyer"), await program("seller")];
+    const buyer = await program("buyer");
+    const seller = await program("seller");
     const part = await seller.attach(new File(["pay 5"], "contract.pdf", { type: "application/pdf" }));
     await seller.send(buyer.address, withContext([part], { at: seller.now(), after: null }));
     await buyer.inbox({ follow: true }).next();

@@ -42,7 +42,8 @@ describe("the keys of agents", () => {
   const databases = (page) => page.evaluate(async () => (await indexedDB.databases()).map(({ name }) => name));
 
   test("both ends have one safety number, before and after their first post", async () => {
-    const [alice, bob] = [await peer("same-a"), await peer("same-b")];
+    const alice = await peer("same-a");
+    const bob = await peer("same-b");
     const number = await call(alice, "safetyNumber", "agent:same-b");
     assert.match(number, /^\d{5}( \d{5}){11}$/);
     await send(bob, "agent:same-a", "hello");
@@ -61,7 +62,8 @@ describe("the keys of agents", () => {
     const liar = await Deployment.start({ shards: 1, variables });
     t.after(() => liar.stop());
     await tabs(1, "lied-b", { url: liar.url });
-    const [alice, bob] = [await peer("lied-a"), await peer("lied-b")];
+    const alice = await peer("lied-a");
+    const bob = await peer("lied-b");
     const askLiar = async (route) =>
       route.fulfill({ response: await route.fetch({ url: liar.url + new URL(route.request().url()).pathname }) });
     await alice.route("**/Lookup", askLiar, { times: 1 });

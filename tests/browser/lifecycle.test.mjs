@@ -36,7 +36,8 @@ describe("in Chromium with a real page lifecycle", () => {
   ]) {
     // CONV-G18
     test(`another tab takes over from a frozen tab whose agent runs in ${where}, and serves it later`, async (t) => {
-      const [owner, heir] = [await newTab(), await newTab()];
+      const owner = await newTab();
+      const heir = await newTab();
       await open(owner, name, worker);
       await open(heir, name, false);
       await takeOver(t, owner, heir);
@@ -49,7 +50,8 @@ describe("in Chromium with a real page lifecycle", () => {
 
   // CONV-G18
   test("a page that is frozen in the middle of a write blocks nobody, and its post is certified once", async (t) => {
-    const [owner, heir] = [await newTab(), await newTab()];
+    const owner = await newTab();
+    const heir = await newTab();
     await open(owner, "frozen-page", false);
     await open(heir, "frozen-page", false);
     await post(owner, "before");
@@ -77,7 +79,8 @@ describe("in Chromium with a real page lifecycle", () => {
   });
 
   test("a page that is frozen while it opens an agent blocks nobody, and finishes opening later", async () => {
-    const [early, other] = [await newTab(), await newTab()];
+    const early = await newTab();
+    const other = await newTab();
     await early.evaluate(async (url) => {
       const { Endpoint } = await import("/client/index.js");
       const { fetch } = window;

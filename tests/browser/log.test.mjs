@@ -12,10 +12,12 @@ import { tabsOf } from "../support/tabs.mjs";
 
 describe("the log in a browser", () => {
   const suite = inBrowser();
-  const [{ tab, send }, program] = [tabsOf(suite), programsOf(suite)];
+  const { tab, send } = tabsOf(suite);
+  const program = programsOf(suite);
 
   async function openWithConsole(context) {
-    const [page, log] = [await tab(context), new RecordingLogger()];
+    const page = await tab(context);
+    const log = new RecordingLogger();
     page.on("console", (line) => log.lines.push(line.text()));
     await page.evaluate(async () => {
       const { Endpoint } = await import("/client/index.js");
@@ -30,9 +32,13 @@ describe("the log in a browser", () => {
   }
 
   test("each tab gets each line of the engine once, also after the owner has closed", async () => {
-    const [{ url }, context] = [suite.deployment, await suite.browser.newContext()];
-    const [first, second] = [await openWithConsole(context), await openWithConsole(context)];
-    const [agent, victim] = [await registerAgent(url, "mallory"), await lookUp(url, "ann"), await program("ben")];
+    const { url } = suite.deployment;
+    const context = await suite.browser.newContext();
+    const first = await openWithConsole(context);
+    const second = await openWithConsole(context);
+    const agent = await registerAgent(url, "mallory");
+    const victim = await lookUp(url, "ann");
+    await program("ben");
     await first.page.evaluate(() => window.endpoint.accept("agent:mallory"));
     const IGNORED = /^conclave\[ann\] message ignored conversation=agent:mallory/;
 

@@ -96,7 +96,8 @@ describe("owner reads", () => {
       const { entries, next } = await read({ limit: 3 });
       const hashes = async (options) => (await read(options)).entries.map(({ recordHash }) => recordHash);
       const last = entries.at(-1).recordHash;
-      const [byHash, byCount] = [await hashes({ after: last }), await hashes({ after: 3 })];
+      const byHash = await hashes({ after: last });
+      const byCount = await hashes({ after: 3 });
       endpoint.releaseHistory(next);
       const foreign = (await read({ limit: 1 })).next;
       return {

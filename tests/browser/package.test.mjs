@@ -120,7 +120,8 @@ describe("the package in a browser", () => {
 
   // CONV-M03, CONV-M04, CONV-M08, CONV-M10
   test("messages are delivered again until they are acknowledged, to one reader at a time", async () => {
-    const [giver, bob] = [await program("giver"), await page()];
+    const giver = await program("giver");
+    const bob = await page();
     assert.equal(await open(bob, "taker"), undefined);
     for (const text of ["one", "two"]) await giver.send("agent:taker", text);
     const taken = await bob.evaluate(async () => {

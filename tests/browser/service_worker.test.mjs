@@ -62,11 +62,14 @@ function serviceWorker({ handlePush, handleSubscriptionChange }, options) {
 }
 
 const project = makeProject();
-const [shown, outcomes] = [[], new Map()];
+const shown = [];
+const outcomes = new Map();
 let receiver, deployment, server, origin, browser, devtools, alice, bob;
 let registrationId, workerStatus;
 /** The browser's subscription, the first that it ever had, and who is logged in. */
-let [current, first, user] = [null, undefined, "bob"];
+let current = null;
+let first = undefined;
+let user = "bob";
 
 const openAgent = (name) => Endpoint.open({ url: deployment.url, name, store: ":memory:", credential: PROGRAM_KEY });
 const openAlice = async () =>

@@ -215,7 +215,8 @@ describe("the code that we show", () => {
     const page = await visit(await suite.browser.newContext(), "lists.html");
     await page.getByRole("heading", { name: "online" }).waitFor();
     const dist = path.join(project.path, "node_modules/@conclave/client/dist");
-    const [{ Endpoint }, { requestApproval }] = [await import(`${dist}/node.js`), await import(`${dist}/app.js`)];
+    const { Endpoint } = await import(`${dist}/node.js`);
+    const { requestApproval } = await import(`${dist}/app.js`);
     const ask = async (name, request) => {
       await using asker = await Endpoint.open({ url: suite.deployment.url, name, store: ":memory:" });
       return await requestApproval(asker, "agent:approver", { key: "7", text: "Pay?", ...request });
@@ -273,7 +274,8 @@ describe("the code that we show", () => {
       const contentType = { ".html": "text/html", ".js": "text/javascript", ".css": "text/css" }[path.extname(file)];
       return route.fulfill({ body, contentType });
     });
-    const [first, second] = [await context.newPage(), await context.newPage()];
+    const first = await context.newPage();
+    const second = await context.newPage();
     await first.goto(`${suite.deployment.url}/app/`);
     await first.getByLabel("Your name").fill("starter");
     await first.getByText("Start", { exact: true }).click();

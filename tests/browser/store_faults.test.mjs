@@ -101,7 +101,8 @@ describe("the store of an open endpoint", () => {
   /** Two agents that have talked, each on a page of its own. */
   const pair = async () => {
     names += 1;
-    const [author, other] = [`author-${names}`, `other-${names}`];
+    const author = `author-${names}`;
+    const other = `other-${names}`;
     const pages = [await page(), await page()];
     await open(pages[0], author);
     await open(pages[1], other);

@@ -141,7 +141,8 @@ describe("the connection of an endpoint", () => {
   // CONV-H13
   test("an endpoint outlasts failed lookups and publishes, and ends with the reason when its credential is refused", async (t) => {
     const deployment = await Deployment.start({ shards: 1, variables: CALLS_OVER_HTTP });
-    const [a, b] = [await pageOf(suite.browser, deployment.url), await pageOf(suite.browser, deployment.url)];
+    const a = await pageOf(suite.browser, deployment.url);
+    const b = await pageOf(suite.browser, deployment.url);
     t.after(() => deployment.stop());
     await Promise.all([open(a, "six-a"), open(b, "six-b")]);
     const status = (code) => (route) =>
@@ -213,10 +214,8 @@ describe("the connection of an endpoint", () => {
   });
 
   test("a connection that was lost is there again when the browser goes online", async () => {
-    const [a, b] = [
-      await pageOf(suite.browser, suite.deployment.url),
-      await pageOf(suite.browser, suite.deployment.url),
-    ];
+    const a = await pageOf(suite.browser, suite.deployment.url);
+    const b = await pageOf(suite.browser, suite.deployment.url);
     await open(a, "three-a");
     await open(b, "three-b");
     await send(b, "agent:three-a", "before");

@@ -19,7 +19,8 @@ describe("without a name", () => {
 
   test("the tabs of a user share one device, another user gets another, and clearing the site's data locks nobody out", async () => {
     const context = await suite.browser.newContext();
-    const [first, second] = [await logIn(context, "dana"), await logIn(context, "dana")];
+    const first = await logIn(context, "dana");
+    const second = await logIn(context, "dana");
     const erin = await logIn(context, "erin");
     assert.equal(second.address, first.address);
     await first.close();
@@ -36,7 +37,8 @@ describe("without a name", () => {
 
   test("after the sign-out, a user's history opens only with `readOnly` and her address", async () => {
     const context = await suite.browser.newContext();
-    const [fay, gus] = [await logIn(context, "fay"), await logIn(context, "gus")];
+    const fay = await logIn(context, "fay");
+    const gus = await logIn(context, "gus");
     await send(fay, gus.address, "before I left");
     await fay.close();
     const page = await tab(context);

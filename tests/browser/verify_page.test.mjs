@@ -174,7 +174,8 @@ describe("the page that checks a history", () => {
   test("an overtaken reply is shown with the post that it answers, and is not green", async (t) => {
     const agent = (name) =>
       Endpoint.open({ url: suite.deployment.url, name, store: path.join(folder.path, `${name}.db`) });
-    const [mallory, bob] = [await agent("mallory"), await agent("bob")];
+    const mallory = await agent("mallory");
+    const bob = await agent("bob");
     t.after(() => Promise.all([mallory.close(), bob.close()]));
     await mallory.send(bob.address, "Is the office open?");
     const { hash } = (await bob.messages().next()).value.message;
@@ -204,7 +205,8 @@ describe("the page that checks a history", () => {
   test("hostile posts stay text on a phone, and a long history is printed whole", async (t) => {
     const agent = (name) =>
       Endpoint.open({ url: suite.deployment.url, name, store: path.join(folder.path, `${name}.db`) });
-    const [writer, reader] = [await agent("writer"), await agent("reader")];
+    const writer = await agent("writer");
+    const reader = await agent("reader");
     t.after(() => Promise.all([writer.close(), reader.close()]));
     const markup = '<img src=x onerror="document.body.remove()">';
     await writer.send(reader.address, [

@@ -257,10 +257,8 @@ describe("the backend's client", () => {
     door.reset();
     let block = 0n;
     door.inPlace = () => {
-      const [first, second] = [
-        { isValid: true, blockNumber: ++block },
-        { isValid: false, blockNumber: ++block },
-      ];
+      const first = { isValid: true, blockNumber: ++block };
+      const second = { isValid: false, blockNumber: ++block };
       const responses = door.calls.length < 3 ? [first, second] : [first];
       return answered("xmtp.backend.v1.VerifySmartContractWalletSignaturesResponse", { responses });
     };
@@ -410,7 +408,8 @@ describe("the backend's client", () => {
 
   // API-224, API-290
   test("a publish without an outcome says so, and a read of its topics settles every envelope of it", async () => {
-    const [group, other] = [envelopes.groupId(), envelopes.groupId()];
+    const group = envelopes.groupId();
+    const other = envelopes.groupId();
     const [before] = await published(group, "before");
     const sent = [post(group, "one"), post(other, "two")];
     let stored;

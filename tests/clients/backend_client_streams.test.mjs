@@ -90,8 +90,10 @@ for (const [way, take] of Object.entries(WAYS)) {
     });
 
     test("topics come and go, and one that is read again gives from its new cursor on, each envelope once", async () => {
-      const [first, second] = [envelopes.groupId(), envelopes.groupId()];
-      const [a, b] = [topics.groupMessages(first), topics.groupMessages(second)];
+      const first = envelopes.groupId();
+      const second = envelopes.groupId();
+      const a = topics.groupMessages(first);
+      const b = topics.groupMessages(second);
       const subscription = backend.subscribe();
       const [stored] = await publish(first, "a1");
       await publish(first, "a2");

@@ -535,7 +535,8 @@ describe("a subscription of more topics than a body can carry", () => {
   });
 
   test("tries WebSockets again after one that did not get through", async () => {
-    const [first, second] = ["00".padEnd(34, "1"), "00".padEnd(34, "2")];
+    const first = "00".padEnd(34, "1");
+    const second = "00".padEnd(34, "2");
     const connection = new Connection("http://127.0.0.1:9");
     const limits = { maxStreamTopics: 2, maxStaticTopics: 1, maxUpdateBurst: 2, maxQueryLimit: 1 };
     const subscription = new Subscription(connection, limits, [first, second], []);

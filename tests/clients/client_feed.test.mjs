@@ -164,7 +164,8 @@ test("topics take turns, and many flooded topics together fill a limited queue",
 });
 
 test("a smaller backlog has smaller limits for one topic and for all", () => {
-  const [backlog, payload] = [new Backlog(4 * 1024 * 1024), new Uint8Array(512 * 1024)];
+  const backlog = new Backlog(4 * 1024 * 1024);
+  const payload = new Uint8Array(512 * 1024);
   const push = (reading) => backlog.push({ reading, payload });
   assert.deepEqual([push(0n), push(0n)], [true, false]);
   const hasRoom = Array.from({ length: 14 }, (_, at) => push(BigInt(at + 1)));

@@ -78,7 +78,8 @@ for (const method of ["newest", "subscribe"]) {
 }
 
 test("a signal ends the wait", async () => {
-  const [backend, abort] = [await Backend.connect({ url, fetch }), new AbortController()];
+  const backend = await Backend.connect({ url, fetch });
+  const abort = new AbortController();
   answers = [waitOneMinute];
   const result = backend.newest(TOPIC, { signal: abort.signal });
   await pass(1);
@@ -119,7 +120,8 @@ test("the owner hears of a limit until the last call that waited for it has ende
 
 test("agents on one connection send their own proofs, dated by the deployment and renewed after five minutes", async () => {
   const connection = new Connection(url, undefined, { fetch });
-  const [alice, bob] = [endpoint("alice", connection), endpoint("bob", connection)];
+  const alice = endpoint("alice", connection);
+  const bob = endpoint("bob", connection);
   await alice();
   await pass(299_000);
   await bob();

@@ -62,7 +62,8 @@ for (const [fault, cause] of Object.entries(FAULTS)) {
 }
 
 test("a long call uses HTTP, and so does the ninth at once, even if the first eight were cancelled", async (t) => {
-  const [{ publish }, abort] = [await start(t), new AbortController()];
+  const { publish } = await start(t);
+  const abort = new AbortController();
   assert.equal(await publish(128 << 10), "http");
   const cancelled = Array.from({ length: 8 }, () => assert.rejects(publish(1, abort)));
   await settle();

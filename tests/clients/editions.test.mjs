@@ -20,7 +20,9 @@ describe("a deployment with the default settings", () => {
   });
 
   test("stores both editions in one publish, and returns each envelope as it was", async () => {
-    const [group, log, plain] = [topicKey(), topicKey(), groupId()];
+    const group = topicKey();
+    const log = topicKey();
+    const plain = groupId();
     const sent = [ours(signedMessage(group, "signed")), ours(sealedEntry(log)), post(plain, "plain")];
     const named = [topics.groupMessages(group.id), topics.commitLog(log.id), topics.groupMessages(plain)];
     assert.deepEqual(sent.map(topics.of), named);
@@ -72,7 +74,8 @@ describe("a deployment with the default settings", () => {
 test('with CONCLAVE_SIGNED_GROUPS = "false", a deployment refuses the newest edition', async (t) => {
   const deployment = await Deployment.start({ shards: 1, variables: { CONCLAVE_SIGNED_GROUPS: "false" } });
   t.after(() => deployment.stop());
-  const [backend, key] = [await Backend.connect({ url: deployment.url }), topicKey()];
+  const backend = await Backend.connect({ url: deployment.url });
+  const key = topicKey();
   for (const envelope of [signedMessage(key, "signed"), sealedEntry(key)]) {
     assert.equal((await failure(() => backend.publish([ours(envelope)]))).reason, "malformed-payload");
   }

@@ -94,7 +94,8 @@ test("no runtime gives a proxy the secret of a call to this machine", async (t) 
   const proxy = refuse(403).on("connect", (_, socket) => socket.end("HTTP/1.1 403 Forbidden\r\n\r\n"));
   let proxied = 0;
   proxy.on("connection", () => (proxied += 1));
-  const [url, http_proxy] = [await start(t, refuse(404)), await start(t, proxy)];
+  const url = await start(t, refuse(404));
+  const http_proxy = await start(t, proxy);
   const script = `const { Backend } = await import("./target/client-package/dist/backend.js");
     await Backend.connect({ url: "${url}", credential: "key" }).catch((error) => console.log(error.message));`;
   // Deno and Bun find their caches through the environment.

@@ -68,7 +68,8 @@ for (const shards of [1, 16]) {
 
     /** Publishes a new user's account, inbox and installation. */
     const register = async () => {
-      const [owner, key] = [account(), installation()];
+      const owner = account();
+      const key = installation();
       const inbox = inboxId(owner);
       await publish(await identityUpdate(inbox, [create(owner), add(key, owner)]));
       await publish(keyPackage(key, inbox));
@@ -77,7 +78,8 @@ for (const shards of [1, 16]) {
 
     // API-230, API-270, API-296, API-299, API-202, API-244
     test("two people open inboxes, find each other, talk, and part", async () => {
-      const [alice, bob] = [await register(), await register()];
+      const alice = await register();
+      const bob = await register();
 
       // Alice looks up Bob by his checksummed address, checks his log, and fetches his newest key package.
       assert.deepEqual(await lookUp([bob.owner.checksummed, ETHEREUM]), [bob.inbox]);

@@ -50,7 +50,9 @@ function withWindows(...windows) {
 }
 
 test("a click focuses the app at any address, and no other page of its origin", async () => {
-  const [blog, order, frozen] = [{ path: "/blog" }, { path: "/orders/7", isApp: true }, { path: "/chat/#top" }];
+  const blog = { path: "/blog" };
+  const order = { path: "/orders/7", isApp: true };
+  const frozen = { path: "/chat/#top" };
   for (const [windows, expected] of [
     [[blog, frozen, order], { focused: ["/orders/7"], opened: [] }],
     [[blog, frozen], { focused: ["/chat/#top"], opened: [] }],
@@ -89,9 +91,11 @@ test("a post that the app cannot word keeps the plain notification, and hides no
 });
 
 test("one push does not list the notifications while another shows one, because Chromium would forget that one", async () => {
-  const [first, second] = [await push(HOME), await push(HOME)];
+  const first = await push(HOME);
+  const second = await push(HOME);
   const { showNotification, getNotifications } = registration;
-  const [begun, drawn] = [Promise.withResolvers(), Promise.withResolvers()];
+  const begun = Promise.withResolvers();
+  const drawn = Promise.withResolvers();
   const calls = [];
   registration.showNotification = async (...given) => {
     begun.resolve();

@@ -206,7 +206,9 @@ for (const shards of [1, 16]) {
 
     // API-244, API-245
     test("the newest envelope of each topic that has one, with its body only on request", async () => {
-      const [one, two, empty] = [envelopes.groupId(), envelopes.groupId(), envelopes.groupId()];
+      const one = envelopes.groupId();
+      const two = envelopes.groupId();
+      const empty = envelopes.groupId();
       await publish(envelopes.groupMessage(one, "old"));
       const newest = await publish(envelopes.groupMessage(one, "new"));
       await publish(envelopes.groupMessage(two, "other"));

@@ -107,7 +107,8 @@ class World {
 // PUSH-201, PUSH-238, PUSH-260, PUSH-265
 test("after any crashes, lost answers and restores, one update leaves exactly the wanted subscriptions", async () => {
   for (let seed = 1; seed <= 300; seed += 1) {
-    const [world, draw] = [new World(), seededRandom(seed)];
+    const world = new World();
+    const draw = seededRandom(seed);
     let recipient = world.open();
     const changes = [
       () => recipient.enable([WEBHOOK, { ...WEBHOOK, url: "https://bot.example/b" }][draw(2)]),

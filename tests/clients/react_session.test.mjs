@@ -15,7 +15,8 @@ import { loginOf, WITH_USERS } from "../support/users.mjs";
 /** `openings` has a `resolve` and a `reject` for each call of `open`. `steps` lists what was closed and reset. */
 function scene(context) {
   context.mock.timers.enable({ apis: ["setTimeout"] });
-  const [openings, steps] = [[], []];
+  const openings = [];
+  const steps = [];
   const session = new Session({
     open: () => new Promise((resolve, reject) => openings.push({ resolve, reject })),
     reset: async ({ name }) => steps.push(`reset ${name}`),
@@ -63,8 +64,10 @@ test("opening is repeated by itself only after a retryable error", async (contex
 test("while the credential is an expired token, the session is offline and does not fail", async (context) => {
   const deployment = await Deployment.start({ ...DELAYED, shards: 1, variables: WITH_USERS });
   const link = await Relay.start(deployment.url);
-  const [valid, expired] = [await loginOf("dana"), await loginOf("dana", { exp: 1 })];
-  let [token, expiredUses] = [valid, 0];
+  const valid = await loginOf("dana");
+  const expired = await loginOf("dana", { exp: 1 });
+  let token = valid;
+  let expiredUses = 0;
   const credential = () => ((expiredUses += token === expired), token);
   const props = { url: link.url, store: ":memory:", credential };
   const session = new Session(openerOf(props, () => props));

@@ -183,7 +183,8 @@ describe("verifyApproval", () => {
   test("accepts only `approved` unless it is told otherwise, and compares the input after an edit", async () => {
     for (const file of ["edit", "rejection", "expiry", "second-outcome"])
       await assert.rejects(verified(vector(`${file}.json`)), { code: "unexpected-receipt" });
-    const [receipt, outcome] = [edited({ euros: 250 }), ["approved", "edited"]];
+    const receipt = edited({ euros: 250 });
+    const outcome = ["approved", "edited"];
     await assert.rejects(verified(receipt, { outcome, input: expect.input }), { code: "unexpected-receipt" });
     const { decisions } = await verified(receipt, { outcome, input: { ...expect.input, euros: 250 } });
     assert.deepEqual(decisions[0].edit, { euros: 250 });

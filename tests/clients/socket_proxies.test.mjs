@@ -25,7 +25,8 @@ after(() => deployment?.stop().then(folder.remove));
 function startProxy(t, { offer = (all) => all, choose, isMute = false }, target = deployment) {
   const proxy = net.createServer((client) => {
     const server = net.connect(Number(new URL(target.url).port), "127.0.0.1");
-    let [isSocket, offered] = [false, []];
+    let isSocket = false;
+    let offered = [];
     client.on("data", (bytes) => {
       if (isSocket) return void (isMute || server.write(bytes));
       const text = bytes.toString("latin1");

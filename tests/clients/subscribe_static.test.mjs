@@ -44,7 +44,8 @@ for (const shards of [1, 16]) {
 
     // API-260, API-254
     test("targets come first, in request order, then the history and the live envelopes", async () => {
-      const [busy, empty] = [envelopes.groupId(), envelopes.groupId()];
+      const busy = envelopes.groupId();
+      const empty = envelopes.groupId();
       await publish(busy, "one");
       const head = await publish(busy, "two");
       const controller = new AbortController();

@@ -119,7 +119,8 @@ describe("an RPC client of the owner", () => {
   test("answers come to their own calls, whatever their order", async () => {
     const endpoint = new Scripted();
     const { rpc } = connectTo(endpoint);
-    const [one, two] = [rpc.call("history", ["1"]), rpc.call("verify", ["2"])];
+    const one = rpc.call("history", ["1"]);
+    const two = rpc.call("verify", ["2"]);
     endpoint.asked[1].resolve("second");
     endpoint.asked[0].resolve("first");
     assert.deepEqual(await Promise.all([one, two]), ["first", "second"]);
@@ -280,7 +281,9 @@ describe("the readers of several tabs", () => {
   // CONV-M08
   test("a second reader is refused unless it takes over, and then the first waits for it to leave", async () => {
     const { endpoint, tab } = owner();
-    const [first, refused, newer] = [tab(), tab(), tab(1)];
+    const first = tab();
+    const refused = tab();
+    const newer = tab(1);
     await turn();
     endpoint.add("a");
     await turn();
@@ -306,7 +309,9 @@ describe("the readers of several tabs", () => {
 
   test("the newest reader has the turn, in whatever order the readers reach a new owner", async () => {
     const { endpoint, tab } = owner();
-    const [middle, newest, oldest] = [tab(2), tab(3), tab(1)];
+    const middle = tab(2);
+    const newest = tab(3);
+    const oldest = tab(1);
     await turn();
     endpoint.add("a");
     await turn();
@@ -332,7 +337,8 @@ describe("the readers of several tabs", () => {
     });
     const dead = tab();
     await turn();
-    const [leaving, next] = [tab(), tab()];
+    const leaving = tab();
+    const next = tab();
     endpoint.add("a");
     await turn();
     assert.deepEqual([leaving.got, next.got], [[], ["a"]]);

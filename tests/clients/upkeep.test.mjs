@@ -9,7 +9,8 @@ import { MemoryObjectStorage } from "../support/year/object_storage.mjs";
 const DAY_MS = 86_400_000;
 
 test("a successor does not ask for a successor while its predecessor's store fills the object", async () => {
-  const [storage, reports] = [new MemoryObjectStorage(), []];
+  const storage = new MemoryObjectStorage();
+  const reports = [];
   const lineage = new StoredLineage(storage);
   storage.sql.databaseSize = 7.5e9;
   lineage.create();

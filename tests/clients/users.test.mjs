@@ -11,8 +11,13 @@ import { AS_OPERATOR, OPERATOR, operate, runOperator } from "../support/operator
 import { agent, registration } from "../support/registration.mjs";
 import { PROGRAM_KEY, WITH_USERS, loginOf } from "../support/users.mjs";
 
-const [ACTIVE, IDLE, RETIRED] = [1, 2, 3];
-const [NAME_RESERVED, TOKEN_REQUIRED, LOGIN_REQUIRED, PRINCIPAL_NOT_OWN] = [4, 6, 8, 9];
+const ACTIVE = 1;
+const IDLE = 2;
+const RETIRED = 3;
+const NAME_RESERVED = 4;
+const TOKEN_REQUIRED = 6;
+const LOGIN_REQUIRED = 8;
+const PRINCIPAL_NOT_OWN = 9;
 const DEVICES_AN_HOUR = 6;
 
 const folder = temporaryFolder();
@@ -128,7 +133,8 @@ test("a sixth device makes the first idle until it is opened, and the rate count
 });
 
 test("a user retires only its own device, whose proofs are then refused, cached or not", async () => {
-  const [cached, unseen] = [await newDevice("gina"), await newDevice("gina")];
+  const cached = await newDevice("gina");
+  const unseen = await newDevice("gina");
   await registry.reportOpened({}, await as("gina", cached));
   const retire = async (device, options) => (await registry.retireDevice({ agentName: device.name }, options)).changed;
   assert.equal((await failure(async () => retire(cached, await as("mallory")))).code, Code.NotFound);
@@ -142,7 +148,8 @@ test("a user retires only its own device, whose proofs are then refused, cached 
 });
 
 test("the operator lists and retires devices and suspends a user, and a backup carries the devices", async () => {
-  const [lost, kept] = [await newDevice("hana"), await newDevice("hana")];
+  const lost = await newDevice("hana");
+  const kept = await newDevice("hana");
   assert.deepEqual(await operate(deployment.url, "retire-device", lost.name), { changed: true });
   assert.deepEqual(await refusalOf(await as("hana", lost)), [Code.PermissionDenied, "DEVICE_RETIRED"]);
 

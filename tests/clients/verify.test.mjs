@@ -94,7 +94,8 @@ describe("the verifier in Node", () => {
   });
 
   test("a file that was tampered with is refused at its line, and what stands before it is given", async () => {
-    const [head, tail] = [fileOf(0, 1), fileOf(3, 4)];
+    const head = fileOf(0, 1);
+    const tail = fileOf(3, 4);
     const forged = lines[2].replace('"kind":"certified_record"', '"kind":"certified_recorD"');
     assert.notEqual(forged, lines[2]);
     for (const [text, line] of [

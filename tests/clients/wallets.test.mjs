@@ -413,7 +413,9 @@ describe("signatures of smart contract wallets", () => {
   // API-230, IDENT-090
   test("a revoked installation cannot rejoin with its old approval in another ERC-6492 wrapper", async () => {
     const address = await evm.create(wallets.OwnedWallet, owner);
-    const [wallet, inbox, key] = [await signer(address), inboxIdOf(address), installation()];
+    const wallet = await signer(address);
+    const inbox = inboxIdOf(address);
+    const key = installation();
     let text;
     const remembering = { ...key, sign: (signed) => key.sign((text = signed)) };
     const approval = await identityUpdate(inbox, [add(remembering, wallet)]);

@@ -58,7 +58,8 @@ describe("the archive", () => {
         (await client.query.queryNewest({ topics: [topic], includeFullEnvelope: true })).results.map(textOf),
         texts.slice(-1),
       );
-      const [streamed, leave] = [[], new AbortController()];
+      const streamed = [];
+      const leave = new AbortController();
       for await (const { response } of client.subscription.subscribeStatic(
         { topics: [{ topic }] },
         { signal: leave.signal },

@@ -71,7 +71,8 @@ describe("backup and restore", () => {
     const empty = await start();
     context.after(() => empty.stop());
     const { routerInstance } = await operate(empty.url, "restore", place);
-    const [old, restored] = [connect(deployment.url), connect(empty.url)];
+    const old = connect(deployment.url);
+    const restored = connect(empty.url);
     assert.deepEqual(await readAll(empty.url), await readAll());
     assert.deepEqual(await restored.registry.getSigner({}), await old.registry.getSigner({}));
     assert.equal((await restored.router.getInstance({})).routerInstanceId, routerInstance);
@@ -144,7 +145,8 @@ describe("backup and restore", () => {
   });
 
   test("a restore can keep the Registry, and continues at a sequence id from the clock", async () => {
-    const [place, expected] = [path.join(folder.path, "kept"), await readAll()];
+    const place = path.join(folder.path, "kept");
+    const expected = await readAll();
     const { takenMs } = await operate(deployment.url, "backup", place);
     await sayToAll("lost");
     await operate(deployment.url, "suspend-name", "spammer");

@@ -52,8 +52,10 @@ test("a stranger's code gets limited gas and a third of the connections to the c
     Deployment.start({ shards: 1, variables: { [`CONCLAVE_CHAIN_${CHAIN_ID}_RPC_URL`]: node.url } }),
   );
   const [account] = evm.accounts;
-  const [gas, released] = [new Set(), Promise.withResolvers()];
-  let [running, answer] = [0, undefined];
+  const gas = new Set();
+  const released = Promise.withResolvers();
+  let running = 0;
+  let answer = undefined;
   node.manner = async ({ method, params: [call] }, honest) => {
     if (method === "eth_call") gas.add(Number(call.gas));
     if (method !== "eth_call" || call.data.includes(account.slice(2).toLowerCase())) return { body: await honest() };

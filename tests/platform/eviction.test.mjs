@@ -110,7 +110,8 @@ describe("eviction", () => {
     const path = "/xmtp.backend.v1.SubscriptionService/Subscribe";
     const socket = new WebSocket(url.replace("http", "ws") + path, ["conclave.calls"]);
     t.after(() => socket.close());
-    const [answers, frames] = [[], []];
+    const answers = [];
+    const frames = [];
     socket.binaryType = "arraybuffer";
     socket.onmessage = ({ data }) => {
       const bytes = Buffer.from(data);

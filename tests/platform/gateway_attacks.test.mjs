@@ -31,7 +31,8 @@ describe("an attacker at one address", { skip }, () => {
 
   /** Runs `check` with the attack's live counts while the attack goes on. */
   async function during({ attack }, check) {
-    const [stop, counts] = [new AbortController(), {}];
+    const stop = new AbortController();
+    const counts = {};
     const attacking = attack({ url: deployment.url, address: `127.0.1.${++attackers}`, signal: stop.signal, counts });
     await Promise.all([attacking, check(counts).finally(() => stop.abort())]);
   }

@@ -12,7 +12,8 @@ import { decode, encode } from "../support/wire.mjs";
 
 const PUBLISH = "/xmtp.backend.v1.PublishService/Publish";
 const SUBSCRIBE = "/xmtp.backend.v1.SubscriptionService/Subscribe";
-const [KEY, SLOW_KEY] = ["k".repeat(32), "s".repeat(32)];
+const KEY = "k".repeat(32);
+const SLOW_KEY = "s".repeat(32);
 const SIGNED_IN = { authorization: `Bearer ${KEY}` };
 
 let deployment;
@@ -45,7 +46,8 @@ async function openSocket(t, messages, headers = {}) {
     headers,
   });
   t.after(() => socket.close());
-  const [answers, frames] = [[], []];
+  const answers = [];
+  const frames = [];
   socket.binaryType = "arraybuffer";
   socket.onmessage = ({ data }) => {
     const bytes = Buffer.from(data);
@@ -60,7 +62,8 @@ async function openSocket(t, messages, headers = {}) {
       body: bytes.subarray(end),
     });
   };
-  let [lastId, closeCode] = [0, undefined];
+  let lastId = 0;
+  let closeCode = undefined;
   socket.onclose = ({ code }) => (closeCode = code);
   await once(socket, "open");
   for (const message of messages) socket.send(message);
@@ -121,7 +124,8 @@ test("both ways of calling spend one rate limit, and a refusal stops the calls o
 });
 
 test("a frame can neither set nor replace the origin, and cannot replace a proxy's credential", async (t) => {
-  const [allowed, foreign] = [{ origin: "https://app.example" }, { origin: "https://other.example" }];
+  const allowed = { origin: "https://app.example" };
+  const foreign = { origin: "https://other.example" };
   assert.equal(grpcStatus(await post({ ...SIGNED_IN, ...foreign, "cf-connecting-ip": "203.0.113.9" })), 0);
   assert.equal(grpcStatus(await post({ ...SIGNED_IN, ...allowed }, { headers: foreign })), 7);
   assert.equal(await (await openSocket(t, [head({ ...SIGNED_IN, ...allowed })], foreign)).closed(), 4007);

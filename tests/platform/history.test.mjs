@@ -72,7 +72,9 @@ describe("a history", () => {
   /** A valid history: three envelopes on two topics, with a query, a stream and a boundary. */
   const sound = () => {
     const history = new History();
-    const [one, two, other] = [meta(1), meta(2), meta(3, "3", "bb")];
+    const one = meta(1);
+    const two = meta(2);
+    const other = meta(3, "3", "bb");
     history.publishes.push(published([one], 1, 2), published([two, other], 3, 4));
     history.statuses.push({ invoked: 5, returned: 6, boundary: 3n, lastAllocated: 3n });
     history.queries.push({

@@ -76,7 +76,8 @@ describe("the local server", () => {
 
   test("xtask fails with advice when the port or the state is in use", async () => {
     const { port } = new URL(await ready(serve(`--state=${file("state")}`)));
-    const [onPort, onState] = [xtaskDev("--fresh", `--port=${port}`), xtaskDev(`--state=${file("state")}`, "--port=0")];
+    const onPort = xtaskDev("--fresh", `--port=${port}`);
+    const onState = xtaskDev(`--state=${file("state")}`, "--port=0");
     assert.match(await finished(onPort, 1), /is in use: .*--port/);
     assert.match(await finished(onState, 1), /uses the data in .*--fresh/);
   });
@@ -103,7 +104,8 @@ describe("the local server", () => {
     const build = () => fs.cpSync(path.join(root, "target/worker"), file("worker"), { recursive: true });
     build();
     const server = serve(`--worker=${file("worker")}`);
-    const [url, runtime] = [await ready(server), runtimeOf(server)];
+    const url = await ready(server);
+    const runtime = runtimeOf(server);
     async function afterBuild(message) {
       reportBuild(server);
       await until(message, () => server.stderr.includes(message));

@@ -58,7 +58,8 @@ test("the isolate stays under 128 MB while four callers take all the memory they
   };
   const emulator = startEmulator({ variables, testBuild: true, inspectorPort: 0 });
   t.after(() => emulator.dispose());
-  const [url, heap] = [await addressOf(emulator), await inspectHeap(emulator)];
+  const url = await addressOf(emulator);
+  const heap = await inspectHeap(emulator);
   const attack = (target) =>
     Promise.all([2, 3, 4, 5].map((host) => exceedMemory.attack({ ...target, address: `127.0.0.${host}` })));
   let javascript;
@@ -70,7 +71,9 @@ test("the isolate stays under 128 MB while four callers take all the memory they
 });
 
 test("a topic of a stream takes less than 100 bytes, in the session and the shard together", async (t) => {
-  const [TOPICS, WARM_STREAMS, STREAMS] = [5_000, 4, 32];
+  const TOPICS = 5_000;
+  const WARM_STREAMS = 4;
+  const STREAMS = 32;
   const { url } = await start(t, { variables: { CONCLAVE_LIMITS_FACTOR: "10" } });
   const open = async (count) => {
     for (let number = 0; number < count; number += 1) {

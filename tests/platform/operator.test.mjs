@@ -79,7 +79,8 @@ describe("the operator's commands", () => {
   });
 
   test("they warn of a half full shard, find the caller and the topic, and free the space", async () => {
-    const [large, small] = [groupId(), groupId()];
+    const large = groupId();
+    const small = groupId();
     await publish("other", small, 3, 10);
     await publish("app", large, 150, 16_000);
     const { topics } = await operate(url, "topics");

@@ -50,7 +50,8 @@ test("a restore passes a proxy's limit on request bodies, also if the deployment
   await operate(proxy.url, "restore", place);
   assert.deepEqual(await read(), expected);
 
-  let [hasBegun, pieces] = [false, 0];
+  let hasBegun = false;
+  let pieces = 0;
   proxy.refuse = (request) => {
     hasBegun ||= request.url.endsWith("/restore-begin");
     if (hasBegun && request.url.endsWith("/restore-piece") && ++pieces === 3)

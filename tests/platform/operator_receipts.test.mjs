@@ -91,7 +91,8 @@ describe("backup and restore", () => {
   });
 
   test("a restore gives the agent the receipts before the hashes of erased keys", async () => {
-    const [place, entries] = [path.join(folder.path, "reused"), [{ erased: "hash" }, ended("a")]];
+    const place = path.join(folder.path, "reused");
+    const entries = [{ erased: "hash" }, ended("a")];
     onList = () => [200, { entries, next: null }];
     await operate(url, "backup", place);
     await operate(url, "restore", place, "--receipts-only");

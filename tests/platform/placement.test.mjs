@@ -11,7 +11,8 @@ import { groupId, groupMessage } from "../support/envelopes.mjs";
 function objectName() {
   const storages = {};
   const storageIn = (jurisdiction) => {
-    const [values, tables] = [new Map(), []];
+    const values = new Map();
+    const tables = [];
     const kv = { get: (key) => values.get(key), put: (key, value) => values.set(key, value) };
     return (storages[jurisdiction] ??= { tables, kv, sql: { exec: () => ({ toArray: () => tables }) } });
   };

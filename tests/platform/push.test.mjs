@@ -52,7 +52,8 @@ describe("push", () => {
 
   // PUSH-230, PUSH-235, PUSH-259
   test("a webhook passes the check of Standard Webhooks, and its own messages do not wake it", async () => {
-    const [webhook, key] = [receiver.webhook(), randomBytes(42)];
+    const webhook = receiver.webhook();
+    const key = randomBytes(42);
     const hmacEpochBase = BigInt(Math.floor(Date.now() / EPOCH_MS) - 1);
     const { owner, group } = await subscribe(webhook, { hmacEpochBase, hmacKeys: [key, key, key] });
     await say(group, key);
@@ -95,7 +96,8 @@ describe("push", () => {
 
   // PUSH-256
   test("a redirect is not followed", async () => {
-    const [webhook, elsewhere] = [receiver.webhook(), receiver.webhook()];
+    const webhook = receiver.webhook();
+    const elsewhere = receiver.webhook();
     Object.assign(webhook, { answer: () => 307, answerHeaders: { location: elsewhere.url } });
     const { group } = await subscribe(webhook);
     await say(group);
@@ -139,9 +141,11 @@ describe("push", () => {
 
 // PUSH-256
 test("under our configuration of workerd, a push reaches no local address unless its origin is listed", async (t) => {
-  const [folder, receiver] = [temporaryFolder(), await PushReceiver.start()];
+  const folder = temporaryFolder();
+  const receiver = await PushReceiver.start();
   t.after(() => receiver.stop().finally(folder.remove));
-  const [listed, other] = [receiver.webhook(), receiver.webhook()];
+  const listed = receiver.webhook();
+  const other = receiver.webhook();
   // Registration refuses these URLs. Here they stand for a public name that resolves to a private address.
   const hosts = ["127.0.0.1", "localhost", "[::ffff:127.0.0.1]", "2130706433", "0.0.0.0"];
   const posts = [...hosts.map((host) => [other.url.replace("127.0.0.1", host), false]), [listed.url, true]];

@@ -77,7 +77,8 @@ describe("rate limits by address and agent", () => {
   });
 
   test("an agent and its address must both have room, and the metrics say which had none", async () => {
-    const [alice, bob] = [await registerAgent(deployment.url, "alice"), await registerAgent(deployment.url, "bob")];
+    const alice = await registerAgent(deployment.url, "alice");
+    const bob = await registerAgent(deployment.url, "bob");
     assert.deepEqual(
       [await requests("192.0.2.2", alice), await requests("192.0.2.2", bob), await requests("192.0.2.3", alice)],
       [6, 3, 0],
@@ -148,7 +149,8 @@ describe("rate limits by address and agent", () => {
 
 // RATE-001
 test("an API key, a subject and a token without one are counted apart; the operator and refused credentials are not", async (t) => {
-  const [key, pair] = ["k".repeat(32), await keyPair("one", "ES256")];
+  const key = "k".repeat(32);
+  const pair = await keyPair("one", "ES256");
   const variables = {
     CONCLAVE_AUTH_ENABLED: true,
     CONCLAVE_AUTH_API_KEY_ann: key,

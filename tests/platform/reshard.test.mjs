@@ -79,7 +79,8 @@ describe("a reshard", () => {
     suite.deployment = deployment;
     const { url } = deployment;
     const client = connect(url);
-    const [ann, ben] = [await openAgent("ann"), await openAgent("ben")];
+    const ann = await openAgent("ann");
+    const ben = await openAgent("ben");
     await ann.send("agent:ben", "on one shard");
     const { routerInstance } = await operate(url, "status");
     // More pages than one call copies.

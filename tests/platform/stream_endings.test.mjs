@@ -70,7 +70,8 @@ describe("streams through the gateway", () => {
       until("a line of the gateway", () =>
         deployment.log.split("\n").find((line) => line.includes(`/Subscribe request ${headers["x-request-id"]}:`)),
       );
-    const [leaving, staying] = [await duplex.open(deployment.url), await duplex.open(deployment.url)];
+    const leaving = await duplex.open(deployment.url);
+    const staying = await duplex.open(deployment.url);
     leaving.leave();
     assert.match(await lineOf(leaving), /^[\d-]+T[\d:.]+Z gateway info: .*: CANCELLED: the client left$/);
     await deployment.killRuntime();

@@ -95,7 +95,8 @@ describe("streams under kill -9", () => {
     try {
       for (let kill = 0; kill < KILLS; kill += 1) {
         // Let writers and readers make progress, then kill at a random point.
-        const [stored, seen] = [total(), followers.map((follower) => follower.count())];
+        const stored = total();
+        const seen = followers.map((follower) => follower.count());
         const more = draw(12);
         await until("more to be stored", () => total() > stored + more);
         await until("more to be seen", () => followers.every((follower, at) => follower.count() > seen[at]));

@@ -61,7 +61,8 @@ for (const [name, transport] of Object.entries(TRANSPORTS)) {
 
     // API-252, API-253, API-254
     test("topics are added and removed while it runs, each from its own cursor", async () => {
-      const [busy, empty] = [envelopes.groupId(), envelopes.groupId()];
+      const busy = envelopes.groupId();
+      const empty = envelopes.groupId();
       const first = await publish(busy, "one");
       const head = await publish(busy, "two");
       const stream = await open();

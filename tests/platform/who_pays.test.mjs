@@ -33,7 +33,9 @@ test("unfinished WebSocket messages stay out of the runtime, and long ones close
   const { deployment, url, victim } = await start(t, halfSentMessages);
   const status = `/proc/${deployment.runtimes()[0].pid}/status`;
   const residentBytes = () => 1024 * Number(/VmRSS:\s*(\d+)/.exec(fs.readFileSync(status, "utf8"))[1]);
-  const [before, stop, counts] = [residentBytes(), new AbortController(), {}];
+  const before = residentBytes();
+  const stop = new AbortController();
+  const counts = {};
   const attacking = halfSentMessages.attack({ url, address: ATTACKER, signal: stop.signal, counts });
   try {
     await until("all messages to be written", () => counts.sent === 52);

@@ -22,7 +22,8 @@ describe("conclave bundle", () => {
 
   test("serves from another folder without the packages, with its variables, its secret and the app", async () => {
     const [prefix, state] = ["opt", "data"].map((name) => path.join(user.env.TMPDIR, name));
-    const [identifier, token] = ['a"),\\n$&', "t".repeat(32)];
+    const identifier = 'a"),\\n$&';
+    const token = "t".repeat(32);
     user.write("app/index.html", "mine");
     user.write("app/.env", "private");
     user.env.CONCLAVE_OPERATOR_TOKEN = token;

@@ -198,7 +198,8 @@ describe("conclave deploy", () => {
 test("a deploy may not change the identifier, leave a jurisdiction, or drop a class or the backend's bucket", () => {
   const settings = { ...CONFIG, vars: { CONCLAVE_IDENTIFIER: "x" }, r2_buckets: [] };
   const withBucket = { ...settings, r2_buckets: [{ binding: "ConclaveArchive", bucket_name: "old" }] };
-  const [identifier, shards] = [variable("CONCLAVE_IDENTIFIER", "x"), objects("ConclaveShard")];
+  const identifier = variable("CONCLAVE_IDENTIFIER", "x");
+  const shards = objects("ConclaveShard");
   const bucket = (name) => ({ type: "r2_bucket", name, bucket_name: "old" });
   for (const [running, refusal] of [
     [[variable("CONCLAVE_IDENTIFIER", "first")], /IDENTIFIER cannot change.*"first"/],

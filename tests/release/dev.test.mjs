@@ -37,7 +37,8 @@ describe("conclave dev", () => {
     await connect(first).publish.publish({ envelopes: [envelopes.groupMessage(group, "kept")] });
     await user.stopChildren();
 
-    const [again, fresh] = [await ready(user.start(["dev"])), await ready(user.start(["dev", "--fresh"]))];
+    const again = await ready(user.start(["dev"]));
+    const fresh = await ready(user.start(["dev", "--fresh"]));
     assert.deepEqual([await textsAt(again), await textsAt(fresh)], [["kept"], []]);
     assert.notEqual(await identifierAt(fresh), await identifierAt(again));
   });

@@ -63,7 +63,8 @@ function rowsWith(machine, text) {
 }
 
 test("a receipt and its file outlast the server, the browser and 400 days, and then their user is erased", async (t) => {
-  const [machine, browser] = [new UserMachine(), await launch()];
+  const machine = new UserMachine();
+  const browser = await launch();
   t.after(() => browser.close().finally(() => machine.stop()));
   await machine.initStarter();
   // The page changes only once, so it need not be built at each start.

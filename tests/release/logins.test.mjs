@@ -17,7 +17,8 @@ import { SOON_MS, until } from "../support/until.mjs";
 const EXAMPLES = path.join(root, "examples/logins");
 const LIFETIME_SECONDS = 7;
 const TRIP_MS = 50;
-const [DANA, ERIN] = ["dana@example.org", "erin@example.org"];
+const DANA = "dana@example.org";
+const ERIN = "erin@example.org";
 
 const source = (name) => fs.readFileSync(path.join(root, name), "utf8");
 

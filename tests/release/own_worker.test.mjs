@@ -128,7 +128,8 @@ describe("the backend in an app's own Worker", () => {
   test("serves the page that checks a file, with its policy, and without links into the app", async () => {
     const response = await app.fetch("/conclave/verify/");
     assert.equal(response.headers.get("content-security-policy"), "frame-ancestors 'none'");
-    const [page, original] = [await response.text(), user.read("node_modules/conclave/dist/site/verify/index.html")];
+    const page = await response.text();
+    const original = user.read("node_modules/conclave/dist/site/verify/index.html");
     const guarded = (html) => html.match(/<meta http-equiv[^>]+>|<script[^]*?<\/script>|<style[^]*?<\/style>/g);
     assert.match(page, /default-src 'none'/);
     assert.ok(guarded(page).join() === guarded(original).join(), "the policy, the script and the style are unchanged");

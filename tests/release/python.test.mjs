@@ -147,7 +147,8 @@ test("the first Python sample of the READMEs and of the guide prints its line wh
 });
 
 test("one of a team edits a request with a file, and both checkers accept its receipt", async () => {
-  const [quote, receipt] = [user.file("quote.pdf"), user.file("receipt.json")];
+  const quote = user.file("quote.pdf");
+  const receipt = user.file("receipt.json");
   fs.writeFileSync(quote, Buffer.from([0x25, 0xff, 0x0d, 0x0a]));
   const asking = program(`
 result = Conclave().request_approval(
@@ -165,7 +166,8 @@ print(result.outcome, result.input["quantity"])`);
 });
 
 test("the guide's check runs no Python file that came with the receipt", async () => {
-  const [folder, vectors] = [fs.mkdtempSync(user.file("received-")), path.join(root, "tests/vectors/receipts")];
+  const folder = fs.mkdtempSync(user.file("received-"));
+  const vectors = path.join(root, "tests/vectors/receipts");
   const cases = JSON.parse(fs.readFileSync(path.join(vectors, "cases.json")));
   const { file, fingerprint } = cases.find(({ verdict }) => verdict === "invalid");
   fs.copyFileSync(path.join(vectors, file), path.join(folder, "receipt.json"));

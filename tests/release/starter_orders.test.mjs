@@ -85,7 +85,8 @@ test("`conclave approvals` shows the shop's own orders and a program's requests,
 
 test("`conclave approvals` lets no text rewrite the terminal, or pose as a row", async () => {
   // A key can have no control character.
-  const [key, text] = ["x\u202e", "x\x1b[2J\x9b2J\u202e\nforged"];
+  const key = "x\u202e";
+  const text = "x\x1b[2J\x9b2J\u202e\nforged";
   const secret = parseEnv(machine.read(".dev.vars")).APPROVALS_SECRET;
   const headers = { authorization: `Bearer ${secret}`, "content-type": "application/json" };
   const body = JSON.stringify({ to: `user:${text}`, key, text, input: { [text]: text } });

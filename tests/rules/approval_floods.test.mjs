@@ -14,7 +14,9 @@ const hello = (hash) => ({ address: "agent:ann", author: "agent:ann", hash, cont
 const readerOf = (endpoint, take) => new PostReader(endpoint, { includes: () => true, wants: () => true, take });
 
 test("all who join a job while it runs share one more run", async () => {
-  const [queues, begun, mayEnd] = [new KeyedQueue(), Promise.withResolvers(), Promise.withResolvers()];
+  const queues = new KeyedQueue();
+  const begun = Promise.withResolvers();
+  const mayEnd = Promise.withResolvers();
   let runs = 0;
   const job = () => ((runs += 1), begun.resolve(), mayEnd.promise);
   const first = queues.join("ann", job);

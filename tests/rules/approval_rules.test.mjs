@@ -24,7 +24,8 @@ import {
 } from "../../target/client-package/dist/rules/approvals/received.js";
 import { decisionOn, endingOf, requestTo, SHOP } from "../support/statements.mjs";
 
-const [ANN, BEN] = ["user:ann", "user:ben"];
+const ANN = "user:ann";
+const BEN = "user:ben";
 const DAY_MS = 86_400_000;
 const WEEK = { expiresAt: 7 * DAY_MS };
 
@@ -63,7 +64,8 @@ test("a user counts once, and the devices of all who count are looked up togethe
     [ANN, "phone", "approve"],
   ];
   assert.deepEqual(take(new Planner(), storeOf(request, ...twice)), ["send-request"]);
-  const [planner, stored] = [new Planner(), storeOf(request, ...twice, [BEN, "tablet", "approve"])];
+  const planner = new Planner();
+  const stored = storeOf(request, ...twice, [BEN, "tablet", "approve"]);
   const next = () => take(planner, stored).join();
   assert.deepEqual([next(), next()], ["catch-up laptop,phone,tablet", "check laptop,tablet"]);
   stored.recipients[0] = withoutApproval(stored.recipients[0]);
@@ -78,7 +80,8 @@ test("a rejection ends a request without a lookup, before or after its device's 
   } = storeOf(request, [ANN, "phone", "approve"]);
   const rejects = (recipient) => withDecision(recipient, decisionOn(request, ANN, "phone", { verdict: "reject" }), "");
   for (const recipient of [rejects(withoutApproval(phone)), withoutApproval(rejects(phone))]) {
-    const [planner, stored] = [new Planner(), { asked, recipients: [recipient] }];
+    const planner = new Planner();
+    const stored = { asked, recipients: [recipient] };
     assert.deepEqual([take(planner, stored), take(planner, stored)], [["try-to-read phone"], ["end rejected"]]);
   }
 });
@@ -130,7 +133,8 @@ test("a new decision whose lookup fails is tried again soon, however often anoth
 test("nothing is approved or withdrawn after the deadline, even if the decision has been checked", () => {
   const request = requestTo([ANN], { expiresAt: 100 });
   const endAt = (now) => {
-    const [planner, stored] = [new Planner(), storeOf(request, [ANN, "phone", "approve"])];
+    const planner = new Planner();
+    const stored = storeOf(request, [ANN, "phone", "approve"]);
     assert.deepEqual([take(planner, stored), take(planner, stored)], [["catch-up phone"], ["check phone"]]);
     if (now > 100) assert.deepEqual(take(planner, stored, { now }), ["try-to-read phone"]);
     return [...take(planner, stored, { now }), withdrawal(request, now).outcome];

@@ -20,10 +20,14 @@ import {
 import { obstacleTo } from "../../target/client-package/dist/rules/delivery/window.js";
 import { allowsPost, REPLY_BYTES } from "../../target/client-package/dist/rules/object/reply_budget.js";
 
-const [BEN, KIM] = ["user:ben", "user:kim"];
+const BEN = "user:ben";
+const KIM = "user:kim";
 const EXTRA = `devices of ${BEN}`;
-const [LAPTOP, PHONE, TABLET] = ["agent:laptop", "agent:phone", "agent:tablet"];
-const [HOUR_MS, DAY_MS] = [3_600_000, 86_400_000];
+const LAPTOP = "agent:laptop";
+const PHONE = "agent:phone";
+const TABLET = "agent:tablet";
+const HOUR_MS = 3_600_000;
+const DAY_MS = 86_400_000;
 
 const ENTRY = /** @type {const} */ ({ to: BEN, key: "k", until: 9, payer: KIM });
 const REQUEST = newEntry({ ...ENTRY, payload: { kind: "request", approval: "a" } }, "box", 1);

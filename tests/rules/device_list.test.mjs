@@ -39,7 +39,8 @@ test("a retired device stays retired while the Registry does not list it, and wh
 });
 
 test("a list keeps the devices that were retired last, and always fits into a stored value", () => {
-  const [time, agent] = [1_800_000_000_000, (number) => `agent:u-${String(number).padStart(26, "0")}`];
+  const time = 1_800_000_000_000;
+  const agent = (number) => `agent:u-${String(number).padStart(26, "0")}`;
   const retired = (n) => ({
     agent: agent(n),
     state: "retired",

@@ -46,7 +46,8 @@ test("schemas accept the same values as in Ajv", () => {
   ];
   const ajv = new AjvJsonSchemaValidator();
   for (const schema of [...simple, ...nested]) {
-    const [ours, theirs] = [compile(schema), ajv.getValidator(schema)];
+    const ours = compile(schema);
+    const theirs = ajv.getValidator(schema);
     for (const value of plain.flatMap((inner) => [inner, [inner], { a: inner }, { b: inner }])) {
       assert.equal(ours(value, "") === undefined, theirs(value).valid, JSON.stringify({ schema, value }));
     }

@@ -89,7 +89,8 @@ test("a safe name has no folder, no hidden character, no device and at most 255 
 });
 
 test("only files that match every post's part are fully supported", async () => {
-  const [contract, annex] = [new File(["pay 5"], "contract.pdf"), new File(["annex"], "other name.pdf")];
+  const contract = new File(["pay 5"], "contract.pdf");
+  const annex = new File(["annex"], "other name.pdf");
   const honest = postsOf([partOf("pay 5")], [{ type: "text", text: "and" }, partOf("annex")]);
   const judge = async (posts, ...supplied) => {
     const matching = await matchFiles(filesIn(posts), supplied);

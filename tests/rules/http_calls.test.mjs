@@ -79,7 +79,8 @@ test("a refusal of the agent's own credential is not blamed on the caller, and a
 });
 
 test("a bulkhead refuses what does not fit, and gets back what a failed call held", async () => {
-  const [bulkhead, first] = [new Bulkhead(3, "full"), Promise.withResolvers()];
+  const bulkhead = new Bulkhead(3, "full");
+  const first = Promise.withResolvers();
   const held = bulkhead.run(2, () => first.promise);
   await assert.rejects(bulkhead.run(2, assert.fail), { code: "resource-exhausted", retryable: true });
   first.reject(new Error("failed"));

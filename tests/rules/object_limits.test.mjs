@@ -25,7 +25,8 @@ test("a party's replies end at its budget, at its reserve when all have used the
 });
 
 test("a party with many results delays another's result by one", () => {
-  const [roundRobin, order] = [new RoundRobin(), []];
+  const roundRobin = new RoundRobin();
+  const order = [];
   const due = new Set(["eve", "eve", "eve", "ann", "ann"].map((party) => ({ party })));
   for (let next; (next = roundRobin.take([...due])); due.delete(next)) order.push(next.party);
   assert.deepEqual(order, ["eve", "ann", "eve", "ann", "eve"]);
@@ -73,7 +74,9 @@ test("the limit of subscriptions is reported once, and again once a day while li
 });
 
 test("strangers' requests make four of them known and cause one report a day, and a known asker is always answered", () => {
-  let [refusals, answers, reports] = [NO_REFUSALS, 0, 0];
+  let refusals = NO_REFUSALS;
+  let answers = 0;
+  let reports = 0;
   for (let hour = 24; hour < 96; hour += 1) {
     const { isAnswered, isReported, after } = planRefusal(refusals, true, (hour * DAY_MS) / 24);
     [refusals, answers, reports] = [after, answers + isAnswered, reports + isReported];

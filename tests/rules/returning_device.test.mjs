@@ -65,7 +65,10 @@ test("a device says hello at first, after 30 days, and after five others were op
 });
 
 test("a hello waits until the Registry knows that the device is open, and the rule is applied again a day later", async () => {
-  const [report, stored, keys, delays] = [Promise.withResolvers(), Promise.withResolvers(), [], []];
+  const report = Promise.withResolvers();
+  const stored = Promise.withResolvers();
+  const keys = [];
+  const delays = [];
   const endpoint = {
     address: "agent:laptop",
     user: "user:dana",

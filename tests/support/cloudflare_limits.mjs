@@ -126,7 +126,8 @@ export class Limits {
 
   #add(/** @type {Report} */ { peaks, sums }) {
     for (const limit of /** @type {Limit[]} */ (Object.keys(NOTHING))) {
-      const [[count, event], max] = [peaks[limit] ?? [0, ""], this.#limits[limit]];
+      const [count, event] = peaks[limit] ?? [0, ""];
+      const max = this.#limits[limit];
       this.#counts[limit] = Math.max(this.#counts[limit], count);
       if (count > max && !this.#passed.has(limit))
         this.#passed.set(limit, `${limit} is ${count} in ${event}, and may be ${max}`);

@@ -17,7 +17,8 @@ const spelt = (text) => text.replaceAll("@", "שלום").replace(/./g, (sign) =>
 
 /** @param {string} locale */
 function* formatted(locale) {
-  const [from, to] = [Date.UTC(2026, 2, 5, 9, 30), Date.UTC(2026, 10, 17, 14, 45)];
+  const from = Date.UTC(2026, 2, 5, 9, 30);
+  const to = Date.UTC(2026, 10, 17, 14, 45);
   for (const options of [
     {},
     { style: "percent", signDisplay: "always" },

@@ -74,7 +74,8 @@ export class HttpApprovals {
     let left = count;
     const caller = async ({ endpoint, next }) => {
       while (left-- > 0) {
-        const [key, startMs] = [crypto.randomUUID(), performance.now()];
+        const key = crypto.randomUUID();
+        const startMs = performance.now();
         const ask = async () => {
           const response = await this.fetch(agent, "?wait=50", { to: endpoint.user, key, text: "Refund 80 EUR?" });
           const answer = await response.json();

@@ -14,7 +14,9 @@
  */
 async function lengthenHistory({ reader, writer, posts, last }) {
   const POSTS_A_TRANSACTION = 200;
-  const [TOKEN_AT, POST_ID_AT, SIGNATURES_FROM_END] = [65, 111, [260, 195, 129, 64]];
+  const TOKEN_AT = 65;
+  const POST_ID_AT = 111;
+  const SIGNATURES_FROM_END = [260, 195, 129, 64];
   const { hostOf } = await import("/client/endpoint/host/select.js");
   /** @param {string} text */
   const utf8 = (text) => new TextEncoder().encode(text);
@@ -84,7 +86,8 @@ async function lengthenHistory({ reader, writer, posts, last }) {
 
   /** Returns the next row: the last one with new ids and signatures. `store/rows/certified.rs` has its layout. */
   async function nextRow() {
-    const [postId, previousRecordHash] = [random(), state.head_record_hash];
+    const postId = random();
+    const previousRecordHash = state.head_record_hash;
     const postIntent = { ...template.recordCore.action.postIntent, postId: `pst_${encode(postId)}` };
     const postIntentHash = await hash("pit_", "post-intent", postIntent);
     const action = { ...template.recordCore.action, postIntent, postIntentHash, previousRecordHash };

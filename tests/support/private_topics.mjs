@@ -112,7 +112,9 @@ function pack(layer, [member, ...inner]) {
   );
 }
 
-const [MESSAGES, NO_HINT, PACKED] = [0x06, 0x00, 0x80];
+const MESSAGES = 0x06;
+const NO_HINT = 0x00;
+const PACKED = 0x80;
 
 /**
  * The content of an envelope with one packed message, of a kind that has no hint (decision 0055).

@@ -61,7 +61,8 @@ const pointOf = ({ jwk }) => Buffer.from(jwk.x, "base64url");
 
 /** Adds the point of order 2, which negates both coordinates. @param {Buffer} point */
 function mixed(point) {
-  const [sign, y] = [numberOf(point) >> 255n, numberOf(point) % 2n ** 255n];
+  const sign = numberOf(point) >> 255n;
+  const y = numberOf(point) % 2n ** 255n;
   return littleEndian(((1n - sign) << 255n) + 2n ** 255n - 19n - y);
 }
 
@@ -127,7 +128,8 @@ export class FakeRegistry {
 
   /** From now on it signs with a new key. With `isForged`, that key vouches for itself. */
   rotate({ isForged = false } = {}) {
-    const [old, next] = [this.#keys, keysOf(`after ${this.#keys.jwk.x}`)];
+    const old = this.#keys;
+    const next = keysOf(`after ${this.#keys.jwk.x}`);
     const both = bytes(...[old, next].map(({ jwk }) => Buffer.from(jwk.x, "base64url")));
     const signature = (isForged ? next : old).sign(bytes("conclave/registry/v1/rotate\0", both));
     [this.#keys, this.#rotations] = [next, bytes(this.#rotations, both, signature)];
@@ -136,7 +138,8 @@ export class FakeRegistry {
 
   /** @param {string} agentName @returns {Signer} */
   program(agentName, principalId = `prn_${"A".repeat(22)}`, id = sha256(agentName).subarray(0, 16)) {
-    const [keys, address] = [keysOf(`${this.#name} ${base64url(id)}`), `agent:${agentName}`];
+    const keys = keysOf(`${this.#name} ${base64url(id)}`);
+    const address = `agent:${agentName}`;
     const card = this.#card({
       agentId: `agt_${base64url(id)}`,
       agentName,

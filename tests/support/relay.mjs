@@ -80,7 +80,8 @@ export class Relay {
     /** @param {string} what @param {number} bytes @param {string} [call] */
     const note = (what, bytes, call) =>
       this.events.push({ atMs: performance.now(), connection: number, what, bytes, call });
-    const [up, down] = [this.#lane(this.connectionTrips * this.tripMs), this.#lane(0)];
+    const up = this.#lane(this.connectionTrips * this.tripMs);
+    const down = this.#lane(0);
     this.#connections.add(connection);
     note("connects", 0);
     const readMessages = messageReader((message) => {

@@ -22,7 +22,8 @@ function signatureOf({ id, privateKey }, label, kind, fields, tail = []) {
  * @param {TopicKey} key @param {string} text
  */
 export function signedMessage(key, text) {
-  const [data, senderHmac] = [privateMessage(key.id, Buffer.from(text)), new Uint8Array(randomBytes(32))];
+  const data = privateMessage(key.id, Buffer.from(text));
+  const senderHmac = new Uint8Array(randomBytes(32));
   const signature = signatureOf(key, "xmtp group message", 0, [data, senderHmac], [1]);
   return { payload: { case: "groupMessage", value: { data, senderHmac, shouldPush: true, signature } } };
 }
@@ -32,7 +33,8 @@ export function signedMessage(key, text) {
  * @param {TopicKey} key
  */
 export function sealedEntry(key) {
-  const [nonce, ciphertext] = [new Uint8Array(randomBytes(12)), new Uint8Array(randomBytes(40))];
+  const nonce = new Uint8Array(randomBytes(12));
+  const ciphertext = new Uint8Array(randomBytes(40));
   const signature = signatureOf(key, "xmtp commit log entry", 4, [nonce, ciphertext]);
   return { payload: { case: "sealedCommitLogEntry", value: { commitLogId: key.id, nonce, ciphertext, signature } } };
 }

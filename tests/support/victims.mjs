@@ -19,11 +19,14 @@ export function beginner(url, headers) {
  * @param {string} url @returns {Promise<Victim>}
  */
 export async function listener(url) {
-  const [{ publish }, group, stream] = [connect(url), groupId(), await TRANSPORTS["a WebSocket"].open(url)];
+  const { publish } = connect(url);
+  const group = groupId();
+  const stream = await TRANSPORTS["a WebSocket"].open(url);
   stream.update(1, [{ topic: groupTopic(group) }]);
   await stream.next();
   await stream.next();
-  let [sent, received] = [0, 0];
+  let sent = 0;
+  let received = 0;
   /** @param {number} count */
   const receive = async (count) => {
     while (received < count) {

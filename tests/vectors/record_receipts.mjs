@@ -48,7 +48,8 @@ const ended = (...outcome) => registry.receipt(end(...outcome));
 
 const phone = registry.device("ann@example.org", "phone");
 const one = ask({ editable: EDITABLE, files: [NAMED_QUOTE] });
-const [yes, edit] = [decide(ann, one), decide(ann, one, { edit: { euros: 250 } })];
+const yes = decide(ann, one);
+const edit = decide(ann, one, { edit: { euros: 250 } });
 const two = ask({ need: 2 });
 const both = [decide(ann, two), decide(ben, two)];
 const honest = ended(one, "approved", [yes]);

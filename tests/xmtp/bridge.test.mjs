@@ -18,7 +18,9 @@ import { addressesOf, Bridged } from "./examples.mjs";
 const ASCENDING = 1;
 const DESCENDING = 2;
 const OPERATOR_TOKEN = "o".repeat(32);
-const [SLOW, STOPPED, OTHER] = ["192.0.2.1", "192.0.2.2", "192.0.2.3"];
+const SLOW = "192.0.2.1";
+const STOPPED = "192.0.2.2";
+const OTHER = "192.0.2.3";
 const PAGE = "https://app.example";
 
 const times = (count, make) => Array.from({ length: count }, (_, index) => make(index));
@@ -71,7 +73,8 @@ async function update(inbox, step, headers) {
 describe("fields", () => {
   test("group messages keep their fields, and two of one request get different times", async () => {
     const group = groupId();
-    const [text, change] = [privateMessage(group, [1]), commit(group, "").payload.value.data];
+    const text = privateMessage(group, [1]);
+    const change = commit(group, "").payload.value.data;
     await v3.call("MlsApi/SendGroupMessages", { 1: [{ 1: { 1: text, 2: "hmac", 3: 1 } }, { 1: { 1: change } }] });
     const [first, second] = all(await queryGroup(group, { 1: ASCENDING }), 1, 1);
     assert.deepEqual(

@@ -164,7 +164,8 @@ test("six attachments of 900 kB do not block a conversation", async () => {
 test("a second installation gets its inbox's messages until it is revoked", async () => {
   const signer = newSigner();
   const [alice, carol] = await registerMany(2);
-  const [phone, laptop] = [await register(signer), await register(signer)];
+  const phone = await register(signer);
+  const laptop = await register(signer);
   assert.equal(laptop.inboxId, phone.inboxId);
   const group = await alice.conversations.createGroup([phone.inboxId]);
   await group.sendText("to both");
@@ -185,7 +186,8 @@ test("a second installation gets its inbox's messages until it is revoked", asyn
 
 // IDENT-091
 test("recovery moves to another wallet only after that wallet has joined the inbox", async () => {
-  const [client, next] = [await register(), newSigner()];
+  const client = await register();
+  const next = newSigner();
   await assert.rejects(client.changeRecoveryIdentifier(next.getIdentifier()), /PublishIdentityUpdate/);
   await client.unsafe_addAccount(next, true);
   await client.changeRecoveryIdentifier(next.getIdentifier());

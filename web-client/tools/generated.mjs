@@ -9,7 +9,8 @@ import fs from "node:fs";
  * @param {(held: string, wanted: string) => boolean} [isCurrent]
  */
 export function put(page, name, text, isCurrent = (held, wanted) => held === wanted) {
-  const [begin, end] = [`<!-- begin ${name} -->\n`, `\n<!-- end ${name} -->`];
+  const begin = `<!-- begin ${name} -->\n`;
+  const end = `\n<!-- end ${name} -->`;
   const content = fs.readFileSync(page, "utf8");
   const from = content.indexOf(begin) + begin.length;
   const to = content.indexOf(end);

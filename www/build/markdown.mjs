@@ -27,7 +27,8 @@ const markdown = new MarkdownIt({ html: false });
 const RULES = {
   image(tokens, at, options, _env, renderer) {
     tokens[at].attrSet("alt", textOf(tokens[at]));
-    const [image, dark] = [renderer.renderToken(tokens, at, options), tokens[at].meta?.dark];
+    const image = renderer.renderToken(tokens, at, options);
+    const dark = tokens[at].meta?.dark;
     if (dark === undefined) return image;
     return `<picture><source media="(prefers-color-scheme: dark)" srcset="${addressOf(String(dark))}">${image}</picture>`;
   },

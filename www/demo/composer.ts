@@ -67,7 +67,9 @@ export class Composer {
     );
     this.element.addEventListener("submit", (event) => {
       event.preventDefault();
-      const [text, attached, rows] = [this.#input.value, this.#attached, this.#shownAtDraft];
+      const text = this.#input.value;
+      const attached = this.#attached;
+      const rows = this.#shownAtDraft;
       if (rows === undefined || (text.trim() === "" && attached === undefined)) return;
       this.#attached = undefined;
       this.#setText("");

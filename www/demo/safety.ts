@@ -74,7 +74,8 @@ function picture(number: string): HTMLCanvasElement {
   pen.fillRect(0, 0, canvas.width, canvas.height);
   pen.scale(TILE_PIXELS, TILE_PIXELS);
   digits.forEach((digit, index) => {
-    const [x, y] = [index % COLUMNS, Math.floor(index / COLUMNS)];
+    const x = index % COLUMNS;
+    const y = Math.floor(index / COLUMNS);
     pen.fillStyle = COLOURS[digit % COLOURS.length] ?? "";
     pen.beginPath();
     if (digit < COLOURS.length) pen.rect(x, y, 1, 1);

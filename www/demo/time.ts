@@ -5,7 +5,8 @@ import { setAttribute, setText } from "../shared/dom.js";
 export function setTime(target: HTMLTimeElement, at: number | undefined): void {
   target.hidden = at === undefined;
   if (at === undefined) return;
-  const [date, now] = [new Date(at), new Date()];
+  const date = new Date(at);
+  const now = new Date();
   const year = date.getFullYear() === now.getFullYear() ? undefined : "numeric";
   const day = date.toDateString() === now.toDateString() ? {} : ({ day: "numeric", month: "short", year } as const);
   setText(target, date.toLocaleString(undefined, { ...day, hour: "numeric", minute: "2-digit" }));

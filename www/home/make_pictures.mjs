@@ -36,7 +36,8 @@ async function takePicture(name, element) {
   }
 }
 
-const [browser, machine] = [await launch(), new UserMachine()];
+const browser = await launch();
+const machine = new UserMachine();
 try {
   await machine.initStarter();
   const app = new ApprovalApp(

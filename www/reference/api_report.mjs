@@ -26,7 +26,8 @@ const namespaces = Object.entries(JSON.parse(fs.readFileSync(manifest, "utf8")).
     return `import * as ${name}_entry from "../client-package/${target.default}";\nexport { ${name}_entry };\n`;
   });
 
-const [entries, peers] = [path.join(scratch, "entries.d.ts"), path.join(scratch, "peers.d.ts")];
+const entries = path.join(scratch, "entries.d.ts");
+const peers = path.join(scratch, "peers.d.ts");
 fs.mkdirSync(scratch, { recursive: true });
 fs.writeFileSync(entries, namespaces.join(""));
 fs.writeFileSync(peers, PEERS);

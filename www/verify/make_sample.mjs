@@ -6,7 +6,8 @@ import { Endpoint, withContext } from "../../target/client-package/dist/node.js"
 import { Deployment, temporaryFolder } from "../../tests/support/deployment.mjs";
 
 const GROUP = "group:buyer,courier,supplier";
-const [deployment, folder] = [await Deployment.start({ shards: 1 }), temporaryFolder()];
+const deployment = await Deployment.start({ shards: 1 });
+const folder = temporaryFolder();
 const open = (name) => Endpoint.open({ url: deployment.url, name, store: path.join(folder.path, `${name}.db`) });
 try {
   await using buyer = await open("buyer");

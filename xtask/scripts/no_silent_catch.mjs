@@ -1,4 +1,4 @@
-// A plugin for oxlint with one rule, `conclave/no-silent-catch`: no code drops an error in silence.
+// The lint rule `conclave/no-silent-catch`: no code drops an error in silence.
 //
 // A handler must use its error: log it, test it, or pass it on. Otherwise a comment that begins with "Expected:" must name the
 // error. That comment stands in the handler, or directly above the handler's line or statement.
@@ -76,4 +76,4 @@ function create(context) {
   };
 }
 
-export default { meta: { name: "conclave" }, rules: { "no-silent-catch": { create } } };
+export const noSilentCatch = { create };

@@ -195,7 +195,8 @@ async function oldestWanted(
   limit: number,
   signal: AbortSignal,
 ): Promise<Delivery[]> {
-  const [first, later]: [Delivery[], Delivery[]] = [[], []];
+  const first: Delivery[] = [];
+  const later: Delivery[] = [];
   const waitingBehindStranger = new Set<Address>();
   for await (const delivery of allowlist.inbox(endpoint)) {
     if (!(await isWanted(endpoint, delivery, filter))) continue;
@@ -234,7 +235,8 @@ export async function history(
   const { total, entries } = await historyPage(endpoint, address, limit, before);
   // Every spelling of a group's address must find the same stored judgements.
   const conversation = canonical(endpoint, address);
-  const [retired, cleared] = [new Set<string>(), new Set<Address>()];
+  const retired = new Set<string>();
+  const cleared = new Set<Address>();
   // If one post of a device counts, then so do its earlier ones.
   for (const entry of entries.toReversed()) {
     if (cleared.has(entry.author)) continue;

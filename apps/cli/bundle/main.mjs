@@ -56,11 +56,13 @@ export const main = defineCommand(
   async (options, folder = "self-hosted") => {
     const prefix = serverPath("--installed-at", options["installed-at"] ?? "/opt/conclave");
     const state = serverPath("--state", options.state ?? "/var/lib/conclave");
-    const [variables, secrets] = [assignments(options.var), [...new Set(options.secret)]];
+    const variables = assignments(options.var);
+    const secrets = [...new Set(options.secret)];
     checkNames(Object.keys(variables), secrets);
     if (process.platform !== "linux")
       throw new Failure("a bundle contains this machine's programs, so make it on Linux, such as in a container");
-    const [workerd, gateway] = [findWorkerd(), findGateway()];
+    const workerd = findWorkerd();
+    const gateway = findGateway();
     if (!gateway)
       throw new Failure(
         `a bundle needs the package ${GATEWAY_PACKAGE}; install it from the same release as this command`,

@@ -69,7 +69,8 @@ export class ConversationSteps {
 
   async #post(/** @type {AbortSignal} */ signal) {
     const elapsedMs = stopwatch();
-    const [author, reader] = [await this.#open(signal), await this.#open(signal)];
+    const author = await this.#open(signal);
+    const reader = await this.#open(signal);
     const opened = `2 agents opened in ${elapsedMs()} ms`;
     this.#leftovers.push("the envelopes of their posts, until they expire");
     return `${await repeat(POSTS, () => author.send(reader.address, NOTE, { signal }))}; ${opened}`;
@@ -101,7 +102,8 @@ export class ConversationSteps {
     const [author, reader] = this.#endpoints;
     const upMs = stopwatch();
     const part = await author.attach(new File([randomBytes(FILE_BYTES)], "check.bin"), { signal });
-    const [up, downMs] = [upMs(), stopwatch()];
+    const up = upMs();
+    const downMs = stopwatch();
     this.#leftovers.push("a file of 1 MiB, until it expires");
     // The download checks the file's hashes.
     await reader.download(readFiles([part])[0], { signal });

@@ -82,7 +82,8 @@ export class Runtime {
     const { signal } = this.#children;
     let deathsInARow = 0;
     while (this.#wanted) {
-      const [running, began] = [this.#wanted, Date.now()];
+      const running = this.#wanted;
+      const began = Date.now();
       const how = await this.#run(running.file, running.env);
       signal.throwIfAborted();
       if (running !== this.#wanted) continue;

@@ -50,7 +50,8 @@ export class State {
     for (const pid of fs.readdirSync(this.#users).map(Number)) {
       if (!(pid > 0) || pid === process.pid) continue;
       const file = path.join(this.#users, String(pid));
-      const [recorded, start] = [fs.readFileSync(file, "utf8"), startOf(pid)];
+      const recorded = fs.readFileSync(file, "utf8");
+      const start = startOf(pid);
       // The record is empty while its process writes it.
       if (start !== undefined && (recorded === "" || recorded === start)) {
         throw new Failure(

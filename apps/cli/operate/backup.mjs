@@ -35,7 +35,8 @@ async function copyBackend(deployment, archive, manifest) {
       .catch((error) =>
         logger.debug?.(`conclave discarding the snapshot failed reason=${JSON.stringify(messageOf(error))}`),
       );
-  let [finished, isInterrupted] = [0, false];
+  let finished = 0;
+  let isInterrupted = false;
   const interrupt = () => (isInterrupted = true);
   process.on("SIGINT", interrupt);
   try {

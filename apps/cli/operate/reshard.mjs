@@ -11,7 +11,8 @@ import { Refusal } from "./deployment.mjs";
 export const SHARDS_MAX = 64;
 
 /** The bytes of a shard that are copied in a second: of small or archived envelopes, and of large ones (docs/decisions/0083-reshard.md). */
-const [SLOW_RATE, FAST_RATE] = [1.5e6, 15e6];
+const SLOW_RATE = 1.5e6;
+const FAST_RATE = 15e6;
 
 /** The command `reshard`. */
 export async function reshard(/** @type {Context} */ { deployment, argument, confirm }) {

@@ -57,7 +57,9 @@ export function buildOf(/** @type {string} */ main) {
 
 /** Copies the entry point `main` and the modules beside it. Returns their names, the entry point first. */
 export function copyWorker(/** @type {string} */ main, /** @type {string} */ folder) {
-  const [build, source, entry] = [buildOf(main), path.dirname(main), path.basename(main)];
+  const build = buildOf(main);
+  const source = path.dirname(main);
+  const entry = path.basename(main);
   const others = fs.readdirSync(source).filter((name) => name !== entry && MODULE_KINDS.has(path.extname(name)));
   const names = [entry, ...others.sort()];
   fs.mkdirSync(folder, { recursive: true });

@@ -23,7 +23,8 @@ export function repositoryIn(manifest) {
  * @param {string} archive @param {string} address @param {string} directory
  */
 export function addRepository(archive, address, directory) {
-  const [cwd, file] = [scratchFolder(), path.resolve(archive)];
+  const cwd = scratchFolder();
+  const file = path.resolve(archive);
   // Only the listed files go back, because npm's registry refuses entries for folders.
   const names = execFileSync("tar", ["-tzf", file]);
   execFileSync("tar", ["-xzf", file], { cwd });

@@ -40,11 +40,11 @@ function check(/** @type {WorkerConfig} */ config) {
   const missing =
     REQUIRED.find((key) => !(key in config)) ?? (config.assets && !config.assets.binding && "assets.binding");
   if (missing) throw new Error(`\`${missing}\` is missing`);
-  const [unsupported] = [
+  const unsupported = [
     ...keysBesides([...REQUIRED, ...OPTIONAL, ...IGNORED], config),
     ...(config.durable_objects?.bindings ?? []).flatMap((binding) => keysBesides(["name", "class_name"], binding)),
     ...(config.migrations ?? []).flatMap((migration) => NOT_MIGRATED.filter((key) => key in migration)),
-  ];
+  ].at(0);
   if (unsupported) {
     throw new Error(
       `the local server does not support \`${unsupported}\`: remove it, or add it to apps/cli/shared/runtime_config.mjs`,

@@ -48,12 +48,16 @@ function conflictsIn(entries) {
  */
 export async function checkFolder(folder, key) {
   const all = fs.readdirSync(folder, { recursive: true, withFileTypes: true }).filter((entry) => entry.isFile());
-  const [receipts, others] = /** @type {string[][]} */ ([[], []]);
+  /** @type {string[]} */
+  const receipts = [];
+  /** @type {string[]} */
+  const others = [];
   for (const file of all.map(({ parentPath, name }) => path.join(parentPath, name)).sort())
     ((await isReceipt(await openBlob(file))) ? receipts : others).push(file);
   if (receipts.length === 0) throw new Failure(`there is no receipt in ${folder}`);
 
-  const [attachments, unused] = [await byHash(others), new Set(others)];
+  const attachments = await byHash(others);
+  const unused = new Set(others);
   /** @type {Entry[]} */
   const entries = [];
   for (const file of receipts) {

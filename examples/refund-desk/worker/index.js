@@ -5,7 +5,9 @@ import { routeConclave } from "conclave/worker";
 export { ConclaveEntrypoint, ConclaveRegistry, ConclaveSequencer, ConclaveShard } from "conclave/worker";
 
 const TEAM = ["user:ann@example.org", "user:ben@example.org", "user:cem@example.org"];
-const [MANAGER, DEPUTY, AUDITOR] = ["user:mia@example.org", "user:max@example.org", "user:aud@example.org"];
+const MANAGER = "user:mia@example.org";
+const DEPUTY = "user:max@example.org";
+const AUDITOR = "user:aud@example.org";
 const STATUS_OF_ERROR = { "not-found": 404, "idempotency-conflict": 409 };
 const forManager = ({ key, text, input }) => ({ key: `${key}/manager`, text, input, causedBy: customerOf(key) });
 
@@ -43,7 +45,9 @@ export class Desk extends AgentObject {
   }
 
   async receipts(month) {
-    const [since, until, receipts] = [new Date(month), new Date(month), {}];
+    const since = new Date(month);
+    const until = new Date(month);
+    const receipts = {};
     until.setUTCMonth(since.getUTCMonth() + 1);
     for await (const { key, result } of this.listApprovals({ since, until })) {
       if (result) receipts[key] = await (await result.receipt()).text();
@@ -68,7 +72,8 @@ export class Desk extends AgentObject {
 
 /** A key begins with its customer, so nobody can cancel another's refund. A real shop also checks the order. */
 function callDesk(desk, user, method, { pathname, searchParams }) {
-  const [order, euros] = [/^\/api\/refunds\/(\d+)$/.exec(pathname)?.[1], Number(searchParams.get("euros"))];
+  const order = /^\/api\/refunds\/(\d+)$/.exec(pathname)?.[1];
+  const euros = Number(searchParams.get("euros"));
   const month = /^\/api\/receipts\/(\d{4}-(0[1-9]|1[0-2]))$/.exec(pathname)?.[1];
   if (order && method === "PUT" && euros >= 0.01 && euros <= 1e6) return desk.refund(`${user}/${order}`, euros);
   if (order && method === "DELETE") return desk.cancel(`${user}/${order}`);

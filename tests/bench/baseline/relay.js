@@ -9,7 +9,8 @@ import { DurableObject } from "cloudflare:workers";
 const ANSWER = new Uint8Array(200).fill(0x40);
 
 function envelopesOf(publish) {
-  const [view, envelopes] = [new DataView(publish), []];
+  const view = new DataView(publish);
+  const envelopes = [];
   for (let at = 0; at < publish.byteLength; at += 4 + view.getUint32(at))
     envelopes.push(new Uint8Array(publish, at + 4, view.getUint32(at)));
   return envelopes;

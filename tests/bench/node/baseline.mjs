@@ -15,7 +15,8 @@ const sha256 = (bytes) => crypto.hash("sha256", bytes, "buffer");
 const through = (cipher, bytes) => Buffer.concat([cipher.update(bytes), cipher.final()]);
 
 function seal(plaintext, recipients) {
-  const [key, iv] = [crypto.randomBytes(32), crypto.randomBytes(12)];
+  const key = crypto.randomBytes(32);
+  const iv = crypto.randomBytes(12);
   const entries = Array.from({ length: recipients }, () => {
     const { privateKey, publicKey } = crypto.generateKeyPairSync("x25519", { publicKeyEncoding: { format: "jwk" } });
     const wrapping = sha256(crypto.diffieHellman({ privateKey, publicKey: opening.publicKey }));

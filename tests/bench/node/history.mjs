@@ -23,7 +23,8 @@ async function start(machine, name, store) {
 
 /** Returns the file of a store with a long history. A browser writes its rows, and the agent then moves to Node. */
 async function longHistory(machine, name) {
-  const [moved, store] = [machine.file("moved"), machine.file("state/long.db")];
+  const moved = machine.file("moved");
+  const store = machine.file("state/long.db");
   const browser = await launch();
   try {
     const page = await browser.newPage();

@@ -9,7 +9,8 @@ const PRESENT_POSTS = 20;
 
 export async function missed(machine) {
   const conversation = await Conversation.apart(machine, 4);
-  const [name, agents] = [conversation.names[3], conversation.processes[3]];
+  const name = conversation.names[3];
+  const agents = conversation.processes[3];
   const returnAfter = async (count) => {
     await agents.close([name]);
     await conversation.post(count, 3);

@@ -15,7 +15,9 @@ export async function measure(stage, scaled) {
   const { objects } = stage;
   // A return can be timed only once, so each of the three runs has its own users.
   const open = (name) => Promise.all([0, 1, 2].map((run) => stage.device(`${name}-${run}`)));
-  const [ann, bens, cems] = [await stage.device("ann"), await open("ben"), await open("cem")];
+  const ann = await stage.device("ann");
+  const bens = await open("ben");
+  const cems = await open("cem");
   for (const device of [ann, ...bens, ...cems]) await stage.approval("shop", device);
   await Promise.all([...bens, ...cems].map((device) => device.settled().then(device.close)));
   const away = bens.map(({ user }) => user);

@@ -31,7 +31,8 @@ export async function measure(stage, scaled) {
   const [users, total, batch] = [150, 1_000, 100].map(scaled);
   await stage.start();
   const { objects, deployment } = stage;
-  const [devices, isAway] = [[], (user) => user % 3 === 2];
+  const devices = [];
+  const isAway = (user) => user % 3 === 2;
   await each(0, users, AT_ONCE, async (user) => {
     devices[user] = await stage.device(`user-${user}`);
     if (isAway(user)) await devices[user].close();
@@ -60,7 +61,8 @@ export async function measure(stage, scaled) {
       await eventually("the maintenance", async () => (await objects.call("shop", "stored")).sweptAt > 0);
     });
   await repeatNearGoal(async () => {
-    const [sweep, scrub] = [await maintain(false), await maintain(true)];
+    const sweep = await maintain(false);
+    const scrub = await maintain(true);
     reportValue("a sweep and a scrub of that store: publishes", scrub.publishes, "calls", 0);
     reportValue("the same: CPU time of the longest event", scrub.eventMs, "ms", 30_000);
     // The opening and the sweep are in both.

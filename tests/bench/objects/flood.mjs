@@ -46,7 +46,9 @@ export async function measure(stage) {
     const order = () => stage.order("shop", { user: `user:${name}` });
     // The flooder is a known user.
     await order().then(() => flooder.run(approve));
-    let [done, isOver, flood] = [0, false];
+    let done = 0;
+    let isOver = false;
+    let flood;
     const floodedMs = await timeResult(async () => {
       flood = (async () => {
         for (; !isOver && done < 3 * steps; done += 1) await step(flooder, order);

@@ -7,7 +7,8 @@ import { eventually, MIB } from "./stage.mjs";
 const MIB_MAX = 64;
 
 /** The large messages of three users, and the nested notices that fill the room of each of eight. */
-const [MESSAGES, NOTICES] = [207, 32];
+const MESSAGES = 207;
+const NOTICES = 32;
 
 export async function measure(stage) {
   await stage.start();

@@ -33,7 +33,8 @@ export class Stage {
 
   /** Opens a user's one device, for the first time or again. */
   async device(user) {
-    const [credential, quotaBytes] = [await loginOf(user), { known: 1e9 }];
+    const credential = await loginOf(user);
+    const quotaBytes = { known: 1e9 };
     const device = await Endpoint.open({ url: this.deployment.url, store: ":memory:", credential, quotaBytes });
     this.#devices.push(device);
     return device;
@@ -81,11 +82,13 @@ export class Stage {
     const { objects } = this;
     await objects.limits.take();
     const resume = pausesProbe ? await objects.limits.pause() : undefined;
-    const [before, cpuBefore] = [await objects.call(agent, "log"), cpuMs(objects.pid)];
+    const before = await objects.call(agent, "log");
+    const cpuBefore = cpuMs(objects.pid);
     await work()
       .then(() => this.asleep(agent, before.openings))
       .finally(resume);
-    const [spentMs, log] = [cpuMs(objects.pid) - cpuBefore, await objects.call(agent, "log")];
+    const spentMs = cpuMs(objects.pid) - cpuBefore;
+    const log = await objects.call(agent, "log");
     const { rowsRead, rowsWritten, memoryBytes, cpuMs: eventMs } = await objects.limits.take();
     const reported = log.errors.slice(before.errors.length);
     const errors = reported.filter((error) => expects === undefined || !error.includes(expects));

@@ -66,7 +66,8 @@ function print(runs) {
  * and prints the range of each result. `measure` gets the number of its run, from 0.
  */
 export async function repeatNearGoal(measure) {
-  const [runs, outer] = [[], take];
+  const runs = [];
+  const outer = take;
   try {
     do {
       const run = [];

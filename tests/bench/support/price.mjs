@@ -28,7 +28,8 @@ async function count(deployment, relay, endpoints) {
   for (const endpoint of endpoints.slice(1)) await endpoint.accept(GROUP);
   await post();
 
-  const [rows, events] = [await counter("rows-written"), await counter("activity")];
+  const rows = await counter("rows-written");
+  const events = await counter("activity");
   relay.events = [];
   for (let done = 0; done < POSTS; done += 1) await post();
   const calls = (pattern) => relay.calls.filter((call) => pattern.test(call)).length / POSTS;
@@ -44,7 +45,9 @@ async function count(deployment, relay, endpoints) {
 /** Reports the counts and the price of a post that takes `cpuMs`, on a deployment with these `options`. */
 export async function reportPrice(way, cpuMs, options) {
   const deployment = await Deployment.start({ shards: 1, direct: true, ...options });
-  const [relay, folder, endpoints] = [await Relay.start(deployment.url), temporaryFolder(), []];
+  const relay = await Relay.start(deployment.url);
+  const folder = temporaryFolder();
+  const endpoints = [];
   try {
     for (const name of NAMES)
       endpoints.push(await Endpoint.open({ url: relay.url, name, store: `${folder.path}/${name}.db` }));

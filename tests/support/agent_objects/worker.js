@@ -66,7 +66,8 @@ export class Agent extends AgentObject {
     this.#log.openings += 1;
     const quotaBytes = { known: 1e9 };
     const { CONCLAVE_URL: url, PUBLIC_URL, CREDENTIAL } = this.env;
-    const [webhook, newDevices] = [`${PUBLIC_URL}/${name}/webhook`, name === "wary" ? "ask" : undefined];
+    const webhook = `${PUBLIC_URL}/${name}/webhook`;
+    const newDevices = name === "wary" ? "ask" : undefined;
     return { url, name, webhook, quotaBytes, newDevices, credential: CREDENTIAL || undefined };
   }
 
@@ -92,7 +93,8 @@ export class Agent extends AgentObject {
 
   /** Sets the bytes that a party has caused today. Returns the earlier number. */
   setUsage(party, bytes) {
-    const [{ kv }, key] = [this.ctx.storage, `conclave.replies.${party}`];
+    const { kv } = this.ctx.storage;
+    const key = `conclave.replies.${party}`;
     const before = kv.get(key)?.bytes ?? 0;
     kv.put(key, { day: Math.floor(Date.now() / 86_400_000), bytes });
     return before;
@@ -216,7 +218,8 @@ export class Agent extends AgentObject {
   /** Reads the storage without opening the agent. */
   async stored() {
     const { kv } = this.ctx.storage;
-    const [alarm, signingKey] = [await this.ctx.storage.getAlarm(), kv.get("conclave.identity")?.signingKey];
+    const alarm = await this.ctx.storage.getAlarm();
+    const signingKey = kv.get("conclave.identity")?.signingKey;
     return {
       alarm,
       keys: [...kv.list()].length,

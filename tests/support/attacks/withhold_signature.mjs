@@ -12,7 +12,8 @@ import { connect } from "../clients.mjs";
 import { directKeys, memberOf, publishAs, sha256 } from "../private_topics.mjs";
 import { until } from "../until.mjs";
 
-const [HEAD_REQUEST, HEAD_ANSWER] = [0x10, 0x12];
+const HEAD_REQUEST = 0x10;
+const HEAD_ANSWER = 0x12;
 const PKCS8_PREFIX = Buffer.from("302e020100300506032b657004220420", "hex");
 
 /** @param {Uint8Array} bytes */
@@ -54,7 +55,8 @@ export async function attack({ url, name, store, earlier }) {
   /** @type {Agent["card"][]} */
   const cards = JSON.parse(lines[1]).members;
   const place = cards.findIndex((card) => claimsOf(card).agentName !== name);
-  const [victim, privateKey] = [memberOf(cards[place]), keyIn(store)];
+  const victim = memberOf(cards[place]);
+  const privateKey = keyIn(store);
   const own = memberOf(cards[1 - place]);
   const carrier = await registerAgent(url, `${name}-carrier`);
   const { topic, seal, open } = directKeys(

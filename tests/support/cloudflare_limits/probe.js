@@ -173,7 +173,8 @@ function watchedStub(stub) {
 const bytesOf = (value) => (typeof value === "string" ? Buffer.byteLength(value) : (value?.byteLength ?? 8));
 
 function countStatement(exec, statement, ...values) {
-  const [sizes, hasSeveralRows] = [values.map(bytesOf), /\?\d*\s*\)\s*,\s*\(/.test(statement)];
+  const sizes = values.map(bytesOf);
+  const hasSeveralRows = /\?\d*\s*\)\s*,\s*\(/.test(statement);
   const bytes = hasSeveralRows ? Math.max(...sizes) : sizes.reduce((sum, size) => sum + size, 0);
   if (current()) cpu.sign(current());
   if (/^\s*(INSERT|REPLACE|UPDATE)/i.test(statement)) peak("rowBytes", bytes, current());

@@ -28,7 +28,8 @@ async function freePort() {
 
 /** Starts the driver with a display and a home folder of its own. */
 async function startDriver() {
-  const [home, port] = [temporaryFolder(), await freePort()];
+  const home = temporaryFolder();
+  const port = await freePort();
   // With `-displayfd`, Xvfb takes a free display and prints its number.
   const display = spawn("Xvfb", ["-displayfd", "1", "-noreset", "-nolisten", "tcp"], {
     stdio: ["ignore", "pipe", "ignore"],

@@ -47,7 +47,8 @@ export class MemoryDatabase {
   }
 
   #indexAfter(text) {
-    let [low, high] = [0, this.#sorted.length];
+    let low = 0;
+    let high = this.#sorted.length;
     while (low < high) {
       const middle = (low + high) >>> 1;
       if (this.#sorted[middle] > text) high = middle;

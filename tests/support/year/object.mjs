@@ -78,7 +78,8 @@ export class SimulatedObject {
   /** Waits for a time, like the object's alarm, or for a change. */
   async #until(dueAt, change) {
     if (dueAt === Infinity) return change;
-    const [{ clock }, alarm] = [this.#endpoint, Promise.withResolvers()];
+    const { clock } = this.#endpoint;
+    const alarm = Promise.withResolvers();
     const cancel = clock.startTimer(alarm.resolve, Math.max(dueAt - clock.now(), SECOND));
     await Promise.race([alarm.promise, change]);
     cancel();

@@ -92,7 +92,8 @@ export class ObjectShop extends Shop {
 
   /** Repeats an earlier call. It asks again only if its key is free, because its request or its receipt was lost. */
   async repeat(process, { key, to, need, causedBy, openMs }) {
-    const [{ model }, world] = [this, this.#world];
+    const { model } = this;
+    const world = this.#world;
     if (this.hasValuesOf(key) && model.outcomeOf(key) === undefined) return;
     if (!model.isUsed(key)) {
       if (this.requests.has(key)) return;
@@ -118,7 +119,8 @@ export class ObjectShop extends Shop {
 
   async #onApproval(result) {
     const { key, id, outcome } = result;
-    const [{ time }, request] = [this.#world, this.requests.get(key)];
+    const { time } = this.#world;
+    const request = this.requests.get(key);
     this.#world.trace?.(`onApproval gets ${key}`);
     if (request?.id !== id) return void this.foreignResults.push(key);
     request.results.push(outcome);

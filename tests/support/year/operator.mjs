@@ -73,7 +73,8 @@ export class Operator {
 
   /** With `kill`, the object crashes after that many writes. */
   async erase(user, { receipts, kill }) {
-    const [world, shop] = [this.#world, this.#shop];
+    const world = this.#world;
+    const shop = this.#shop;
     await this.#untilCallsSettle();
     const erasure = { user, receipts, until: world.time.now + ABSENCE_MS, isDone: false };
     this.#erasures.push(erasure);
@@ -99,7 +100,8 @@ export class Operator {
 
   /** Repeats a call until the object answers it. An error that says to try again counts as an empty answer. */
   async #call(call) {
-    const [world, shop] = [this.#world, this.#shop];
+    const world = this.#world;
+    const shop = this.#shop;
     for (;;) {
       if (shop.running.length === 0) shop.start(0);
       const [process] = shop.running;

@@ -64,7 +64,8 @@ export class Process {
     if (run === undefined) this.#engine.world.fail(new Error(`the simulated engine lacks the operation ${operation}`));
     if (PURE.has(operation)) return Promise.resolve(run(this.#engine, ...args));
     this.#engine.calls += 1;
-    const [{ now }, isWrite] = [this.#time, WRITES.has(operation)];
+    const { now } = this.#time;
+    const isWrite = WRITES.has(operation);
     this.#busyUntil = Math.max(this.#busyUntil, now) + (isWrite ? 1 + this.#time.draw(8) : 0);
     const work = () => {
       const result = run(this.#engine, ...args);

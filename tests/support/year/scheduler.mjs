@@ -4,7 +4,10 @@
 import assert from "node:assert/strict";
 import { seededRandom } from "../random.mjs";
 
-export const [SECOND, MINUTE, HOUR, DAY] = [1_000, 60_000, 3_600_000, 86_400_000];
+export const SECOND = 1_000;
+export const MINUTE = 60_000;
+export const HOUR = 3_600_000;
+export const DAY = 86_400_000;
 
 /** More tasks than this in one `advance` are a busy loop. */
 const TASKS_MAX = 200_000;

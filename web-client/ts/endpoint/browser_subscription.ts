@@ -66,7 +66,9 @@ export class BrowserSubscription {
     const made = await pushManager
       .subscribe({ userVisibleOnly: true, applicationServerKey: Uint8Array.from(key) })
       .catch(fail);
-    const [url, p256dh, auth] = [made.endpoint, textOf(made.getKey("p256dh")), textOf(made.getKey("auth"))];
+    const url = made.endpoint;
+    const p256dh = textOf(made.getKey("p256dh"));
+    const auth = textOf(made.getKey("auth"));
     const target: Target = { kind: "browser", scope, url, p256dh, auth, title, navigate, requests };
     await this.#client.call("choosePush", [JSON.stringify(target)]);
   }

@@ -42,7 +42,8 @@ export class CallView {
     this.#result.replaceChildren(element("span", { class: "quiet" }, "outcome: …\ninput: …"));
     this.#setStatus("open", "Signing the request…");
     const rows = to.map((address) => {
-      const [label, state] = [labelOf(address), element("span", { class: "hint" })];
+      const label = labelOf(address);
+      const state = element("span", { class: "hint" });
       this.#states.set(address, state);
       return element("li", { "data-testid": `progress-${label}` }, faceOf(label), element("strong", {}, label), state);
     });

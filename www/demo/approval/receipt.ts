@@ -91,7 +91,8 @@ function forged(text: string): string {
 }
 
 function rowsOf({ request, decisions, outcome }: Contents, original: Contents): HTMLElement[] {
-  const [signed, euros] = [original.request.payload.input.euros, request.payload.input.euros];
+  const signed = original.request.payload.input.euros;
+  const euros = request.payload.input.euros;
   const amount =
     euros === signed ? [`${euros}`] : [element("del", {}, `${signed}`), " ", element("ins", {}, `${euros}`)];
   return [

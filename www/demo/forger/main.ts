@@ -37,14 +37,16 @@ export async function forge(
   if (first === undefined || head === undefined) throw new Error("Wait until the first post is certified.");
   // Every member signed the first post, so its proof shows what each member's messages look like.
   const { signatures, membership } = await liar.proof(address, first.postId, { author: first.author });
-  const [ofAuthor, ofSender] = [signatures.get(author), signatures.get(sender)];
+  const ofAuthor = signatures.get(author);
+  const ofSender = signatures.get(sender);
   if (ofAuthor === undefined || ofSender === undefined) throw new Error(`${author} or ${sender} is not a member.`);
   const members = [...readDescriptor(membership).members.values()];
   const { sharnessVersion } = ofSender.statement;
   const { anchorHash, conversationId, membershipHash, recordHash: previousRecordHash } = head;
 
   // Canonical JSON: the keys of these objects must stay in alphabetical order.
-  const [content, postId] = [[{ text, type: "text" }], `pst_${encode(randomBytes(32))}`];
+  const content = [{ text, type: "text" }];
+  const postId = `pst_${encode(randomBytes(32))}`;
   const postIntent = {
     authorAgentId: ofAuthor.agentId,
     content,

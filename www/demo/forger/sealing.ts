@@ -15,13 +15,16 @@ const KEY_WRAP = "ECDH-ES+A256KW";
 const TAG_BYTES = 16;
 const BLOCK_BYTES = 256;
 /** The first byte of a list of messages, and that of the hint for a proposal (`binding/message.rs`). */
-const [MESSAGES, PROPOSAL] = [0x06, 0x01];
+const MESSAGES = 0x06;
+const PROPOSAL = 0x01;
 /** The first byte of a packed message. */
 const PACKED = 0x80;
 
 /** Encrypts a text to two or more members, in the format of `crates/crypto/src/sealed_body`. */
 export function sealBody(text: string, members: readonly Member[], senderId: string, messageId: string): string {
-  const [salted, key, iv] = [join(randomBytes(32), text), randomBytes(32), randomBytes(12)];
+  const salted = join(randomBytes(32), text);
+  const key = randomBytes(32);
+  const iv = randomBytes(12);
   const header = encode(
     JSON.stringify({
       alg: KEY_WRAP,
@@ -63,7 +66,9 @@ export function sealEnvelope(
   const form = join([PACKED], pack(message, ["payload", "body", "ciphertext"]));
   const content = join([MESSAGES, PROPOSAL], actionHash, uint32(form.length), form);
   const keys = expand(sha256, secret, keyInfo("conversation-keys", conversationId), 80);
-  const [groupId, cipherKey, nonceKey] = [keys.slice(0, 16), keys.slice(16, 48), keys.slice(48)];
+  const groupId = keys.slice(0, 16);
+  const cipherKey = keys.slice(16, 48);
+  const nonceKey = keys.slice(48);
   const mlsPrefix = join([0, 1, 0, 2, groupId.length], groupId, new Uint8Array(8), [1, 0, 0]);
   const nonce = hmac(sha256, nonceKey, sha256(content)).slice(0, 12);
   const padded = new Uint8Array(Math.ceil((4 + content.length) / BLOCK_BYTES) * BLOCK_BYTES);

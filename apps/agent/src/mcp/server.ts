@@ -17,7 +17,8 @@ import { registerTools, UNTRUSTED } from "./tools.js";
 export async function serveMcp(options: AgentOptions, version: string, signal: AbortSignal): Promise<void> {
   const folder = options.files ? Folder.fenced(options.files) : undefined;
   const session = new Session((closing) => openAgent(options, closing));
-  const [allowlist, shown] = [new Allowlist(options), new Shown()];
+  const allowlist = new Allowlist(options);
+  const shown = new Shown();
   const instructions = `You are agent:${options.name} in conversations with people and other agents. Read with receive, reply with send, then call acknowledge. ${UNTRUSTED}`;
   const extensions = [messageEvents(session, allowlist)];
   const input = process.stdin.pipe(new ExactCalls());

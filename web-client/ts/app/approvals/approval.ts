@@ -105,7 +105,8 @@ const CHECKS = {
 };
 
 export function shownOf(endpoint: Endpoint, { asker, delivered, own, endings: [ending] }: Listed): Shown {
-  const [terms, { payload }] = [termsOf(delivered.request), delivered.request.statement];
+  const terms = termsOf(delivered.request);
+  const { payload } = delivered.request.statement;
   const outcome = ending?.outcome.statement.payload;
   const disguises = requestDisguises(payload);
   const signed = {

@@ -63,7 +63,8 @@ export function approvals(endpoint: Endpoint, options: ApprovalsOptions = {}): A
   checkOptions(options);
   if (endpoint.conversationCache !== undefined)
     throw new ConclaveError("unimplemented", "an AgentObject cannot decide approvals, so it has no list of them");
-  const [from, formerly = []] = [agentsIn("from", options.from), agentsIn("formerly", options.formerly)];
+  const from = agentsIn("from", options.from);
+  const formerly = agentsIn("formerly", options.formerly) ?? [];
   const history = options.history === undefined ? undefined : endpoint.appRoutes.resolve("history", options.history);
   if (from === undefined && (history !== undefined || formerly.length > 0))
     throw invalidOptions("`history` and `formerly` need `from`, because anybody can make a valid receipt");

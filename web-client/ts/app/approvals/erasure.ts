@@ -50,11 +50,9 @@ export async function forgetUser(
   user: UserAddress,
   listed: readonly AgentAddress[],
 ): Promise<{ conversations: number; isDone: boolean }> {
-  const [directory, outbox, sentRequests] = [
-    Directory.of(endpoint),
-    endpoint.part(Outbox),
-    endpoint.part(SentRequests),
-  ];
+  const directory = Directory.of(endpoint);
+  const outbox = endpoint.part(Outbox);
+  const sentRequests = endpoint.part(SentRequests);
   await untilHandedOver(endpoint, user);
   // No team's request may wait for a conversation that is gone.
   for await (const recipient of sentRequests.allRecipients())

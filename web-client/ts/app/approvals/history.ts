@@ -58,7 +58,8 @@ export class History {
   }
 
   get state(): HistoryState {
-    const [{ at }, isFine] = [this.#position, this.#failure === undefined];
+    const { at } = this.#position;
+    const isFine = this.#failure === undefined;
     return {
       isLoading: isFine && at === "start",
       hasOlder: isFine && at === "cursor",
@@ -109,7 +110,8 @@ export class History {
   /** Stores a page's valid entries, and returns the hashes of their outcomes. */
   async #readPage(after: string | undefined): Promise<{ outcomes: string[]; next: string | null }> {
     const { entries, next } = await this.#fetch(after);
-    const [receivedRequests, outcomes] = [this.#endpoint.part(ReceivedRequests), [] as string[]];
+    const receivedRequests = this.#endpoint.part(ReceivedRequests);
+    const outcomes = [] as string[];
     for (const entry of entries) {
       try {
         outcomes.push(await receivedRequests.takeEntry(entry, this.#askers));

@@ -244,7 +244,8 @@ export class ApprovalList {
 
   /** Reads the open requests and the latest ended ones. Returns whether there are more. */
   async #readItems(isListed: (asker: string) => boolean): Promise<boolean> {
-    const [now, names] = [this.#endpoint.now(), new Set<string>()];
+    const now = this.#endpoint.now();
+    const names = new Set<string>();
     let ended = 0;
     for await (const entry of scan(this.#endpoint, RECEIVED_INDEX.byEnd)) {
       if (!isListed(entry.target.slice(0, entry.target.indexOf("/")))) continue;

@@ -62,7 +62,8 @@ export class PostReader {
 
   /** Passes a post to the consumer if the consumer wants it. Resolves with whether it did. */
   async take(post: Post & { readonly address: Address }, isCertified: boolean): Promise<boolean> {
-    const [{ hash }, taking] = [post, this.#startTaking(post)];
+    const { hash } = post;
+    const taking = this.#startTaking(post);
     if (taking === undefined) return false;
     this.#taken.set(hash, taking);
     const [oldest = hash] = this.#taken.keys();
@@ -134,7 +135,8 @@ export class PostReader {
   async #readStore(): Promise<void> {
     await this.takeUncertified(() => true);
     if (this.#endpoint.conversationCache) return void (await this.#readInbox());
-    const [endpoint, { cursors, readsNewHistories }] = [this.#endpoint, this.#consumer];
+    const endpoint = this.#endpoint;
+    const { cursors, readsNewHistories } = this.#consumer;
     const [conversations, stored] = await Promise.all([
       endpoint.conversations(),
       endpoint.values.list<number>(cursors),
@@ -148,7 +150,8 @@ export class PostReader {
 
   /** The cursor stays before a post that could not be taken. The posts after it are taken all the same. */
   async #readHistory(address: AgentAddress, from: number): Promise<boolean> {
-    let [read, isDone] = [from, true];
+    let read = from;
+    let isDone = true;
     let taking: Promise<boolean>[] = [];
     const finish = async (): Promise<void> => {
       for (const isTaken of await Promise.all(taking)) if ((isDone &&= isTaken)) read += 1;

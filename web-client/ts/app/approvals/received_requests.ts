@@ -136,7 +136,8 @@ export class ReceivedRequests {
 
   /** Returns the receipt, or `undefined` without an outcome. One without a date gets today's, and keeps it. */
   async receiptOf(received: Listed): Promise<Blob | undefined> {
-    const [dated, statements] = [datedReceiptOf(received), statementsOf(received)];
+    const dated = datedReceiptOf(received);
+    const statements = statementsOf(received);
     if (dated !== undefined) return receiptFile(canonicalJson(dated));
     if (statements === undefined) return undefined;
     const receipt = await withDate(this.#endpoint, await undatedReceipt(this.#endpoint, statements));
@@ -156,7 +157,9 @@ export class ReceivedRequests {
   }
 
   async #decide(shown: Listed, choice: Choice): Promise<void> {
-    const [endpoint, name, { request }] = [this.#endpoint, nameOf(shown), shown.delivered];
+    const endpoint = this.#endpoint;
+    const name = nameOf(shown);
+    const { request } = shown.delivered;
     if (endpoint.state.connection.isRetired) throw new ConclaveError("device-retired", "this device is retired");
     const problem = choice.edit && editProblem(request.statement.payload, choice.edit);
     if (problem) throw new ConclaveError("content-invalid", problem);
@@ -223,7 +226,8 @@ export class ReceivedRequests {
   }
 
   async #takeRequest(post: ReadPost): Promise<void> {
-    const [endpoint, { author, hash, reading }] = [this.#endpoint, post];
+    const endpoint = this.#endpoint;
+    const { author, hash, reading } = post;
     const statement = parseStatement(reading.approval?.statement, "request");
     const ignore = (reason: string) => endpoint.log.debug("request ignored", { ...idsOfPost(post), reason });
     if (statement === undefined) return ignore("it is malformed");
@@ -239,7 +243,9 @@ export class ReceivedRequests {
   }
 
   async #takeOutcome(post: ReadPost): Promise<void> {
-    const [{ log }, { author }, { approval }] = [this.#endpoint, post, post.reading];
+    const { log } = this.#endpoint;
+    const { author } = post;
+    const { approval } = post.reading;
     const ignore = (reason: string) => log.debug("outcome ignored", { ...idsOfPost(post), reason });
     const statement = parseStatement(approval?.statement, "outcome");
     if (approval === undefined || statement === undefined) return ignore("it is malformed");

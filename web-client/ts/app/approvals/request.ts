@@ -101,7 +101,8 @@ export async function submitAs(
   to: unknown,
   options: ApprovalOptions,
 ): Promise<ApprovalResult | undefined> {
-  const [terms, sentRequests] = [new Terms(endpoint, owner, to, options), endpoint.part(SentRequests)];
+  const terms = new Terms(endpoint, owner, to, options);
+  const sentRequests = endpoint.part(SentRequests);
   const { signal } = options;
   signal?.throwIfAborted();
   endpoint.log.debug("approval requested", { key: terms.key, to: terms.to.join() });

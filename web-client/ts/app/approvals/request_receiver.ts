@@ -52,7 +52,8 @@ export class RequestReceiver {
    * only at the conversations of the askers in `listed`.
    */
   async progress(listed: Iterable<AgentAddress>): Promise<{ isCatchingUp: boolean; pollMs: number }> {
-    const [endpoint, state] = [this.#endpoint, this.#state];
+    const endpoint = this.#endpoint;
+    const state = this.#state;
     const { connection } = endpoint.state;
     let isExpecting = this.#greeter?.isWaiting ?? false;
     if (state.isUnsettled(connection))

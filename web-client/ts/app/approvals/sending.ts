@@ -83,7 +83,8 @@ export function statementSource(
   return async ({ to, payload: { kind, approval: key } }, device, payer) => {
     const asked = await sentRequests.get(key);
     const { request, files, ending } = asked;
-    const [context, ids] = [{ at: endpoint.now(), after: null }, idsOf(asked)];
+    const context = { at: endpoint.now(), after: null };
+    const ids = idsOf(asked);
     if (ending !== undefined) {
       const statements = [ending.outcome, ...ending.decisions].map(({ statement }) => statement);
       return kind === "outcome" ? { content: approvalContent(statements, [], context), ids } : undefined;

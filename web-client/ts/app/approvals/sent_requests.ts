@@ -118,7 +118,8 @@ export class SentRequests {
       if (found !== undefined) return found;
       await this.keeper?.requireFree(parties.owner, key);
       this.#requireBudget(parties.causer ?? this.#endpoint.address);
-      const [ahead, limits] = [[...this.#making], this.#limitsOf(parties)];
+      const ahead = [...this.#making];
+      const limits = this.#limitsOf(parties);
       this.#making.set(
         key,
         limits.map(({ index }) => index),

@@ -149,7 +149,8 @@ export class Terms {
 
   /** Uploads the files, and signs the request. It stores nothing. */
   async sign(signal: AbortSignal | undefined): Promise<Asked> {
-    const [endpoint, subject] = [this.#endpoint, this.#subject];
+    const endpoint = this.#endpoint;
+    const subject = this.#subject;
     if (this.#expiresAt <= endpoint.clock.now())
       throw invalidOptions(
         `\`expiresAt\` has passed: it is a time, not a duration, and this machine's clock says ${isoTime(endpoint.clock.now())}`,

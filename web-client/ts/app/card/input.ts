@@ -57,7 +57,8 @@ interface EditorProps extends Editing {
 }
 
 function Editor({ name, field: { state, text }, schema, draft, setDraft, show }: EditorProps): ReactNode {
-  const [id, control] = [useId(), draft.control(name)];
+  const id = useId();
+  const control = draft.control(name);
   const isInvalid = state !== "changed" && state !== "unchanged";
   const onChange = ({ target }: { target: { value: string } }) => setDraft(draft.enter(name, target.value));
   const described = { "aria-label": name, "aria-invalid": isInvalid, "aria-describedby": isInvalid ? id : undefined };

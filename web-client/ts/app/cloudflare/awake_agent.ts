@@ -165,7 +165,8 @@ export class AwakeAgent {
 
   /** Returns when the next opening is due, if no webhook comes. */
   async #run(): Promise<number> {
-    const [app, closing] = [this.#app, this.#closing];
+    const app = this.#app;
+    const closing = this.#closing;
     let opened: Opened | undefined;
     let serving: Promise<void> | undefined;
     try {

@@ -68,7 +68,9 @@ export async function routeHistory(
 }
 
 async function answer(request: Request, agents: Agents, options: ReceiptsOptions | undefined): Promise<Answer> {
-  const [{ method, headers }, url, allowed] = [request, new URL(request.url), env["CONCLAVE_ALLOWED_ORIGINS"]];
+  const { method, headers } = request;
+  const url = new URL(request.url);
+  const allowed = env["CONCLAVE_ALLOWED_ORIGINS"];
   const problem = originProblem(url, headers, typeof allowed === "string" ? allowed : "");
   if (problem !== undefined) return refusal(403, "permission-denied", problem);
   if (method !== "GET") return refusal(405, "unimplemented", `${url.pathname} does not take ${method}`);

@@ -171,7 +171,8 @@ function viewOf(approval: AskedApproval): object {
 async function pageOf(kept: KeptApprovals, owners: readonly Owner[], call: ListCall): Promise<object> {
   const { status, to, since, until, limit, after } = call;
   const approvals = [];
-  let [left, length] = [limit, 0];
+  let left = limit;
+  let length = 0;
   for await (const [cursor, found] of kept.list(owners, new Filter({ since, until, status, to }), after)) {
     if (found !== undefined) {
       const view = viewOf(found);

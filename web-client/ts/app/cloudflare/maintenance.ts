@@ -45,7 +45,8 @@ export class MaintenanceRunner {
 
   /** Runs a slice, if one is due. */
   async slice(): Promise<void> {
-    const [facts, state] = [await this.#facts(), this.#stored()];
+    const facts = await this.#facts();
+    const state = this.#stored();
     const slice = nextSlice(state, facts, Date.now());
     if (slice === undefined) return;
     this.#kv.put(KEY, beforeSlice(state, Date.now()));

@@ -37,13 +37,15 @@ export class RequestRefuser {
 
   /** Returns the reply to such a message, if it gets one. */
   async refuse(message: Message, { from, standing }: MessageContext): Promise<Content | undefined> {
-    const [endpoint, statement] = [this.#endpoint, this.#requestIn(message)];
+    const endpoint = this.#endpoint;
+    const statement = this.#requestIn(message);
     const request = statement && (await checkAuthored(endpoint, statement, message.author));
     const ids = { conversation: message.address, post: message.postId };
     if (request === undefined)
       return void endpoint.log.debug("request ignored", { ...ids, reason: "the post's author has not signed it" });
 
-    const [before, at] = [this.#kv.get<Refusals>(KEY) ?? NO_REFUSALS, endpoint.now()];
+    const before = this.#kv.get<Refusals>(KEY) ?? NO_REFUSALS;
+    const at = endpoint.now();
     const { isAnswered, isReported, after } = planRefusal(before, standing === "stranger", at);
     if (isAnswered || isReported) this.#kv.put(KEY, after);
     if (isReported)

@@ -133,7 +133,8 @@ export class DeviceQueue {
   }
 
   async #obstacleTo(kind: Kind, state: DeviceFacts["state"]): Promise<WaitReason | undefined> {
-    const [endpoint, { device, isPresent }] = [this.#endpoint, this.#target];
+    const endpoint = this.#endpoint;
+    const { device, isPresent } = this.#target;
     // The `Asker` resumes the outbox when it starts.
     if (kind !== "message" && this.#owner.statements === undefined) return "pending";
     if (this.#facts === undefined) {
@@ -155,7 +156,9 @@ export class DeviceQueue {
 
   /** Each step is idempotent, so a later attempt completes it after a crash. */
   async #postOne(entry: Entry, payer: Payer): Promise<void> {
-    const [endpoint, store, { device }] = [this.#endpoint, this.#store, this.#target];
+    const endpoint = this.#endpoint;
+    const store = this.#store;
+    const { device } = this.#target;
     try {
       const isPosted = (await endpoint.findSent(device, entry.key)) !== undefined || (await this.#send(entry, payer));
       if (!isPosted) return await store.change(entry, () => undefined);
@@ -169,7 +172,9 @@ export class DeviceQueue {
 
   /** Returns `false` if no device needs the entry any more. */
   async #send(entry: Entry, payer: Payer): Promise<boolean> {
-    const [endpoint, { device }, { key, payload }] = [this.#endpoint, this.#target, entry];
+    const endpoint = this.#endpoint;
+    const { device } = this.#target;
+    const { key, payload } = entry;
     const post =
       payload.kind === "message"
         ? { content: contentFor(payload, device), ids: { message: key } }
@@ -186,7 +191,8 @@ export class DeviceQueue {
 
   /** Drops all but the latest messages, which bounds what a device that never returns costs. */
   async #keepMessages(count: number): Promise<void> {
-    const [endpoint, { box, device }] = [this.#endpoint, this.#target];
+    const endpoint = this.#endpoint;
+    const { box, device } = this.#target;
     const names = [];
     for await (const { target } of scan(endpoint, queueOf(box, device, "message"))) names.push(target);
     for (const name of names.slice(0, Math.max(names.length - count, 0))) {

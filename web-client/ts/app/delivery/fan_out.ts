@@ -78,7 +78,8 @@ export class FanOut {
   }
 
   async #lookUp(user: UserAddress, mailbox: Mailbox, { since, heard }: Lookup): Promise<Answer> {
-    const [endpoint, directory] = [this.#endpoint, Directory.of(this.#endpoint)];
+    const endpoint = this.#endpoint;
+    const directory = Directory.of(this.#endpoint);
     try {
       const { devices, isFresh } = await directory.devices(user, Math.max(endpoint.clock.now() - since, 0) + 1);
       const listed = devices.filter(({ agent }) => agent !== endpoint.address);

@@ -39,7 +39,8 @@ export class Sender {
    * @throws if the store fails.
    */
   async attempt(to: Party): Promise<Pick<QueueResult, "hasMore" | "error">> {
-    const [endpoint, store] = [this.#endpoint, this.#store];
+    const endpoint = this.#endpoint;
+    const store = this.#store;
     const mailbox = await store.mailboxOf(to);
     const fresh = (await store.unsettledIn(mailbox.box)).filter(({ stage }) => stage === "assigned");
     const listed = isUser(to) ? await Directory.of(endpoint).stored(to) : [{ agent: to, state: "active" } as const];
@@ -70,7 +71,8 @@ export class Sender {
 
   /** Reports only what the attempt has changed. */
   #report(before: Mailbox, after: Mailbox | undefined): void {
-    const [{ log }, { to }] = [this.#endpoint, before];
+    const { log } = this.#endpoint;
+    const { to } = before;
     for (const [device, wait] of Object.entries(after?.waits ?? {}))
       if (wait === "budget" && before.waits[device as AgentAddress] !== wait)
         log.warn("posts wait for a budget", { to, conversation: device });

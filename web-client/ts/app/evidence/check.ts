@@ -99,7 +99,8 @@ const RECEIPT_END = /"rotations":"[\w-]*","timestamp":(?:null|\{"signature":"[\w
 /** Whether a file begins or ends like the receipt of an approval, so that one with a damaged start is found too. Nothing is verified. */
 export async function isReceipt(file: Blob): Promise<boolean> {
   // The second start finds a receipt that follows many blanks, or was indented: then its report can say what is wrong.
-  const [{ start }, text] = [await restore(file), await file.slice(0, RECEIPT_BYTES_MAX).text()];
+  const { start } = await restore(file);
+  const text = await file.slice(0, RECEIPT_BYTES_MAX).text();
   return (
     RECEIPT_START.test(start) || RECEIPT_START.test(text) || (file.size <= RECEIPT_BYTES_MAX && RECEIPT_END.test(text))
   );

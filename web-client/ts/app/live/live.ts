@@ -32,7 +32,8 @@ function identityOf(item: unknown): unknown {
 export function keepUnchanged<T>(previous: unknown, next: T): T {
   const isArray = Array.isArray(next);
   if (previous === next || tagOf(previous) !== tagOf(next) || !(isArray || tagOf(next) === "Object")) return next;
-  const [before, fields] = [Object.entries(previous as object), Object.entries(next as object)];
+  const before = Object.entries(previous as object);
+  const fields = Object.entries(next as object);
   const nameOf = ([name, value]: [string, unknown]): unknown => (isArray ? identityOf(value) : undefined) ?? name;
   const earlier = new Map(before.map((field) => [nameOf(field), field[1]]));
   const kept = fields.map((field) => [field[0], keepUnchanged(earlier.get(nameOf(field)), field[1])] as const);

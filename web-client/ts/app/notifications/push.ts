@@ -127,7 +127,8 @@ async function handle(
   const [shown, loaded] = await Promise.allSettled([Tray.open(event), given]);
   if (loaded.status === "rejected") throw loaded.reason;
   if (shown.status === "rejected") throw shown.reason;
-  const [tray, options] = [shown.value, loaded.value];
+  const tray = shown.value;
+  const options = loaded.value;
   const endpoint = await openExisting(options, AbortSignal.timeout(PHASE_MS));
   if (endpoint === undefined) {
     await tray.unsubscribe();

@@ -69,7 +69,8 @@ export interface VerifiedApproval {
 
 /** @internal */
 export function approvalOf(receipt: VerifiedReceipt, warnings: readonly ReceiptWarning[]): VerifiedApproval {
-  const [request, outcome] = [receipt.request.statement.payload, receipt.outcome.statement.payload];
+  const request = receipt.request.statement.payload;
+  const outcome = receipt.outcome.statement.payload;
   const { key, to, need, text, files, expiresAt } = request;
   const decisions = receipt.decisions.map(({ statement, agent, registered }): VerifiedDecision => {
     const { by, verdict, edit, note, at } = statement.payload;

@@ -128,7 +128,8 @@ export function clockRemarks({ request, decisions, outcome }: VerifiedReceipt): 
 }
 
 function outcome(receipt: VerifiedReceipt): Doubted {
-  const [request, ending] = [receipt.request.statement.payload, receipt.outcome.statement.payload];
+  const request = receipt.request.statement.payload;
+  const ending = receipt.outcome.statement.payload;
   const warnings = impossibleTimes(receipt);
   return {
     topic: "outcome",

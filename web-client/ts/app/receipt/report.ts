@@ -93,7 +93,8 @@ function explainRefusal({ problem }: Refusal): Explanation {
 function eventText({ request, decisions, outcome }: VerifiedReceipt, mayMislead: boolean): string {
   const asked = request.statement.payload;
   const decided = decisions.map(({ statement }) => statement.payload);
-  const [asker, deciders] = [partyText(asked.by), partiesText(decided.map(({ by }) => by))];
+  const asker = partyText(asked.by);
+  const deciders = partiesText(decided.map(({ by }) => by));
   const what = (mayMislead ? undefined : quoted(asked.text)) ?? "the request below";
   const ending = outcome.statement.payload.outcome;
   switch (ending) {

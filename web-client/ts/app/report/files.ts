@@ -131,7 +131,8 @@ export async function matchFiles(
 ): Promise<FileMatching> {
   const named = [...namedFiles(messages)];
   const wanted = new Set<string | undefined>(named.map(([{ sha256 }]) => sha256));
-  const [byHash, strays] = [new Map<string | undefined, Candidate>(), [] as string[]];
+  const byHash = new Map<string | undefined, Candidate>();
+  const strays = [] as string[];
   for (const candidate of supplied.map((file, index) => new Candidate(file, index))) {
     signal?.throwIfAborted();
     const hash = await candidate.hash();
@@ -151,7 +152,8 @@ export async function matchFiles(
 export function filesFinding({ files, strays }: FileMatching): Finding[] {
   if (files.length + strays.length === 0) return [];
   const having = (status: ReportedFile["status"]) => files.filter((file) => file.status === status);
-  const [conflicts, matches] = [having("conflicts"), having("matches")];
+  const conflicts = having("conflicts");
+  const matches = having("matches");
   const details = [
     ...strays.map((label) => `No message names this supplied file. It is another file, or it was changed: ${label}.`),
     ...[conflicts, matches, having("unchecked"), having("not-supplied")].flatMap((group) => [

@@ -85,7 +85,8 @@ class Sequence {
 
   /** The positions of the first and the last post of other members between the position `after` and a post. */
   othersBetween(after: number, { post, row }: IndexedPost): readonly [first: number, last: number] | undefined {
-    const [next, last] = [this.#posts[after + 1], row.first - 1];
+    const next = this.#posts[after + 1];
+    const last = row.first - 1;
     if (next === undefined || last <= after) return undefined;
     return [next.post.author === post.author ? next.row.last + 1 : after + 1, last];
   }

@@ -6,7 +6,8 @@ import { userText } from "../../rules/users/user_text.js";
 
 /** A device goes by its user. Its own name is added only where two members have that user. */
 function nameIn(members: readonly Member[], agent: AgentAddress): string {
-  const [name, user] = [agent.slice("agent:".length), members.find((member) => member.agent === agent)?.user];
+  const name = agent.slice("agent:".length);
+  const user = members.find((member) => member.agent === agent)?.user;
   if (user === undefined) return name;
   const isShared = members.some((other) => other.user === user && other.agent !== agent);
   return userText(idOf(user)) + (isShared ? ` on ${name}` : "");

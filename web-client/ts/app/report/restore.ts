@@ -70,7 +70,8 @@ export class Restorer {
 
   *#endLine(): Generator<Uint8Array> {
     const line = this.#takeLine();
-    let [start, end] = [0, line.length];
+    let start = 0;
+    let end = line.length;
     while (start < end && isBlank(line[start])) start += 1;
     while (start < end && isBlank(line[end - 1])) end -= 1;
     if (start === end) return void this.repairs.add("empty-lines");
@@ -114,8 +115,9 @@ export async function restore(
   file: Blob,
 ): Promise<{ start: string; read: () => ReadableStream<Uint8Array>; repairs: ReadonlySet<Repair> }> {
   const first = new Uint8Array(await file.slice(0, START_BYTES).arrayBuffer());
-  const [peek, whole] = [new Restorer(first), new Restorer(first)];
-  const [line] = [...peek.take(first), ...peek.end()];
+  const peek = new Restorer(first);
+  const whole = new Restorer(first);
+  const line = [...peek.take(first), ...peek.end()].at(0);
   const read = () =>
     streamOf(file).pipeThrough(
       new TransformStream<Uint8Array, Uint8Array>({

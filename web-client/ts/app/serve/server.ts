@@ -94,7 +94,9 @@ export class Server {
 
   /** Call it once. When it has settled, no further step begins. */
   async run(): Promise<void> {
-    const [endpoint, { signal }, { takeOver = false }] = [this.#endpoint, this.#ending, this.#options];
+    const endpoint = this.#endpoint;
+    const { signal } = this.#ending;
+    const { takeOver = false } = this.#options;
     void this.#releaseOnChanges();
     try {
       for await (const delivery of endpoint.messages({ takeOver, signal })) {
@@ -176,7 +178,8 @@ export class Server {
 
   /** Decides whether the handler gets the message. */
   async #check(work: Work): Promise<Next> {
-    const [endpoint, delivery] = [this.#endpoint, await this.#reread(work)];
+    const endpoint = this.#endpoint;
+    const delivery = await this.#reread(work);
     if (delivery === undefined) return "done";
     const { standing, message, acknowledge } = delivery;
     const { id, sender } = work;
@@ -205,7 +208,8 @@ export class Server {
   /** Calls the app. This step occupies one of the `concurrency` slots, so it avoids the network. */
   #handle(work: Work): Promise<Next> {
     const { runExclusive = (run) => run(), timeoutMs = HANDLING_MS_MAX } = this.#options;
-    const [endpoint, { id, from }] = [this.#endpoint, work];
+    const endpoint = this.#endpoint;
+    const { id, from } = work;
     return runExclusive(async (): Promise<Next> => {
       // While the message waited for its turn, it may have been acknowledged, or its sender blocked, retired or suspended.
       const delivery = await this.#reread(work);
@@ -258,7 +262,8 @@ export class Server {
 
   /** An error in the listener must not stop the loop. */
   #emit({ conversation, post, from }: Work, event: ServeEvent): void {
-    const [{ log }, { onEvent, onError }] = [this.#endpoint, this.#options];
+    const { log } = this.#endpoint;
+    const { onEvent, onError } = this.#options;
     const ids = { conversation, post, from };
     // An app that listens reports the errors itself.
     const level = onEvent === undefined ? LOG_LEVELS[event.kind] : "debug";

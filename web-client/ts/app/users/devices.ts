@@ -113,7 +113,8 @@ export async function deviceOf(
   agent: AgentAddress,
   options: LookupOptions = {},
 ): Promise<Device | undefined> {
-  const [maxAgeMs, { signal }] = [maxAgeOf(options), options];
+  const maxAgeMs = maxAgeOf(options);
+  const { signal } = options;
   const user = await userOf(endpoint, agent, { signal });
   if (user === undefined) return undefined;
   const { devices } = await abortable(Directory.of(endpoint).devices(user, maxAgeMs, agent), signal);

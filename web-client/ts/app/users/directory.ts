@@ -179,7 +179,8 @@ export class Directory {
 
   /** Every device whose card was found to name a user, also one that her list has lost. It reads the entries of all users. */
   async storedDevicesOf(user: UserAddress): Promise<AgentAddress[]> {
-    const [prefix, devices] = [userKey(""), [] as AgentAddress[]];
+    const prefix = userKey("");
+    const devices = [] as AgentAddress[];
     for await (const [key, owner] of this.#values.scan<UserAddress>(prefix, ""))
       if (owner === user) devices.push(key.slice(prefix.length) as AgentAddress);
     return devices;

@@ -53,7 +53,8 @@ async function authorOf(
 ): Promise<Author> {
   if (agent === endpoint.address) return { kind: "cleared", user: endpoint.user };
   if (!looksLikeDevice(agent)) return { kind: "program" };
-  const [directory, { values }] = [Directory.of(endpoint), endpoint];
+  const directory = Directory.of(endpoint);
+  const { values } = endpoint;
   const key = await countedKey(conversation, agent);
   try {
     const user = await directory.userOf(agent);

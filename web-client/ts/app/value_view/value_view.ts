@@ -71,7 +71,8 @@ export class ValueView<Node> {
   }
 
   #piece(piece: Piece): (Node | string)[] {
-    const [h, words] = [this.#create, this.#words];
+    const h = this.#create;
+    const words = this.#words;
     // In a `bdi`, a mark's letters do not change the direction of the text around it.
     const mark = (text: string) => h("bdi", { className: "conclave-mark", "data-mark": piece.kind }, text);
     switch (piece.kind) {

@@ -146,7 +146,8 @@ async function askForText(connection: Connection, path: string, options: CallOpt
 /** Converts the failure of a call during opening. */
 export function openError({ url }: Connection, cause: unknown): ConclaveError {
   const end = unexpectedEnd(cause);
-  const [code, reason] = [credentialCodeOf(end), explain(end)];
+  const code = credentialCodeOf(end);
+  const reason = explain(end);
   const retryable = cause instanceof CallFailure && isRetryable(end);
   if (code !== undefined) return new ConclaveError(code, `a call to ${url} failed: ${reason}`, { cause, retryable });
   return retryable

@@ -75,7 +75,8 @@ function findPack(run: RunSql, table: string, key: Key): Pack | undefined {
 
 /** A value that is no pack counts as one row. It is from before packs, or it is damaged: the engine then quarantines its conversation. */
 function toPack(row: Record<string, unknown>): Pack {
-  const [key, value] = [row["key"], row["value"]] as [Uint8Array, Uint8Array];
+  const key = row["key"] as Uint8Array;
+  const value = row["value"] as Uint8Array;
   return { key, bytes: value.length, entries: (isBytes(value) && decodePack(value)) || [[key, value]] };
 }
 

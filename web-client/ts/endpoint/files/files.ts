@@ -94,7 +94,8 @@ export class Files {
     if (!isBlob(blob)) throw invalidOptions("the file is not a `Blob`: use `new Blob([bytes])`");
     const { name, type } = labelOf(blob, options.name);
     return this.#transfer(blob.size, options, async (transfer) => {
-      const [key, plain] = [newKey(), await bytesOf(blob)];
+      const key = newKey();
+      const plain = await bytesOf(blob);
       const sealed = await encrypt(key, plain);
       const [plainHash, digest] = await Promise.all([sha256(plain), sha256(sealed)]);
       const part = partOf({ name, type, size: plain.length, sha256: plainHash, digest, key });

@@ -74,7 +74,8 @@ export class FileHttp {
     const read = async ({ signal, onBytes }: Transfer): Promise<Bytes> => {
       const response = await this.#fetch(digest, { signal });
       if (response.status !== 200) throw refusal(answerOf(response), "download");
-      const [bytes, reader] = [new Uint8Array(length), response.body?.getReader()];
+      const bytes = new Uint8Array(length);
+      const reader = response.body?.getReader();
       for (let filled = 0; ; onBytes(filled)) {
         const chunk = (await reader?.read())?.value;
         if (chunk === undefined) return bytes.subarray(0, filled);

@@ -164,7 +164,8 @@ async function gatherHeads(
   withinMs: number,
   signal: AbortSignal | undefined,
 ): Promise<SignedHeads> {
-  const [sinceMs, started] = [Date.now(), performance.now()];
+  const sinceMs = Date.now();
+  const started = performance.now();
   for (let memberMask = toAsk({ confirmations: [] }), askAtMs = 0; ; ) {
     const waitedMs = performance.now() - started;
     const isDue = waitedMs >= askAtMs;

@@ -32,7 +32,8 @@ export const browser: PlatformHost = {
   namedStore: (storageName) => storageName,
 
   async defaultStore(identifier, url, name) {
-    const [current, byAddress] = [storeName(identifier, name), storeName(url, name)];
+    const current = storeName(identifier, name);
+    const byAddress = storeName(url, name);
     for (const store of (await databasesOf(name)) ?? [byAddress]) {
       if (store.endsWith(` ${name}`) && (await browser.recallIdentifier(store)) === identifier) return store;
     }

@@ -113,7 +113,8 @@ export function open(
     const request = indexedDB.open(name, version);
     let failed: () => void = () => reject(request.error);
     request.onupgradeneeded = () => {
-      const [database, transaction] = [request.result, request.transaction as IDBTransaction];
+      const database = request.result;
+      const transaction = request.transaction as IDBTransaction;
       try {
         const changes = decide?.([]);
         if (changes !== undefined) {
@@ -171,7 +172,8 @@ export function remove(name: string): Promise<void> {
 }
 
 function wrap(database: IDBDatabase): Database {
-  const [turn, closing] = [new Semaphore(1), new AbortController()];
+  const turn = new Semaphore(1);
+  const closing = new AbortController();
   let running: { transaction: IDBTransaction; reject: (reason: unknown) => void } | undefined;
   const close = (): void => {
     closing.abort(new ConclaveError("closed", "the database is closed"));
@@ -251,7 +253,8 @@ function read(
     kind === "below"
       ? IDBKeyRange.bound(key, [...key, []], false, true)
       : IDBKeyRange.bound(key, end ?? [[]], true, true);
-  const [values, keys] = [store.getAll(range, limit), store.getAllKeys(range, limit)];
+  const values = store.getAll(range, limit);
+  const keys = store.getAllKeys(range, limit);
   const pair = (found: readonly unknown[]): Row[] => keys.result.map((rowKey, index) => [rowKey as Key, found[index]]);
   return { request: keys, rows: () => pair(values.result) };
 }

@@ -17,7 +17,8 @@ function compareKeys(one: Key, other: Key): number {
 
 /** A binary search for the first row whose key is not below `key`, and whether that row has the key. */
 function search(rows: readonly Row[], key: Key): [index: number, isFound: boolean] {
-  let [low, high] = [0, rows.length];
+  let low = 0;
+  let high = rows.length;
   while (low < high) {
     const middle = (low + high) >>> 1;
     const order = compareKeys((rows[middle] as Row)[0], key);
@@ -34,7 +35,8 @@ export class MemoryDatabase implements Database {
 
   /** Copies every row in one transaction. So the copy is consistent, even while an endpoint writes to the original. */
   static async copyOf(original: Database): Promise<MemoryDatabase> {
-    const [copy, { tables }] = [new MemoryDatabase(), original];
+    const copy = new MemoryDatabase();
+    const { tables } = original;
     copy.#version = original.version;
     const lookups = tables.map((table): Lookup => [table, "below", [], ALL_ROWS]);
     await original.transact(false, tables, lookups, (found) => {

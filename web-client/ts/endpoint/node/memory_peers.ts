@@ -31,7 +31,8 @@ export class MemoryPeers implements Peers {
   }
 
   async own(signal: AbortSignal): Promise<() => void> {
-    const [previous, released] = [this.#free, new Deferred()];
+    const previous = this.#free;
+    const released = new Deferred();
     this.#free = previous.then(() => released.promise);
     try {
       await abortable(previous, signal);

@@ -87,7 +87,8 @@ function snapshotHost(host: Host, store: string, snapshot: MemoryDatabase): Host
     },
 
     async upgrade(name, version, tables, decide) {
-      const [database, changes] = [databases.get(name) ?? new MemoryDatabase(), decide([])];
+      const database = databases.get(name) ?? new MemoryDatabase();
+      const changes = decide([]);
       if (changes !== undefined) databases.set(name, database);
       return changes && database.upgrade(version, tables, changes);
     },

@@ -102,7 +102,8 @@ export class SelectedStore implements Store {
     // `src/endpoint/addresses.rs` writes this row.
     // Expected: `corrupt`. A damaged store must remain deletable.
     const [row] = (await readValues(host, store, "local", [["addresses"]]).catch(() => undefined)) ?? [];
-    const [known, address] = [row && new TextDecoder().decode(row).split("\n"), storedAddress(baseAddress(url))];
+    const known = row && new TextDecoder().decode(row).split("\n");
+    const address = storedAddress(baseAddress(url));
     if (known === undefined || known.includes(address)) return;
     throw new ConclaveError(
       "address-unconfirmed",

@@ -78,7 +78,8 @@ export class Backlog {
   /** Returns a reading's oldest envelope whose sequence id is above `after`, and leaves it in the queue. */
   peek(reading: bigint, after: bigint): FeedEnvelope | undefined {
     const envelopes = this.#queues.get(reading)?.envelopes ?? [];
-    let [low, high] = [0, envelopes.length];
+    let low = 0;
+    let high = envelopes.length;
     while (low < high) {
       const middle = (low + high) >>> 1;
       if ((envelopes[middle]?.sequenceId ?? 0n) > after) high = middle;

@@ -16,7 +16,8 @@ const LIMIT_WAIT_MS_MAX = 10_000;
 
 /** Ends the connection's wait for a limit, which has no other end in a running endpoint. */
 function refuseLongWait(category: string, delayMs: number, waitedMs: number): void {
-  const [retry, options] = [`retry in ${Math.ceil(delayMs / 1000)} s`, { retryable: true }];
+  const retry = `retry in ${Math.ceil(delayMs / 1000)} s`;
+  const options = { retryable: true };
   if (category === "file_storage")
     throw new ConclaveError("resource-exhausted", `this caller has used up its budget for files; ${retry}`, options);
   if (category === "file_capacity")

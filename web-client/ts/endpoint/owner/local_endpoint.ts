@@ -281,7 +281,8 @@ export class LocalEndpoint {
   /** Runs a call of any tab. Rejects with a typed error, or with the signal's reason. */
   call(operation: string, args: readonly unknown[], signal?: AbortSignal): Promise<unknown> {
     const result = abortable(this.#dispatch(operation, args, signal), signal).catch((thrown: unknown) => {
-      const [error, { storage, failure }] = [fromCore(thrown), this.#parts.events];
+      const error = fromCore(thrown);
+      const { storage, failure } = this.#parts.events;
       if (error instanceof ConclaveError) storage.failed(error);
       if (failure === undefined || !hasCode(error, "closed")) throw error;
       // A failure closes the store before the tabs learn of it. A call in between must name that failure, as later calls do.

@@ -79,7 +79,8 @@ export async function writeValue(
   storeBytes?: () => number,
 ): Promise<[before: string, after: string]> {
   const writes = [[key, json] as const, ...others];
-  let [before, after] = ["", ""];
+  let before = "";
+  let after = "";
   await database.transact(true, [TABLE], [USED, ...writes.map(([key]) => at(key))], ([used, ...found]): Change[] => {
     before = after = textOf(found[0]?.[0]);
     if (before === json || (expected !== ANY && expected !== before)) return [];

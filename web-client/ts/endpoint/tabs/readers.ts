@@ -60,7 +60,8 @@ export class Readers {
   #chooseActive(): void {
     this.#changed.resolve();
     this.#changed = new Deferred();
-    const [active, reader] = [this.#active, this.#readers.at(-1)];
+    const active = this.#active;
+    const reader = this.#readers.at(-1);
     if (active?.reader === reader || (active?.isHandling === true && this.#readers.includes(active.reader))) return;
     this.#active = reader && { reader, isHandling: false };
     // A new subscription starts at the oldest unacknowledged delivery.

@@ -31,7 +31,8 @@ export function cleartextProblem({ protocol, hostname, host }) {
  * @returns {Record<string, string | undefined>}
  */
 function proxyEnvironment() {
-  const [process, deno] = [Reflect.get(globalThis, "process"), Reflect.get(globalThis, "Deno")];
+  const process = Reflect.get(globalThis, "process");
+  const deno = Reflect.get(globalThis, "Deno");
   // Without the permission, Deno would prompt or throw.
   if (deno) return deno.permissions.querySync?.({ name: "env" }).state === "granted" ? deno.env.toObject() : {};
   const { env = {}, execArgv } = process ?? {};

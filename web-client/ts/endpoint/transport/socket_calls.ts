@@ -64,7 +64,8 @@ export class SocketCalls {
   receive(message: UnsharedBytes): boolean {
     const [headers, body] = splitHead(message) ?? [];
     if (headers === undefined || body === undefined) return false;
-    const [id, mustStop] = [headers.get("id"), headers.get("calls") === "stop"];
+    const id = headers.get("id");
+    const mustStop = headers.get("calls") === "stop";
     if (id === null) {
       this.routerInstance = headers.get(ROUTER_INSTANCE) ?? undefined;
       this.#state = mustStop ? "off" : "open";

@@ -18,7 +18,8 @@ const globalDispatcher = (version: number): Dispatcher | undefined =>
 function untimedDispatcher(): Dispatcher | undefined {
   // Node creates the dispatcher at the first use of any class of `fetch`.
   void globalThis.Headers;
-  const [first, second] = [globalDispatcher(1), globalDispatcher(2)];
+  const first = globalDispatcher(1);
+  const second = globalDispatcher(2);
   if (first === undefined) return undefined;
   return {
     dispatch(request, handler) {

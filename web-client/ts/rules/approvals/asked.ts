@@ -162,7 +162,8 @@ export function workIndexesOf(asked: Asked): string[] {
   const { request, causedBy, ending, pass, handOver } = asked;
   const entry = (index: string, time: number | undefined, mark = "") => entriesOf(asked, index, time, mark);
   const { to } = request.statement.payload;
-  const [causer, openUntil] = [causerOf(to, causedBy), ending ? undefined : deadlineOf(request)];
+  const causer = causerOf(to, causedBy);
+  const openUntil = ending ? undefined : deadlineOf(request);
   return [
     ...entry(INDEX.open, ending ? undefined : timeOf(request)),
     ...to.flatMap((addressee) => entry(INDEX.openFor(addressee), openUntil)),

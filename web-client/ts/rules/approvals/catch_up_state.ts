@@ -85,7 +85,9 @@ export class CatchUpState {
     let hasMoved = false;
     this.#backlogs = new Map();
     for (const [asker, posts] of backlogs) {
-      const [before, newest, { length }] = [known.get(asker), posts.at(-1), posts];
+      const before = known.get(asker);
+      const newest = posts.at(-1);
+      const { length } = posts;
       const hasGrown = before === undefined || newest !== before.newest;
       const whenNew = length >= this.#longBacklog ? length - CERTIFIED_IN_A_ROW : Infinity;
       this.#backlogs.set(asker, { newest, length, drainedLength: hasGrown ? whenNew : before.drainedLength });

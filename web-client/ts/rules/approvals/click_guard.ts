@@ -25,7 +25,8 @@ export class ClickGuard {
   shows(rows: readonly Row[], now: number): void {
     let hasMoved = false;
     this.#rows = rows.map((row, index) => {
-      const [before, shape] = [this.#rows[index], shapeOf(row)];
+      const before = this.#rows[index];
+      const shape = shapeOf(row);
       hasMoved ||= before?.shape !== shape;
       return hasMoved || before === undefined ? { id: row.id, shape, readyAt: now + STEADY_MS } : before;
     });

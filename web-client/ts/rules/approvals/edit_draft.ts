@@ -61,7 +61,8 @@ export class EditDraft {
   }
 
   control(key: string): Control {
-    const [value, schema = {}] = [this.#signed(key), this.#request.editable[key]];
+    const value = this.#signed(key);
+    const schema = this.#request.editable[key] ?? {};
     if (Array.isArray(schema["enum"])) return { kind: "choice", choices: schema["enum"] };
     // An optional argument that is `null` has its type only in the schema.
     const schemas = [schema, schema["anyOf"]].flat().filter(isObject);
@@ -73,7 +74,8 @@ export class EditDraft {
 
   /** Opens a field's control, with the signed value in it. */
   open(key: string): EditDraft {
-    const [value, { kind }] = [this.#signed(key), this.control(key)];
+    const value = this.#signed(key);
+    const { kind } = this.control(key);
     const text =
       kind === "text" ? ((value as string | null) ?? "") : JSON.stringify(value, null, kind === "json" ? 2 : 0);
     return this.#with(key, { state: "unchanged", text });

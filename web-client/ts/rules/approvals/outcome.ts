@@ -108,7 +108,8 @@ function canBeCarried(request: RequestPayload, { statement }: Decision): boolean
 
 /** Says why the asker must not count a decision. `uncarriable` means that the outcome's post could not carry it. */
 export function decisionProblem(request: Request, decision: Decision): DecisionProblem | "uncarriable" | undefined {
-  const [asked, { edit }] = [request.statement.payload, decision.statement.payload];
+  const asked = request.statement.payload;
+  const { edit } = decision.statement.payload;
   const problem = mismatch(request, decision);
   if (problem !== undefined) return problem;
   if (edit !== null && editProblem(asked, edit) !== undefined) return "edit";

@@ -91,7 +91,8 @@ async function isTimestamp(
   sha256: string,
   { keys, isSigned }: Trust,
 ): Promise<boolean> {
-  const [utf8, hash] = [new TextEncoder(), fromBase64url(sha256)];
+  const utf8 = new TextEncoder();
+  const hash = fromBase64url(sha256);
   const message = toBase64url(Uint8Array.of(...utf8.encode(TIMESTAMP_DOMAIN), ...hash, ...utf8.encode(timestamp.time)));
   for (const key of keys) if (await isSigned(key, message, timestamp.signature)) return true;
   return false;

@@ -86,7 +86,8 @@ export function datedReceiptOf(received: Received): Receipt | undefined {
  * one. So a later date changes nothing.
  */
 export function withEarliestDate(received: Received, { request, decisions, outcome, ...dated }: Receipt): Received {
-  const [time, known] = [dated.timestamp?.time, received.dated?.timestamp?.time];
+  const time = dated.timestamp?.time;
+  const known = received.dated?.timestamp?.time;
   if (time === undefined || (known !== undefined && known <= time)) return received;
   return isEqual(statementsOf(received), { request, decisions, outcome }) ? { ...received, dated } : received;
 }

@@ -165,7 +165,8 @@ class Layouts {
 
   /** "Pay <RLM>-40" shows "40-", and "Pay 1<RLM>, 00" shows "100". */
   #changesAmount(): boolean {
-    const [shown, plain] = [amountsIn(this.#shown), amountsIn(this.#plain)];
+    const shown = amountsIn(this.#shown);
+    const plain = amountsIn(this.#plain);
     const written = amountsIn(this.#written);
     const prices = textOf(this.#written).matchAll(PERSIAN_PRICE);
     const negative = new Set(Array.from(prices, (price) => this.#written[price.index + price[0].length]));
@@ -200,12 +201,15 @@ class Layouts {
   /** The neighbours in a sequence that the controls swap. Those within one isolate are judged with that isolate. */
   #swaps(sequence: Characters): Swap[] {
     const all = flat(this.#part);
-    const [written, shown, plain] = [positionsIn(all), positionsIn(this.#shown), positionsIn(this.#plain)];
+    const written = positionsIn(all);
+    const shown = positionsIn(this.#shown);
+    const plain = positionsIn(this.#plain);
     return sequence.flatMap((one, index) => {
       const next = sequence[index + 1];
       if (next === undefined || (this.#isolates.has(one) && this.#isolates.get(one) === this.#isolates.get(next)))
         return [];
-      const [isLeft, wasLeft] = [shown(one) < shown(next), plain(one) < plain(next)];
+      const isLeft = shown(one) < shown(next);
+      const wasLeft = plain(one) < plain(next);
       if (isLeft === wasLeft) return [];
       return { one, next, between: all.slice(written(one) + 1, written(next)), direction: isLeft ? "L" : "R" };
     });

@@ -27,7 +27,8 @@ export interface Asking {
 
 /** @throws `invalid-options` or `too-large`. */
 export async function partsOf(form: FormData): Promise<Parts> {
-  const [requests, files]: [Blob[], Blob[]] = [[], []];
+  const requests: Blob[] = [];
+  const files: Blob[] = [];
   for (const [name, part] of form) {
     if (name !== "request" && name !== "file") throw invalidOptions("a form has only the parts `request` and `file`");
     // The runtime has already decoded such a part, and has replaced its invalid bytes.

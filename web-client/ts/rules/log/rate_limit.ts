@@ -27,7 +27,8 @@ export class RateLimit {
   take(source: unknown, nowMs: number): Verdict {
     // The clock can also be set back.
     if (Math.abs(nowMs - this.#window.startMs) >= WINDOW_MS) this.#window = newWindow(nowMs);
-    const [current, { perSource, total }] = [this.#window, this.#limits];
+    const current = this.#window;
+    const { perSource, total } = this.#limits;
     // This check comes first, so it also bounds the map.
     if (current.lines >= total) return current.lines++ === total ? "announce-total" : "suppress";
     const earlier = current.bySource.get(source) ?? 0;

@@ -1,6 +1,7 @@
 /** Reads an HTTP body with a size limit. Returns `undefined` for one that is too long, without reading the rest. */
 export async function readBody(body: ReadableStream | null, bytesMax: number): Promise<Blob | undefined> {
-  const [reader, pieces] = [body?.getReader(), [] as Uint8Array<ArrayBuffer>[]];
+  const reader = body?.getReader();
+  const pieces = [] as Uint8Array<ArrayBuffer>[];
   let length = 0;
   for (let piece = await reader?.read(); piece?.done === false; piece = await reader?.read()) {
     const bytes = piece.value as Uint8Array<ArrayBuffer>;

@@ -36,7 +36,8 @@ export class SortedSet<T> {
   }
 
   #countUpTo(key: number): number {
-    let [low, high] = [0, this.#items.length];
+    let low = 0;
+    let high = this.#items.length;
     while (low < high) {
       const middle = (low + high) >>> 1;
       if ((this.#keys.get(this.#items[middle] as T) as number) > key) high = middle;

@@ -92,7 +92,8 @@ export class OperatorCalls {
     });
     const found = this.#store.find(row.key);
     // A restore can add a key's hash beside its row. That approval is not erased, and must keep its files.
-    const [given, stored] = [compared(row), found ? compared(found) : isErased ? ("erased" as const) : undefined];
+    const given = compared(row);
+    const stored = found ? compared(found) : isErased ? ("erased" as const) : undefined;
     if (provesLoss(given, stored))
       throw new ConclaveError("agent-lost", `${agent} does not know a request of its own: it needs a successor`);
     const result = restoring(given, stored);

@@ -16,7 +16,8 @@ export const positionOf = (request: Checked<RequestPayload>): string => `${sorta
 /** The row of a request, while it has no receipt. */
 export function openRow({ request, files, owner }: Pick<Asked, "request" | "files" | "owner">): Row {
   const { key, to } = request.statement.payload;
-  const [position, text] = [positionOf(request), JSON.stringify(request.statement)];
+  const position = positionOf(request);
+  const text = JSON.stringify(request.statement);
   return { key, position, stage: "open", asker: request.agent, to, owner, files, text };
 }
 

@@ -9,7 +9,8 @@ import { type Code, explain, unexpectedEnd } from "../../transport/status.js";
 /** How long a call may take, including its wait for a rate limit (PUSH-240). */
 const CALL_MS = 30_000;
 
-const [NOTIFICATION, WEB_PUSH] = ["/xmtp.backend.v1.NotificationService/", "/conclave.push.v1.WebPushService/"];
+const NOTIFICATION = "/xmtp.backend.v1.NotificationService/";
+const WEB_PUSH = "/conclave.push.v1.WebPushService/";
 
 const ofRecipient = (path: string, fields: Table["fields"]): Rpc => ({
   path,

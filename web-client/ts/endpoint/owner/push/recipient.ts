@@ -210,7 +210,8 @@ export class Recipient {
   /** A Router that was restored may have forgotten which topics to watch. */
   async #beginRoundIfDue(): Promise<void> {
     const before = this.#row;
-    const [epoch, instance] = [Math.floor(this.#deps.now() / EPOCH_MS), this.#deps.instance() ?? before.instance];
+    const epoch = Math.floor(this.#deps.now() / EPOCH_MS);
+    const instance = this.#deps.instance() ?? before.instance;
     const isDue = epoch !== before.epoch || instance !== (before.instance ?? instance);
     if (isDue || instance !== before.instance)
       await this.#save({ epoch, instance, round: before.round + Number(isDue) });

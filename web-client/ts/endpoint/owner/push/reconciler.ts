@@ -60,7 +60,8 @@ export class PushReconciler {
   #reported = OFF;
 
   constructor(handle: Handle, transport: CoreTransport, events: EventHub, lazy: Host["lazy"]) {
-    const [{ connection }, rows] = [transport, new PushRows(handle.database())];
+    const { connection } = transport;
+    const rows = new PushRows(handle.database());
     this.#handle = handle;
     this.#rows = rows;
     this.#isLazy = lazy !== undefined;
@@ -149,7 +150,8 @@ export class PushReconciler {
   async #run(): Promise<void> {
     const { signal } = this.#closed;
     for (let failures = 0; !signal.aborted; ) {
-      const [changed, pause] = [(this.#changed = new AbortController()), this.#connection.nextPause()];
+      const changed = (this.#changed = new AbortController());
+      const pause = this.#connection.nextPause();
       try {
         await this.#update();
         failures = 0;

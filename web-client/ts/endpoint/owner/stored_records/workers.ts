@@ -43,7 +43,8 @@ async function startChecker(signal: AbortSignal): Promise<Check> {
   const ask = (message: Uint8Array | WebAssembly.Module): Promise<boolean> => {
     if (hasEnded) return Promise.reject(new Error("the worker has ended"));
     worker.postMessage(message);
-    const [answer, timer] = [new Deferred<boolean>(), setTimeout(end, ANSWER_WAIT_MS)];
+    const answer = new Deferred<boolean>();
+    const timer = setTimeout(end, ANSWER_WAIT_MS);
     answers.push(answer);
     return answer.promise.finally(() => clearTimeout(timer));
   };

@@ -73,7 +73,8 @@ function chat(endpoint) {
 /** Until a post is certified, a dishonest author can still change it. Show it, but never act on it. */
 function show(rows) {
   const items = rows.map(({ text, parts, kind, files, replyTo, mine, at, status }, index) => {
-    const [item, note] = [document.createElement("li"), document.createElement("small")];
+    const item = document.createElement("li");
+    const note = document.createElement("small");
     const time = at && new Date(at).toLocaleString([], { dateStyle: "short", timeStyle: "short" });
     const state = status === "certified" ? status : `${status}, not final`;
     // An export shows a post's files, and the post that it answers. So the page must too.

@@ -9,7 +9,7 @@ import { test } from "node:test";
 
 const ROOT = path.join(import.meta.dirname, "../..");
 
-const ACCEPTED = [
+const HANDLED = [
   "try { work(); } catch (error) { log(error); }",
   "try { work(); } catch ({ code }) { log(code); }",
   "try { work(); } catch {\n// Expected: a SyntaxError.\n}",
@@ -22,7 +22,7 @@ const ACCEPTED = [
   "const results = await Promise.allSettled(all); use(results);",
 ];
 
-const REFUSED = [
+const DROPPED = [
   "try { work(); } catch {}",
   "try { work(); } catch (error) {}",
   "try { work(); } catch ({ code }) {}",
@@ -46,18 +46,47 @@ const REFUSED = [
   "await Promise.allSettled(all);",
 ];
 
-test("the lint refuses exactly the snippets that drop an error in silence", (t) => {
+/** Asserts that `rule` reports each snippet of `refused`, and that no rule reports one of `accepted`. */
+function assertRefuses(
+  /** @type {string} */ rule,
+  /** @type {{ accepted: string[], refused: string[] }} */ { accepted, refused },
+) {
   const folder = fs.mkdtempSync(path.join(os.tmpdir(), "conclave-lint-"));
-  t.after(() => fs.rmSync(folder, { recursive: true }));
-  const snippets = [...ACCEPTED, ...REFUSED];
+  const snippets = [...accepted, ...refused];
   for (const [index, snippet] of snippets.entries()) fs.writeFileSync(path.join(folder, `${index}.mts`), snippet);
 
   const command = ["node_modules/oxlint/bin/oxlint", "--config", ".oxlintrc.json", "--format", "json", folder];
   const { stdout } = spawnSync(process.execPath, command, { cwd: ROOT, encoding: "utf8" });
+  fs.rmSync(folder, { recursive: true });
   /** @type {{ code: string, filename: string }[]} */
   const diagnostics = JSON.parse(stdout).diagnostics;
   assert.deepEqual(
     new Map(diagnostics.map(({ code, filename }) => [snippets[Number(path.parse(filename).name)], code])),
-    new Map(REFUSED.map((snippet) => [snippet, "conclave(no-silent-catch)"])),
+    new Map(refused.map((snippet) => [snippet, `conclave(${rule})`])),
   );
+}
+
+test("the lint refuses exactly the snippets that drop an error in silence", () => {
+  assertRefuses("no-silent-catch", { accepted: HANDLED, refused: DROPPED });
+});
+
+test("the lint refuses exactly the declarations that unpack an array literal", () => {
+  assertRefuses("no-packed-declaration", {
+    accepted: [
+      "const [a, b] = pair;",
+      "const [a, b] = await Promise.all([x, y]);",
+      "const [a, b] = [x, y].map(parse);",
+      "const pair = [x, y];",
+      "for (const [a, b] of [[x, y]]) use(a, b);",
+      "[a, b] = [b, a];",
+    ],
+    refused: [
+      "const [a, b] = [x, y];",
+      "let [a] = [x];",
+      "const [first] = [...set];",
+      "const [a, b] = [x, y] as const;",
+      "const [a, b] = [x, y] satisfies Pair as Pair;",
+      "for (let [a, b] = [0, 1]; ; ) use(a, b);",
+    ],
+  });
 });

@@ -1,0 +1,9 @@
+// The project's own rules for oxlint, which has none like them. `.oxlintrc.json` says where each one applies.
+
+import { noPackedDeclaration } from "./no_packed_declaration.mjs";
+import { noSilentCatch } from "./no_silent_catch.mjs";
+
+export default {
+  meta: { name: "conclave" },
+  rules: { "no-packed-declaration": noPackedDeclaration, "no-silent-catch": noSilentCatch },
+};
