@@ -178,7 +178,7 @@ pub(crate) struct TestArguments {
 pub(crate) enum Part {
     /// The Worker and its objects, for workerd and for Cloudflare.
     Worker,
-    /// The npm package, packed as target/npm/*.tgz.
+    /// The client and the approvals, packed as target/npm/*.tgz and target/npm-approvals/*.tgz.
     Client,
     /// The package with the command conclave-agent, packed as target/npm-agent/*.tgz. Built only when named.
     Agent,
@@ -194,7 +194,7 @@ pub(crate) enum Part {
 #[derive(Args, Debug)]
 #[command(after_help = "Examples:\n  \
     cargo xtask build                  every part that is served\n  \
-    cargo xtask build client           only the npm package, in target/npm/*.tgz\n\n\
+    cargo xtask build client           only the client and the approvals, as npm packages\n\n\
     A part is rebuilt only if its inputs have changed.")]
 pub(crate) struct BuildArguments {
     /// The parts to build [default: all that are served].

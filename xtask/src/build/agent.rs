@@ -6,7 +6,7 @@ use std::path::Path;
 
 use fs_err as fs;
 
-use super::client;
+use super::{client, npm_package};
 use crate::{children, folders, progress, stamp::Stamp, tools::Tools, workspace::Workspace};
 
 /// The unpacked package, below the target folder. `apps/agent/tsconfig.json` names it too.
@@ -15,7 +15,11 @@ const PACKAGE_FOLDER: &str = "agent-package";
 /// Where the archive goes, below the target folder.
 const PACKED_FOLDER: &str = "npm-agent";
 
-const INPUTS: &[&str] = &["target/stamps/client", "apps/agent", "xtask/src/build/agent.rs"];
+const INPUTS: &[&str] = &[
+    "target/stamps/approvals",
+    "apps/agent",
+    "xtask/src/build/agent.rs",
+];
 
 /// The client's entry points that the agent imports. With `index.js` among them, the code that looks for the wasm
 /// module goes into a chunk beside that module.
@@ -34,18 +38,10 @@ pub(super) fn build(workspace: &Workspace, tools: &Tools) -> anyhow::Result<()> 
     folders::empty(&package)?;
     let client = package.join("dist/node_modules/@conclave/client");
     bundle_client(workspace, tools, &client)?;
-    fs::copy(workspace.path("LICENSE"), package.join("LICENSE"))?;
     let notices = workspace.path("web-client").join(client::NOTICES);
     fs::copy(notices, package.join(client::NOTICES))?;
-    for name in ["package.json", "README.md", "CHANGELOG.md"] {
-        fs::copy(workspace.path("apps/agent").join(name), package.join(name))?;
-    }
-    let project = workspace.path("apps/agent/tsconfig.json");
-    children::run(
-        "the TypeScript compiler",
-        tools.tsc()?.arg("--project").arg(project),
-    )?;
-    client::pack(workspace, &package, &packed)?;
+    npm_package::compile(workspace, tools, "apps/agent", &package)?;
+    npm_package::pack(workspace, &package, &packed)?;
     progress::step(format_args!("agent built and packed in target/{PACKED_FOLDER}"));
     stamp.keep()
 }

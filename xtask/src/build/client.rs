@@ -2,22 +2,15 @@
 //!
 //! `target/client-package` contains the unpacked package, and `target/npm/*.tgz` the archive for `npm install`.
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use fs_err as fs;
 
 use super::{
-    Options, glue,
+    Options, glue, npm_package,
     wasm::{self, Bindings, WasmCrate},
 };
-use crate::{
-    children,
-    folders::empty,
-    progress,
-    stamp::{self, Stamp},
-    tools::Tools,
-    workspace::Workspace,
-};
+use crate::{folders::empty, progress, stamp::Stamp, tools::Tools, workspace::Workspace};
 
 /// The package's folder in `target`.
 pub(crate) const PACKAGE_FOLDER: &str = "client-package";
@@ -61,6 +54,7 @@ const PACKAGE_INPUTS: &[&str] = &[
     "web-client/THIRD_PARTY_NOTICES.txt",
     "LICENSE",
     "xtask/src/build/client.rs",
+    "xtask/src/build/npm_package.rs",
 ];
 
 /// Builds the package unless its inputs are unchanged. An error names the step that failed.
@@ -81,60 +75,17 @@ pub(super) fn build(workspace: &Workspace, tools: &Tools, options: Options) -> a
     }
 
     progress::step("compiling the client's TypeScript");
-    children::run(
-        "the TypeScript compiler",
-        tools
-            .tsc()?
-            .arg("--project")
-            .arg(workspace.path("web-client/tsconfig.json"))
-            .arg("--outDir")
-            .arg(&dist),
-    )?;
+    npm_package::compile(workspace, tools, "web-client", &package)?;
     if !options.debug {
-        minify(workspace, tools, &dist)?;
+        npm_package::minify(workspace, tools, &dist)?;
     }
-    fs::copy(workspace.path("LICENSE"), package.join("LICENSE"))?;
-    for name in ["package.json", "README.md", "CHANGELOG.md", NOTICES] {
-        fs::copy(workspace.path("web-client").join(name), package.join(name))?;
-    }
-
-    pack(workspace, &package, &packed)?;
+    fs::copy(workspace.path("web-client").join(NOTICES), package.join(NOTICES))?;
+    npm_package::pack(workspace, &package, &packed)?;
     let size = fs::metadata(dist.join(format!("{GLUE}_bg.wasm"))).map_or(0, |file| file.len().div_ceil(1024));
     progress::step(format_args!(
         "client built and packed in target/{PACKED_FOLDER}: {size} KiB of WebAssembly"
     ));
     stamp.keep()
-}
-
-/// Packs the folder `package`. The archive replaces everything in the folder `packed`.
-pub(crate) fn pack(workspace: &Workspace, package: &Path, packed: &Path) -> anyhow::Result<()> {
-    empty(packed)?;
-    children::run(
-        "npm pack",
-        std::process::Command::new("npm")
-            .args(["pack", "--silent", "--pack-destination"])
-            .args([packed, package])
-            .current_dir(workspace.root()),
-    )
-}
-
-/// Minifies each script under `folder` separately. Bundling is left to the package's users.
-fn minify(workspace: &Workspace, tools: &Tools, folder: &Path) -> anyhow::Result<()> {
-    let folder = folder.to_string_lossy();
-    let mut scripts = stamp::files(workspace, &[&folder])?;
-    scripts.retain(|file| file.extension().is_some_and(|extension| extension == "js"));
-    // The error classes keep their names, because Node prints the class of an uncaught error.
-    let (errors, others): (Vec<_>, _) = scripts.iter().partition(|file| file.ends_with("errors.js"));
-    for (scripts, rename) in [(errors, false), (others, true)] {
-        let mut esbuild = tools.esbuild()?;
-        esbuild
-            .args(["--minify-syntax", "--minify-whitespace"])
-            .arg(format!("--minify-identifiers={rename}"))
-            .args(["--format=esm", "--target=es2022", "--allow-overwrite"])
-            .args([format!("--outdir={folder}"), format!("--outbase={folder}")]);
-        children::run("minifying the client", esbuild.args(scripts))?;
-    }
-    Ok(())
 }
 
 fn kind(options: Options) -> &'static str {

@@ -8,10 +8,12 @@
 //! 4. binaryen's `wasm-opt` shrinks the module (release builds only).
 
 mod agent;
+mod approvals;
 mod client;
 mod descriptors;
 pub(crate) mod gateway;
 mod glue;
+mod npm_package;
 mod options;
 mod parts;
 mod reference;

@@ -12,6 +12,7 @@ const PROJECT: &str = "www/reference";
 const INPUTS: &[&str] = &[
     "web-client/ts",
     "web-client/tsconfig.json",
+    "apps/approvals",
     "www/reference",
     "package-lock.json",
 ];

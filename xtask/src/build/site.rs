@@ -21,6 +21,8 @@ pub(crate) const SOURCES: &[&str] = &[
     "CONTRIBUTING.md",
     "apps/agent/README.md",
     "apps/agent/CHANGELOG.md",
+    "apps/approvals/README.md",
+    "apps/approvals/CHANGELOG.md",
     "apps/cli/README.md",
     "apps/cli/CHANGELOG.md",
     "apps/gateway/README.md",
@@ -34,7 +36,7 @@ pub(crate) const SOURCES: &[&str] = &[
 /// A change to any of these also rebuilds the site.
 const INPUTS: &[&str] = &[
     "package-lock.json",
-    "target/stamps/client",
+    "target/stamps/approvals",
     "target/stamps/reference",
     "xtask/src/build/site.rs",
 ];

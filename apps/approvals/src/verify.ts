@@ -1,0 +1,21 @@
+/**
+ * Checks the receipt of an approval: in a browser or in Node, without a deployment, a store or a network.
+ * {@link verifyApproval} gives a program the facts. {@link checkFile} explains a receipt or an exported history to people.
+ *
+ * @module approvals/verify
+ */
+export {
+  checkFile,
+  EXIT_BY_VERDICT,
+  exitStatusOf,
+  type ExpectedApproval,
+  isReceipt,
+  type Quotation,
+  type ReceiptReport,
+  type ReceiptWarning,
+  reportText,
+  type VerifiedApproval,
+  type VerifiedDecision,
+  verifyApproval,
+  type VerifyApprovalOptions,
+} from "@conclave/client/verify";

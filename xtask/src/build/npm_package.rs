@@ -1,0 +1,65 @@
+//! The steps that the npm packages share: compile the TypeScript, minify it, and pack the archive.
+
+use std::path::Path;
+
+use fs_err as fs;
+
+use crate::{children, folders::empty, stamp, tools::Tools, workspace::Workspace};
+
+/// Compiles the project in the folder `source` into `package/dist`, and copies its manifest and texts to `package`.
+pub(super) fn compile(
+    workspace: &Workspace,
+    tools: &Tools,
+    source: &str,
+    package: &Path,
+) -> anyhow::Result<()> {
+    let source = workspace.path(source);
+    fs::create_dir_all(package)?;
+    fs::copy(workspace.path("LICENSE"), package.join("LICENSE"))?;
+    for name in ["package.json", "README.md", "CHANGELOG.md"] {
+        fs::copy(source.join(name), package.join(name))?;
+    }
+    children::run(
+        "the TypeScript compiler",
+        tools
+            .tsc()?
+            .arg("--project")
+            .arg(source.join("tsconfig.json"))
+            .arg("--outDir")
+            .arg(package.join("dist")),
+    )
+}
+
+/// Packs the folder `package`. The archive replaces everything in the folder `packed`.
+pub(super) fn pack(workspace: &Workspace, package: &Path, packed: &Path) -> anyhow::Result<()> {
+    empty(packed)?;
+    children::run(
+        "npm pack",
+        std::process::Command::new("npm")
+            .args(["pack", "--silent", "--pack-destination"])
+            .args([packed, package])
+            .current_dir(workspace.root()),
+    )
+}
+
+/// Minifies each script under `folder` separately. Bundling is left to the package's users.
+pub(super) fn minify(workspace: &Workspace, tools: &Tools, folder: &Path) -> anyhow::Result<()> {
+    let folder = folder.to_string_lossy();
+    let mut scripts = stamp::files(workspace, &[&folder])?;
+    scripts.retain(|file| file.extension().is_some_and(|extension| extension == "js"));
+    // The error classes keep their names, because Node prints the class of an uncaught error.
+    let (errors, others): (Vec<_>, _) = scripts.iter().partition(|file| file.ends_with("errors.js"));
+    for (scripts, rename) in [(errors, false), (others, true)] {
+        if scripts.is_empty() {
+            continue;
+        }
+        let mut esbuild = tools.esbuild()?;
+        esbuild
+            .args(["--minify-syntax", "--minify-whitespace"])
+            .arg(format!("--minify-identifiers={rename}"))
+            .args(["--format=esm", "--target=es2022", "--allow-overwrite"])
+            .args([format!("--outdir={folder}"), format!("--outbase={folder}")]);
+        children::run("minifying", esbuild.args(scripts))?;
+    }
+    Ok(())
+}
