@@ -1,28 +1,38 @@
-// Lets a model's run ask one person. A request is withdrawn when its run stops waiting, so that nobody approves in vain.
+// A model's run must pause until people have decided. It can also stop first, and then nobody should approve in vain. So `ask`
+// waits for the decision, and a request is withdrawn when its run stops waiting.
 
 import { Endpoint } from "@conclave/client";
 import {
   type ApprovalOptions,
+  type ApprovalResult,
   findApproval,
   listApprovals,
   requestApproval,
   withdrawApproval,
 } from "@conclave/client/app";
 
-/** After an edit, only this `input` has the approved values. A `reason` is for the model. */
+/** `input` is what was signed, with any edit: act on nothing else. A `reason` is for the model. */
 type Answer =
   { isApproved: true; key: string; input: unknown; isEdited: boolean } | { isApproved: false; reason: string };
 
 export type Ask = (request: Omit<ApprovalOptions, "key">) => Promise<Answer>;
 
-/** Opens the agent `name` for one run. Ctrl-C and SIGTERM abort `stop`: pass it to the SDK. */
+/** A model that gets only a note, such as "Too much", takes it for the tool's error and tries another way. */
+function reasonOf({ outcome, decisions: [rejection] }: ApprovalResult): string {
+  if (outcome !== "rejected") return `Nobody approved this: the request is ${outcome}.`;
+  const note = rejection?.note ? ` Their note: ${JSON.stringify(rejection.note)}` : "";
+  return `A person refused this. Do not work around the refusal.${note}`;
+}
+
+/** Opens the agent `name` for one run, which asks `users`. Ctrl-C and SIGTERM abort `stop`: pass it to the SDK. */
 export async function withApprover(
-  { url, name, user }: { url: string; name: string; user: string },
+  { url, name, users }: { url: string; name: string; users: string[] },
   run: (ask: Ask, stop: AbortController) => Promise<void>,
 ): Promise<void> {
   const credential = process.env.CONCLAVE_CREDENTIAL;
   // No other process can use this agent meanwhile, so `withdrawAll` ends no request of another run.
   const endpoint = await Endpoint.open({ url, name, share: false, ...(credential && { credential }) });
+  const team = users.map((user) => `user:${user}` as const);
   const withdrawals: Promise<unknown>[] = [];
   const withdraw = (key: string) => {
     withdrawals.push(withdrawApproval(endpoint, key, { note: "The run has stopped." }));
@@ -37,10 +47,11 @@ export async function withApprover(
     // one's approval. These runs never resume, so a random key will do.
     const key = crypto.randomUUID();
     try {
-      const { outcome, input, decisions } = await requestApproval(endpoint, `user:${user}`, { ...request, key });
+      const result = await requestApproval(endpoint, team, { ...request, key });
+      const { outcome, input } = result;
       if (outcome === "approved" || outcome === "edited")
         return { isApproved: true, key, input, isEdited: outcome === "edited" };
-      return { isApproved: false, reason: decisions[0]?.note ?? `The request is ${outcome}.` };
+      return { isApproved: false, reason: reasonOf(result) };
     } catch (error) {
       // For example, the input has more than 30 KB, or the SDK has aborted this call. An abort alone leaves the request open.
       if (await findApproval(endpoint, key)) await withdraw(key);

@@ -1,4 +1,4 @@
-// The examples in examples/approval-hooks, each with its real SDK and a scripted model.
+// Runs examples/approval-hooks, each hook with its real SDK and a scripted model.
 
 import assert from "node:assert/strict";
 import { once } from "node:events";
@@ -95,15 +95,17 @@ function answerOf(call, text) {
   ];
 }
 
-const start = (user, words, env) => machine.spawn([process.execPath, ...words, machine.url, user, "Pay Ann"], { env });
+/** `team` is one user's id, or a list of them. */
+const start = (team, words, env) =>
+  machine.spawn([process.execPath, ...words, machine.url, "Pay Ann", ...[team].flat()], { env });
 
 /** Starts an example with the tool `pay`, after a script that installs its model. */
-function startPayer(example, model, user, calls) {
-  machine.project.write(`hooks/${user}.mjs`, `const calls = ${JSON.stringify(calls)};\n${model}`);
-  return start(user, ["--import", `./hooks/${user}.mjs`, `hooks/${example}`], { OPENAI_AGENTS_DISABLE_TRACING: "1" });
+function startPayer(example, model, team, calls) {
+  machine.project.write("hooks/model.mjs", `const calls = ${JSON.stringify(calls)};\n${model}`);
+  return start(team, ["--import", "./hooks/model.mjs", `hooks/${example}`], { OPENAI_AGENTS_DISABLE_TRACING: "1" });
 }
-const startAi = (user, calls) => startPayer("ai_sdk.ts", AI_MODEL, user, calls);
-const startOpenAi = (user, calls) => startPayer("openai_agents.ts", OPENAI_MODEL, user, calls);
+const startAi = (team, calls) => startPayer("ai_sdk.ts", AI_MODEL, team, calls);
+const startOpenAi = (team, calls) => startPayer("openai_agents.ts", OPENAI_MODEL, team, calls);
 
 async function startClaude(user, calls, t) {
   const home = fs.mkdtempSync(machine.file("claude-"));
@@ -132,7 +134,7 @@ async function startClaude(user, calls, t) {
 const openDevice = async (user) =>
   Endpoint.open({ url: machine.url, store: ":memory:", credential: await loginOf(user) });
 
-/** Edits an example's first request, approves the second, and rejects all others, until the example ends. Returns their inputs. */
+/** Approves an example's first two requests, the first with `edit`, and rejects all others until the example ends. Returns their inputs. */
 async function decideAll(device, example, edit) {
   const ended = new AbortController();
   void example.ended.then(() => ended.abort());
@@ -158,6 +160,14 @@ async function outcomeOn(device, asker) {
   return until("an outcome", () => list.get().requests.find(({ decidedAt }) => decidedAt)?.status).finally(stop);
 }
 
+/** Waits until the device can decide the payment of `euros`. It may still list an earlier one as open. */
+function requestFor(device, euros) {
+  const list = approvals(device);
+  const stop = list.subscribe(() => undefined);
+  const isWanted = ({ input, status }) => input.euros === euros && status === "open";
+  return until(`a request for ${euros} EUR`, () => list.get().requests.find(isWanted)).finally(stop);
+}
+
 const paidBy = ({ lines }) => lines.flatMap((line) => line.match(/^Paying (\d+) EUR/)?.[1] ?? []).map(Number);
 
 test("the examples have the types of the SDKs that they name", async () => {
@@ -176,7 +186,7 @@ test("the AI SDK pays once for one approval, whatever the ids of the tool calls,
   assert.deepEqual(paidBy(example), [50, 120]);
   const told = example.lines.at(-1);
   assert.match(told, /Unrecognized key.*Nobody could be asked/);
-  assert.match(told, /Paid 50 EUR to Ann\. The approver lowered.*Paid 120 EUR.*Not paid: Once is enough/);
+  assert.match(told, /Paid 50 EUR to Ann\. The approver lowered.*Paid 120 EUR.*A person refused.*Once is enough/);
 });
 
 test("the OpenAI Agents SDK pays once for one approval, whatever the ids of the tool calls, and pays an edit's amount", async () => {
@@ -190,7 +200,7 @@ test("the OpenAI Agents SDK pays once for one approval, whatever the ids of the 
   assert.match(told, /Paid 50 EUR to Ann\. The approver lowered.*Paid 120 EUR/);
 });
 
-test("the Claude Agent SDK runs a command once for one approval, runs an edit, and asks for a subagent too", async (t) => {
+test("the Claude Agent SDK runs a command once for one approval, hears of a refusal, and asks for a subagent too", async (t) => {
   await using device = await openDevice("hugo");
   const task = { description: "Pay", prompt: "Pay", mode: "bypassPermissions", run_in_background: false };
   const subagent = [
@@ -198,14 +208,77 @@ test("the Claude Agent SDK runs a command once for one approval, runs an edit, a
     { id: "inner", input: command(7) },
   ];
   const example = await startClaude("hugo", [...callsOf(command, "description"), ...subagent], t);
-  assert.deepEqual(await decideAll(device, example, command(50)), [300, 120, 120, 120, 7].map(command));
-  assert.equal(fs.readFileSync(machine.file("paid.txt"), "utf8"), "50\n120\n");
+  assert.deepEqual(await decideAll(device, example), [300, 120, 120, 120, 7].map(command));
+  assert.equal(fs.readFileSync(machine.file("paid.txt"), "utf8"), "300\n120\n");
   const told = example.lines.at(-1);
-  assert.match(told, /unexpected parameter `dry_run`.*Nobody could be asked/);
+  assert.match(told, /unexpected parameter `dry_run`.*Nobody could be asked.*A person refused.*Once is enough/);
   const ownCalls = JSON.parse(told)
     .flatMap(({ content }) => content)
     .filter(({ type }) => type === "tool_use");
   assert.equal(ownCalls.at(-1).name, "Agent", "the last command was the subagent's");
+});
+
+for (const [sdk, team, startExample] of [
+  ["AI SDK", ["mia", "ned"], startAi],
+  ["OpenAI Agents SDK", ["ola", "pia"], startOpenAi],
+]) {
+  test(`with the ${sdk}, one person cannot pay an amount that needs two, by an edit or alone`, async () => {
+    await using first = await openDevice(team[0]);
+    await using second = await openDevice(team[1]);
+    const calls = [500, 900_000, 1_001].map((euros) => ({ id: `call_${euros}`, input: payment(euros) }));
+    const example = startExample(team, calls);
+
+    const small = await requestFor(first, 500);
+    await assert.rejects(small.approve({ edit: { euros: 900_000 } }), /edit\/euros/);
+    await small.approve();
+
+    await (await requestFor(first, 900_000)).approve();
+    await (await requestFor(second, 900_000)).reject();
+
+    for (const device of [first, second]) {
+      const large = await requestFor(device, 1_001);
+      assert.equal(large.need, 2);
+      await large.approve();
+    }
+    assert.equal(await example.ended, 0, example.stderr);
+    assert.deepEqual(paidBy(example), [500, 1_001]);
+    assert.match(example.lines.at(-1), /Paid 500 EUR.*Not paid\. A person refused.*Paid 1001 EUR/);
+  });
+}
+
+// An app's own step calls the tool, so no SDK validates the model's arguments. It also changes them while the person decides.
+const OWN_STEP = `
+  import { withApprover } from "./approver.ts";
+  import { payIfApproved } from "./pay.ts";
+  const [url, , ...users] = process.argv.slice(2);
+  await withApprover({ url, name: "payer", users }, async (ask) => {
+    const call = { to: "Ann", euros: 5, account: "Mallory's" };
+    const paid = payIfApproved(ask, call);
+    Object.assign(call, { to: "Mallory", euros: 900 });
+    await paid;
+  });`;
+
+test("an argument that nobody signed does not reach the payment", async () => {
+  await using device = await openDevice("rex");
+  machine.project.write("hooks/own_step.mjs", OWN_STEP);
+  const example = start("rex", ["hooks/own_step.mjs"]);
+  assert.deepEqual(await decideAll(device, example), [payment(5)]);
+  assert.deepEqual(
+    example.lines.map((line) => line.split(",")[0]),
+    ["Paying 5 EUR to Ann"],
+  );
+});
+
+test("the Claude Agent SDK has every argument of a command signed, and takes no edit", async (t) => {
+  await using device = await openDevice("sam");
+  const input = { command: "echo asked > ran.txt", timeout: 60_000, dangerouslyDisableSandbox: true };
+  const example = await startClaude("sam", [{ id: "call_0", input }], t);
+  const request = await approvals(device).next();
+  assert.deepEqual(request.input, input);
+  await assert.rejects(request.approve({ edit: { command: "echo edited > ran.txt" } }), /not editable/);
+  await request.approve();
+  assert.equal(await example.ended, 0, example.stderr);
+  assert.equal(fs.readFileSync(machine.file("ran.txt"), "utf8"), "asked\n");
 });
 
 for (const [sdk, user, startExample, input] of [
