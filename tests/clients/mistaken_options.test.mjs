@@ -82,7 +82,7 @@ test("every public function that takes options refuses unknown ones, before it l
     ["endpoint/backend/backend.d.ts", Backend, Backend.prototype],
     ["endpoint/verify.d.ts", await import(new URL("verify.js", DIST))],
     ...["approvals", "list", "request"].map((name) => [`app/approvals/${name}.d.ts`, approvals, list]),
-    ["app/evidence/verify_approval.d.ts", await import(new URL("verify.js", DIST))],
+    ["app/receipt/verify_approval.d.ts", await import(new URL("verify.js", DIST))],
     ...[
       "conversations/address_with",
       "conversations/conversations",
@@ -91,7 +91,8 @@ test("every public function that takes options refuses unknown ones, before it l
       "retirement/retire_device",
       "serve/serve",
     ].map((name) => [`app/${name}.d.ts`, approvals]),
-    ["app/evidence/check.d.ts", await import(new URL("verify.js", DIST))],
+    ["app/report/check.d.ts", await import(new URL("verify.js", DIST))],
+    ["app/receipt/check.d.ts", await import(new URL("verify.js", DIST))],
   ]) {
     for (const [name, position] of takingOptions(file)) {
       const run = holders.map((holder) => Object.hasOwn(holder, name) && holder[name]).find(Boolean);

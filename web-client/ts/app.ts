@@ -9,7 +9,7 @@
  * @module app
  */
 export { ConclaveError } from "./rules/errors.js";
-export { verifyApproval } from "./app/evidence/verify_approval.js";
+export { verifyApproval } from "./app/receipt/verify_approval.js";
 export type { VerifiedApproval } from "./app/receipt/approval.js";
 export type { Live } from "./app/live/live.js";
 export type { Approval, ApproveOptions, RejectOptions } from "./app/approvals/approval.js";

@@ -4,10 +4,12 @@
  *
  * @module verify
  */
-export { checkExport, checkFile, EXIT_BY_VERDICT, exitStatusOf, isReceipt, reportText } from "./app/evidence/check.js";
-export { type ExpectedApproval, verifyApproval, type VerifyApprovalOptions } from "./app/evidence/verify_approval.js";
+export { checkFile, EXIT_BY_VERDICT, exitStatusOf, isReceipt, reportText } from "./app/receipt/check.js";
+export { type ExpectedApproval, verifyApproval, type VerifyApprovalOptions } from "./app/receipt/verify_approval.js";
 export type { ReceiptWarning, VerifiedApproval, VerifiedDecision } from "./app/receipt/approval.js";
+export type { ReceiptFinding } from "./app/receipt/findings.js";
 export type { Quotation, ReceiptReport } from "./app/receipt/report.js";
+export { checkExport } from "./app/report/check.js";
 export type { ReportedFile, SuppliedFile } from "./app/report/files.js";
 export type { Finding } from "./app/report/findings.js";
 export type { Mark, ReportedMessage } from "./app/report/messages.js";

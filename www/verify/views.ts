@@ -5,7 +5,7 @@ import { byId, element } from "../shared/dom.js";
 const MARKS = { full: "✓", partial: "!", none: "?" };
 
 /** At a glance, green would say "approved". So the valid receipt of any other outcome has no colour. */
-const TONES: Record<Report["verdict"], string> = {
+const TONES: Record<ReceiptReport["verdict"], string> = {
   verified: "full",
   partial: "partial",
   intact: "none",
@@ -25,7 +25,7 @@ function folded(id: string, title: string, ...contents: (HTMLElement | null)[]):
   return element("details", { id }, element("summary", {}, element("h2", {}, title)), ...contents);
 }
 
-export function verdictView(file: File, report: Report): HTMLElement {
+export function verdictView(file: File, report: Report | ReceiptReport): HTMLElement {
   const { verdict, headline, summary, remarks, findings, result } = report;
   const tone = report.needsKey ? "none" : TONES[verdict];
   const compare = element("button", { type: "button", class: "primary" }, "Compare the fingerprint");
@@ -58,7 +58,7 @@ export function verdictView(file: File, report: Report): HTMLElement {
 }
 
 /** A forger with a server of their own can make an `intact` file. So nothing is green until the fingerprint matches. */
-export function findingsView({ findings }: Report): HTMLElement[] {
+export function findingsView({ findings }: Report | ReceiptReport): HTMLElement[] {
   const isConditional = findings.some(({ topic, support }) => topic === "server" && support !== "full");
   const rows = findings.map(({ topic, support, question, answer, details }) =>
     element(
@@ -78,7 +78,7 @@ export function findingsView({ findings }: Report): HTMLElement[] {
   return rows.length === 0 ? [] : [folded("findings", "What was checked", condition, ...rows)];
 }
 
-export function limitsView({ limits }: Report): HTMLElement[] {
+export function limitsView({ limits }: Report | ReceiptReport): HTMLElement[] {
   const list = element("ul", {}, ...limits.map((limit) => element("li", {}, limit)));
   return limits.length === 0 ? [] : [folded("limits", "What this file does not prove", list)];
 }

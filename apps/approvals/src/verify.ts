@@ -11,6 +11,7 @@ export {
   type ExpectedApproval,
   isReceipt,
   type Quotation,
+  type ReceiptFinding,
   type ReceiptReport,
   type ReceiptWarning,
   reportText,

@@ -20,8 +20,13 @@ import { WRONG_FILE } from "../report/wording.js";
 import type { ReceiptWarning } from "./approval.js";
 import { partiesText, partyText } from "./names.js";
 
+/** The answer to one question about a valid receipt. */
+export interface ReceiptFinding extends Omit<Finding, "topic"> {
+  readonly topic: Finding["topic"] | "decider" | "outcome";
+}
+
 /** A finding, and the words that follow "but" in the headline unless it has full support. */
-export interface Doubted extends Finding {
+export interface Doubted extends ReceiptFinding {
   readonly doubt: string;
   /** Why it lacks full support, if it does. */
   readonly warnings: readonly ReceiptWarning[];

@@ -11,7 +11,7 @@ import { type FileMatching, matchFiles, type ReportedFile } from "../report/file
 import { type CheckOptions, type Report, verdictOf } from "../report/report.js";
 import { explainProblem, type Explanation, WRONG_FILE } from "../report/wording.js";
 import { approvalOf, type VerifiedApproval } from "./approval.js";
-import { clockRemarks, type Doubted, findingsOf } from "./findings.js";
+import { clockRemarks, type Doubted, findingsOf, type ReceiptFinding } from "./findings.js";
 import { changesText, partiesText, partyText, quoted } from "./names.js";
 import { readReceipt, type Refusal } from "./read.js";
 
@@ -30,7 +30,11 @@ export interface Quotation {
 }
 
 /** The report on a receipt. Its headline says who decided what for whom. It has no `messages` and no `result`. */
-export interface ReceiptReport extends Report {
+export interface ReceiptReport extends Omit<Report, "verdict" | "findings"> {
+  /** As for an exported history, or `unapproved`: a valid receipt of a request that was rejected, was withdrawn or has expired. */
+  readonly verdict: Report["verdict"] | "unapproved";
+  /** Empty if the check failed. */
+  readonly findings: readonly ReceiptFinding[];
   /** `undefined` if the check failed. */
   readonly approval: VerifiedApproval | undefined;
   /** The request's text, input, files and key, the edit, and the notes. Empty if the check failed. */
@@ -167,7 +171,7 @@ export async function checkReceipt(file: Blob, options: CheckOptions): Promise<R
   const findings = doubted.map(({ doubt: _, warnings: __, ...finding }) => finding);
   const warnings = doubted.flatMap(({ support, warnings }) => (support === "full" ? [] : warnings));
   const approval = approvalOf(receipt, warnings);
-  const verdict = verdictOf({ findings }, matching, expected !== undefined);
+  const verdict = verdictOf(findings, matching, expected !== undefined);
   const isApproved = approval.outcome === "approved" || approval.outcome === "edited";
   const trust =
     expected === undefined

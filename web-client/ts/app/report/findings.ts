@@ -12,7 +12,6 @@ import { lookalikes, namesText } from "./names.js";
 
 /** The answer to one question about a valid file. */
 export interface Finding {
-  /** `decider` and `outcome` are only for a receipt. */
   readonly topic:
     | "content"
     | "devices"
@@ -22,9 +21,7 @@ export interface Finding {
     | "wording"
     | "files"
     | "time"
-    | "server"
-    | "decider"
-    | "outcome";
+    | "server";
   /** How well the file supports the answer. */
   readonly support: "full" | "partial" | "none";
   readonly question: string;

@@ -1,7 +1,8 @@
-/** The public option and result types of `checkExport` and `checkFile`, and the rule that derives a verdict from the findings. */
+/** The public option and result types of `checkExport`, and the rule that derives a verdict from the findings. */
 import type { ExportVerification, VerifyOptions } from "../../endpoint/verify.js";
 import type { Ed25519Jwk } from "../../rules/types.js";
 import type { FileMatching, SuppliedFile } from "./files.js";
+import type { Finding } from "./findings.js";
 import type { Explanation } from "./wording.js";
 
 /** How to check a file. Only `key` and `files` can change the report, so the page and the commands agree on every file. */
@@ -21,11 +22,10 @@ export interface Report extends Explanation {
    * - `verified`: the file fully supports every finding. Only this is shown in green.
    * - `partial`: the signatures are valid, but at least one finding warns.
    * - `intact`: the file is valid under its own key. Anybody can make such a file, with any names.
-   * - `unapproved`: a valid receipt of a request that was rejected, was withdrawn or has expired.
    * - `wrong-file`: the file is valid, but one of the supplied `files` is not among those that it names. This is shown in red.
    * - `failed`: the file is not valid, or could not be checked.
    */
-  readonly verdict: "verified" | "partial" | "intact" | "unapproved" | "wrong-file" | "failed";
+  readonly verdict: "verified" | "partial" | "intact" | "wrong-file" | "failed";
   /** Whether the check failed only because neither the file nor the caller supplied a whole key. */
   readonly needsKey: boolean;
   /** The fingerprint of the key that the file names, or else of the given key. */
@@ -36,7 +36,7 @@ export interface Report extends Explanation {
 
 /** The verdict on a valid file. */
 export function verdictOf(
-  { findings }: Pick<Explanation, "findings">,
+  findings: readonly Pick<Finding, "support">[],
   { strays }: FileMatching,
   isKeyTrusted: boolean,
 ): Report["verdict"] {

@@ -6,8 +6,8 @@ import { ConclaveError, invalidOptions } from "../../rules/errors.js";
 import type { Ed25519Jwk } from "../../rules/types.js";
 import { isArrayBuffer, isBlob, isBytes } from "../../rules/util/kinds.js";
 import { optionCheck } from "../../rules/util/options.js";
-import type { VerifiedApproval } from "../receipt/approval.js";
-import { checkReceipt, type ReceiptReport } from "../receipt/report.js";
+import type { VerifiedApproval } from "./approval.js";
+import { checkReceipt, type ReceiptReport } from "./report.js";
 
 /**
  * What a receipt must say. Anybody can ask anybody for an approval, so `asker` and `to` are required. Give every other field
