@@ -1,4 +1,10 @@
 // Agents that sleep in Durable Objects. Each one counts the words that it is sent. See docs/own-worker.md.
+// Start the backend with `--var CONCLAVE_PUSH_LOCAL_ORIGINS=http://127.0.0.1:8788`, and then:
+//
+//     npx wrangler dev --config cloudflare-agent/wrangler.toml
+//     curl -X POST http://127.0.0.1:8788/counter/start
+//
+// Open http://127.0.0.1:8787/demo/, choose a name, and talk to `counter`.
 
 import { contentText, type Message } from "@conclave/client";
 import { AgentObject } from "@conclave/client/cloudflare";

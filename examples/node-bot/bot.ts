@@ -1,7 +1,8 @@
 // A Node bot that uses only the backend client. It follows topics and writes one journal line per envelope.
 //
-//     node node-bot/bot.ts URL JOURNAL TOPIC...
+//     node node-bot/bot.ts http://127.0.0.1:8787 journal.jsonl TOPIC...
 //
+// `topics.groupMessages(groupId)` returns a TOPIC, and web-client/README.md shows how to publish to it.
 // After a restart it resumes from the end of the journal, so no envelope is missed or written twice.
 
 import { appendFile, readFile } from "node:fs/promises";

@@ -1,15 +1,17 @@
-// Runs the examples and the tutorial with the packed `@conclave/agent`, outside the checkout.
+// Runs the small examples and the tutorial with the packed packages, outside the checkout.
 
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import fs from "node:fs";
 import path from "node:path";
 import { after, afterEach, before, test } from "node:test";
+import { Backend, topics } from "../../target/client-package/dist/backend.js";
 import { Machine } from "../support/machine.mjs";
 import { AgentWindow, launch } from "../support/browser.mjs";
 import { temporaryFolder } from "../support/deployment.mjs";
+import { groupId, privateMessage } from "../support/envelopes.mjs";
 import { connect, REVISIONS } from "../support/mcp.mjs";
-import { PYTHON, root } from "../support/project.mjs";
+import { PYTHON, root, tool } from "../support/project.mjs";
 
 const [TARBALL] = fs.globSync(path.join(root, "target/npm-agent/*.tgz"));
 
@@ -35,13 +37,24 @@ async function whileRunning(script, args, work) {
   await work(shell).finally(() => process.kill(-shell.process.pid));
 }
 
+/** It answers only "count", so it leaves the Python program's posts alone. */
+const COUNTER = `
+  import { contentText, Endpoint } from "@conclave/client";
+  import { serve } from "@conclave/client/app";
+  const endpoint = await Endpoint.open({ url: process.env.CONCLAVE_URL, name: "counter" });
+  console.log(endpoint.address, "is waiting");
+  await serve(endpoint, ({ content }) => {
+    const [command, ...words] = contentText(content).split(" ");
+    if (command === "count") return words.length + " words";
+  });`;
+
 test("a page, a Node agent and a Python program hold one conversation, which npx exports and verifies in an empty folder", async (t) => {
   const empty = temporaryFolder();
   t.after(empty.remove);
   // With its own cache, npx cannot reuse an earlier build of the archive.
   const options = { cwd: empty.path, env: { CONCLAVE_NAME: "mirror", npm_config_cache: machine.file("cache") } };
   const npx = ["npx", "--yes", `file:${TARBALL}`];
-  machine.project.write("agent.ts", read("examples/node-agent/agent.ts"));
+  machine.project.write("counter.mjs", COUNTER);
   machine.project.write("agent.py", read("examples/python-agent/agent.py"));
   const run = async (...args) => {
     const child = machine.spawn([...npx, ...args, "--json"], options);
@@ -49,7 +62,7 @@ test("a page, a Node agent and a Python program hold one conversation, which npx
     return JSON.parse(child.lines[0]);
   };
   await run("status");
-  await machine.spawn([process.execPath, "agent.ts", machine.url]).line(/agent:counter is waiting/);
+  await machine.spawn([process.execPath, "counter.mjs"]).line(/agent:counter is waiting/);
   await machine
     .spawn([PYTHON, machine.file("agent.py"), ...npx, "mcp"], options)
     .line(/agent:mirror is waiting.* send receive acknowledge /);
@@ -105,6 +118,32 @@ test("two coding agents find the server through their hosts' files, and a messag
   assert.equal(await hook.ended, 2);
   assert.match(hook.stderr, /^A Conclave message is waiting/);
   assert.equal((await author.call("receive")).messages[0].text, "done: please review");
+});
+
+test("the bot has the right types, and its journal has every envelope once, across a restart", async () => {
+  machine.project.write("tsconfig.json", read("examples/tsconfig.json"));
+  machine.project.write("node-bot/bot.ts", read("examples/node-bot/bot.ts"));
+  fs.symlinkSync(path.join(root, "node_modules/@types"), machine.file("node_modules/@types"));
+  const compiler = machine.spawn([tool("tsc"), "--project", "."]);
+  assert.equal(await compiler.ended, 0, compiler.lines.join("\n"));
+
+  const group = groupId();
+  const topic = topics.groupMessages(group);
+  const backend = await Backend.connect({ url: machine.url });
+  const published = [];
+  for (const bytes of [[1, 2], [3]]) {
+    const envelopes = bytes.map((byte) => ({ kind: "group-message", data: privateMessage(group, [byte]) }));
+    for (const { sequenceId } of await backend.publish(envelopes)) published.push(String(sequenceId));
+    const bot = machine.spawn([process.execPath, "node-bot/bot.ts", machine.url, "journal.jsonl", topic]);
+    await bot.line(new RegExp(`^group-message ${published.at(-1)}$`));
+    assert.equal(await bot.kill("SIGTERM"), 0, bot.stderr);
+    assert.match(bot.lines.join("\n"), /Subscribe/i);
+  }
+  const journal = fs.readFileSync(machine.file("journal.jsonl"), "utf8").trim().split("\n");
+  assert.deepEqual(
+    journal.map((line) => JSON.parse(line).sequenceId),
+    published,
+  );
 });
 
 test("the tutorial leads to an answering agent", async () => {

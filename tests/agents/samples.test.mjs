@@ -18,7 +18,9 @@ import { LOCAL, read, samplesOf, sampleWith, startProgram } from "../support/sam
 import { SOON_MS, until } from "../support/until.mjs";
 import { loginOf, PROGRAM_KEY } from "../support/users.mjs";
 
-const PAGES = fs.globSync(["README.md", "docs/*.md", "{web-client,apps/*,examples}/README.md"], { cwd: root });
+const PAGES = fs.globSync(["README.md", "docs/*.md", "{web-client,apps/*,examples,examples/*}/README.md"], {
+  cwd: root,
+});
 
 /** The folders that blocks are cut from, each with the test that runs it. */
 const EXAMPLES = {

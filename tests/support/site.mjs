@@ -7,7 +7,7 @@ const TYPES = {
   "/demo/": /^text\/html/,
   "/docs/questions/": /^text\/html/,
   "/reference/classes/client.Endpoint.html": /^text\/html/,
-  "/source/examples/node-agent/agent.ts/": /^text\/html/,
+  "/source/examples/node-bot/bot.ts/": /^text\/html/,
   "/source/docs/certified.svg": /^image\/svg\+xml/,
   "/llms.txt": /^text\/plain/,
   "/docs/questions.md": /^text\/markdown/,

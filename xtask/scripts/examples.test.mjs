@@ -1,0 +1,55 @@
+// An example that no test runs stops working unnoticed. So each folder of examples/ must have a row in that folder's README, and
+// the row must name a test file that uses the folder.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { allFiles, readFile } from "./checkout.mjs";
+
+const ROW = /^\| \[([\w-]+)\]\(.* \| `([\w/]+)` \|$/gm;
+const COMMENT = /^\s*(\/\/|\/?\*).*$/gm;
+
+/**
+ * Returns one sentence for each example without a test.
+ * @param {string[]} files Paths from the root.
+ * @param {(file: string) => string} read
+ */
+function untested(files, read) {
+  const folders = new Set(files.flatMap((file) => /^examples\/([^/]+)\//.exec(file)?.[1] ?? []));
+  const rows = Array.from(read("examples/README.md").matchAll(ROW));
+  const tests = new Map(rows.map(([, folder, name]) => [folder, `tests/${name}.test.mjs`]));
+  return [...folders].flatMap((folder) => {
+    const file = tests.get(folder);
+    if (file === undefined) return `examples/README.md names no test for ${folder}`;
+    if (!files.includes(file)) return `there is no file ${file}`;
+    const code = read(file).replace(COMMENT, "");
+    return new RegExp(`examples/${folder}(?![\\w-])`).test(code) ? [] : `${file} does not use examples/${folder}`;
+  });
+}
+
+test("an example is found that has no row, no test file, or a test that only mentions it", () => {
+  /** @type {Record<string, string>} */
+  const files = {
+    "examples/README.md": [
+      "| [good](good/main.ts) | Runs. | `agents/a` |",
+      "| [lost](lost/main.ts) | Runs. | `agents/b` |",
+      "| [go](go/main.ts) | Runs. | `agents/a` |",
+    ].join("\n"),
+    "examples/good/main.ts": "",
+    "examples/new/main.ts": "",
+    "examples/lost/main.ts": "",
+    "examples/go/main.ts": "",
+    "tests/agents/a.test.mjs": '// Not examples/go.\nrun("examples/good/main.ts");',
+  };
+  assert.deepEqual(
+    untested(Object.keys(files), (file) => files[file]),
+    [
+      "examples/README.md names no test for new",
+      "there is no file tests/agents/b.test.mjs",
+      "tests/agents/a.test.mjs does not use examples/go",
+    ],
+  );
+});
+
+test("every example has a test", () => {
+  assert.deepEqual(untested([...allFiles("examples"), ...allFiles("tests")], readFile), []);
+});
