@@ -7,7 +7,6 @@ import fs from "node:fs";
 import http from "node:http";
 import net from "node:net";
 import path from "node:path";
-import { text } from "node:stream/consumers";
 import { after, before, test } from "node:test";
 import { parseEnv } from "node:util";
 import { approvals } from "../../target/client-package/dist/app.js";
@@ -28,11 +27,6 @@ const TRIP_MS = 50;
 const user = new UserMachine();
 const venv = user.file("venv");
 const children = [];
-const callbacks = [];
-const receiver = http.createServer(async (request, response) => {
-  callbacks.push({ headers: request.headers, body: await text(request) });
-  response.end();
-});
 let origin, link, dana, settings;
 
 const eventually = (what, probe) => until(what, probe, 2 * SOON_MS, 100);
@@ -45,11 +39,6 @@ function installWheel() {
   return finished(new Child([PYTHON, ...pip, path.join(RELEASE, WHEEL)], {}));
 }
 
-/** The frameworks come from the tests' environment, because installing them takes longer than this file. It has no `conclave`. */
-function addFrameworks() {
-  fs.writeFileSync(path.join(sitePackages(venv), "frameworks.pth"), sitePackages(path.join(root, "target/python")));
-}
-
 /** Makes the starter without its page, and returns the secret that `init` has made. */
 async function createWorker() {
   Object.assign(user.env, { WRANGLER_SEND_METRICS: "false", CLOUDFLARE_CF_FETCH_ENABLED: "false" });
@@ -57,7 +46,6 @@ async function createWorker() {
   user.folder = user.file("app");
   const { build, assets, ...config } = JSON.parse(user.read("wrangler.jsonc").replace(/^ *\/\/.*$/gm, ""));
   user.write("wrangler.jsonc", JSON.stringify(config));
-  user.write(".dev.vars", `${user.read(".dev.vars")}\nAPPROVALS_CALLBACK=${await listen(receiver)}\n`);
   const probe = net.createServer();
   origin = await listen(probe);
   await new Promise((resolve) => probe.close(resolve));
@@ -69,25 +57,18 @@ function startWorker() {
   return serving(user.spawn([tool("wrangler"), "dev", ...flags]));
 }
 
-const openDevice = () =>
-  Endpoint.open({
-    url: `${link.url}/conclave`,
-    store: ":memory:",
-    headers: { cookie: "stand-in-user=dana@example.org" },
-  });
-
-/** Waits until a device shows a request, with a status that `isWanted` accepts. */
-function shown(key, device = dana, isWanted = (status) => status === "open") {
-  const list = approvals(device, { from: ["agent:shop"] });
+/** Waits until Dana's device shows a request, with a status that `isWanted` accepts. */
+function shown(key, isWanted = (status) => status === "open") {
+  const list = approvals(dana, { from: ["agent:shop"] });
   const stop = list.subscribe(() => undefined);
   const find = () => list.get().requests.find((one) => one.key === key && isWanted(one.status));
   return eventually(`the request ${key}`, find).finally(stop);
 }
 
 /** Approves or rejects as a person does, who waits until the buttons are ready. */
-async function decide(key, verdict, options, device = dana) {
-  await eventually(`${key} to be ready`, async () => (await shown(key, device)).isReady);
-  await (await shown(key, device))[verdict](options);
+async function decide(key, verdict, options) {
+  await eventually(`${key} to be ready`, async () => (await shown(key)).isReady);
+  await (await shown(key))[verdict](options);
 }
 
 function start(words, variables = {}, cwd = fs.mkdtempSync(user.file("process-"))) {
@@ -110,7 +91,11 @@ before(async () => {
   const [secret] = await Promise.all([createWorker(), installWheel()]);
   await startWorker();
   link = Object.assign(await Relay.start(origin), { tripMs: TRIP_MS });
-  dana = await openDevice();
+  dana = await Endpoint.open({
+    url: `${link.url}/conclave`,
+    store: ":memory:",
+    headers: { cookie: "stand-in-user=dana@example.org" },
+  });
   settings = {
     CONCLAVE_URL: `${link.url}/conclave`,
     CONCLAVE_CREDENTIAL: secret,
@@ -123,7 +108,6 @@ after(async () => {
   await Promise.all(children.map((child) => child.kill()));
   await dana?.close();
   link?.stop();
-  receiver.close();
   await user.stop();
 });
 
@@ -216,50 +200,6 @@ except ConclaveError as error: print(error.code)`;
   assert.deepEqual(lines, ["rejected", "unexpected-receipt"]);
 });
 
-test("a killed LangGraph run is resumed by callbacks in new processes, and pays once for each approval", async () => {
-  addFrameworks();
-  const script = path.join(root, "tests/support/callers/langgraph_buyer.py");
-  const buyer = (...words) => python([script, user.file("checkpoints.db"), ...words]);
-  async function resume(key) {
-    const { headers, body } = await eventually("a callback", () => callbacks.find(({ body }) => body.includes(key)));
-    return linesOf(buyer("callback", JSON.stringify(headers), body));
-  }
-  const keyIn = (line) => /^open (.+)/.exec(line)[1];
-
-  const started = buyer("start", "thread-1");
-  const first = keyIn(await eventually("the run to stop", () => started.lines[0] ?? (started.stderr || undefined)));
-  await started.kill();
-  assert.deepEqual(await linesOf(buyer("forge", "thread-1")), [`open ${first}`]);
-
-  const phone = await openDevice();
-  await decide(first, "approve", {}, phone);
-  await shown(first, phone, (status) => status === "sent" || status === "approved");
-  await phone.close();
-  const [bought, next] = await resume(first);
-  assert.equal(bought, "bought 3");
-  // The callback comes again. The model's second call is equal to the first, and has its id.
-  assert.deepEqual(await resume(first), [next]);
-
-  await decide(keyIn(next), "reject");
-  const [last] = await resume(keyIn(next));
-  await decide(keyIn(last), "approve", { edit: { quantity: 1 } });
-  assert.deepEqual(await resume(keyIn(last)), ["bought 1", "done"]);
-});
-
-test("in each framework, a guarded tool gets the signed values, and an abandoned call is withdrawn", async () => {
-  addFrameworks();
-  const hosts = ["create_agent-async", "tool_node", "deep_agent", "pydantic_ai"];
-  const script = path.join(root, "tests/support/callers/guarded_buyers.py");
-  const child = python(["-B", script, ...hosts], { PYTHONPATH: path.join(root, "apps/python/tests") });
-  // On a loaded machine, importing the frameworks can take minutes.
-  await until("all to ask", () => child.lines.length === hosts.length || child.process.exitCode !== null, 10 * SOON_MS);
-  for (const key of [...child.lines]) await decide(key, "approve", { edit: { euros: 50 } });
-  assert.deepEqual(
-    (await linesOf(child)).slice(hosts.length),
-    hosts.map((host) => `${host} [(50, 'company')] withdrawn`),
-  );
-});
-
 test("two processes wait for one key while the Worker is killed, and get one approval", async () => {
   let waits = 0;
   link.editRequest = (request) => {
@@ -275,6 +215,6 @@ test("two processes wait for one key while the Worker is killed, and get one app
   await startWorker();
   await decide("patient", "approve");
   const [one, other] = await Promise.all(waiting.map(linesOf));
-  const { decidedAt } = await shown("patient", dana, (status) => status === "approved");
+  const { decidedAt } = await shown("patient", (status) => status === "approved");
   assert.deepEqual([Date.parse(one[0]), Date.parse(other[0])], [decidedAt, decidedAt]);
 });

@@ -2,15 +2,13 @@
 
 `Conclave` and `AsyncConclave` call an agent in your Worker over HTTP. They believe only the receipt that it returns.
 `verify_approval` checks a receipt without a network, and so does `conclave-verify`.
-`conclave.langchain` and `conclave.pydantic_ai` ask before a model's tool runs.
-The clients and the adapters log to `logging.getLogger("conclave")`.
+The clients log to `logging.getLogger("conclave")`.
 """
 
 from ._callback import Callback
 from ._calls import RequestOptions
 from ._client import AsyncConclave, Conclave
 from ._errors import ConclaveError, InvalidReceiptError
-from ._guard.call import Ask, current_approval
 from ._listed import AddresseeState, FoundApproval, ListedApproval
 from ._receipt.approval import Approval, Decision, File, SignedFile
 from ._receipt.expected import Expected, verify_approval
@@ -19,7 +17,6 @@ from ._receipt.form import Outcome
 __all__ = [
     "AddresseeState",
     "Approval",
-    "Ask",
     "AsyncConclave",
     "Callback",
     "Conclave",
@@ -33,6 +30,5 @@ __all__ = [
     "Outcome",
     "RequestOptions",
     "SignedFile",
-    "current_approval",
     "verify_approval",
 ]

@@ -7,7 +7,7 @@ from dataclasses import replace
 from datetime import datetime
 from typing import Any, TypedDict, get_args
 
-from ._errors import ConclaveError, LostRequestError
+from ._errors import ConclaveError
 from ._exchange import Call, Deadline, Send, Sleep, exchange, unexpected_response
 from ._listed import FoundApproval, ListedApproval, Status, read_listed
 from ._log import Log, logged_call
@@ -94,12 +94,6 @@ class Calls:
             request = Request(self._asker, to, key, text, options)
             return self._read_for(request, (yield from exchange(request.send, Deadline(), log)), log)
 
-    def resume(self, to: str | Sequence[str], key: str, text: str, options: RequestOptions) -> Call[Approval | None]:
-        """Resumes a request like `submit`, but raises `not-found` instead of making it."""
-        with logged_call("resume_approval", key) as log:
-            request, find = Request(self._asker, to, key, text, options), Send("GET", "/find", {"key": key})
-            return self._read_for(request, (yield from exchange(find, Deadline(), log)), log)
-
     def request(
         self, to: str | Sequence[str], key: str, text: str, timeout: float | None, options: RequestOptions
     ) -> Call[Approval]:
@@ -176,7 +170,7 @@ class Calls:
                 log.debug("approval open")
                 return None
             case {"status": "lost"}:
-                raise LostRequestError("not-found", "The request was lost with a former agent. Repeat it to ask again.")
+                raise ConclaveError("not-found", "The request was lost with a former agent. Repeat it to ask again.")
         raise unexpected_response()
 
 

@@ -20,10 +20,6 @@ class ConclaveError(Exception):
         return f"{self.message} ({self.code})"
 
 
-class LostRequestError(ConclaveError):
-    """A request was open when its agent got a successor, so it will never end. The `code` is `not-found`."""
-
-
 class InvalidReceiptError(ConclaveError):
     """A file is not a valid receipt under the trusted Registry's key. The `code` is `invalid-file`.
 
