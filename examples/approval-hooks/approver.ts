@@ -9,7 +9,7 @@ import {
   listApprovals,
   requestApproval,
   withdrawApproval,
-} from "@conclave/client/app";
+} from "@conclave/approvals";
 
 /** `input` is what was signed, with any edit: act on nothing else. A `reason` is for the model. */
 type Answer =

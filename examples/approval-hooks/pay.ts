@@ -1,7 +1,7 @@
 // A model chooses a tool's arguments, and an approver can change them. So this tool names the input that people sign, waits for
 // their decision, and pays only what they signed. `ai_sdk.ts` and `openai_agents.ts` give it to a model.
 
-import type { ApprovalOptions } from "@conclave/client/app";
+import type { ApprovalOptions } from "@conclave/approvals";
 import { z } from "zod";
 import type { Ask } from "./approver.ts";
 

@@ -5,12 +5,11 @@ import { test } from "node:test";
 import {
   approvals,
   findApproval,
-  listDevices,
   requestApproval,
-  retireDevice,
   submitApproval,
   verifyApproval,
-} from "../../target/client-package/dist/app.js";
+} from "../../target/approvals-package/dist/index.js";
+import { listDevices, retireDevice } from "../../target/client-package/dist/app.js";
 import { signStatement } from "../../target/client-package/dist/app/receipt/statements.js";
 import { readFiles } from "../../target/client-package/dist/node.js";
 import { approvalContent } from "../../target/client-package/dist/rules/approvals/format.js";

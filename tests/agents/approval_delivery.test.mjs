@@ -3,16 +3,14 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import {
-  acceptDevice,
   approvals,
   findApproval,
   listApprovals,
-  listDevices,
   requestApproval,
-  retireDevice,
   submitApproval,
   withdrawApproval,
-} from "../../target/client-package/dist/app.js";
+} from "../../target/approvals-package/dist/index.js";
+import { acceptDevice, listDevices, retireDevice } from "../../target/client-package/dist/app.js";
 import { Outbox } from "../../target/client-package/dist/app/delivery/outbox.js";
 import { leave, ORDER, parties, requestOn } from "../support/approval_parties.mjs";
 import { texts } from "../support/machine.mjs";

@@ -5,7 +5,12 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import http from "node:http";
 import { after, before, test } from "node:test";
-import { approvals, requestApproval, submitApproval, withdrawApproval } from "../../target/client-package/dist/app.js";
+import {
+  approvals,
+  requestApproval,
+  submitApproval,
+  withdrawApproval,
+} from "../../target/approvals-package/dist/index.js";
 import { unseenPosts } from "../../target/client-package/dist/app/notifications/unseen.js";
 import { makeReceipt, signStatement } from "../../target/client-package/dist/app/receipt/statements.js";
 import { Endpoint, readFiles } from "../../target/client-package/dist/node.js";

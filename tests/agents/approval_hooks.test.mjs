@@ -7,7 +7,7 @@ import http from "node:http";
 import path from "node:path";
 import { json } from "node:stream/consumers";
 import { after, afterEach, before, test } from "node:test";
-import { approvals } from "../../target/client-package/dist/app.js";
+import { approvals } from "../../target/approvals-package/dist/index.js";
 import { Endpoint } from "../../target/client-package/dist/node.js";
 import { DELAYED } from "../support/deployment.mjs";
 import { Machine } from "../support/machine.mjs";

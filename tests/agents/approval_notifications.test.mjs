@@ -2,8 +2,8 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { submitApproval, withdrawApproval } from "../../target/client-package/dist/app.js";
-import { handlePush } from "../../target/client-package/dist/service_worker.js";
+import { submitApproval, withdrawApproval } from "../../target/approvals-package/dist/index.js";
+import { handlePush } from "../../target/approvals-package/dist/service_worker.js";
 import { leave, ORDER, parties } from "../support/approval_parties.mjs";
 import { loginOf } from "../support/users.mjs";
 

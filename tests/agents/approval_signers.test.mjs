@@ -2,7 +2,8 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { findApproval, requestApproval, retireDevice, submitApproval } from "../../target/client-package/dist/app.js";
+import { findApproval, requestApproval, submitApproval } from "../../target/approvals-package/dist/index.js";
+import { retireDevice } from "../../target/client-package/dist/app.js";
 import { leave, ORDER, parties, requestOn, shows } from "../support/approval_parties.mjs";
 import { operate } from "../support/operator.mjs";
 import { startProxy } from "../support/proxy.mjs";

@@ -10,7 +10,7 @@ import {
   submitApproval,
   verifyApproval,
   withdrawApproval,
-} from "../../target/client-package/dist/app.js";
+} from "../../target/approvals-package/dist/index.js";
 import { ORDER, parties, requestOn, shows } from "../support/approval_parties.mjs";
 import { until } from "../support/until.mjs";
 

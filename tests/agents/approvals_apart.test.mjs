@@ -8,7 +8,7 @@ import {
   requestApproval,
   submitApproval,
   withdrawApproval,
-} from "../../target/client-package/dist/app.js";
+} from "../../target/approvals-package/dist/index.js";
 import { readContent } from "../../target/client-package/dist/node.js";
 import { leave, ORDER, parties, requestOn, shows } from "../support/approval_parties.mjs";
 import { SOON_MS, until } from "../support/until.mjs";

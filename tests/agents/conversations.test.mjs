@@ -11,7 +11,7 @@ import {
   listDevices,
   retireDevice,
 } from "../../target/client-package/dist/app.js";
-import { checkFile } from "../../target/client-package/dist/verify.js";
+import { checkFile } from "../../target/approvals-package/dist/verify.js";
 import { DELAYED, Deployment, temporaryFolder } from "../support/deployment.mjs";
 import { Relay } from "../support/relay.mjs";
 import { until } from "../support/until.mjs";

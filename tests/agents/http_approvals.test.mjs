@@ -13,7 +13,7 @@ import { promisify } from "node:util";
 import { Validator } from "@seriousme/openapi-schema-validator";
 import { Ajv2020 } from "ajv/dist/2020.js";
 import { Webhook } from "standardwebhooks";
-import { verifyApproval } from "../../target/client-package/dist/app.js";
+import { verifyApproval } from "../../target/approvals-package/dist/index.js";
 import { DELAYED, temporaryFolder } from "../support/deployment.mjs";
 import { HttpApprovals, secretOf } from "../support/http_approvals.mjs";
 import { root } from "../support/project.mjs";

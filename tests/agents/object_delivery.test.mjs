@@ -3,7 +3,7 @@
 
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
-import { approvals } from "../../target/client-package/dist/app.js";
+import { approvals } from "../../target/approvals-package/dist/index.js";
 import { contentText, Endpoint, readContent } from "../../target/client-package/dist/node.js";
 import { AgentObjects } from "../support/agent_objects.mjs";
 import { Deployment } from "../support/deployment.mjs";

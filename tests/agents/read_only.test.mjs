@@ -5,13 +5,11 @@ import fs from "node:fs";
 import { test } from "node:test";
 import {
   approvals,
-  conversation,
-  conversations,
   requestApproval,
-  retireDevice,
   submitApproval,
   verifyApproval,
-} from "../../target/client-package/dist/app.js";
+} from "../../target/approvals-package/dist/index.js";
+import { conversation, conversations, retireDevice } from "../../target/client-package/dist/app.js";
 import { Endpoint } from "../../target/client-package/dist/node.js";
 import { verify } from "../../target/client-package/dist/verify.js";
 import { leave, ORDER, parties, requestOn } from "../support/approval_parties.mjs";

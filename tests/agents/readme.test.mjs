@@ -11,10 +11,10 @@ import { until } from "../support/until.mjs";
 const DANA = "user:dana@example.org";
 const IMPORTS = /^import .*$/gm;
 
-/** An `AgentObject` whose method `run` runs a sample with the object's endpoint, and returns the file that it prints. */
-const inObject = (sample) => `import { AgentObject } from "@conclave/client/cloudflare";
+/** An `ApprovalAgent` whose method `run` runs a sample with the object's endpoint, and returns the file that it prints. */
+const inObject = (sample) => `import { ApprovalAgent } from "@conclave/approvals/cloudflare";
   ${sample.match(IMPORTS).join("\n")}
-  class Sample extends AgentObject {
+  class Sample extends ApprovalAgent {
     async run() {
       let printed;
       const console = { log: (file) => (printed = file) };
@@ -29,7 +29,7 @@ test("the README's approval asks from an `AgentObject`, a device approves, and t
   const stage = new Stage();
   t.after(() => stage.stop());
   await stage.start();
-  const { approvals, verifyApproval } = await stage.load("@conclave/client/app");
+  const { approvals, verifyApproval } = await stage.load("@conclave/approvals");
   const dana = await stage.partner(DANA);
   const call = await stage.startObject("shop", inObject(sampleWith("README.md", "shop.example/quote")));
   await call("start");

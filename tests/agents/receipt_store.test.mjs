@@ -4,7 +4,8 @@
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { after, before, describe, test } from "node:test";
-import { approvals, conversation, retireDevice, verifyApproval } from "../../target/client-package/dist/app.js";
+import { approvals, verifyApproval } from "../../target/approvals-package/dist/index.js";
+import { conversation, retireDevice } from "../../target/client-package/dist/app.js";
 import { Endpoint } from "../../target/client-package/dist/node.js";
 import { AgentObjects } from "../support/agent_objects.mjs";
 import { Deployment } from "../support/deployment.mjs";

@@ -70,10 +70,10 @@ const printsMessages = (code, scope) =>
   });
 
 /** A class for a block that has only methods. Two days have passed for it, and its mails are noted. */
-const withMethods = (methods) => `import { AgentObject } from "@conclave/client/cloudflare";
+const withMethods = (methods) => `import { ApprovalAgent } from "@conclave/approvals/cloudflare";
   const Date = { now: () => globalThis.Date.now() + 2 * 86_400_000 };
   const sendMail = note;
-  class Sample extends AgentObject {
+  class Sample extends ApprovalAgent {
     ask(to, request) { return this.requestApproval(to, request); }
     ${methods}
   }`;
@@ -360,7 +360,7 @@ function assertCut({ label, code }) {
 describe("each sample", () => {
   before(async () => {
     await stage.start();
-    app = await stage.load("@conclave/client/app");
+    app = { ...(await stage.load("@conclave/client/app")), ...(await stage.load("@conclave/approvals")) };
     const others = ["carol", "dave", "witness-a", "witness-b", DANA, "user:ann", "user:ben"];
     for (const who of ["bob", ...others]) await stage.partner(who);
     bob = await stage.partner("bob");

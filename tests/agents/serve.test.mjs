@@ -3,16 +3,8 @@
 import assert from "node:assert/strict";
 import fs from "node:fs";
 import { after, afterEach, before, test } from "node:test";
-import {
-  approvals,
-  conversation,
-  judgePost,
-  listDevices,
-  requestApproval,
-  retireDevice,
-  serve,
-  withdrawApproval,
-} from "../../target/client-package/dist/app.js";
+import { approvals, requestApproval, withdrawApproval } from "../../target/approvals-package/dist/index.js";
+import { conversation, judgePost, listDevices, retireDevice, serve } from "../../target/client-package/dist/app.js";
 import { Asker } from "../../target/client-package/dist/app/approvals/asker.js";
 import { unseenPosts } from "../../target/client-package/dist/app/notifications/unseen.js";
 import { contentText, Endpoint, readContent } from "../../target/client-package/dist/node.js";

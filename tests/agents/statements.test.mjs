@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { checkStatement, makeReceipt, signStatement } from "../../target/client-package/dist/app/receipt/statements.js";
 import { Endpoint } from "../../target/client-package/dist/node.js";
-import { verifyApproval } from "../../target/client-package/dist/verify.js";
+import { verifyApproval } from "../../target/approvals-package/dist/verify.js";
 import { Deployment } from "../support/deployment.mjs";
 import { OPERATOR, operate } from "../support/operator.mjs";
 import { ask } from "../support/receipts.mjs";

@@ -2,7 +2,8 @@
 
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { approvals, conversation, requestApproval } from "../../target/client-package/dist/app.js";
+import { approvals, requestApproval } from "../../target/approvals-package/dist/index.js";
+import { conversation } from "../../target/client-package/dist/app.js";
 import { Endpoint } from "../../target/client-package/dist/node.js";
 import { Deployment } from "../support/deployment.mjs";
 import { texts } from "../support/machine.mjs";

@@ -7,7 +7,7 @@ import { after, afterEach, before, test } from "node:test";
 import { build } from "esbuild";
 import { createElement } from "react";
 import { renderToString } from "react-dom/server";
-import { ApprovalCard } from "../../target/client-package/dist/react.js";
+import { ApprovalCard } from "../../target/approvals-package/dist/react.js";
 import { assertAccessibleInBothThemes } from "../support/accessibility.mjs";
 import { launch, watch } from "../support/browser.mjs";
 import { temporaryFolder } from "../support/deployment.mjs";

@@ -13,11 +13,13 @@ import { SOON_MS, until } from "../support/until.mjs";
 /** The loops over `messages()` that a file shows, also in a doc comment. */
 const loopsIn = (file) => read(file).match(/^( \* )?for await .*\.messages\(.*\{$/gm) ?? [];
 
+const APPROVALS = "node_modules/@conclave/approvals/dist/index.js";
+
 const html = (script) => `<!doctype html><div id="root"></div><script type="module" src="${script}"></script>`;
 
 describe("the code that we show", () => {
   const suite = inBrowser({ shards: 1, variables: { CONCLAVE_ALLOWED_ORIGINS: "*", CONCLAVE_FILES_ENABLED: "true" } });
-  const project = makeProject();
+  const project = makeProject({}, { withApprovals: true });
   let vite, bob;
 
   /** The README's example without its own post. It logs `version` with each message. */
@@ -214,9 +216,8 @@ describe("the code that we show", () => {
   test("the README's and the guide's lists show a request, and approve it", async () => {
     const page = await visit(await suite.browser.newContext(), "lists.html");
     await page.getByRole("heading", { name: "online" }).waitFor();
-    const dist = path.join(project.path, "node_modules/@conclave/client/dist");
-    const { Endpoint } = await import(`${dist}/node.js`);
-    const { requestApproval } = await import(`${dist}/app.js`);
+    const { Endpoint } = await import(path.join(project.path, "node_modules/@conclave/client/dist/node.js"));
+    const { requestApproval } = await import(path.join(project.path, APPROVALS));
     const ask = async (name, request) => {
       await using asker = await Endpoint.open({ url: suite.deployment.url, name, store: ":memory:" });
       return await requestApproval(asker, "agent:approver", { key: "7", text: "Pay?", ...request });
@@ -298,7 +299,7 @@ describe("the code that we show", () => {
     await send("starter", "to the last");
     await shows(second, "to the last");
 
-    const { submitApproval } = await import(path.join(project.path, "node_modules/@conclave/client/dist/app.js"));
+    const { submitApproval } = await import(path.join(project.path, APPROVALS));
     await submitApproval(bob, "agent:starter", { key: "7", text: "Run?", input: { command: `ls${" ".repeat(80)}rm` } });
     assert.equal(await second.getByRole("definition").textContent(), "ls80 spacesrm");
   });

@@ -3,13 +3,8 @@
 import assert from "node:assert/strict";
 import fs from "node:fs";
 import { describe, test } from "node:test";
-import {
-  checkExport,
-  checkFile,
-  exitStatusOf,
-  reportText,
-  verifyApproval,
-} from "../../target/client-package/dist/verify.js";
+import { checkFile, exitStatusOf, reportText, verifyApproval } from "../../target/approvals-package/dist/verify.js";
+import { checkExport } from "../../target/client-package/dist/verify.js";
 import { changesOf } from "../support/json_changes.mjs";
 import {
   ann,

@@ -4,7 +4,8 @@ import assert from "node:assert/strict";
 import fs from "node:fs";
 import { test } from "node:test";
 import { calculateJwkThumbprintUri } from "jose";
-import { checkExport, checkFile, fingerprintOf, reportText, verify } from "../../target/client-package/dist/verify.js";
+import { checkFile, reportText } from "../../target/approvals-package/dist/verify.js";
+import { checkExport, fingerprintOf, verify } from "../../target/client-package/dist/verify.js";
 import { explain } from "../../target/client-package/dist/app/report/wording.js";
 
 const read = (file) => fs.readFileSync(new URL(`../../${file}`, import.meta.url), "utf8");

@@ -6,7 +6,7 @@ import { spawn } from "node:child_process";
 import fs from "node:fs";
 import { createInterface } from "node:readline";
 import { after, test } from "node:test";
-import { checkFile, exitStatusOf, reportText } from "../../target/client-package/dist/verify.js";
+import { checkFile, exitStatusOf, reportText } from "../../target/approvals-package/dist/verify.js";
 import { ATTACKS, HONEST, randomTexts } from "../support/directed_texts.mjs";
 import { changesOf } from "../support/json_changes.mjs";
 import { PYTHON, root } from "../support/project.mjs";

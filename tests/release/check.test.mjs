@@ -47,7 +47,9 @@ const user = new UserMachine();
 let testing;
 
 before(async () => {
-  await user.unpack("conclave").unpack("@conclave/client").run(0, "init", "app", "--from", RELEASE, "--no-install");
+  await user
+    .unpack("conclave", "@conclave/client", "@conclave/approvals")
+    .run(0, "init", "app", "--from", RELEASE, "--no-install");
   user.link("wrangler");
   fs.renameSync(user.file("node_modules"), user.file("app/node_modules"));
   user.folder = user.file("app");

@@ -1,4 +1,5 @@
 // Runs the project of docs/own-worker.md on the packed `conclave/worker`, with `conclave/testing`.
+// It has only the client, and so shows what works without `@conclave/approvals`.
 
 import assert from "node:assert/strict";
 import { once } from "node:events";
@@ -61,14 +62,17 @@ describe("the backend in an app's own Worker", () => {
   let app;
 
   before(async () => {
-    user.unpack("conclave").unpack("@conclave/client").link("wrangler");
+    user.unpack("conclave", "@conclave/client").link("wrangler");
     const config = blockOf("docs/own-worker.md", "jsonc");
     user.write("package.json", '{ "type": "module" }');
     user.write("wrangler.jsonc", config);
     user.write("worker/index.ts", blockOf("docs/own-worker.md", "ts"));
     user.write("worker/session.ts", SESSION);
     user.write("app.test.ts", blockOf("docs/testing.md", "ts"));
-    user.write("member.mjs", source("tests/support/member.mjs"));
+    user.write(
+      "member.mjs",
+      source("tests/support/member.mjs").replace(/import \* as approvals .*/, "const approvals = {};"),
+    );
     user.write("worker/probed.js", PROBED);
     // A test needs neither the build nor its files.
     const unbuilt = { build: { command: "exit 1" }, assets: { directory: "dist" } };

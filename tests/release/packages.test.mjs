@@ -10,7 +10,7 @@ import { archiveName } from "../../apps/cli/init/release_folder.mjs";
 import { OLDEST_NODE, root } from "../support/project.mjs";
 import { RELEASE, UserMachine, WHEEL, finished } from "../support/release.mjs";
 
-const PACKAGES = ["conclave", "@conclave/agent", "@conclave/client", GATEWAY_PACKAGE];
+const PACKAGES = ["conclave", "@conclave/agent", "@conclave/approvals", "@conclave/client", GATEWAY_PACKAGE];
 
 describe("the release", () => {
   const user = new UserMachine();

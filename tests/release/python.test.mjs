@@ -9,9 +9,10 @@ import net from "node:net";
 import path from "node:path";
 import { after, before, test } from "node:test";
 import { parseEnv } from "node:util";
-import { approvals } from "../../target/client-package/dist/app.js";
+import { approvals } from "../../target/approvals-package/dist/index.js";
 import { Endpoint } from "../../target/client-package/dist/node.js";
-import { checkFile, fingerprintOf } from "../../target/client-package/dist/verify.js";
+import { checkFile } from "../../target/approvals-package/dist/verify.js";
+import { fingerprintOf } from "../../target/client-package/dist/verify.js";
 import { listen } from "../support/listen.mjs";
 import { Child } from "../support/machine.mjs";
 import { PYTHON, root, tool } from "../support/project.mjs";
@@ -42,7 +43,9 @@ function installWheel() {
 /** Makes the starter without its page, and returns the secret that `init` has made. */
 async function createWorker() {
   Object.assign(user.env, { WRANGLER_SEND_METRICS: "false", CLOUDFLARE_CF_FETCH_ENABLED: "false" });
-  await user.unpack("conclave").unpack("@conclave/client").run(0, "init", "app", "--from", RELEASE, "--no-install");
+  await user
+    .unpack("conclave", "@conclave/client", "@conclave/approvals")
+    .run(0, "init", "app", "--from", RELEASE, "--no-install");
   user.folder = user.file("app");
   const { build, assets, ...config } = JSON.parse(user.read("wrangler.jsonc").replace(/^ *\/\/.*$/gm, ""));
   user.write("wrangler.jsonc", JSON.stringify(config));

@@ -5,7 +5,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { after, before, describe, test } from "node:test";
 import { pathToFileURL } from "node:url";
-import { approvals, verifyApproval } from "../../target/client-package/dist/app.js";
+import { approvals, verifyApproval } from "../../target/approvals-package/dist/index.js";
 import { Endpoint } from "../../target/client-package/dist/node.js";
 import { launch, watch } from "../support/browser.mjs";
 import { root, tool } from "../support/project.mjs";
@@ -25,7 +25,11 @@ const eventually = (what, probe) => until(what, probe, 2 * SOON_MS, 100);
 
 const machine = new UserMachine();
 before(async () => {
-  machine.unpack("conclave").unpack("@conclave/client").link("wrangler").link("react").link("react-dom");
+  machine
+    .unpack("conclave", "@conclave/client", "@conclave/approvals")
+    .link("wrangler")
+    .link("react")
+    .link("react-dom");
   fs.cpSync(EXAMPLE, machine.folder, { recursive: true });
   machine.write(".dev.vars", "STAND_IN_LOGIN=local");
   await finished(machine.spawn([tool("vite"), "build"]));

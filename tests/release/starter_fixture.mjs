@@ -30,7 +30,7 @@ export class Starter {
 
   /** Installs the packages, and starts the Worker. */
   async start(variables = {}) {
-    const machine = this.#machine.unpack("conclave").unpack("@conclave/client");
+    const machine = this.#machine.unpack("conclave", "@conclave/client", "@conclave/approvals");
     machine.write("member.mjs", fs.readFileSync(new URL("../support/member.mjs", import.meta.url)));
     Object.assign(machine.env, { WRANGLER_SEND_METRICS: "false", CLOUDFLARE_CF_FETCH_ENABLED: "false" });
     this.#server = machine.spawn([

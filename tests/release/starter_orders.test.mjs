@@ -23,7 +23,7 @@ function withTeam(source) {
 }
 
 before(async () => {
-  machine.unpack("conclave").unpack("@conclave/client").link("wrangler");
+  machine.unpack("conclave", "@conclave/client", "@conclave/approvals").link("wrangler");
   const { startApp } = await import(pathToFileURL(machine.file("node_modules/conclave/testing/index.mjs")));
   await machine.run(0, "init", "app", "--from", RELEASE, "--no-install");
   machine.folder = machine.file("app");

@@ -33,7 +33,7 @@ for (const fixture of fixtures) {
     let expected;
 
     before(async () => {
-      user.unpack("conclave").unpack("@conclave/client");
+      user.unpack("conclave", "@conclave/client", "@conclave/approvals");
       user.write("member.mjs", fs.readFileSync(new URL("../support/member.mjs", import.meta.url)));
       extract(fixture, user);
       expected = JSON.parse(user.read("expected.json"));

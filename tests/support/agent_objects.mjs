@@ -9,12 +9,12 @@ import path from "node:path";
 import { createInterface } from "node:readline";
 import { build } from "esbuild";
 import { v8FlagsOfEnvironment, writeRuntime } from "../../apps/cli/shared/runtime_config.mjs";
+import { entryPointsOf } from "../../www/build/entry_points.mjs";
 import { ENTRYPOINT, probedModules, V8_FLAGS } from "./cloudflare_limits/probed.mjs";
 import { Limits } from "./cloudflare_limits.mjs";
 import { temporaryFolder } from "./deployment.mjs";
 import { root } from "./project.mjs";
 
-const PACKAGE = path.join(root, "target/client-package/dist");
 const BACKEND_CLASSES = ["ConclaveRegistry", "ConclaveSequencer", "ConclaveShard"];
 
 export class AgentObjects {
@@ -54,9 +54,7 @@ export class AgentObjects {
       format: "esm",
       external: ["cloudflare:workers"],
       alias: {
-        "@conclave/client": path.join(PACKAGE, "index.js"),
-        "@conclave/client/cloudflare": path.join(PACKAGE, "cloudflare.js"),
-        "@conclave/client/app": path.join(PACKAGE, "app.js"),
+        ...Object.fromEntries([...entryPointsOf("client"), ...entryPointsOf("approvals")]),
         "conclave/worker": path.join(root, "apps/cli/worker/index.js"),
         "#backend": path.join(root, "target/worker/entry.js"),
         "#verify-page": "data:text/javascript,export default ''",

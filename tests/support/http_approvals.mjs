@@ -1,7 +1,7 @@
 // @ts-nocheck
 // Runs a deployment and a Worker with `routeApprovals`, and plays the people who decide.
 
-import { approvals } from "../../target/client-package/dist/app.js";
+import { approvals } from "../../target/approvals-package/dist/index.js";
 import { Endpoint } from "../../target/client-package/dist/node.js";
 import { AgentObjects } from "./agent_objects.mjs";
 import { Deployment } from "./deployment.mjs";

@@ -3,8 +3,9 @@
 
 import process from "node:process";
 import { createInterface } from "node:readline";
+import * as approvals from "@conclave/approvals";
 import * as client from "@conclave/client";
-import * as approvals from "@conclave/client/app";
+import * as app from "@conclave/client/app";
 
 /** @param {number} id @param {() => Promise<unknown>} work */
 const respond = (id, work) =>
@@ -22,6 +23,6 @@ await respond(0, async () => {
 });
 for await (const line of createInterface({ input: process.stdin })) {
   const { id, source, argument } = JSON.parse(line);
-  void respond(id, async () => (0, eval)(source)(endpoint, argument, { ...client, ...approvals }));
+  void respond(id, async () => (0, eval)(source)(endpoint, argument, { ...client, ...app, ...approvals }));
 }
 await endpoint?.close();

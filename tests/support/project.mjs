@@ -6,17 +6,21 @@ import fs from "node:fs";
 import http from "node:http";
 import path from "node:path";
 import { fileURLToPath } from "node:url";
+import { addLibraries } from "../../apps/cli/tools/libraries.mjs";
 import { temporaryFolder } from "./deployment.mjs";
 import { listen } from "./listen.mjs";
 
 /** The checkout. Its node_modules hold every tool a test runs. */
 export const root = fileURLToPath(new URL("../../", import.meta.url));
 
-/** The one packed package in target/npm. */
-export function tarball() {
-  const packed = path.join(root, "target/npm");
+/** The folder in `target` that has the archive of each library. */
+const PACKED = { "@conclave/client": "npm", "@conclave/approvals": "npm-approvals" };
+
+/** The archive of a library. @param {keyof typeof PACKED} library */
+export function tarball(library) {
+  const packed = path.join(root, "target", PACKED[library]);
   const names = fs.readdirSync(packed).filter((name) => name.endsWith(".tgz"));
-  assert.equal(names.length, 1, `one tarball in target/npm: ${names}`);
+  assert.equal(names.length, 1, `one tarball in ${packed}: ${names}`);
   return path.join(packed, names[0]);
 }
 
@@ -46,15 +50,17 @@ export function unpack(archive, folder) {
  * Creates a project with the client and `files` (path to content). `remove()` deletes it.
  * @param {Record<string, string | Buffer>} [files]
  */
-export function makeProject(files = {}, { withNpm = false } = {}) {
+export function makeProject(files = {}, { withNpm = false, withApprovals = false } = {}) {
+  /** @type {(keyof typeof PACKED)[]} */
+  const libraries = withApprovals ? ["@conclave/client", "@conclave/approvals"] : ["@conclave/client"];
   const folder = temporaryFolder();
   fs.writeFileSync(path.join(folder.path, "package.json"), JSON.stringify({ type: "module", private: true }));
   if (withNpm) {
-    // Installing offline works because the package has no dependencies.
-    const flags = ["install", "--offline", "--no-audit", "--no-fund", "--ignore-scripts", tarball()];
+    // Installing offline works because the packages need nothing from a registry.
+    const flags = ["install", "--offline", "--no-audit", "--no-fund", "--ignore-scripts", ...libraries.map(tarball)];
     execFileSync("npm", flags, { cwd: folder.path, stdio: "pipe" });
   } else {
-    unpack(tarball(), path.join(folder.path, "node_modules/@conclave/client"));
+    for (const name of libraries) unpack(tarball(name), path.join(folder.path, "node_modules", name));
   }
   /** @param {string} name @param {string | Buffer} content */
   const write = (name, content) => {
@@ -104,10 +110,5 @@ export async function serve(folder, headers = {}) {
 /** Copies the command `conclave` to `folder`, with the parts that packing adds for `verify`. @param {string} folder */
 export function copyCommand(folder) {
   fs.cpSync(path.join(root, "apps/cli"), folder, { recursive: true });
-  const errors = "web-client/ts/rules/util/foreign_error.js";
-  fs.copyFileSync(path.join(root, errors), path.join(folder, "shared/foreign_error.mjs"));
-  const cleartext = "web-client/ts/endpoint/transport/cleartext.js";
-  fs.copyFileSync(path.join(root, cleartext), path.join(folder, "shared/cleartext.mjs"));
-  fs.mkdirSync(path.join(folder, "dist"), { recursive: true });
-  fs.symlinkSync(path.join(root, "target/client-package"), path.join(folder, "dist/client"));
+  addLibraries(folder);
 }

@@ -81,14 +81,16 @@ export class UserMachine {
   }
 
   /**
-   * A quick `npm install`: unpacks a package of the release, and links the dependencies that it declares from the checkout.
-   * @param {string} name
+   * A quick `npm install`: unpacks packages of the release, and links the dependencies that they declare from the checkout.
+   * @param {string[]} names
    */
-  unpack(name) {
-    const folder = this.file(`node_modules/${name}`);
-    unpack(path.join(RELEASE, archiveName(name)), folder);
-    for (const dependency in JSON.parse(fs.readFileSync(path.join(folder, "package.json"), "utf8")).dependencies)
-      this.link(dependency, folder);
+  unpack(...names) {
+    for (const name of names) {
+      const folder = this.file(`node_modules/${name}`);
+      unpack(path.join(RELEASE, archiveName(name)), folder);
+      for (const dependency in JSON.parse(fs.readFileSync(path.join(folder, "package.json"), "utf8")).dependencies)
+        this.link(dependency, folder);
+    }
     return this;
   }
 
@@ -106,7 +108,14 @@ export class UserMachine {
   /** Makes the starter app, and continues in its folder. Its packages are links, because an install would take longer than a test. */
   async initStarter() {
     Object.assign(this.env, { WRANGLER_SEND_METRICS: "false", CLOUDFLARE_CF_FETCH_ENABLED: "false", NO_COLOR: "1" });
-    await this.unpack("conclave").unpack("@conclave/client").run(0, "init", "app", "--from", RELEASE, "--no-install");
+    await this.unpack("conclave", "@conclave/client", "@conclave/approvals").run(
+      0,
+      "init",
+      "app",
+      "--from",
+      RELEASE,
+      "--no-install",
+    );
     fs.renameSync(this.file("node_modules"), this.file("app/node_modules"));
     this.folder = this.file("app");
     const { dependencies, devDependencies } = JSON.parse(this.read("package.json"));

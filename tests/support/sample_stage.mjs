@@ -45,7 +45,7 @@ export class Stage {
     this.url = this.machine.url;
   }
 
-  /** Imports an entry point of the packed client. Its `Endpoint` adds a store and a credential where the options have none. */
+  /** Imports an entry point of a packed library. Its `Endpoint` adds a store and a credential where the options have none. */
   load = async (specifier) => {
     const module = await import(createRequire(this.machine.file("package.json")).resolve(specifier));
     if (!module.Endpoint) return module;

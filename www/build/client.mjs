@@ -5,12 +5,13 @@
 import fs from "node:fs";
 import path from "node:path";
 import { build } from "esbuild";
+import { entryPointsOf } from "./entry_points.mjs";
 import { inCheckout } from "./files.mjs";
 
 const DIST = inCheckout("target/client-package/dist");
 
-/** A page may import several of these. They share chunks, so that it has one wasm module and one set of error classes. */
-const ENTRY_POINTS = ["index.js", "app.js", "backend.js", "verify.js", "worker.js"];
+/** The entry points for a plain page, which may import several. They share chunks, so that it has one wasm module and one set of error classes. */
+export const PUBLISHED = entryPointsOf("client").filter(([name]) => !/\/(cloudflare|react|service-worker)$/.test(name));
 
 /** The script that the client starts in a worker. No other script runs there, so it needs no chunks. */
 const WORKER_SCRIPT = "conclave_worker.js";
@@ -30,7 +31,7 @@ const separateGlue = {
 };
 
 /** Pages use these together with `index.js`. Not `verify.js`: a page that only verifies should load little. */
-const ADDITIONS = ["app.js"].map((entry) => path.join(DIST, entry));
+const ADDITIONS = ["app.js", "extension.js"].map((entry) => path.join(DIST, entry));
 
 /**
  * Makes each addition import `index.js`. esbuild writes one chunk for each set of entry points that share code. Without
@@ -57,9 +58,9 @@ const fewChunks = {
 export async function buildClient(site) {
   const outdir = path.join(site, "client");
   fs.cpSync(DIST, outdir, { recursive: true });
-  for (const entries of [ENTRY_POINTS, [WORKER_SCRIPT]]) {
+  for (const entryPoints of [PUBLISHED.map(([, file]) => file), [path.join(DIST, WORKER_SCRIPT)]]) {
     await build({
-      entryPoints: entries.map((entry) => path.join(DIST, entry)),
+      entryPoints,
       outbase: DIST,
       // Chunks must lie beside the wasm module and the worker's script, which they find by `import.meta.url`.
       outdir,

@@ -2,11 +2,13 @@
 
 import path from "node:path";
 import { build } from "esbuild";
+import { PUBLISHED } from "./client.mjs";
+import { entryPointsOf } from "./entry_points.mjs";
 import { inCheckout, read, write } from "./files.mjs";
 import { frame } from "./frame.mjs";
 
 /**
- * Bundles files of `www/<folder>` into `/<folder>/`. The client stays outside: pages load it from `/client/`.
+ * Bundles files of `www/<folder>` into `/<folder>/`. The approvals go into the bundle. The client stays outside: pages load it from `/client/`.
  * @param {string} site @param {string} folder
  */
 export function bundle(site, folder, entries = ["main.ts", "style.css"]) {
@@ -19,12 +21,10 @@ export function bundle(site, folder, entries = ["main.ts", "style.css"]) {
     format: "esm",
     target: "es2022",
     alias: {
-      "@conclave/client": "/client/index.js",
-      // `/client/` has no React, so the card is bundled with it.
+      ...Object.fromEntries(entryPointsOf("approvals")),
+      ...Object.fromEntries(PUBLISHED.map(([name, file]) => [name, `/client/${path.basename(file)}`])),
+      // `/client/` has no React, so what the card needs is bundled with it.
       "@conclave/client/react": inCheckout("target/client-package/dist/react.js"),
-      ...Object.fromEntries(
-        ["app", "backend", "verify", "worker"].map((entry) => [`@conclave/client/${entry}`, `/client/${entry}.js`]),
-      ),
     },
     external: ["/client/*"],
   });

@@ -4,6 +4,7 @@ import { createHash } from "node:crypto";
 import fs from "node:fs";
 import { gzipSync } from "node:zlib";
 import { build } from "esbuild";
+import { entryPointsOf } from "./entry_points.mjs";
 import { inCheckout, read, write } from "./files.mjs";
 import { frame, head } from "./frame.mjs";
 
@@ -23,7 +24,7 @@ async function bundled(entry) {
     write: false,
     format: "esm",
     target: "es2022",
-    alias: { "@conclave/client/verify": inCheckout(`${CLIENT}/verify.js`) },
+    alias: Object.fromEntries([...entryPointsOf("client"), ...entryPointsOf("approvals")]),
   });
   return outputFiles[0].text;
 }

@@ -1,5 +1,6 @@
 /** The page that checks an exported history or a receipt. It takes a file, its attached files and a key, and shows the report. Start at `check`. */
-import { checkFile, isReceipt, type ReceiptReport, type Report, ConclaveError } from "@conclave/client/verify";
+import { checkFile, isReceipt, type ReceiptReport } from "@conclave/approvals/verify";
+import { type Report, ConclaveError } from "@conclave/client/verify";
 import { byId } from "../shared/dom.js";
 import { SAMPLES, verifierModule } from "./embedded.js";
 import { postsView } from "./posts.js";

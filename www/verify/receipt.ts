@@ -1,5 +1,6 @@
 /** Shows the request of a receipt. Everything that a signer wrote stands inside a frame, and nothing else does. */
-import { type ReceiptReport, valueElement } from "@conclave/client/verify";
+import type { ReceiptReport } from "@conclave/approvals/verify";
+import { valueElement } from "@conclave/client/verify";
 import { element } from "../shared/dom.js";
 
 export function quotationsView(report: ReceiptReport): HTMLElement[] {

@@ -1,5 +1,6 @@
-/** Lays out a report. Its sentences come from `@conclave/client/verify`. */
-import { markHidden, type ReceiptReport, type Report, timeText } from "@conclave/client/verify";
+/** Lays out a report. Its sentences come from `checkFile`. */
+import type { ReceiptReport } from "@conclave/approvals/verify";
+import { markHidden, type Report, timeText } from "@conclave/client/verify";
 import { byId, element } from "../shared/dom.js";
 
 const MARKS = { full: "✓", partial: "!", none: "?" };

@@ -1,6 +1,6 @@
 /** The commands that ask for approvals, and those that decide them. */
 import process from "node:process";
-import type { ApprovalOptions, AskedApproval } from "@conclave/client/app";
+import type { ApprovalOptions, AskedApproval } from "@conclave/approvals";
 import { type Command, Option } from "commander";
 import {
   type AskedView,

@@ -11,7 +11,7 @@ import {
   requestApproval,
   submitApproval,
   withdrawApproval,
-} from "@conclave/client/app";
+} from "@conclave/approvals";
 import { toParty } from "./addresses.js";
 import type { Allowlist } from "./allowlist.js";
 import { AgentError } from "./errors.js";

@@ -1,6 +1,6 @@
 /** The addressee's side of approvals, for the MCP tools and the commands: the requests that this agent has got. */
 import type { Endpoint } from "@conclave/client";
-import { type Approval, approvals, type ApproveOptions, type Verdict } from "@conclave/client/app";
+import { type Approval, approvals, type ApproveOptions, type Verdict } from "@conclave/approvals";
 import { toAgent } from "./addresses.js";
 import { termsView, within } from "./approvals.js";
 import type { Allowlist } from "./allowlist.js";

@@ -8,10 +8,10 @@ import {
   EXIT_BY_VERDICT,
   exitStatusOf,
   type ExpectedApproval,
-  isKeyText,
   reportText,
   verifyApproval,
-} from "@conclave/client/verify";
+} from "@conclave/approvals/verify";
+import { isKeyText } from "@conclave/client/verify";
 import type { Command } from "commander";
 import { once, parseObject } from "./arguments.js";
 import type { Context } from "./context.js";

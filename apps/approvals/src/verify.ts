@@ -6,15 +6,15 @@
  */
 export {
   checkFile,
-  EXIT_BY_VERDICT,
-  exitStatusOf,
+  EXIT_BY_FILE_VERDICT as EXIT_BY_VERDICT,
+  exitStatusOfFile as exitStatusOf,
   type ExpectedApproval,
   isReceipt,
   type Quotation,
   type ReceiptFinding,
   type ReceiptReport,
   type ReceiptWarning,
-  reportText,
+  fileReportText as reportText,
   type VerifiedApproval,
   type VerifiedDecision,
   verifyApproval,

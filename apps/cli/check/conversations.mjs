@@ -1,12 +1,13 @@
 // The steps that need agents. The check opens two in memory, which write to each other and to the deployment's own agent.
 
-/** @import { Approval, Approvals } from "#client/app" */
+/** @import { Approval, Approvals } from "#approvals/index" */
 /** @import { AgentAddress } from "#client/node" */
 /** @import { Link } from "./link.mjs" */
 /** @import { Step } from "./step.mjs" */
 import { randomBytes } from "node:crypto";
 import { setTimeout } from "node:timers/promises";
-import { approvals, retireDevice, verifyApproval } from "#client/app";
+import { approvals, verifyApproval } from "#approvals/index";
+import { retireDevice } from "#client/app";
 import { Endpoint, readFiles } from "#client/node";
 import { Fault, Skip, repeat, stopwatch, within } from "./step.mjs";
 

@@ -11,25 +11,26 @@ import { newSecret } from "../shared/secrets.mjs";
 import { install, MANAGER } from "./install.mjs";
 import { archiveName, checkArchive, gatewaysIn, ownReleaseFolder } from "./release_folder.mjs";
 
-/** The folders in `templates/`, each with its own lines for `.dev.vars`. The folder `common` is added to each. */
+/** The folders in `templates/`, each with its packages of Conclave and its own lines for `.dev.vars`. The folder `common` is added to each. */
 const TEMPLATES = new Map([
   [
     "react",
-    [
-      "# Only for your own machine: see worker/login.ts.",
-      "STAND_IN_LOGIN=local",
-      "# Lets your programs ask for approvals over HTTP. README.md says how to set one when you deploy.",
-      `APPROVALS_SECRET=whsec_${randomBytes(32).toString("base64")}`,
-      "# For `conclave approvals` and `conclave operate` on this machine. `conclave deploy` makes another one.",
-      `CONCLAVE_OPERATOR_TOKEN=${newSecret()}`,
-    ],
+    {
+      packages: ["@conclave/approvals", "@conclave/client", "conclave"],
+      variables: [
+        "# Only for your own machine: see worker/login.ts.",
+        "STAND_IN_LOGIN=local",
+        "# Lets your programs ask for approvals over HTTP. README.md says how to set one when you deploy.",
+        `APPROVALS_SECRET=whsec_${randomBytes(32).toString("base64")}`,
+        "# For `conclave approvals` and `conclave operate` on this machine. `conclave deploy` makes another one.",
+        `CONCLAVE_OPERATOR_TOKEN=${newSecret()}`,
+      ],
+    },
   ],
-  ["plain", []],
+  ["plain", { packages: ["@conclave/client", "conclave"], variables: [] }],
 ]);
 
 const QUIET_LOG = ["# Otherwise the backend prints a line for every call.", "CONCLAVE_REQUEST_LOGGER=false"];
-
-const PACKAGES = ["@conclave/client", "conclave"];
 
 /** Cloudflare's limit for a Worker that has preview addresses. */
 const WORKER_NAME_LENGTH_MAX = 54;
@@ -75,7 +76,8 @@ export const main = defineCommand(
   },
   async (options, folder) => {
     const { template = "react" } = options;
-    if (!TEMPLATES.has(template)) {
+    const needs = TEMPLATES.get(template);
+    if (needs === undefined) {
       throw new UsageFailure(`there is no template "${template}"; choose ${[...TEMPLATES.keys()].join(" or ")}`);
     }
     // The repository's own copy is not marked private, and must not send npm to the registry for these names.
@@ -83,8 +85,8 @@ export const main = defineCommand(
     if (fs.existsSync(path.resolve(folder)) && fs.readdirSync(path.resolve(folder)).some((name) => name !== ".git")) {
       throw new Failure(`${folder} is not empty; choose another name`);
     }
-    const sources = takePackages(folder, options.from ?? (manifest.private ? ownReleaseFolder() : undefined));
-    writeApp(folder, template, sources);
+    const release = options.from ?? (manifest.private ? ownReleaseFolder() : undefined);
+    writeApp(folder, template, needs.variables, takePackages(folder, needs.packages, release));
     warnOfOldNode(folder);
     if (!options["no-install"]) await install(folder);
     const steps = [
@@ -105,11 +107,14 @@ function warnOfOldNode(/** @type {string} */ folder) {
     console.error(`warning: the app needs Node ${needed} or later, and this is ${node}`);
 }
 
-/** Returns where the app gets Conclave's packages: from its copy of a `release` folder, or else from the registry. */
-function takePackages(/** @type {string} */ folder, /** @type {string | undefined} */ release) {
+/**
+ * Returns where the app gets Conclave's `packages`: from its copy of a `release` folder, or else from the registry.
+ * @param {string} folder @param {string[]} packages @param {string | undefined} release
+ */
+function takePackages(folder, packages, release) {
   const gateways = release === undefined ? [] : gatewaysIn(release);
   if (release !== undefined) {
-    const names = [...PACKAGES, ...gateways];
+    const names = [...packages, ...gateways];
     for (const name of names) checkArchive(release, name);
     for (const file of names.map(archiveName)) copy(path.join(release, file), path.join(folder, VENDOR, file));
   }
@@ -120,16 +125,16 @@ function takePackages(/** @type {string} */ folder, /** @type {string | undefine
         release === undefined ? `^${manifest.version}` : `file:${VENDOR}/${archiveName(name)}`,
       ]),
     );
-  return { required: sources(PACKAGES), optional: gateways.length > 0 ? sources(gateways) : undefined };
+  return { required: sources(packages), optional: gateways.length > 0 ? sources(gateways) : undefined };
 }
 
-/** @param {string} folder @param {string} template @param {ReturnType<typeof takePackages>} sources */
-function writeApp(folder, template, { required, optional }) {
+/** @param {string} folder @param {string} template @param {string[]} variables @param {ReturnType<typeof takePackages>} sources */
+function writeApp(folder, template, variables, { required, optional }) {
   const file = (/** @type {string} */ name) => path.join(folder, name);
   for (const part of ["common", template]) copy(new URL(`templates/${part}`, import.meta.url), folder);
   // Neither git nor npm would carry these two files in a template.
   fs.writeFileSync(file(".gitignore"), `${IGNORED.join("\n")}\n`);
-  fs.writeFileSync(file(".dev.vars"), `${[...(TEMPLATES.get(template) ?? []), ...QUIET_LOG].join("\n")}\n`);
+  fs.writeFileSync(file(".dev.vars"), `${[...variables, ...QUIET_LOG].join("\n")}\n`);
 
   const { dependencies, devDependencies, ...rest } = readJson(file("package.json"));
   writeJson(file("package.json"), {

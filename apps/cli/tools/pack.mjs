@@ -11,6 +11,7 @@ import { archiveName, writeChecksums } from "../init/release_folder.mjs";
 import { copy, readJson, scratchFolder, writeJson } from "../shared/files.mjs";
 import { GATEWAY_PREFIX, GATEWAY_PROGRAM, NOTICES, manifest } from "../shared/package.mjs";
 import { copyWorker } from "../shared/runtime_config.mjs";
+import { addLibraries } from "./libraries.mjs";
 import { addRepository, addRepositoryToPython, repositoryIn } from "./repository.mjs";
 import { writeVerifyPage } from "./verify_module.mjs";
 import { readWranglerFile } from "./wrangler_file.mjs";
@@ -33,6 +34,7 @@ fs.rmSync(output, { recursive: true, force: true });
 fs.mkdirSync(output, { recursive: true });
 for (const [name, folder, source] of [
   ["@conclave/client", "target/npm", "web-client"],
+  ["@conclave/approvals", "target/npm-approvals", "apps/approvals"],
   ["@conclave/agent", "target/npm-agent", "apps/agent"],
 ]) {
   copy(path.join(folder, archiveName(name)), path.join(output, archiveName(name)));
@@ -45,18 +47,22 @@ writeChecksums(output);
 /** All packages share one version, and depend on the versions that the tests run. */
 function checkVersions() {
   const tested = readJson("package.json").devDependencies;
-  for (const file of ["apps/cli", "apps/agent", "web-client"].map((folder) => `${folder}/package.json`)) {
+  for (const file of ["apps/cli", "apps/agent", "apps/approvals", "web-client"].map(
+    (folder) => `${folder}/package.json`,
+  )) {
     const { version: own, dependencies = {} } = readJson(file);
     assert.equal(own, version, `${file} must have version ${version}`);
     for (const name in dependencies)
       assert.equal(dependencies[name], tested[name], `${file} must depend on ${name} ${tested[name]}`);
   }
+  const client = readJson("apps/approvals/package.json").peerDependencies["@conclave/client"];
+  assert.equal(client, version, `apps/approvals/package.json must ask for @conclave/client ${version}`);
   const project = "apps/python/pyproject.toml";
   assert.ok(
     fs.readFileSync(project, "utf8").includes(`\nversion = "${version}"\n`),
     `${project} must have version ${version}`,
   );
-  for (const file of ["apps/cli", "apps/agent", "web-client", "apps/gateway", "apps/python"].map(
+  for (const file of ["apps/cli", "apps/agent", "apps/approvals", "web-client", "apps/gateway", "apps/python"].map(
     (folder) => `${folder}/CHANGELOG.md`,
   )) {
     assert.ok(fs.readFileSync(file, "utf8").includes(`\n## ${version}\n`), `${file} has no section for ${version}`);
@@ -81,10 +87,7 @@ function packCommand(/** @type {string[]} */ gateways) {
   const folder = scratchFolder();
   for (const name of fs.readdirSync("apps/cli"))
     if (!NOT_SHIPPED.includes(name)) copy(path.join("apps/cli", name), path.join(folder, name));
-  // `check` and `verify` import this as `#client/…`. As a bundled dependency, it would make Bun ask the registry for that name.
-  copy("target/client-package", path.join(folder, "dist/client"));
-  copy("web-client/ts/rules/util/foreign_error.js", path.join(folder, "shared/foreign_error.mjs"));
-  copy("web-client/ts/endpoint/transport/cleartext.js", path.join(folder, "shared/cleartext.mjs"));
+  addLibraries(folder);
   copy("target/site", path.join(folder, "dist/site"));
   copy("apps/gateway/systemd", path.join(folder, "dist/systemd"));
   // The site's notices include the client's.

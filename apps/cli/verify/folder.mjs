@@ -3,10 +3,11 @@
 import { createHash } from "node:crypto";
 import fs from "node:fs";
 import path from "node:path";
-import { checkFile, EXIT_BY_VERDICT, isReceipt, markedJson } from "#client/verify";
+import { checkFile, EXIT_BY_VERDICT, isReceipt } from "#approvals/verify";
+import { markedJson } from "#client/verify";
 import { Failure } from "../shared/failure.mjs";
 
-/** @import { ReceiptReport } from "#client/verify" */
+/** @import { ReceiptReport } from "#approvals/verify" */
 /** @typedef {{ file: string, report: ReceiptReport }} Entry */
 
 /** Opens a file under its own name, which a report uses as its label. @param {string} file */

@@ -1,7 +1,8 @@
 // `conclave verify`: checks an exported history, a receipt or a folder of receipts, and reports in the same words as the site's page.
 
 import fs from "node:fs";
-import { checkFile, exitStatusOf, isKeyText, markedJson, reportText, ConclaveError } from "#client/verify";
+import { checkFile, exitStatusOf, reportText } from "#approvals/verify";
+import { isKeyText, markedJson, ConclaveError } from "#client/verify";
 import { defineCommand } from "../shared/command_line.mjs";
 import { Failure, UsageFailure } from "../shared/failure.mjs";
 import { checkFolder, folderExit, folderText, openBlob } from "./folder.mjs";

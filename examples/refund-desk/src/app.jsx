@@ -1,4 +1,5 @@
-import { ApprovalCard, ConclaveProvider, useApprovals, useConnection } from "@conclave/client/react";
+import { ApprovalCard, useApprovals } from "@conclave/approvals/react";
+import { ConclaveProvider, useConnection } from "@conclave/client/react";
 import { createRoot } from "react-dom/client";
 
 /** The link in a mail names one request. */

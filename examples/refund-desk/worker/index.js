@@ -1,5 +1,5 @@
 import { env } from "cloudflare:workers";
-import { AgentObject } from "@conclave/client/cloudflare";
+import { ApprovalAgent } from "@conclave/approvals/cloudflare";
 import { routeConclave } from "conclave/worker";
 
 export { ConclaveEntrypoint, ConclaveRegistry, ConclaveSequencer, ConclaveShard } from "conclave/worker";
@@ -28,7 +28,7 @@ const userOf = (request) => idOf(request.headers.get("cookie")?.match(/(?:^|; )u
 const sendMail = async (to, text, link) => console.log(`Mail to ${to}: ${text} ${link}`);
 const pay = async (euros, idempotencyKey) => console.log(`Paid ${euros} EUR for ${idempotencyKey}`);
 
-export class Desk extends AgentObject {
+export class Desk extends ApprovalAgent {
   refund(key, euros) {
     const rule = euros < 100 ? { editable: { euros: { type: "number", minimum: 0.01, maximum: euros } } } : { need: 2 };
     const expiresAt = Date.now() + env.TEAM_SECONDS * 1000;

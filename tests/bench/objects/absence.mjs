@@ -1,6 +1,6 @@
 // Runs approvals for a team of four while three members are away, and then measures their return.
 
-import { approvals } from "../../../target/client-package/dist/app.js";
+import { approvals } from "../../../target/approvals-package/dist/index.js";
 import { repeatNearGoal, reportTurns, reportValue } from "../support/figures.mjs";
 import { counted, eventually } from "./stage.mjs";
 

@@ -1,6 +1,6 @@
 // Measures how much later one user's result comes while another user floods the agent.
 
-import { approvals } from "../../../target/client-package/dist/app.js";
+import { approvals } from "../../../target/approvals-package/dist/index.js";
 import { reportValue } from "../support/figures.mjs";
 import { eventually, MIB } from "./stage.mjs";
 

@@ -1,6 +1,6 @@
 // A deployment, a Worker with agents, and users' devices. Start at `Stage.cost`.
 
-import { approvals } from "../../../target/client-package/dist/app.js";
+import { approvals } from "../../../target/approvals-package/dist/index.js";
 import { Endpoint } from "../../../target/client-package/dist/node.js";
 import { AgentObjects } from "../../support/agent_objects.mjs";
 import { Machine } from "../../support/machine.mjs";

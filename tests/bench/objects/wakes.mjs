@@ -1,6 +1,6 @@
 // Compares the wakes of a new agent with those of a large one. The large one has three real users, and copies of two as ballast.
 
-import { approvals } from "../../../target/client-package/dist/app.js";
+import { approvals } from "../../../target/approvals-package/dist/index.js";
 import { reportTurns, reportValue } from "../support/figures.mjs";
 import { Ballast } from "./ballast.mjs";
 import { counted, eventually } from "./stage.mjs";

@@ -1,12 +1,12 @@
 // @ts-nocheck
 // An app with its backend, a login and the history route. The header `x-agent` names the agent that has the history.
 
-import { AgentObject, routeApprovals } from "@conclave/client/cloudflare";
+import { ApprovalAgent, routeApprovals } from "@conclave/approvals/cloudflare";
 import { routeConclave } from "conclave/worker";
 
 export { ConclaveEntrypoint, ConclaveRegistry, ConclaveSequencer, ConclaveShard } from "conclave/worker";
 
-export class Agent extends AgentObject {
+export class Agent extends ApprovalAgent {
   options(name) {
     return { name, newDevices: name === "careful" ? "ask" : "accept" };
   }

@@ -1,10 +1,11 @@
 // @ts-nocheck
 // A Worker with `routeApprovals`. `tests/support/http_approvals.mjs` calls it. `POST /NAME/METHOD` calls a method of the object NAME.
 
-import { findApproval } from "@conclave/client/app";
-import { AgentObject, agentWithSecret, routeApprovals } from "@conclave/client/cloudflare";
+import { findApproval } from "@conclave/approvals";
+import { ApprovalAgent, routeApprovals } from "@conclave/approvals/cloudflare";
+import { agentWithSecret } from "@conclave/client/cloudflare";
 
-export class Agent extends AgentObject {
+export class Agent extends ApprovalAgent {
   #log = { results: [], errors: [] };
 
   options(name) {

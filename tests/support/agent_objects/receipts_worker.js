@@ -1,7 +1,7 @@
 // @ts-nocheck
 // The Worker of `worker.js`, whose agents can be renamed, with the operator's routes. The operator's secret is the object's name.
 
-import { routeApprovals } from "@conclave/client/cloudflare";
+import { routeApprovals } from "@conclave/approvals/cloudflare";
 import router, { Agent as Plain } from "./worker.js";
 
 export class Agent extends Plain {

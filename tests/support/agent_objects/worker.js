@@ -2,8 +2,9 @@
 // A Worker whose agents answer each text with "re: " and the text. `POST /NAME/METHOD` calls a method of the object NAME.
 
 import { contentText, Endpoint } from "@conclave/client";
-import { AgentObject } from "@conclave/client/cloudflare";
-import { acceptDevice, approvals, listDevices } from "@conclave/client/app";
+import { ApprovalAgent } from "@conclave/approvals/cloudflare";
+import { approvals } from "@conclave/approvals";
+import { acceptDevice, listDevices } from "@conclave/client/app";
 import { nextTask } from "../../../target/client-package/dist/endpoint/time/yield.js";
 
 /** The memory of the latest wasm instance. */
@@ -34,7 +35,7 @@ Endpoint.prototype.close = async function () {
 
 const tableOf = (table) => `"conclave/agent/${table}"`;
 
-export class Agent extends AgentObject {
+export class Agent extends ApprovalAgent {
   #log = logOf(this.ctx.id.name ?? this.ctx.storage.kv.get("conclave.identity").objectName);
 
   constructor(ctx, env) {

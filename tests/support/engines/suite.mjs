@@ -6,6 +6,7 @@
 import assert from "node:assert/strict";
 import path from "node:path";
 import { after, afterEach, before, test } from "node:test";
+import { entryPointsOf } from "../../../www/build/entry_points.mjs";
 import { DELAYED, Deployment } from "../deployment.mjs";
 import { makeProject, serve } from "../project.mjs";
 import { SOON_MS, until } from "../until.mjs";
@@ -13,7 +14,16 @@ import { loginOf, PROGRAM_KEY, WITH_USERS } from "../users.mjs";
 
 const DIST = "node_modules/@conclave/client/dist";
 
-const PAGE = `<!doctype html><script type="importmap">{ "imports": { "/client/": "/${DIST}/" } }</script><body>`;
+const APPROVALS = "node_modules/@conclave/approvals/dist/index.js";
+
+/** The approvals import the client's entry points by their names. */
+const IMPORTS = {
+  "/client/": `/${DIST}/`,
+  "@conclave/approvals": `/${APPROVALS}`,
+  ...Object.fromEntries(entryPointsOf("client").map(([name, file]) => [name, `/${DIST}/${path.basename(file)}`])),
+};
+
+const PAGE = `<!doctype html><script type="importmap">${JSON.stringify({ imports: IMPORTS })}</script><body>`;
 
 /** Waits longer than `until`, because three browsers start slowly on a busy machine. @type {typeof until} */
 export const eventually = (what, probe) => until(what, probe, 2 * SOON_MS, 50);
@@ -47,7 +57,7 @@ export const goBack = (tab, pathname) => leave(tab, pathname, () => void setTime
  * @param {() => Promise<Engine>} start
  */
 export function inEngine(start) {
-  const project = makeProject({ "one.html": PAGE, "two.html": PAGE });
+  const project = makeProject({ "one.html": PAGE, "two.html": PAGE }, { withApprovals: true });
   /** @type {Engine} */ let engine;
   /** @type {Deployment} */ let deployment;
   /** @type {Awaited<ReturnType<typeof serve>>} */ let site;
@@ -159,8 +169,8 @@ export function inEngine(start) {
       });
       /** @type {typeof client} */
       const { Endpoint } = await import(path.join(project.path, DIST, "node.js"));
-      /** @type {typeof import("/client/app.js")} */
-      const { requestApproval, verifyApproval } = await import(path.join(project.path, DIST, "app.js"));
+      /** @type {typeof import("@conclave/approvals")} */
+      const { requestApproval, verifyApproval } = await import(path.join(project.path, APPROVALS));
       shop = await Endpoint.open({ url: app.url, name: "shop", credential: PROGRAM_KEY, store: ":memory:" });
       const tab = await newTab();
       await tab.evaluate(
@@ -174,7 +184,7 @@ export function inEngine(start) {
       const [{ outcome }, receipt] = await Promise.all([
         requestApproval(shop, "user:dana", terms),
         tab.evaluate(async () => {
-          const { approvals } = await import("/client/app.js");
+          const { approvals } = await import("@conclave/approvals");
           const request = await approvals(window.endpoint, { from: ["agent:shop"] }).next();
           await request.approve();
           return (await request.receipt()).text();

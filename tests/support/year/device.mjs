@@ -1,7 +1,7 @@
 // @ts-nocheck
 // One browser of a user. While it is open, its page shows the shop's requests, and the conversations that she looks at.
 
-import * as app from "../../../target/client-package/dist/app.js";
+import { approvals } from "../../../target/approvals-package/dist/index.js";
 import { Engine } from "./engine.mjs";
 import { identityOf } from "./identity.mjs";
 import { Page } from "./page.mjs";
@@ -58,7 +58,7 @@ export class Device {
     const { endpoint } = this.#process;
     const { address, formerly, history } = this.#world.shop;
     this.history = undefined;
-    this.#list = app.approvals(endpoint, { from: [address], formerly, history });
+    this.#list = approvals(endpoint, { from: [address], formerly, history });
     this.#list.subscribe(() => {});
     const before = this.page;
     this.page = new Page(this.#world, this.#process, this.engine, this.label);

@@ -1,7 +1,7 @@
 // @ts-nocheck
 // The shop in an `AgentObject`: it has one process, a receipt store, and successors. Its `ReceiptModel` says what that store must have.
 
-import * as app from "../../../target/client-package/dist/app.js";
+import { submitApproval } from "../../../target/approvals-package/dist/index.js";
 import { historyOf } from "../../../target/client-package/dist/app/cloudflare/receipts/history.js";
 import { ReceiptStore } from "../../../target/client-package/dist/app/cloudflare/receipts/receipt_store.js";
 import { SimulatedObject } from "./object.mjs";
@@ -101,7 +101,7 @@ export class ObjectShop extends Shop {
       return this.ask(process, { key, to, need, causedBy, openMs });
     }
     const expected = model.outcomeOf(key) ?? "idempotency-conflict";
-    const calling = app.submitApproval(process.endpoint, to, { key, text: "Refund?", need });
+    const calling = submitApproval(process.endpoint, to, { key, text: "Refund?", need });
     const { value, error } = await world.follow(process, `the repeated call for ${key}`, calling);
     const answer = error?.code ?? value?.outcome ?? "open";
     if (answer !== expected) this.reuses.push(`the call for ${key} gives ${answer}, and not ${expected}`);

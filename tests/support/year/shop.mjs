@@ -2,6 +2,7 @@
 // The app of the simulated year: an agent that asks for approvals, writes to users and answers messages, in one or two processes.
 // It uses only the public API. The record of its requests comes from its store, so that the checkers need no call.
 
+import { requestApproval, submitApproval, withdrawApproval } from "../../../target/approvals-package/dist/index.js";
 import * as app from "../../../target/client-package/dist/app.js";
 import { Engine } from "./engine.mjs";
 import { identityOf } from "./identity.mjs";
@@ -102,14 +103,14 @@ export class Shop {
   #call(process, request) {
     const { key, to, need, causedBy, expiresAt, isAwaited } = request;
     const options = { key, text: "Refund?", need, expiresAt, ...(causedBy && { causedBy }) };
-    const calling = (isAwaited ? app.requestApproval : app.submitApproval)(process.endpoint, to, options);
+    const calling = (isAwaited ? requestApproval : submitApproval)(process.endpoint, to, options);
     const dueFrom = () => (isAwaited && request.id !== undefined ? (request.endings[0]?.at ?? Infinity) : 0);
     void this.#follow(process, `the call for ${key}`, calling, request, dueFrom);
   }
 
   withdraw(process, request) {
     const { key } = request;
-    void this.#follow(process, `the withdrawal of ${key}`, app.withdrawApproval(process.endpoint, key), request);
+    void this.#follow(process, `the withdrawal of ${key}`, withdrawApproval(process.endpoint, key), request);
   }
 
   /** It also reads its list once, which stores values about its users. */

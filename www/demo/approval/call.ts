@@ -1,5 +1,5 @@
 /** The agent's side: its call as code, how far the request has come, and what the call returns. */
-import type { ApprovalOptions, ApprovalResult, AskedApproval } from "@conclave/client/app";
+import type { ApprovalOptions, ApprovalResult, AskedApproval } from "@conclave/approvals";
 
 import { element, setText } from "../../shared/dom.js";
 import { counted } from "../words.js";

@@ -1,5 +1,5 @@
 /** Draws the package's `<ApprovalCard>` in a page without React. This file is a bundle of its own. */
-import { type Approval, ApprovalCard, type CardWords } from "@conclave/client/react";
+import { type Approval, ApprovalCard, type CardWords } from "@conclave/approvals/react";
 import { createElement } from "react";
 import { createRoot } from "react-dom/client";
 

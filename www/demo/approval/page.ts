@@ -1,5 +1,5 @@
 /** Lets a visitor try an approval: the agent's call, the team's cards, and the receipt. Start at `ApprovalPage.#ask`. */
-import { type ApprovalResult, findApproval, requestApproval, withdrawApproval } from "@conclave/client/app";
+import { type ApprovalResult, findApproval, requestApproval, withdrawApproval } from "@conclave/approvals";
 
 import { element } from "../../shared/dom.js";
 import { withAccess } from "../access.js";

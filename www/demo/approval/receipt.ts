@@ -1,6 +1,7 @@
 /** Shows what a receipt's file says beside the checker's verdict on it, and lets the visitor tamper with the file. */
 import type { Ed25519Jwk } from "@conclave/client";
-import { checkFile, fingerprintOf } from "@conclave/client/verify";
+import { checkFile } from "@conclave/approvals/verify";
+import { fingerprintOf } from "@conclave/client/verify";
 
 import { download, element } from "../../shared/dom.js";
 import { verdictView } from "../../verify/views.js";

@@ -1,5 +1,5 @@
 /** The team's side: each member's card, drawn from that member's own list of requests. */
-import { approvals } from "@conclave/client/app";
+import { approvals } from "@conclave/approvals";
 
 import { element } from "../../shared/dom.js";
 import type { cardIn } from "./card.js";

@@ -1,12 +1,13 @@
-//! Builds the npm package `@conclave/agent`. It contains the client, so its archive installs without a published client.
+//! Builds the npm package `@conclave/agent`. It contains the client and the approvals, so its archive installs
+//! although neither is published.
 //!
-//! The client is no declared dependency, not even a bundled one: Bun would ask the registry for it.
+//! They are no declared dependencies, not even bundled ones: Bun would ask the registry for them.
 
 use std::path::Path;
 
 use fs_err as fs;
 
-use super::{client, npm_package};
+use super::{approvals, client, npm_package};
 use crate::{children, folders, progress, stamp::Stamp, tools::Tools, workspace::Workspace};
 
 /// The unpacked package, below the target folder. `apps/agent/tsconfig.json` names it too.
@@ -21,11 +22,30 @@ const INPUTS: &[&str] = &[
     "xtask/src/build/agent.rs",
 ];
 
-/// The client's entry points that the agent imports. With `index.js` among them, the code that looks for the wasm
-/// module goes into a chunk beside that module.
-const CLIENT_ENTRIES: [&str; 4] = ["index.js", "node.js", "app.js", "verify.js"];
+/// A package that the agent contains.
+struct Library {
+    /// Its name after `@conclave/`.
+    name: &'static str,
+    /// Its folder below the target folder.
+    folder: &'static str,
+    /// The entry points that the agent imports.
+    entries: &'static [&'static str],
+}
 
-/// Builds the package unless its inputs are unchanged. The client must be built first.
+const LIBRARIES: [Library; 2] = [
+    Library {
+        name: "client",
+        folder: client::PACKAGE_FOLDER,
+        entries: &["index", "node", "app", "verify"],
+    },
+    Library {
+        name: "approvals",
+        folder: approvals::PACKAGE_FOLDER,
+        entries: &["index", "verify"],
+    },
+];
+
+/// Builds the package unless its inputs are unchanged. The approvals must be built first.
 pub(super) fn build(workspace: &Workspace, tools: &Tools) -> anyhow::Result<()> {
     let package = workspace.target().join(PACKAGE_FOLDER);
     let packed = workspace.target().join(PACKED_FOLDER);
@@ -36,8 +56,7 @@ pub(super) fn build(workspace: &Workspace, tools: &Tools) -> anyhow::Result<()> 
     stamp.forget()?;
     progress::step("compiling the agent's TypeScript");
     folders::empty(&package)?;
-    let client = package.join("dist/node_modules/@conclave/client");
-    bundle_client(workspace, tools, &client)?;
+    bundle_libraries(workspace, tools, &package.join("dist/node_modules/@conclave"))?;
     let notices = workspace.path("web-client").join(client::NOTICES);
     fs::copy(notices, package.join(client::NOTICES))?;
     npm_package::compile(workspace, tools, "apps/agent", &package)?;
@@ -46,17 +65,31 @@ pub(super) fn build(workspace: &Workspace, tools: &Tools) -> anyhow::Result<()> 
     stamp.keep()
 }
 
-/// Writes the client into `folder` as a few scripts. Loading each of its own would double the time a command takes to start.
-fn bundle_client(workspace: &Workspace, tools: &Tools, folder: &Path) -> anyhow::Result<()> {
-    let client = workspace.target().join(client::PACKAGE_FOLDER);
+/// Writes the libraries into `scope` as a few scripts. Loading each of their own would double the time a command takes
+/// to start. They share their chunks, so that each module of the client exists once.
+fn bundle_libraries(workspace: &Workspace, tools: &Tools, scope: &Path) -> anyhow::Result<()> {
     let mut esbuild = tools.esbuild()?;
-    esbuild
-        .args(CLIENT_ENTRIES.map(|entry| client.join("dist").join(entry)))
-        .args(["--bundle", "--splitting", "--format=esm", "--platform=node"])
-        .arg(format!("--outdir={}", folder.join("dist").display()));
-    children::run("bundling the agent's client", &mut esbuild)?;
-    for name in ["package.json", "dist/conclave_web_client_bg.wasm"] {
-        fs::copy(client.join(name), folder.join(name))?;
+    for Library {
+        name,
+        folder,
+        entries,
+    } in LIBRARIES
+    {
+        let built = workspace.target().join(folder);
+        fs::create_dir_all(scope.join(name))?;
+        fs::copy(built.join("package.json"), scope.join(name).join("package.json"))?;
+        for entry in entries {
+            esbuild.arg(format!("{name}/dist/{entry}={}/dist/{entry}.js", built.display()));
+        }
     }
+    esbuild
+        .args(["--bundle", "--splitting", "--format=esm", "--platform=node"])
+        // The code that looks for the wasm module must lie beside that module.
+        .arg("--chunk-names=client/dist/[name]-[hash]")
+        .arg(format!("--outdir={}", scope.display()));
+    children::run("bundling the agent's libraries", &mut esbuild)?;
+    let module = "dist/conclave_web_client_bg.wasm";
+    let client = workspace.target().join(client::PACKAGE_FOLDER);
+    fs::copy(client.join(module), scope.join("client").join(module))?;
     Ok(())
 }

@@ -10,7 +10,7 @@ use super::{Options, client, npm_package};
 use crate::{folders::empty, progress, stamp::Stamp, tools::Tools, workspace::Workspace};
 
 /// The unpacked package, below the target folder.
-const PACKAGE_FOLDER: &str = "approvals-package";
+pub(super) const PACKAGE_FOLDER: &str = "approvals-package";
 
 /// Where the archive goes, below the target folder.
 const PACKED_FOLDER: &str = "npm-approvals";

@@ -1,7 +1,7 @@
 /** The MCP tools. Their descriptions are all that a model knows about Conclave. */
 import { setTimeout as sleep } from "node:timers/promises";
 import { type Endpoint, type JsonValue, markedJson } from "@conclave/client";
-import { type ApprovalOptions, type ApproveOptions, verifyApproval } from "@conclave/client/app";
+import { type ApprovalOptions, type ApproveOptions, verifyApproval } from "@conclave/approvals";
 import type { McpServer } from "@modelcontextprotocol/server";
 import * as z from "zod";
 import { toAddress, toParty } from "../addresses.js";

@@ -3,8 +3,8 @@
  * a history to the client's checker. The commands and the page at `/verify/` share their words.
  */
 import { RECEIPT_BYTES_MAX } from "../../rules/approvals/receipt.js";
-import { checkExport, checkOptions, EXIT_BY_VERDICT as EXIT_BY_EXPORT_VERDICT } from "../report/check.js";
-import type { CheckOptions, Report } from "../report/report.js";
+import { checkExport, EXIT_BY_VERDICT as EXIT_BY_EXPORT_VERDICT } from "../report/check.js";
+import { checkOptions, type CheckOptions, type Report } from "../report/report.js";
 import { restore } from "../report/restore.js";
 import { framed, reportText as exportText, textWithQuotes } from "../report/text.js";
 import { checkReceipt, type Quotation, type ReceiptReport } from "./report.js";

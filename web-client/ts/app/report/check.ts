@@ -2,31 +2,14 @@
  * Checks an exported history, and explains the result to people. The commands and the page at `/verify/` share these words.
  * A program that only needs the facts uses `verify`.
  */
-import { type CheckOptions, type Report, verdictOf } from "./report.js";
-import { ConclaveError, invalidOptions } from "../../rules/errors.js";
+import { checkOptions, type CheckOptions, type Report, verdictOf } from "./report.js";
+import { ConclaveError } from "../../rules/errors.js";
 import { filesIn, matchFiles } from "./files.js";
 import { fingerprintOf, keyInFile, parseExpectedKey } from "../../rules/evidence/fingerprint.js";
 import { restore } from "./restore.js";
 import { explain, explainMissingKey, explainProblem } from "./wording.js";
-import { isBlob } from "../../rules/util/kinds.js";
-import { optionCheck } from "../../rules/util/options.js";
 import { verify } from "../../endpoint/verify.js";
 import { isOldExport, OLD_EXPORT_ADVICE } from "../../rules/content/release_0_4.js";
-
-const checkNames = /* @__PURE__ */ optionCheck<CheckOptions>({
-  key: true,
-  files: true,
-  signal: true,
-  onProgress: true,
-  wasm: true,
-});
-
-/** @throws {@link ConclaveError} `invalid-options` for an unknown option, or for `files` that are no blobs. */
-export function checkOptions(options: CheckOptions): void {
-  checkNames(options);
-  const { files = [] } = options;
-  if (!Array.isArray(files) || !files.every(isBlob)) throw invalidOptions("`files` is not an array of blobs");
-}
 
 /** The exit status of a command for each verdict. */
 export const EXIT_BY_VERDICT: Readonly<Record<Report["verdict"], number>> = {

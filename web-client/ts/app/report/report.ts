@@ -1,6 +1,9 @@
 /** The public option and result types of `checkExport`, and the rule that derives a verdict from the findings. */
 import type { ExportVerification, VerifyOptions } from "../../endpoint/verify.js";
+import { invalidOptions } from "../../rules/errors.js";
 import type { Ed25519Jwk } from "../../rules/types.js";
+import { isBlob } from "../../rules/util/kinds.js";
+import { optionCheck } from "../../rules/util/options.js";
 import type { FileMatching, SuppliedFile } from "./files.js";
 import type { Finding } from "./findings.js";
 import type { Explanation } from "./wording.js";
@@ -14,6 +17,21 @@ export interface CheckOptions extends Omit<VerifyOptions, "excerpt"> {
   readonly key?: Ed25519Jwk | string | undefined;
   /** Files to compare with those that the posts name. The report warns of a named file that is not among them, and of the reverse. */
   readonly files?: readonly SuppliedFile[] | undefined;
+}
+
+const checkNames = /* @__PURE__ */ optionCheck<CheckOptions>({
+  key: true,
+  files: true,
+  signal: true,
+  onProgress: true,
+  wasm: true,
+});
+
+/** @throws {@link ConclaveError} `invalid-options` for an unknown option, or for `files` that are no blobs. */
+export function checkOptions(options: CheckOptions): void {
+  checkNames(options);
+  const { files = [] } = options;
+  if (!Array.isArray(files) || !files.every(isBlob)) throw invalidOptions("`files` is not an array of blobs");
 }
 
 /** The result of {@link checkExport}. */

@@ -34,6 +34,6 @@ export default defineConfig(async ({ command }) => ({
     // Vite serves every file of the project, and these have keys or messages. Cloudflare's plugin adds .dev.vars and .env.
     fs: { deny: ["**/.conclave/**", "**/backups/**", "*.db", "*.db-*", "history.jsonl", "receipt.json"] },
   },
-  // Vite would find the service worker's import only when it first runs, and then reload the page.
-  optimizeDeps: { include: ["@conclave/client/service-worker"] },
+  // Vite would find the service worker's imports only when it first runs, and then reload the page.
+  optimizeDeps: { include: ["@conclave/approvals/service-worker", "@conclave/client/service-worker"] },
 }));

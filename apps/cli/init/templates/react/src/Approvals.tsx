@@ -1,4 +1,5 @@
-import { type Approval, ApprovalCard, useApprovals, useConnection } from "@conclave/client/react";
+import { type Approval, ApprovalCard, useApprovals } from "@conclave/approvals/react";
+import { useConnection } from "@conclave/client/react";
 import { nameOf } from "./names.ts";
 import { Action } from "./parts.tsx";
 import { APPROVALS, cancelOrder, startOrder } from "./shop.ts";

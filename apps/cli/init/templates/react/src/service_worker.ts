@@ -1,7 +1,8 @@
 // Runs for a push, also while no tab is open. It shows a request's question, and closes that notification when the request ends.
 
+import { handlePush } from "@conclave/approvals/service-worker";
 import { markHidden, readContent } from "@conclave/client";
-import { handleNotificationClick, handlePush, handleSubscriptionChange } from "@conclave/client/service-worker";
+import { handleNotificationClick, handleSubscriptionChange } from "@conclave/client/service-worker";
 import type { DescribePost, NotificationClickEvent, PushMessageEvent } from "@conclave/client/service-worker";
 import { nameOf } from "./names.ts";
 

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Endpoint } from "@conclave/client";
-import { approvals, verifyApproval } from "@conclave/client/app";
+import { approvals, verifyApproval } from "@conclave/approvals";
 import { startApp } from "conclave/testing";
 
 test("the shop asks, the user approves two chairs, and the receipt proves it", {

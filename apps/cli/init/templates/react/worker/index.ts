@@ -1,6 +1,7 @@
 // The Worker: Conclave's backend at /conclave/, approvals for your programs at /conclave/approvals, and the app's own routes at /api/.
 
-import { agentWithSecret, routeApprovals } from "@conclave/client/cloudflare";
+import { routeApprovals } from "@conclave/approvals/cloudflare";
+import { agentWithSecret } from "@conclave/client/cloudflare";
 import { routeConclave } from "conclave/worker";
 import { authenticate, routeLogin } from "./login.ts";
 

@@ -1,8 +1,8 @@
 // The agent. It lives in a Durable Object, and sleeps while it waits for a decision.
 
 import { ConclaveError } from "@conclave/client";
-import type { ApprovalResult } from "@conclave/client/app";
-import { AgentObject } from "@conclave/client/cloudflare";
+import type { ApprovalResult } from "@conclave/approvals";
+import { ApprovalAgent } from "@conclave/approvals/cloudflare";
 import { makePdf } from "./pdf.ts";
 
 /** `conclave operate erase-user` does not know the shop's own rows, so they have this hash in place of an address. */
@@ -11,7 +11,7 @@ async function buyerHash(user: string, orderId: string): Promise<string> {
   return btoa(String.fromCharCode(...new Uint8Array(hash)));
 }
 
-export class Shop extends AgentObject<Env> {
+export class Shop extends ApprovalAgent<Env> {
   /** Starts a user's purchase. A second call with the same `orderId` asks nothing new. Returns false if that id is taken. */
   async order(user: string, orderId: string): Promise<boolean> {
     const buyer = await buyerHash(user, orderId);
